@@ -6,6 +6,7 @@
 #   scripts/kafka-tool.sh --fetch           only brings the jars
 #   scripts/kafka-tool.sh --class CLASS …   any class of that release
 #   scripts/kafka-tool.sh --where           the directory of the jars
+#   KAFKA_ARTIFACT=connect-mirror …         that part of the release instead of the tools
 #
 # The jars come from Maven Central (by mvn, once for each release) and stay in
 # $KAFKA_TOOL_CACHE (~/.cache/craft-kafka). Exit status 77: Java or Maven is not there, or the jars
@@ -13,7 +14,7 @@
 set -euo pipefail
 release=${KAFKA_RELEASE:-4.4.0}
 cache=${KAFKA_TOOL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/craft-kafka}
-home=$cache/$release
+home=$cache/$release${KAFKA_ARTIFACT:+-$KAFKA_ARTIFACT}
 
 # Name, then the classes that it has been in one release or another.
 tools="
@@ -66,7 +67,7 @@ fetch() {
         echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
         echo "<groupId>craft</groupId><artifactId>kafka-tools</artifactId><version>1</version>"
         echo "<dependencies>"
-        for artifact in kafka_2.13 kafka-tools kafka-shell kafka-streams; do
+        for artifact in ${KAFKA_ARTIFACT:-kafka_2.13 kafka-tools kafka-shell kafka-streams}; do
             dependency org.apache.kafka "$artifact" "$release"
         done
         case $release in

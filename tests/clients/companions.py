@@ -1,104 +1,46 @@
 #!/usr/bin/python3
-"""Programs that people run beside Kafka, unchanged, on a cluster of ours; docs/companions.md has
+"""Programs that people run beside Kafka, on a cluster of ours; docs/companions.md has
 their settings.
 
     tests/clients/companions.py                    all
     tests/clients/companions.py faust connect      some
     tests/clients/companions.py --list             their names
 
-Each moves the words of one place to another, and all must arrive. What cannot be had from its
-registry is skipped. CRAFT_BIN is where the daemons are (build/bin).
+Those here move the words of one place to another, and all must arrive; services.py has those that
+answer over HTTP. What cannot be had is skipped. CRAFT_BIN is where the daemons are (build/bin).
 """
-import json
 import os
-import subprocess
 import sys
-import urllib.error
-import urllib.request
 from collections.abc import Callable
-from typing import Any
+from contextlib import closing
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 
+from beside import (COUNT, SMALL_JVM, WORDS, Running, commit, expect_words, free_port, http,
+                    topic_setting, write_file)
 from ends import finish
-from run import HERE, OUT, ROOT, Unavailable, fetch, java  # type: ignore[attr-defined]
+from run import HERE, OUT, ROOT, Unavailable, fetch, java, need  # type: ignore[attr-defined]
+from services import kafka_ui, karapace
 
-from lib import (DIR, Cluster, free_port_base, new_topic, produce_all,  # isort: skip
-                 unique, wait_for)
+from lib import (DIR, Cluster, create_topic, new_topic, produce_all,  # isort: skip
+                 read_all, unique)
 
 RELEASE = "4.4.0"
-COUNT = 300
-START_S = 240  # a JVM on a busy machine, and a group that waits for others to join
-WORDS = [f"word-{i}" for i in range(COUNT)]
+MIRROR_JARS = {"KAFKA_RELEASE": "4.1.0", "KAFKA_ARTIFACT": "connect-mirror"}
 
 Companion = Callable[[Cluster, str], None]
 
 
-class Running:
-    """A program that goes on until its work has been seen; its output is a file."""
-
-    def __init__(self, name: str, command: list[str]) -> None:
-        self.path = os.path.join(DIR, name + ".log")
-        with open(self.path, "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, cwd=DIR)
-
-    def __enter__(self) -> "Running":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.process.terminate()
-        try:
-            self.process.wait(30)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-
-    def check(self) -> None:
-        status = self.process.poll()
-        if status is not None:
-            with open(self.path, encoding="utf-8", errors="replace") as log:
-                tail = "".join(log.readlines()[-30:])
-            raise AssertionError(f"it ended by itself ({status}):\n{tail}")
-
-
-def expect_words(cluster: Cluster, topic: str, running: Running, wanted: list[str]) -> None:
-    """All of them are in the topic soon, each at least once."""
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": unique("reader"),
-                         "auto.offset.reset": "earliest", "topic.metadata.refresh.interval.ms": 500,
-                         "enable.auto.commit": False})
-    consumer.subscribe([topic])
-    left = set(wanted)
-
-    def read() -> bool:
-        running.check()
-        for message in consumer.consume(COUNT, 0.2):
-            if not message.error():
-                left.discard(message.value().decode())
-        return not left
-    try:
-        wait_for(read, START_S, f"the words are in {topic} (see {running.path})")
-    finally:
-        consumer.close()
-
-
-def write_file(name: str, settings: dict[str, object]) -> str:
-    path = os.path.join(DIR, name)
-    with open(path, "w", encoding="utf-8") as file:
-        file.writelines(f"{key}={value}\n" for key, value in settings.items())
-    return path
-
-
 # ---- Python ----
 
-def python(package: str, script: str) -> Companion:
+def python(package: str, script: str, *pins: str) -> Companion:
     """An environment for each: they want different versions of the same things."""
     def shout(cluster: Cluster, name: str) -> None:
         venv = os.path.join(OUT, "venv-" + name)
-        mark = os.path.join(venv, package)
+        mark = os.path.join(venv, "-".join([package, *pins]))
         if not os.path.exists(mark):
             fetch(["/usr/bin/python3", "-m", "venv", "--clear", venv], ROOT)
-            fetch([venv + "/bin/pip", "install", "--quiet", package], ROOT)
+            fetch([venv + "/bin/pip", "install", "--quiet", package, *pins], ROOT)
             with open(mark, "w", encoding="utf-8"):
                 pass
         source, target = new_topic(cluster, "words", 3), new_topic(cluster, "loud", 3)
@@ -112,30 +54,14 @@ def python(package: str, script: str) -> Companion:
 
 # ---- Kafka Connect ----
 
-def ask(url: str, body: object = None) -> Any:
-    """An answer of Connect; None while it is not ready."""
-    request = urllib.request.Request(url, headers={"Content-Type": "application/json"},
-                                     data=None if body is None else json.dumps(body).encode())
-    try:
-        with urllib.request.urlopen(request, timeout=30) as answer:
-            return json.load(answer)
-    except urllib.error.HTTPError as error:
-        why = error.read().decode()
-        assert error.code in (404, 409, 500, 503), f"{url}: {error.code} {why}"  # it rebalances
-        return None
-    except OSError:
-        return None
-
-
 def connect(cluster: Cluster, name: str) -> None:
     """A file to a topic to a file, by a worker that keeps what it knows in the cluster, and the
     connectors of java/Lines.java."""
     command = java(RELEASE, "Lines")[:-1]
     jars = os.path.dirname(command[-1].split(":")[1])
-    command[1:1] = ["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-                    f"-Dlog4j2.configurationFile={jars}/../log4j2.properties"]
+    command[1:1] = [*SMALL_JVM, f"-Dlog4j2.configurationFile={jars}/../log4j2.properties"]
     topic = new_topic(cluster, "lines")
-    url = f"http://127.0.0.1:{free_port_base(0, 1) + 1}"
+    url = f"http://127.0.0.1:{free_port()}"
     text = "org.apache.kafka.connect.storage.StringConverter"
     settings = write_file("connect.properties", {
         "bootstrap.servers": cluster.bootstrap, "group.id": "connect", "listeners": url,
@@ -155,20 +81,71 @@ def connect(cluster: Cluster, name: str) -> None:
     with Running(name, command) as running:
         def add(connector: str, **config: str) -> None:
             def added() -> bool:
-                running.check()
-                return ask(url + "/connectors", {"name": connector, "config": config}) is not None
-            wait_for(added, START_S, f"{connector} is taken (see {running.path})")
+                status, why = http(url + "/connectors", {"name": connector, "config": config})
+                assert status in (201, 404, 409, 500, 503), f"{status} {why}"  # it rebalances
+                return status == 201
+            running.wait_for(added, f"{connector} is taken")
         add("source", **{"connector.class": "Lines$Source", "file": source, "topic": topic})
         add("sink", **{"connector.class": "Lines$Sink", "file": sink, "topics": topic})
         expect_words(cluster, topic, running, WORDS)
-        wait_for(lambda: set(WORDS) <= lines(), START_S, "the lines are in the other file")
+        running.wait_for(lambda: set(WORDS) <= lines(), "the lines are in the other file")
+
+
+# ---- MirrorMaker 2 ----
+
+def mirror(far: Cluster, near: Cluster, name: str, tool: str) -> None:
+    """The copy has records of its own first, so that an offset that is only copied is wrong."""
+    retention, own = "123456789", ["own"] * 7
+    topic = new_topic(far, "orders", retention_ms=retention)
+    wide = new_topic(far, "orders-wide", 3)  # MirrorMaker makes the copy of this one
+    copy, group = create_topic(near, "far." + topic), unique("billing")
+    for cluster, target, words in (near, copy, own), (far, topic, WORDS), (far, wide, WORDS):
+        produce_all(cluster, target, ({"value": word} for word in words))
+    commit(far, group, topic, COUNT)
+    settings = write_file("mirror.properties", {
+        "clusters": "far, near", "far.bootstrap.servers": far.bootstrap,
+        "near.bootstrap.servers": near.bootstrap, "far->near.enabled": "true",
+        "far->near.topics": "orders.*", "far->near.sync.group.offsets.enabled": "true",
+        # Sooner and more exactly than by default.
+        "offset.lag.max": 0, "offset.flush.interval.ms": 1000,
+        **{f"{job}.interval.seconds": 1
+           for job in ("sync.topic.configs", "emit.checkpoints", "sync.group.offsets")}})
+    command = [tool, "--class", "org.apache.kafka.connect.mirror.MirrorMaker", settings]
+    with Running(name, command, **MIRROR_JARS) as running:
+        expect_words(near, copy, running, WORDS)
+        expect_words(near, "far." + wide, running, WORDS)
+        copied = [message.value().decode() for message in read_all(near, copy)[0]]
+        assert list(dict.fromkeys(copied[len(own):])) == WORDS, f"out of order: {copied}"
+        assert len(near.metadata("far." + wide).partitions) == 3, "the copy has other partitions"
+        running.wait_for(lambda: topic_setting(near, copy, "retention.ms") == retention,
+                         "the copy has the topic's setting")
+        with closing(Consumer({"bootstrap.servers": near.bootstrap, "group.id": group})) as reader:
+            def translated() -> bool:
+                place = reader.committed([TopicPartition(copy, 0)], timeout=5)[0]
+                return place.offset == reader.get_watermark_offsets(place, timeout=5)[1]
+            running.wait_for(translated, "the group is at the end of the copy")
+
+
+def mirrormaker(far: Cluster, name: str) -> None:
+    need("java")
+    tool = os.path.join(ROOT, "scripts/kafka-tool.sh")
+    fetch([tool, "--fetch"], ROOT, **MIRROR_JARS)
+    near = Cluster("near", controllers=1)
+    try:
+        near.start()
+        mirror(far, near, name, tool)
+    finally:
+        near.end()
 
 
 COMPANIONS: dict[str, Companion] = {
-    "faust": python("faust-streaming==0.15.3", "shout_faust.py"),
+    "faust": python("faust-streaming==0.15.3", "shout_faust.py", "aiokafka==0.14.0"),
     "quixstreams": python("quixstreams==3.28.1", "shout_quix.py"),
     "bytewax": python("bytewax[kafka]==0.21.1", "shout_bytewax.py"),
     "connect": connect,
+    "mirrormaker": mirrormaker,
+    "karapace": karapace,
+    "kafka-ui": kafka_ui,
 }
 
 
