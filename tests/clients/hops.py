@@ -6,9 +6,10 @@ to KRaft, then node by node.
 
 The steps and commands are those of docs/migrate.md, "With no stop", and of docs/migrate-kafka.md.
 An idempotent producer with acks=all and a group go on all the time; every acknowledged record is
-counted in the end, and the longest pause of both is printed. What had been there before is compared
-after each hop (moving.py). The jars come from Maven Central (scripts/kafka-tool.sh); where they
-cannot be had, this is skipped. CRAFT_BIN is where our programs are (build/bin).
+counted in the end, and the longest pauses of both are printed. After each step every process is
+killed (stages.py). What had been there before is compared after each hop (past.py). The jars come
+from Maven Central (scripts/kafka-tool.sh); where they cannot be had, this is skipped. CRAFT_BIN is
+where our programs are (build/bin).
 """
 from __future__ import annotations
 
@@ -17,8 +18,11 @@ import os
 from typing import Any
 
 from ends import finish
-from moving import AUTHORIZER, Moving, run
-from nodes import APACHE, TOOL, Node, Nodes
+from moving import finalize, there
+from nodes import APACHE, TOOL, Node, run
+from on_zookeeper import OnZooKeeper
+from past import Past
+from stages import Stages
 
 from lib import DIR, wait_for  # isort: skip (ends.py finds it)
 from load import Load  # isort: skip
@@ -27,15 +31,11 @@ from zookeeper import ZooKeeper  # isort: skip
 
 RELEASE = "3.9.1"
 TAKEN_OVER = "Completed migration of metadata from ZooKeeper to KRaft"
-OLD_AUTHORIZER = "kafka.security.authorizer.AclAuthorizer"
 
 
-class Hopping(Nodes):
-    """Three brokers on ZooKeeper. The controllers have no settings yet."""
-
+class Hopping(OnZooKeeper):
     def __init__(self, server: ZooKeeper) -> None:
-        self.server = server
-        super().__init__("hops", RELEASE, brokers=(APACHE,) * 3, controller_count=3, **AUTHORIZER)
+        super().__init__("hops", RELEASE, server)
         self.tell_of_migration()
         wrapper = os.path.join(self.dir, "kafka-storage.sh")
         with open(wrapper, "w", encoding="utf-8") as file:
@@ -54,36 +54,20 @@ class Hopping(Nodes):
                        "log4j.appender.err.layout.ConversionPattern=[%d] %p %m (%c)%n\n")
         self.environment["_JAVA_OPTIONS"] = f"-Dlog4j.configuration=file:{path}"
 
-    def format(self, features: tuple[str, ...], dynamic: bool) -> None:
-        """ZooKeeper gives the cluster its id."""
-        for node in self.brokers:
-            self.write_old(node, controller_quorum_voters=None, controller_listener_names=None)
-
-    def write_old(self, node: Node, **changes: Any) -> None:
-        node.write_properties(**{
-            "process_roles": None, "node_id": None, "broker_id": node.id,
-            "zookeeper_connect": self.server.address, "authorizer_class_name": OLD_AUTHORIZER,
-            "inter_broker_protocol_version": "3.9", **changes})
-
-    def start(self) -> None:
-        for node in self.brokers:
-            node.start()
-        self.wait_until_served()
-
 
 def start_controllers(cluster: Hopping, page: Page) -> None:
     """Step 2."""
     about = json.loads(page.shell("craft migrate plan --broker $SERVER --format json", 0))
     page.environment["ID"] = about["cluster"]
     for node in cluster.controllers:
-        node.write_properties(zookeeper_connect=cluster.server.address,
+        node.write_properties(zookeeper_connect=cluster.connect,
                               zookeeper_metadata_migration_enable="true")
         page.environment["CONTROLLER"] = node.properties
         page.run_block("kafka-storage.sh format")
         node.start()
 
 
-def join_controllers(cluster: Hopping, page: Page, load: Load) -> None:
+def join_controllers(cluster: Hopping, page: Page, stages: Stages) -> None:
     """Step 3: the settings are those that the plan names."""
     said = page.run_block("craft migrate plan --online")
     for node in cluster.brokers:
@@ -94,7 +78,7 @@ def join_controllers(cluster: Hopping, page: Page, load: Load) -> None:
         missing = [name for name in added if name not in said]
         assert missing == ["controller.quorum.voters"], said
         cluster.write_old(node, **{name.replace(".", "_"): value for name, value in added.items()})
-        load.fault(f"{node.name} joins the controllers", lambda: restart(cluster, node), 120)
+        stages.move(f"{node.name} joins the controllers", lambda: cluster.replace(node, APACHE))
     wait_for(lambda: any(TAKEN_OVER in read_log(node) for node in cluster.controllers), 120,
              "the controllers to take over")
     assert "have taken over" in page.run_block("craft migrate plan --online")
@@ -105,40 +89,38 @@ def read_log(node: Node) -> str:
         return file.read()
 
 
-def restart(cluster: Nodes, node: Node) -> None:
-    node.stop()
-    node.start()
-    cluster.wait_until_served()
-
-
-def leave_zookeeper(cluster: Hopping, load: Load) -> None:
+def leave_zookeeper(cluster: Hopping, stages: Stages) -> None:
     """Steps 4 and 5."""
-    for node in [*cluster.brokers, *cluster.controllers]:
-        node.write_properties()
-        load.fault(f"{node.name} leaves ZooKeeper", lambda: restart(cluster, node), 120)
+    for nodes in cluster.brokers, cluster.controllers:
+        for node in nodes:
+            node.write_properties()
+            stages.move(f"{node.name} leaves ZooKeeper", lambda: cluster.replace(node, APACHE))
+        stages.kill_all()
     cluster.server.stop()
 
 
 def check(_: str) -> None:
-    with ZooKeeper(os.path.join(DIR, "zookeeper"), data=False) as server:
-        cluster: Any = Hopping(server)
+    cluster: Any
+    with ZooKeeper(os.path.join(DIR, "zookeeper"), data=False) as server, \
+            Hopping(server) as cluster:
         cluster.start()
-        moving = Moving(cluster)
-        moving.write_past()
+        past = Past(cluster)
+        past.begin()
         page = Page(cluster.dir, SERVER=cluster.brokers[0].properties, CONTROLLER="")
         page.environment["PATH"] = f"{cluster.dir}:{page.environment['PATH']}"
         with Load(cluster) as load:
+            stages = Stages(cluster, load)
             start_controllers(cluster, page)
-            join_controllers(cluster, page, load)
-            moving.expect_past()
-            leave_zookeeper(cluster, load)
-            moving.expect_past()
-            moving.there(load)
-            moving.page(cluster.brokers[0]).type(
-                "craft migrate finalize --yes --bootstrap-server $BOOTSTRAP")
-        load.print_pauses()
-        moving.expect_past()
-        cluster.end()
+            stages.kill_all()
+            join_controllers(cluster, page, stages)
+            stages.kill_each()
+            past.expect("with controllers and ZooKeeper")
+            leave_zookeeper(cluster, stages)
+            past.expect("without ZooKeeper")
+            there(stages, stages.kill_all)
+            finalize(stages)
+            past.expect("with craft for good")
+        stages.print_pauses()
 
 
 if __name__ == "__main__":

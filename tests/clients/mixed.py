@@ -7,11 +7,10 @@ for good.
 
 Three controllers and three brokers keep their ids, ports, settings and directories; only who runs
 them changes. The commands are those of docs/migrate-kafka.md, in the order of `craft migrate plan`.
-After each move a process is killed, each node's in its turn, so that all have been killed on each
-part of the way. The producer is idempotent with acks=all, a group reads; every acknowledged record
-is counted in the end, and the longest pause of both is printed. What had been there before (200
-topics, compacted keys, transactions, offsets of groups, settings, ACLs, users, quotas) is compared
-after each part.
+After each move every process is killed (stages.py): one after the other on the way there and back,
+all at once on the last. The producer is idempotent with acks=all, a group reads; every acknowledged
+record is counted in the end, and the longest pauses of both are printed. What had been there before
+(past.py) is compared after each part of the way, and more is added.
 The jars come from Maven Central (scripts/kafka-tool.sh); where they cannot be had, this is skipped.
 CRAFT_BIN is where our programs are (build/bin).
 """
@@ -21,8 +20,10 @@ import sys
 from typing import Any
 
 from ends import finish
-from moving import AUTHORIZER, Moving, run
-from nodes import APACHE, Nodes
+from moving import back, finalize, page_of, there
+from nodes import APACHE, AUTHORIZER, Nodes, run
+from past import Past
+from stages import Stages
 
 from load import Load  # isort: skip (ends.py finds it)
 
@@ -30,28 +31,28 @@ RELEASES = ("4.4.0", "3.9.1")
 
 
 def check(release: str) -> None:
-    cluster: Any = Nodes(f"moving-{release}", release, brokers=(APACHE,) * 3, controller_count=3,
-                         **AUTHORIZER)
-    cluster.start()
-    moving = Moving(cluster)
-    page = moving.page(cluster.brokers[0])
-    if release >= "4":
-        assert "share.version" in page.run("plan", status=1)
-        page.run_block("craft feature downgrade")
-    moving.write_past()
-    with Load(cluster) as load:
-        moving.there(load)
-        moving.expect_past()
-        moving.back(load)
-        moving.expect_past()
-        moving.there(load)
-        page.type("craft migrate finalize --yes --bootstrap-server $BOOTSTRAP")
-        for node in cluster.nodes:
-            moving.kill(load, node)
-    load.print_pauses()
-    moving.expect_past()
-    assert "this cluster is craft's" in page.run("plan")
-    cluster.end()
+    cluster: Any
+    with Nodes(f"moving-{release}", release, brokers=(APACHE,) * 3, controller_count=3,
+               **AUTHORIZER) as cluster:
+        cluster.start()
+        page = page_of(cluster.brokers[0])
+        if release >= "4":
+            assert "share.version" in page.run("plan", status=1)
+            page.run_block("craft feature downgrade")
+        past = Past(cluster)
+        past.begin()
+        with Load(cluster) as load:
+            stages = Stages(cluster, load)
+            there(stages, stages.kill_each)
+            past.expect("with craft")
+            past.change()
+            back(stages, stages.kill_each)
+            past.expect("back with Apache Kafka")
+            past.write("Apache Kafka again")
+            there(stages, stages.kill_all)
+            finalize(stages)
+            past.expect("with craft for good")
+        stages.print_pauses()
 
 
 if __name__ == "__main__":

@@ -17,26 +17,24 @@ import subprocess
 import sys
 import threading
 import time
-import traceback
 from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 from ends import finish
-from nodes import APACHE, CLUSTER_ID, OURS, TOOL, Node, Nodes
+from nodes import APACHE, CLUSTER_ID, OURS, Node, Nodes, run
 
 from lib import BIN, unique, wait_for  # isort: skip (ends.py finds it)
 from load import Load  # isort: skip
 
 RELEASE = os.environ.get("KAFKA_RELEASE", "4.4.0")
-SKIPPED = 77
 # What Apache Kafka switches on for new clusters and we do not have.
 FEATURES = "share.version=0", "streams.version=0"
-CASES: list[Callable[[], None]] = []
+CASES: list[Callable[[str], None]] = []
 
 
-def case(function: Callable[[], None]) -> Callable[[], None]:
+def case(function: Callable[[str], None]) -> Callable[[str], None]:
     CASES.append(function)
     return function
 
@@ -109,17 +107,17 @@ def use(cluster: Nodes, load: Load, what: str) -> None:
     load.fault(f"{what} leads", cluster.wait_until_served, 120)
 
 
-def begin(name: str) -> Nodes:
+def begin(name: str, release: str) -> Nodes:
     settings: dict[str, Any] = {"metadata.log.max.record.bytes.between.snapshots": 20000}
-    cluster = Nodes(name, RELEASE, brokers=(APACHE, OURS, OURS), controller_count=3,
+    cluster = Nodes(name, release, brokers=(APACHE, OURS, OURS), controller_count=3,
                     features=FEATURES, **settings)
     cluster.start()
     return cluster
 
 
 @case
-def static_voters() -> None:
-    cluster: Any = begin("mixed-controllers")
+def static_voters(release: str) -> None:
+    cluster: Any = begin("mixed-controllers", release)
     admin = Admin(cluster)
     admin.start()
     with Load(cluster) as load:
@@ -135,13 +133,6 @@ def static_voters() -> None:
 
 
 # ---- voters that are records ----
-def craft(cluster: Nodes, *words: str, ok: bool = True) -> str:
-    run = subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", cluster.bootstrap],
-                         capture_output=True, text=True, timeout=90)
-    assert not ok or run.returncode == 0, f"craft {' '.join(words)}: {run.stdout}{run.stderr}"
-    return run.stdout + run.stderr
-
-
 def observe(cluster: Nodes, number: int) -> Node:
     """A controller of ours, new and formatted by our own tool, follows the log."""
     node = Node(cluster, f"controller-{number}", OURS)
@@ -163,14 +154,14 @@ def change(cluster: Nodes, verb: str, nodes: list[Node]) -> None:
     """Controllers become voters, or are none any more."""
     said = {"add": "added controller", "remove": "removed controller"}[verb]
     for node in nodes:
-        wait_for(lambda: said in craft(cluster, "quorum", verb, str(node.id), ok=False), 60,
+        wait_for(lambda: said in cluster.craft("quorum", verb, str(node.id), ok=False), 60,
                  f"craft quorum {verb} {node.id}")
 
 
 @case
-def joining_voters() -> None:
+def joining_voters(release: str) -> None:
     """There, back, and there for good."""
-    cluster: Any = Nodes("joining-controllers", RELEASE, brokers=(OURS, OURS, OURS), dynamic=True,
+    cluster: Any = Nodes("joining-controllers", release, brokers=(OURS, OURS, OURS), dynamic=True,
                          features=FEATURES)
     cluster.start()
     theirs = cluster.controllers[0]
@@ -183,39 +174,18 @@ def joining_voters() -> None:
         use(cluster, load, f"{theirs.name} of Apache Kafka")
         load.fault("ours join again", lambda: change(cluster, "add", ours), 90)
         use(cluster, load, f"{let_lead(cluster, OURS).name} of ours again")
-        refusal = craft(cluster, "feature", "upgrade", "craft.metadata.encoding=1", ok=False)
+        refusal = cluster.craft("feature", "upgrade", "craft.metadata.encoding=1", ok=False)
         assert f"controller {theirs.id}" in refusal, refusal
         load.fault("theirs leaves", lambda: change(cluster, "remove", [theirs]), 90)
         theirs.stop()
-        craft(cluster, "quorum", "unregister", str(theirs.id))
-        craft(cluster, "feature", "upgrade", "craft.metadata.encoding=1")
+        cluster.craft("quorum", "unregister", str(theirs.id))
+        cluster.craft("feature", "upgrade", "craft.metadata.encoding=1")
         for node in ours:
             load.fault(f"{node.name} starts again", lambda: restart(node), 90)
     cluster.wait_until_served()
     cluster.end()
 
 
-def run(function: Callable[[], None]) -> str:
-    print(f"         {function.__name__}, {RELEASE}", flush=True)
-    try:
-        function()
-    except (AssertionError, KafkaException, subprocess.SubprocessError):
-        print(f"FAIL     {function.__name__}: {traceback.format_exc()[-3000:]}", flush=True)
-        return "failed"
-    print(f"ok       {function.__name__}", flush=True)
-    return "passed"
-
-
-def main() -> None:
-    fetch = subprocess.run([TOOL, "--fetch"], capture_output=True, text=True,
-                           env={**os.environ, "KAFKA_RELEASE": RELEASE})
-    if fetch.returncode == SKIPPED:
-        print(f"SKIPPED  Apache Kafka {RELEASE}: {fetch.stderr.strip()}", flush=True)
-        finish(["skipped"])
-        return
-    finish([run(function) for function in CASES
-            if len(sys.argv) == 1 or any(word in function.__name__ for word in sys.argv[1:])])
-
-
 if __name__ == "__main__":
-    main()
+    finish([run(RELEASE, function, function.__name__) for function in CASES
+            if len(sys.argv) == 1 or any(word in function.__name__ for word in sys.argv[1:])])

@@ -5,14 +5,18 @@ from __future__ import annotations
 import atexit
 import os
 import shutil
+import socket
 import subprocess
+import traceback
+from collections.abc import Callable
 from typing import Any
 
+from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient
 
 import ends  # noqa: F401  finds lib
 
-from lib import BIN, DIR, FATAL_LINES, free_port_base, wait_for  # isort: skip
+from lib import BIN, DIR, FATAL_LINES, SKIPPED, free_port_base, wait_for  # isort: skip
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TOOL = os.path.join(ROOT, "scripts/kafka-tool.sh")
@@ -20,6 +24,9 @@ CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
 JOINING_MAX = 3
 OURS = "craft"
 APACHE = "apache"
+AUTHORIZER: Any = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS"}
 
 
 class Node:
@@ -36,6 +43,9 @@ class Node:
         self.data = os.path.join(cluster.dir, name)
         self.properties = self.data + ".properties"
         self.process: subprocess.Popen[bytes] | None = None
+
+    def __str__(self) -> str:
+        return f"{self.name} of {self.kind}"
 
     def write_properties(self, **changes: Any) -> None:
         """The usual ones with `changes`, whose dots are "_"; None takes one out."""
@@ -56,6 +66,7 @@ class Node:
     def start(self, kind: str | None = None) -> None:
         assert self.process is None, f"{self.name} runs"
         self.kind = kind or self.kind
+        self.cluster.before_start(self)
         command = [TOOL, "--class", "kafka.Kafka", self.properties]
         if self.kind == OURS:
             command = [f"{BIN}/craft-{self.role}", "--config", self.properties]
@@ -110,15 +121,24 @@ class Nodes:
             "offsets.topic.num.partitions": 3, "offsets.topic.replication.factor": replicas,
             "transaction.state.log.num.partitions": 3,
             "transaction.state.log.replication.factor": replicas,
-            "transaction.state.log.min.isr": 1, **settings}
+            "transaction.state.log.min.isr": 1,
+            "log.cleaner.dedupe.buffer.size": 8 << 20,  # the default is half of these JVMs' heap
+            **settings}
         self.controllers = [Node(self, f"controller-{i}", controllers)
                             for i in range(1, controller_count + 1)]
         self.brokers = [Node(self, f"broker-{i}", kind) for i, kind in enumerate(brokers, 1)]
         self.nodes = self.controllers + self.brokers
+        self.lasting: set[str] = set()  # topics; on ZooKeeper a broker listens before it knows any
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
         atexit.register(self.end)
         self.format(features, dynamic)
+
+    def __enter__(self) -> Nodes:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.end()
 
     def format(self, features: tuple[str, ...], dynamic: bool) -> None:
         for node in self.nodes:
@@ -139,6 +159,20 @@ class Nodes:
         assert not ok or run.returncode == 0, f"{words}: {run.stdout}{run.stderr}"
         return run.stdout + run.stderr
 
+    def craft(self, *words: str, ok: bool = True, typed: str = "") -> str:
+        """Our command line; its output."""
+        run = subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", self.bootstrap],
+                             capture_output=True, text=True, input=typed, timeout=90)
+        assert not ok or run.returncode == 0, f"craft {' '.join(words)}: {run.stdout}{run.stderr}"
+        return run.stdout if ok else run.stdout + run.stderr
+
+    def processes(self) -> list[Any]:
+        """All that run; each can be killed and started."""
+        return [node for node in self.nodes if node.process]
+
+    def before_start(self, node: Node) -> None:
+        """Waits for what it needs to start: nothing, without ZooKeeper."""
+
     def start(self) -> None:
         for node in self.nodes:
             node.start()
@@ -151,16 +185,21 @@ class Nodes:
         return cluster.topics[topic] if topic else cluster
 
     def wait_until_served(self) -> None:
-        """Every running broker serves, and every replica is in sync."""
+        """Every running node listens, and each broker says that all serve, with all replicas in
+        sync. The word of one is not enough: it may not have missed the dead yet."""
         running = {node.id for node in self.brokers if node.process}
 
         def served() -> bool:
             for node in self.nodes:
                 node.check()
-            found = self.metadata()
-            return set(found.brokers) == running and all(
+            for node in self.nodes:
+                if node.process:
+                    socket.create_connection(("127.0.0.1", node.port), 5).close()
+            views = [AdminClient({"bootstrap.servers": node.address, "log_level": 0}).list_topics(
+                timeout=5) for node in self.brokers if node.process]
+            return all(set(view.brokers) == running and self.lasting <= set(view.topics) and all(
                 len(p.isrs) == len(p.replicas) and p.leader > 0
-                for t in found.topics.values() for p in t.partitions.values())
+                for t in view.topics.values() for p in t.partitions.values()) for view in views)
         wait_for(served, 300, f"brokers {running} to serve, all replicas in sync")
 
     def replace(self, node: Node, kind: str) -> None:
@@ -176,3 +215,20 @@ class Nodes:
                 node.kill()
         for node in reversed(self.nodes):
             node.stop()
+
+
+def run(release: str, check: Callable[[str], None], what: str) -> str:
+    """How it ended; the jars of that release are fetched before."""
+    fetch = subprocess.run([TOOL, "--fetch"], capture_output=True, text=True,
+                           env={**os.environ, "KAFKA_RELEASE": release})
+    if fetch.returncode == SKIPPED:
+        print(f"SKIPPED  Apache Kafka {release}: {fetch.stderr.strip()}", flush=True)
+        return "skipped"
+    print(f"         Apache Kafka {release}", flush=True)
+    try:
+        check(release)
+    except (AssertionError, KafkaException, subprocess.SubprocessError):
+        print(f"FAIL     {release} {what}: {traceback.format_exc()[-5000:]}", flush=True)
+        return "failed"
+    print(f"ok       {release} {what}", flush=True)
+    return "passed"

@@ -140,7 +140,7 @@ class Load:
                 first = at
         return first
 
-    def longest_silence(self, since: float, until: float | None = None) -> float:
+    def longest_silence(self, since: float) -> float:
         """The longest time that any partition went without an ack."""
         last = {p: since for p in range(self.writer.partitions)}
         longest = 0
@@ -148,15 +148,13 @@ class Load:
             if at >= since:
                 longest = max(longest, at - last[partition])
                 last[partition] = at
-        end = until or time.monotonic()
+        end = time.monotonic()
         return max([longest, *(end - at for at in last.values())])
 
-    def print_pauses(self) -> None:
-        """The longest of the whole time."""
-        reads = [at for at, _ in self.reader.read]
-        silence = self.longest_silence(self.writer.acked[0][0], self.writer.acked[-1][0])
-        print(f"    longest pause of the producer {silence:.2f} s, of the consumer "
-              f"{max(b - a for a, b in zip(reads, reads[1:])):.2f} s", flush=True)
+    def longest_hunger(self, since: float) -> float:
+        """The longest time that the group went without a record."""
+        reads = [since, *(at for at, _ in self.reader.read if at >= since), time.monotonic()]
+        return float(max(b - a for a, b in zip(reads, reads[1:])))
 
     def fault(self, what: str, action: Callable[[], Any], deadline_s: float = 20) -> Any:
         """Does it, then waits until every partition has acknowledged a later record and the group

@@ -19,6 +19,7 @@ import logging
 import lzma
 import os
 import shutil
+import socket
 import subprocess
 from collections.abc import Iterator
 from functools import partial
@@ -113,11 +114,18 @@ class ZooKeeper:
                        "clientPortAddress=127.0.0.1\nadmin.enableServer=false\n"
                        "forceSync=no\nmaxClientCnxns=0\n")
         self.log = open(os.path.join(directory, "server.log"), "w", encoding="utf-8")
-        self.process = subprocess.Popen(
-            [java, "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-             ":".join(jars), "org.apache.zookeeper.server.ZooKeeperServerMain", config],
-            stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
-        wait_for(lambda: not is_free(self.port), 60, "ZooKeeper to listen")
+        self.command = [java, "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
+                        ":".join(jars), "org.apache.zookeeper.server.ZooKeeperServerMain", config]
+        self.start()
+
+    def __str__(self) -> str:
+        return "ZooKeeper"
+
+    def start(self) -> None:
+        self.process = subprocess.Popen(self.command, stdout=self.log, stderr=self.log,
+                                        stdin=subprocess.DEVNULL)
+        wait_for(lambda: socket.create_connection(("127.0.0.1", self.port), 5), 60,
+                 "ZooKeeper to listen").close()
         with self.client():
             pass  # a machine that is busy takes long for the first session
 
@@ -130,6 +138,13 @@ class ZooKeeper:
         finally:
             client.stop()
             client.close()
+
+    def runs(self) -> bool:
+        return self.process.poll() is None
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait(30)
 
     def stop(self) -> None:
         self.process.terminate()
