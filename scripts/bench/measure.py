@@ -57,12 +57,16 @@ class Cluster:
     def pids(self, kind):
         return [int(open(f).read()) for f in sorted(glob.glob(f"{self.dir}/{kind}-*.pid"))]
 
+    def cpu_by_process(self, *kinds):
+        used = {}
+        for kind in kinds or ("broker", "controller"):
+            for number, pid in enumerate(self.pids(kind), 1):
+                fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
+                used[f"{kind}-{number}"] = (int(fields[11]) + int(fields[12])) / HZ
+        return used
+
     def cpu_s(self, *kinds):
-        total = 0
-        for pid in [p for kind in kinds or ("broker", "controller") for p in self.pids(kind)]:
-            fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
-            total += int(fields[11]) + int(fields[12])
-        return total / HZ
+        return sum(self.cpu_by_process(*kinds).values())
 
     def rss_mib(self, kind):
         return [
@@ -183,13 +187,15 @@ def wait_for(condition, what):
 
 
 def timed_load(cluster, mode, topic, count, size, properties):
-    before = cluster.cpu_s()
+    before = cluster.cpu_by_process()
     result = cluster.generate(mode, topic, count, size, *properties)
-    cpu = cluster.cpu_s() - before
+    used = {node: (cpu - before[node]) * 1e6 / count
+            for node, cpu in cluster.cpu_by_process().items()}
     figures = {
         "msg/s": count / result["seconds"],
         "MB/s": count * max(size, 100) / result["seconds"] / 1e6,
-        "server_cpu_us/msg": cpu * 1e6 / count,
+        "server_cpu_us/msg": sum(used.values()),
+        **{f"{node}_us/msg": cpu for node, cpu in used.items()},
     }
     if "steady_seconds" in result:
         figures["steady_msg/s"] = count / result["steady_seconds"]

@@ -2,11 +2,12 @@
 """Measures craft beside Apache Kafka on this machine: the same loads, in turn, medians and ratios.
 
     peer.py [--runs 5] [--only produce100,latency200,...] [--bin build/opt/bin] [--fill-gib N]
-            [--release 4.4.0] [--json FILE] [--data build/bench] [--secure]
+            [--release 4.4.0] [--json FILE] [--data build/bench] [--secure] [--goals]
 
 Both clusters, three controllers and three brokers each, are up at the same time; each load runs on
 one of them at a time, and they take turns at being first. The loads are those of bench.py. The last
-column is craft's median in units of Apache Kafka's.
+column is craft's median in units of Apache Kafka's. In the end these ratios stand beside their
+goals (goals.py); --goals runs only the loads that have one.
 
 The jars come from Maven Central through scripts/kafka-tool.sh, which keeps them in
 $KAFKA_TOOL_CACHE. Where Java, Maven or the jars cannot be had, this says so and ends with status
@@ -21,6 +22,7 @@ import sys
 import time
 
 from bench import Craft
+from goals import GOAL_LOADS, show_goals
 from lib import free_port_base
 from measure import LOADS, ONCE, ROOT, SETTINGS, Cluster, FullPageCache, machine, options_of, save
 from measure import show, show_ratios, wait_for
@@ -149,6 +151,7 @@ def main():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--release", default="4.4.0", help="of Apache Kafka")
+    parser.add_argument("--goals", action="store_true", help="only the loads that have a goal")
     options = options_of(parser, LOADS)
     craft = Craft(options.bin)
     kafka = Kafka(craft.craft, options.release)
@@ -158,7 +161,7 @@ def main():
         kafka.fresh()
         craft.fresh()
         with FullPageCache(options.fill_gib) as page_cache:
-            for name in options.only.split(","):
+            for name in GOAL_LOADS if options.goals else options.only.split(","):
                 runs = 1 if name in ONCE else options.runs
                 results[name] = one_load(name, [kafka, craft], runs, page_cache)
         for cluster in kafka, craft:
@@ -167,6 +170,7 @@ def main():
     finally:
         craft.stop()
         kafka.stop()
+    show_goals(results)
     save(options.json, results)
 
 

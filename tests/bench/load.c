@@ -143,6 +143,18 @@ static void turn_txn(struct load *load, int64_t sent)
     }
 }
 
+/* A delivery report is timed when it comes. librdkafka waits for whole milliseconds; the rest goes
+ * by in small steps. */
+static void wait_until(struct load *load, int64_t due_us)
+{
+    for (int64_t left = due_us - now_us(); left > 0; left = due_us - now_us()) {
+        if (left < 1000) {
+            nanosleep(&(struct timespec){0, (left < POLL_US ? left : POLL_US) * 1000}, NULL);
+        }
+        rd_kafka_poll(load->rk, (int)(left / 1000));
+    }
+}
+
 static void produce(struct load *load)
 {
     rd_kafka_topic_t *topic = rd_kafka_topic_new(load->rk, load->topic, NULL);
@@ -152,13 +164,7 @@ static void produce(struct load *load)
     turn_txn(load, 0);
     for (int64_t n = 0; n < load->count; n++) {
         if (load->rate > 0) {
-            int64_t due = began + n * US_PER_S / load->rate;
-            for (int64_t left = due - now_us(); left > 0; left = due - now_us()) {
-                /* In small steps: a delivery report must not wait for the next message. */
-                struct timespec rest = {0, (left < POLL_US ? left : POLL_US) * 1000};
-                nanosleep(&rest, NULL);
-                rd_kafka_poll(load->rk, 0);
-            }
+            wait_until(load, began + n * US_PER_S / load->rate);
         }
         send_one(load, topic, payload, n);
         rd_kafka_poll(load->rk, 0);

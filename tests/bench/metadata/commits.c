@@ -132,7 +132,7 @@ static void begin_snapshot(struct commits *c)
     enum err e = node_snapshot_write(
         c->node, &place,
         &(struct node_snapshot_source){
-            .arg = c, .next = next_value, .close = close_source, .done = written});
+            .arg = c, .next = next_value, .close = close_source, .done = written, .owner = c});
     ASSERT(e == ERR_NONE);
 }
 
