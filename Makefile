@@ -40,7 +40,7 @@ CFLAGS := -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen $(FLAGS_$(V)) -MMD -MP
 LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
 LDFLAGS := $(FLAGS_$(V)) -pthread -Wl,--as-needed $(LINKER)
 LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
-          -lzookeeper_mt -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lm
+          -lzookeeper_mt -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
 
 # ---- the house: a library per folder, floors from low to high ----
 FOLDERS := base proto wire raft metadata store security net/os net raft/node daemon \
@@ -263,10 +263,11 @@ METADATA_SOURCES := $(wildcard tests/bench/metadata/*.c)
 BENCH_SOURCES := $(wildcard tests/bench/*.c) $(METADATA_SOURCES)
 $(O)/tests/load: $(O)/obj/tests/bench/load.o
 	$(call link,-lrdkafka)
-bench: ## measure a cluster on this machine (scripts/bench)
+bench: ## measure a cluster on this machine; with Java and Maven Central also beside Apache Kafka
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
 	@$(PYTHON) scripts/bench/bench.py
+	@$(PYTHON) scripts/bench/peer.py --goals || [ $$? = 77 ]
 $(O)/tests/pump: $(O)/obj/tests/bench/pump.o $(call libs_for,wire)
 	$(call link,)
 $(O)/tests/floor: $(O)/obj/tests/bench/floor.o
@@ -416,7 +417,7 @@ e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs thei
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/run.py $(CLIENTS)
-	@[ -n "$(CLIENTS)" ] || tests/clients/companions.py faust quixstreams bytewax
+	@[ -n "$(CLIENTS)" ] || tests/clients/companions.py faust quixstreams bytewax karapace
 
 prometheus: ## get Debian's Prometheus for test_prometheus into build/prometheus; nothing is installed
 	@mkdir -p build/prometheus
@@ -427,7 +428,7 @@ e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/java_tools.py $(TOOLS)
 	@[ -n "$(TOOLS)" ] || { tests/clients/kafka_dirs.py && tests/clients/streams.py && \
-	    tests/clients/companions.py connect; }
+	    tests/clients/companions.py connect mirrormaker kafka-ui; }
 
 .PHONY: e2e-migrate
 e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java and Maven Central)

@@ -8,7 +8,4 @@
 /* Checksum of `len` bytes, continuing from `crc` (0 to begin). */
 uint32_t crc32c(uint32_t crc, const void *data, size_t len);
 
-/* The portable table version, for tests and machines without the instructions. */
-uint32_t crc32c_portable(uint32_t crc, const void *data, size_t len);
-
 #endif

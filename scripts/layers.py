@@ -113,6 +113,7 @@ LIBRARIES = {
     r"zlib\.h": ["wire/compress", "wire/legacy", "store/scan"],
     r"xxhash\.h": ["store/clean/", "broker/coordinator/state_records"],
     r"protobuf-c/|proto/\w+\.pb-c\.h": ["metadata/record", "proto/"],
+    r"isa-l/": ["base/crc32c"],
     r"zookeeper/": ["migrate/zookeeper"],
     r"gssapi/": ["security/"],
     r"pcre2\.h": ["metadata/pattern", "security/"],

@@ -50,10 +50,6 @@ IMPURE_BASE = {"uuid_random", "log_to_stderr",
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
     ("sim/net/events.o", "current"): "whose code runs: sim/net/sim_net.h",
-    ("base/crc32c.o", "table"): "filled once, then constant",
-    ("base/crc32c.o", "table_once"): "guards it",
-    ("base/crc32c.o", "shift_table"): "filled once, then constant",
-    ("base/crc32c.o", "shift_once"): "guards it",
 }
 WRITABLE = (".data", ".bss", ".tdata", ".tbss", "*COM*")
 

@@ -7,7 +7,7 @@
  *
  *     clang -g -O1 -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen -fsanitize=fuzzer,address,undefined \
  *         tests/fuzz/fuzz_wire.c wire/[a-z]*.c build/gen/wire/messages.c base/[a-z]*.c \
- *         -lz -llz4 -lzstd -lsnappy -o fuzz_wire
+ *         -lz -llz4 -lzstd -lsnappy -lisal -o fuzz_wire
  *
  * No corpus is kept: the mutator makes well-formed inputs of every message by itself. The first
  * byte of an input is the kind of target, the next two choose message and version, the rest is

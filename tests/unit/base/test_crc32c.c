@@ -1,6 +1,8 @@
 /* The checksum: known values, and that every way of computing it agrees. */
 #include "base/crc32c.h"
 
+#include <sys/mman.h>
+
 #include "base/prng.h"
 #include "tests/unit/unit.h"
 
@@ -36,7 +38,6 @@ START_TEST(known_values)
     }
     ck_assert_uint_eq(crc32c(0, bytes, 32), 0x113fdb5c);
     ck_assert_uint_eq(crc32c(0, "123456789", 9), 0xe3069283);
-    ck_assert_uint_eq(crc32c_portable(0, "123456789", 9), 0xe3069283);
 }
 END_TEST
 
@@ -44,7 +45,6 @@ START_TEST(nothing_changes_nothing)
 {
     ck_assert_uint_eq(crc32c(0, NULL, 0), 0);
     ck_assert_uint_eq(crc32c(0x1234, NULL, 0), 0x1234);
-    ck_assert_uint_eq(crc32c_portable(0x1234, NULL, 0), 0x1234);
 }
 END_TEST
 
@@ -66,7 +66,6 @@ START_TEST(all_ways_agree)
         uint32_t seed = (uint32_t)prng_next(&p);
         uint32_t expected = slowly(seed, bytes + at, len);
         ck_assert_msg(crc32c(seed, bytes + at, len) == expected, "%zu bytes at %zu", len, at);
-        ck_assert_msg(crc32c_portable(seed, bytes + at, len) == expected, "%zu portable", len);
         size_t cut = (size_t)prng_below(&p, len + 1);
         uint32_t part = crc32c(seed, bytes + at, cut);
         ck_assert_uint_eq(crc32c(part, bytes + at + cut, len - cut), expected);
@@ -86,5 +85,21 @@ START_TEST(one_bit_makes_a_difference)
 }
 END_TEST
 
+/* Sanitizers do not see what the library's assembly reads; pages that must not be read do. */
+START_TEST(nothing_beside_the_bytes_is_read)
+{
+    enum { PAGE = 64 << 10 };
+    uint8_t *all = mmap(NULL, 3 * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    ck_assert(all != MAP_FAILED);
+    uint8_t *page = all + PAGE;
+    ck_assert_int_eq(mprotect(page, PAGE, PROT_READ | PROT_WRITE), 0);
+    memset(page, 7, PAGE);
+    for (size_t len = 0; len < 1200; len++) {
+        ck_assert_uint_eq(crc32c(0, page, len), crc32c(0, page + PAGE - len, len));
+    }
+    munmap(all, 3 * PAGE);
+}
+END_TEST
+
 UNIT_MAIN("crc32c", known_values, nothing_changes_nothing, all_ways_agree,
-          one_bit_makes_a_difference)
+          one_bit_makes_a_difference, nothing_beside_the_bytes_is_read)
