@@ -67,6 +67,9 @@ struct store_log_options {
     /* Recovery does not cut below this offset: when it would have to, the open fails with
      * ERR_CORRUPT and every batch is still in its place. 0: it may cut anywhere. */
     int64_t promised_end;
+    /* Its owner may have begun to empty it: where whole segments are missing it is cut all the
+     * same. */
+    bool maybe_emptied;
     int64_t now_ms;
     const struct log *log; /* NULL: silent */
     /* After a roll: a new segment begins at `base_offset`, and nothing is in it yet. Here the owner

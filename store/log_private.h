@@ -65,6 +65,7 @@ struct store_log {
     int64_t end;
     int64_t recovery_point;
     int64_t promised_end;
+    bool maybe_emptied;
     uint64_t size;
     uint64_t generation;  /* of truncations */
     uint32_t dir_version; /* counts names made in the directory */
@@ -235,6 +236,9 @@ enum err segment_scan(struct store_log *log, struct segment *seg, bool check_crc
 
 /* Checks everything from the segment of `recovery_point` on; finds LEO. */
 enum err log_recover(struct store_log *log, int64_t recovery_point) MUST_USE;
+
+/* The first segment that it reads. */
+uint32_t log_recovery_floor(const struct store_log *log, int64_t recovery_point);
 
 /* Believes the indexes; finds LEO. Recovers the active segment if its end is no batch all the same.
  */

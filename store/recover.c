@@ -74,11 +74,12 @@ static enum err recover_segment(struct store_log *log, uint32_t i, struct segmen
     if (scan.ahead) {
         TRY(cut_ahead(log, &log->segments[i], scan.valid_bytes));
     }
-    if (scan.reason == NULL && log->gapless && !is_last && scan.next_offset < scan.limit) {
+    bool is_hole = scan.reason == NULL && log->gapless && !is_last && scan.next_offset < scan.limit;
+    if (is_hole) {
         scan.reason = "offsets are missing behind the segment";
     }
     *stop = scan.reason != NULL;
-    if (*stop && scan.next_offset < log->promised_end) {
+    if (*stop && scan.next_offset < log->promised_end && !(is_hole && log->maybe_emptied)) {
         log->recovery.reason = scan.reason;
         return ERR_CORRUPT;
     }
@@ -114,11 +115,16 @@ static enum err recover_from(struct store_log *log, uint32_t first, const struct
     return ERR_NONE;
 }
 
+/* A segment that ends at the recovery point may have been the active one at that flush: its batches
+ * are durable, but not its indexes, nor that the room behind it is gone. */
+uint32_t log_recovery_floor(const struct store_log *log, int64_t recovery_point)
+{
+    return log_segment_floor(log, recovery_point - 1);
+}
+
 enum err log_recover(struct store_log *log, int64_t recovery_point)
 {
-    /* Room behind a segment that ends at the recovery point may be back. */
-    int64_t from = recovery_point - (log->config.ahead_bytes > 0 ? 1 : 0);
-    uint32_t first = log_segment_floor(log, from);
+    uint32_t first = log_recovery_floor(log, recovery_point);
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);
     epochs_cut_end(&log->epochs, log->segments[first].base);
@@ -156,7 +162,7 @@ enum err log_trust(struct store_log *log)
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
-    return log_recover(log, log_active(log)->base);
+    return log_recover(log, log_active(log)->base + 1);
 }
 
 /* The epoch list from all batches, when its file cannot be read. */

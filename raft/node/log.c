@@ -27,8 +27,9 @@ enum err node_log_open(struct node *node, int64_t snapshot_end, struct store_err
         .gapless = true,
         .now_ms = net_wall_ms(node->options.loop),
         .log = node->options.log,
-        /* What a snapshot has too is not lost with the log. */
-        .promised_end = node->log.noted > snapshot_end ? node->log.noted : 0,
+        /* Also below a snapshot: a cut there would take along what was synced behind it. */
+        .promised_end = node->log.noted,
+        .maybe_emptied = node->log.noted <= snapshot_end,
     };
     options.config.segment_bytes = node->options.retention.segment_bytes;
     options.config.segment_ms = node->options.retention.segment_ms;

@@ -142,6 +142,7 @@ START_TEST(what_was_promised_is_not_cut)
     ck_assert_int_eq(store_fs_read_file(b.fs, segment_path(), FAR, &before), ERR_NONE);
     b.options.promised_end = 60;
     for (int i = 0; i < 2; i++) { /* it stays so */
+        b.options.maybe_emptied = i == 1;
         ck_assert_int_eq(log_bench_open(&b, false), ERR_CORRUPT);
         ck_assert_ptr_nonnull(strstr(b.why.text, "Nothing was cut"));
         ck_assert_ptr_nonnull(strstr(b.why.text, "wrong checksum"));
@@ -177,6 +178,29 @@ START_TEST(below_the_recovery_point_nothing_is_read)
     ck_assert_uint_eq(store_log_recovery(b.log)->segments_scanned, 1);
     ck_assert_int_eq(store_log_end_offset(b.log), 120);
     ck_assert_int_eq(store_log_latest_epoch(b.log), 4);
+    log_bench_fini(&b);
+}
+END_TEST
+
+/* It was the active one at the flush, so that its indexes were not synced. A time index of zeroes
+ * would make its records as old as 1970. */
+START_TEST(the_segment_that_ends_at_the_recovery_point_gets_new_indexes)
+{
+    static const uint8_t zeroes[12];
+    struct log_bench b;
+    open_new(&b, 1);
+    fill(&b, 1);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+    log_bench_crash(&b, FAULT_CRASH_PROCESS, store_log_recovery_point(b.log));
+    ck_assert_int_eq(store_fs_write_file(b.fs, LOG_BENCH_DIR "/00000000000000000000.timeindex",
+                                         slice_of(zeroes, sizeof zeroes), false),
+                     ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    struct store_retention retention = {
+        .bytes = -1, .ms = 500, .high_watermark = 3, .now_ms = 1100};
+    ck_assert_int_eq(store_log_retain(b.log, &retention, NULL), ERR_NONE);
+    ck_assert_int_eq(store_log_start_offset(b.log), 0);
     log_bench_fini(&b);
 }
 END_TEST
@@ -541,6 +565,7 @@ int main(void)
     tcase_add_test(tc, segments_behind_the_cut_go);
     tcase_add_test(tc, what_was_promised_is_not_cut);
     tcase_add_test(tc, below_the_recovery_point_nothing_is_read);
+    tcase_add_test(tc, the_segment_that_ends_at_the_recovery_point_gets_new_indexes);
     tcase_add_test(tc, clean_and_yet_torn_is_recovered);
     tcase_add_loop_test(tc, broken_side_files_are_rebuilt, 0, 6);
     tcase_add_loop_test(tc, a_recovery_cut_short_leaves_no_snapshot_without_its_index, 0, 2);
