@@ -116,6 +116,8 @@ struct broker {
 
     struct node *node; /* observer of the metadata log */
     struct net_budget *budget;
+    struct net_budget *follower_budget;
+    struct net_bulk *bulk;   /* may be NULL */
     struct acl_guard *guard; /* who may do what; permit.h */
     struct daemon_door *door;
     struct net_server *server;

@@ -59,6 +59,7 @@ struct broker_server {
     struct broker_waiting waiting;
     void (*stopped)(void *arg);
     void *stopped_arg;
+    struct store_files *files; /* answers on other loops hold some, also when the logs are gone */
     struct net_timer farewell;
     struct broker_metrics *metrics; /* NULL: nobody may ask */
     struct broker_console *console;
@@ -129,11 +130,17 @@ static enum err guard_door(struct broker_server *server, struct buf *why)
     return daemon_door_guard(&server->door, broker->settings, &options, why);
 }
 
+/* Followers only fetch: room for a million partitions to be named at once. */
+enum { FOLLOWER_BYTES_TOTAL = 128 << 20 };
+
 static struct net_server *new_net_server(struct broker_server *server)
 {
     struct broker *broker = &server->broker;
     int64_t budget = settings_long(broker->settings, "queued.max.request.bytes");
-    broker->budget = net_budget_new(budget > 0 ? budget : REQUEST_BYTES_TOTAL);
+    budget = budget > 0 ? budget : REQUEST_BYTES_TOTAL;
+    broker->budget = net_budget_new(budget);
+    broker->follower_budget = net_budget_new(min_i64(budget, FOLLOWER_BYTES_TOTAL));
+    broker->bulk = server->options.bulk;
     struct net_server_options options = {
         .log = broker->log,
         .apis = broker_apis,
@@ -141,6 +148,8 @@ static struct net_server *new_net_server(struct broker_server *server)
         .arg = broker,
         .door = &server->door.net,
         .budget = broker->budget,
+        .node_budget = broker->follower_budget,
+        .bulk = broker->bulk,
         .prepare = broker_prepare,
         .loops = server->options.socket_loops,
         .loop_count = server->options.socket_loop_count,
@@ -228,6 +237,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     new_parts(broker);
     TRY(broker_observer_new(broker, options, &server->observer, why));
     broker_replicas_start(broker);
+    server->files = store_files_share(broker_replicas_files(broker));
     broker_cleaner_start(broker);
     if (!broker_dirs_suffice(broker)) {
         return REFUSE(why, ERR_IO, "log.dirs cannot be used; the lines before say why");
@@ -387,8 +397,10 @@ void broker_server_free(struct broker_server *server)
     broker_channel_free(broker->channel);
     broker_publisher_free(broker->publisher);
     net_server_free(broker->server);
+    store_files_free(server->files);
     daemon_door_fini(&server->door);
     net_budget_free(broker->budget);
+    net_budget_free(broker->follower_budget);
     daemon_logins_free(broker->logins);
     daemon_secure_free(broker->secure);
     settings_free(broker->dynamic);

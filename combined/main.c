@@ -21,7 +21,7 @@ static struct net_crew *new_crew(const struct daemon_context *context)
                                                          : system_cores();
     struct net_loop_options options = {
         .log = context->log,
-        .pool_bytes_max = max_size(POOLS_BYTES / (size_t)(count + 1), POOL_BYTES_MIN)};
+        .pool_bytes_max = max_size(POOLS_BYTES / (size_t)(count + count / 2 + 1), POOL_BYTES_MIN)};
     struct net_crew *crew = net_crew_new(&options, count);
     net_crew_start(crew);
     return crew;
@@ -42,6 +42,7 @@ static enum err new_server(const struct daemon_context *context, void **server, 
     struct broker_server_options options = {.loop = context->loop,
                                             .socket_loops = node->crew->loops,
                                             .socket_loop_count = node->crew->count,
+                                            .bulk = &node->crew->bulk,
                                             .fs = context->fs,
                                             .settings = context->settings,
                                             .log = context->log,

@@ -403,7 +403,8 @@ const struct setting settings_server_rows[] = {
          "A producer not heard of for this long is forgotten by its partitions."),
     KNOWN("producer.purgatory.purge.interval.requests", INT, "1000", NULL, READ_ONLY, NULL),
     ACTS("queued.max.request.bytes", LONG, "-1", NULL, READ_ONLY, NULL,
-         "Bytes of requests that wait before no more are read, -1: 512 MiB."),
+         "Bytes of requests that wait before no more are read, -1: 512 MiB. Followers have as much "
+         "again, at most 128 MiB."),
     KNOWN("queued.max.requests", INT, "500", "1..", READ_ONLY, NULL),
     ACTS("quota.window.num", INT, "11", "1..", READ_ONLY, NULL,
          "Samples by which the quotas of clients are counted; at most 32 are."),
@@ -556,11 +557,13 @@ const struct setting settings_server_rows[] = {
     ACTS("socket.listen.backlog.size", INT, "50", "1..", READ_ONLY, NULL,
          "Connections that may wait to be accepted; 1024 by brokers where it is not set."),
     ACTS("socket.receive.buffer.bytes", INT, "102400", NULL, READ_ONLY, NULL,
-         "Receive buffer of an accepted connection; -1: as the system likes."),
+         "Receive buffer of an accepted connection; -1, and for brokers not set: as the system "
+         "likes."),
     ACTS("socket.request.max.bytes", INT, "104857600", "1..", READ_ONLY, NULL,
          "Largest request that is read."),
-    ACTS("socket.send.buffer.bytes", INT, "102400", NULL, READ_ONLY, NULL,
-         "Send buffer of an accepted connection; -1: as the system likes."),
+    ACTS(
+        "socket.send.buffer.bytes", INT, "102400", NULL, READ_ONLY, NULL,
+        "Send buffer of an accepted connection; -1, and for brokers not set: as the system likes."),
     ACTS("ssl.allow.dn.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "A renewed certificate of a listener may have another subject."),
     ACTS("ssl.allow.san.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,

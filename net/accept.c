@@ -49,7 +49,7 @@ static void adopt(void *arg)
 static void hand_to_loop(struct net_listener *listener, int fd, const struct address *peer)
 {
     struct listener_branch *branch = &listener->branches[listener->next_branch];
-    listener->next_branch = (listener->next_branch + 1) % listener->branch_count;
+    listener->next_branch = (listener->next_branch + 1) % listener->client_branches;
     os_socket_set_options(
         fd, (struct os_buffer_sizes){.send_bytes = listener->options.send_buffer_bytes,
                                      .receive_bytes = listener->options.receive_buffer_bytes});

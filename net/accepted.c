@@ -113,7 +113,7 @@ void conn_open(struct listener_branch *branch, int fd, const struct address *pee
     conn->peer_host = address_host(peer);
     bool logs_in = branch->listener->options.login != NULL;
     stream_init(&conn->stream, branch->loop, fd, &conn_ops,
-                logs_in ? &branch->listener->login_limits : &branch->listener->limits);
+                logs_in ? &branch->listener->login_limits : branch->limits);
     conn->is_known = !logs_in;
     login_begin(conn);
     if (branch->listener->options.tls != NULL) {

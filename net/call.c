@@ -3,17 +3,6 @@
 #include "net/client_struct.h"
 #include "net/stream.h"
 
-enum {
-    /* Responses up to this size are copied, so that one that is kept does not hold the shared
-     * buffer that it was read into. */
-    RESPONSE_COPY_BYTES_MAX = 4096
-};
-
-struct net_kept {
-    struct arena arena;
-    struct frame_buf *buf;
-};
-
 /* ---- making and ending ---- */
 
 static void free_call(struct net_call *call)
@@ -60,16 +49,16 @@ static enum err encode(struct net_call *call, const void *request, const struct 
     *bytes = frame_pool_take_buf(&client->loop->pool);
     buf_put_i32(bytes, 0);
     struct wire_header header = {
-        .api_key = call->api,
-        .api_version = call->version,
-        .correlation_id = call->correlation_id,
+        .api_key = call->form.api,
+        .api_version = call->form.version,
+        .correlation_id = call->form.correlation_id,
         .client_id = slice_str(client->client_id),
     };
     TRY(wire_header_encode(&header, bytes));
     if (body != NULL) {
         buf_put_slice(bytes, *body);
     } else {
-        TRY(wire_encode(wire_request(call->api), call->version, request, bytes));
+        TRY(wire_encode(wire_request(call->form.api), call->form.version, request, bytes));
     }
     if (bytes->len - FRAME_SIZE_BYTES > INT32_MAX) {
         return ERR_MESSAGE_TOO_LARGE;
@@ -87,10 +76,11 @@ struct net_call *call_new(struct net_client *client, const struct net_call_args 
     list_init(&call->out.link);
     call->client = client;
     call->out.done = request_sent;
-    call->correlation_id = client->next_correlation_id++ & INT32_MAX;
-    call->api = args->api;
-    call->version = args->version;
-    call->raw = body != NULL;
+    call->form.correlation_id = client->next_correlation_id++ & INT32_MAX;
+    call->form.api = args->api;
+    call->form.version = args->version;
+    call->form.raw = body != NULL;
+    call->form.check = args->check;
     call->done = args->done;
     call->arg = args->arg;
     net_timer_init(&call->timer, client->loop, on_timeout, call);
@@ -104,6 +94,7 @@ struct net_call *call_new(struct net_client *client, const struct net_call_args 
 void net_call_cancel(struct net_call *call)
 {
     call->done = NULL;
+    call->form.raw = true;
     if (!call->sent && call->error == ERR_NONE) {
         free_call(call);
     } /* else it stays, mute, until its response or its end */
@@ -115,8 +106,8 @@ bool call_is_supported(const struct net_call *call)
 {
     const struct net_client *client = call->client;
     return !client->options.api_versions ||
-           (call->version >= net_client_min_version(client, call->api) &&
-            call->version <= net_client_max_version(client, call->api));
+           (call->form.version >= net_client_min_version(client, call->form.api) &&
+            call->form.version <= net_client_max_version(client, call->form.api));
 }
 
 void call_send(struct net_call *call)
@@ -167,25 +158,25 @@ void calls_tell(struct net_client *client)
 
 /* ---- answers ---- */
 
-static void answer(struct net_call *call, struct net_response *raw)
+void call_take_response(struct net_client *client, struct net_response *raw)
 {
+    ASSERT(!list_empty(&client->sent));
+    struct net_call *call = LIST_ENTRY(client->sent.next, struct net_call, link);
+    const char *problem =
+        list_empty(&call->out.link) ? raw->problem : "a response before the end of its request";
+    if (problem != NULL) {
+        call_fail(call, ERR_MALFORMED);
+        client_break(client, STREAM_END_MALFORMED, problem);
+        calls_tell(client);
+        return;
+    }
     net_call_done *done = call->done;
     void *arg = call->arg;
-    const void *response = NULL;
-    if (!call->raw) {
-        const struct wire_message *m = wire_response(call->api);
-        void *decoded = arena_alloc(&raw->arena, wire_size(m));
-        if (wire_decode(m, call->version, raw->body, &raw->arena, decoded) != ERR_NONE) {
-            struct net_client *client = call->client;
-            call_fail(call, ERR_MALFORMED);
-            client_break(client, STREAM_END_MALFORMED, "malformed response");
-            calls_tell(client);
-            return;
-        }
-        response = decoded;
-    }
+    client->answered = true;
     free_call(call);
-    done(arg, ERR_NONE, response, raw);
+    if (done != NULL) {
+        done(arg, ERR_NONE, raw->decoded, raw);
+    }
 }
 
 void call_answered(struct net_client *client, struct slice frame, struct frame_buf *buf)
@@ -196,53 +187,8 @@ void call_answered(struct net_client *client, struct slice frame, struct frame_b
         return;
     }
     struct net_call *call = LIST_ENTRY(client->sent.next, struct net_call, link);
-    struct net_response raw = {0};
-    if (frame.len <= RESPONSE_COPY_BYTES_MAX) {
-        frame = arena_dup(&raw.arena, frame);
-    } else {
-        raw.buf = frame_buf_ref(buf);
-    }
-    struct reader r = reader_of(frame);
-    int32_t correlation_id = -1;
-    if (wire_response_header_decode(&r, call->api, call->version, &correlation_id) != ERR_NONE ||
-        correlation_id != call->correlation_id || !list_empty(&call->out.link)) {
-        call_fail(call, ERR_MALFORMED);
-        client_break(client, STREAM_END_MALFORMED, "not the response that is next");
-        calls_tell(client);
-    } else if (call->done == NULL) {
-        client->answered = true;
-        free_call(call);
-    } else {
-        client->answered = true;
-        raw.body = reader_bytes(&r, reader_left(&r));
-        answer(call, &raw);
-    }
-    if (!raw.taken) {
-        arena_fini(&raw.arena);
-        frame_buf_unref(raw.buf);
-    }
-}
-
-struct slice net_response_body(const struct net_response *raw)
-{
-    return raw->body;
-}
-
-struct net_kept *net_response_take(struct net_response *raw)
-{
-    ASSERT(!raw->taken);
-    struct net_kept *kept = MEM_NEW(struct net_kept);
-    kept->arena = raw->arena;
-    kept->buf = raw->buf;
-    raw->taken = true;
-    return kept;
-}
-
-void net_kept_free(struct net_kept *kept)
-{
-    if (kept != NULL) {
-        arena_fini(&kept->arena);
-        frame_buf_unref(kept->buf);
-        mem_free(kept);
-    }
+    struct net_response raw;
+    response_read(&raw, &call->form, frame, buf);
+    call_take_response(client, &raw);
+    response_fini(&raw);
 }

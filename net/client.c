@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "net/client_struct.h"
+#include "net/loan.h"
 #include "net/stream.h"
 #include "net/tls.h"
 
@@ -90,6 +91,11 @@ static void on_frame(struct stream *s, struct slice frame, struct frame_buf *buf
     call_answered(link_of(s)->client, frame, buf);
 }
 
+static void on_part(struct stream *s)
+{
+    loan_maybe_begin(link_of(s));
+}
+
 static bool may_read(const struct stream *s)
 {
     (void)s;
@@ -144,6 +150,9 @@ static void on_closed(struct stream *s, enum stream_end why, const char *reason)
     struct link *link = link_of(s);
     struct net_client *client = link->client;
     loop_defer_duty(s->loop, free_link, link);
+    if (link->loan != NULL) {
+        loan_cancel(link->loan);
+    }
     if (client == NULL) {
         return;
     }
@@ -186,6 +195,7 @@ static void on_secured(struct stream *s)
 
 static const struct stream_ops link_ops = {
     .frame = on_frame,
+    .part = on_part,
     .secured = on_secured,
     .closed = on_closed,
     .abandoned = on_abandoned,

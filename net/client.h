@@ -7,7 +7,7 @@
 #define NET_CLIENT_H
 
 #include "base/arena.h"
-#include "net/loop.h"
+#include "net/bulk.h"
 #include "wire/wire.h"
 
 struct net_client;
@@ -35,6 +35,7 @@ struct net_client_options {
     int send_buffer_bytes;               /* 0: the system's */
     int receive_buffer_bytes;            /* 0: the system's */
     const struct net_security *security; /* outlives the client; NULL: plain */
+    struct net_bulk *bulk;               /* for large responses; outlives it; may be NULL */
     bool api_versions;                   /* ask for the peer's ranges first on every connection */
     /* An established connection is ready for calls (its ranges are known); may be NULL. */
     void (*on_open)(void *arg);
@@ -85,11 +86,16 @@ int16_t net_client_min_version(const struct net_client *client, int16_t api);
  * ERR_UNSUPPORTED (the peer's ranges do not have the version). */
 typedef void net_call_done(void *arg, enum err e, const void *response, struct net_response *raw);
 
+/* Looks at a decoded response that another loop has read (net_client_options.bulk), there: for what
+ * takes time and needs nothing but the bytes. */
+typedef bool net_call_check(const void *response);
+
 struct net_call_args {
     int16_t api;
     int16_t version;
-    const void *request; /* struct wire_…_request *, encoded before net_call() returns */
-    int64_t timeout_ms;  /* from now until the response, connecting included; <= 0: none */
+    const void *request;   /* struct wire_…_request *, encoded before net_call() returns */
+    int64_t timeout_ms;    /* from now until the response, connecting included; <= 0: none */
+    net_call_check *check; /* may be NULL */
     net_call_done *done;
     void *arg;
 };
@@ -106,6 +112,9 @@ struct net_call *net_client_raw_call(struct net_client *client, const struct net
 void net_call_cancel(struct net_call *call);
 
 /* ---- responses ---- */
+
+/* The call's check was made, and has said yes. */
+bool net_response_is_checked(const struct net_response *raw);
 
 /* The encoded body. */
 struct slice net_response_body(const struct net_response *raw);

@@ -4,6 +4,7 @@
 
 #include "net/client.h"
 #include "net/dial.h"
+#include "net/response.h"
 #include "net/stream_struct.h"
 #include "net/tokens.h"
 
@@ -21,6 +22,7 @@ enum client_state {
 struct link {
     struct stream stream;
     struct net_client *client; /* NULL: the client has let go of it */
+    struct loan *loan;         /* NULL: the socket is here */
 };
 
 enum { CLIENT_FAILURE_MAX = 128 };
@@ -64,22 +66,12 @@ struct net_call {
     struct list link; /* in one of the client's lists */
     struct net_client *client;
     struct output out;
-    int32_t correlation_id;
-    int16_t api;
-    int16_t version;
+    struct response_form form;
     bool sent;           /* given to a connection */
-    bool raw;            /* the response is not decoded */
     net_call_done *done; /* NULL: cancelled */
     void *arg;
     enum err error; /* when failing */
     struct net_timer timer;
-};
-
-struct net_response {
-    struct arena arena;
-    struct frame_buf *buf; /* where the frame lies; NULL: in the arena */
-    struct slice body;
-    bool taken;
 };
 
 /* Makes a connection if there is none. */
@@ -132,5 +124,8 @@ void calls_tell(struct net_client *client);
 
 /* Takes one frame: the response of the first call sent. */
 void call_answered(struct net_client *client, struct slice frame, struct frame_buf *buf);
+
+/* The same when it has been read already. */
+void call_take_response(struct net_client *client, struct net_response *raw);
 
 #endif

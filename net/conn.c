@@ -125,7 +125,7 @@ static void let_in(void *arg)
 {
     struct net_conn *conn = arg;
     conn->is_known = true;
-    conn->stream.limits = &conn->branch->listener->limits;
+    conn->stream.limits = conn->branch->limits;
 }
 
 void conn_is_known(struct net_conn *conn)

@@ -44,6 +44,11 @@ void net_conn_finish(struct net_conn *conn);
  * what was read is handled. A longer time replaces a shorter one. */
 void net_conn_mute(struct net_conn *conn, int64_t ms);
 
+/* The request in hand shows that its peer is another node; to be said with each such request. It
+ * waits behind no client any more: its socket leaves their loops (bulk.h), its requests their line
+ * and their budget. */
+void net_conn_is_a_node(struct net_conn *conn);
+
 bool net_conn_is_closed(const struct net_conn *conn);
 
 /* Calls fn(arg) once when the connection closes for whatever reason; hooks run in the order in

@@ -24,8 +24,15 @@ struct conn_hook {
     void *arg;
 };
 
+/* A move to another branch (transfer.c). */
+struct transfer {
+    struct listener_branch *to;
+    bool has_left;         /* the socket's */
+    struct task_list kept; /* what home has to tell it meanwhile */
+};
+
 struct net_conn {
-    /* ---- for both; never changes ---- */
+    /* ---- for both; only the branch changes, while no loop has the socket ---- */
     struct net_server *server;
     struct listener_branch *branch; /* holds a reference to its listener */
     struct net_loop *home;
@@ -46,10 +53,12 @@ struct net_conn {
     bool freeing;           /* its end is deferred */
 
     /* ---- the requests' ---- */
-    struct list at_home; /* in crowd->conns once there is one */
-    struct list leaving; /* in crowd->leaving */
-    struct list open;    /* slots that handlers have */
-    struct list hooks;   /* conn_hook */
+    struct list at_home;       /* in crowd->conns once there is one */
+    struct list leaving;       /* in crowd->leaving */
+    struct list open;          /* slots that handlers have */
+    struct list hooks;         /* conn_hook */
+    struct transfer *transfer; /* NULL: none is under way */
+    size_t answer_bytes;       /* the average of its last answers */
     void *data;
     char *principal;          /* NULL: nobody in particular */
     uint64_t who;             /* net_conn_who() */
@@ -70,23 +79,26 @@ static inline bool conn_is_busy(const struct net_conn *conn)
 /* ---- from one side to the other: fn(arg) is called there, at once when it is the same loop ----
  */
 
-static inline void conn_tell(struct net_loop *from, struct net_loop *to, net_fn *fn, void *arg)
-{
-    if (from == to) {
-        fn(arg);
-    } else {
-        loop_post_duty(to, fn, arg);
-    }
-}
-
 static inline void conn_tell_socket(struct net_conn *conn, net_fn *fn, void *arg)
 {
-    conn_tell(conn->home, conn->stream.loop, fn, arg);
+    if (conn->transfer != NULL) {
+        task_list_add(&conn->transfer->kept, (struct task){.fn = fn, .arg = arg});
+    } else if (conn->branch->loop == conn->home) {
+        fn(arg);
+    } else {
+        loop_post_duty(conn->branch->loop, fn, arg);
+    }
 }
 
 static inline void conn_tell_home(struct net_conn *conn, net_fn *fn, void *arg)
 {
-    conn_tell(conn->stream.loop, conn->home, fn, arg);
+    if (conn->branch->loop == conn->home) {
+        fn(arg);
+    } else if (conn->branch->of_nodes) {
+        loop_post_duty(conn->home, fn, arg);
+    } else {
+        mailbox_line_up(&conn->home->mailbox, (struct task){.fn = fn, .arg = arg, .duty = true});
+    }
 }
 
 /* ---- the socket's side ---- */

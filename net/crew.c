@@ -4,6 +4,14 @@
 #include "base/mem.h"
 #include "net/loop_struct.h"
 
+/* Less is read and checked in the time that handing it over takes. */
+enum { BULK_FROM_BYTES = 64 << 10 };
+
+static int all_of(const struct net_crew *crew)
+{
+    return crew->count + crew->bulk.count;
+}
+
 static void run(void *arg)
 {
     net_loop_run(arg);
@@ -16,9 +24,11 @@ struct net_crew *net_crew_new(const struct net_loop_options *options, int count)
         return crew;
     }
     crew->count = count;
-    crew->loops = mem_zalloc((size_t)count, sizeof *crew->loops);
-    crew->jobs = mem_zalloc((size_t)count, sizeof *crew->jobs);
-    for (int i = 0; i < count; i++) {
+    crew->bulk = (struct net_bulk){.count = count / 2, .from_bytes = BULK_FROM_BYTES};
+    crew->loops = mem_zalloc((size_t)all_of(crew), sizeof *crew->loops);
+    crew->bulk.loops = crew->loops + count;
+    crew->jobs = mem_zalloc((size_t)all_of(crew), sizeof *crew->jobs);
+    for (int i = 0; i < all_of(crew); i++) {
         crew->loops[i] = net_loop_new(options);
     }
     return crew;
@@ -29,8 +39,8 @@ void net_crew_start(struct net_crew *crew)
     if (crew->count == 0) {
         return;
     }
-    crew->threads = os_threads_new(crew->loops[0]->poll, "network", crew->count);
-    for (int i = 0; i < crew->count; i++) {
+    crew->threads = os_threads_new(crew->loops[0]->poll, "network", all_of(crew));
+    for (int i = 0; i < all_of(crew); i++) {
         crew->jobs[i] = (struct os_job){.fn = run, .arg = crew->loops[i]};
         crew->loops[i]->has_thread = true;
         int error = os_threads_run(crew->threads, &crew->jobs[i]);
@@ -43,11 +53,11 @@ void net_crew_free(struct net_crew *crew)
     if (crew == NULL) {
         return;
     }
-    for (int i = 0; i < crew->count; i++) {
+    for (int i = 0; i < all_of(crew); i++) {
         net_loop_stop(crew->loops[i]);
     }
     os_threads_free(crew->threads);
-    for (int i = 0; i < crew->count; i++) {
+    for (int i = 0; i < all_of(crew); i++) {
         net_loop_free(crew->loops[i]);
     }
     mem_free(crew->jobs);

@@ -2,14 +2,14 @@
  *
  *     crew = net_crew_new(&loop_options, count);
  *     net_crew_start(crew);
- *     … net_server_options.loops = crew->loops, .loop_count = crew->count …
+ *     … net_server_options.loops = crew->loops, .loop_count = crew->count, .bulk = &crew->bulk …
  *     net_server_free(server);
  *     net_crew_free(crew);
  */
 #ifndef NET_CREW_H
 #define NET_CREW_H
 
-#include "net/loop.h"
+#include "net/bulk.h"
 
 struct os_job;
 struct os_threads;
@@ -17,6 +17,7 @@ struct os_threads;
 struct net_crew {
     struct net_loop **loops;
     int count;
+    struct net_bulk bulk;       /* half as many more */
     struct os_threads *threads; /* NULL: none */
     struct os_job *jobs;
 };

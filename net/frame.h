@@ -71,6 +71,14 @@ static inline struct frame_buf *frame_buf_ref(struct frame_buf *buf)
     return buf;
 }
 
+/* It has come to another loop, with all its references. NULL is allowed. */
+static inline void frame_buf_adopt(struct frame_buf *buf, struct frame_pool *pool)
+{
+    if (buf != NULL) {
+        buf->pool = pool;
+    }
+}
+
 /* NULL is allowed. */
 void frame_buf_unref(struct frame_buf *buf);
 

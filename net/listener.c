@@ -27,12 +27,17 @@ struct net_listener_stats net_listener_stats(struct net_listener *listener)
 static void fill_branches(struct net_listener *listener)
 {
     const struct net_server_options *o = &listener->server->options;
-    listener->branch_count = o->loop_count == 0 ? 1 : o->loop_count;
+    int clients = listener->client_branches = o->loop_count == 0 ? 1 : o->loop_count;
+    listener->branch_count = clients + 1 + server_bulk_count(listener->server);
     listener->branches = mem_zalloc((size_t)listener->branch_count, sizeof(struct listener_branch));
     for (int i = 0; i < listener->branch_count; i++) {
         struct listener_branch *branch = &listener->branches[i];
         branch->listener = listener;
-        branch->loop = o->loop_count == 0 ? listener->loop : o->loops[i];
+        branch->loop = i < o->loop_count ? o->loops[i]
+                       : i <= clients    ? listener->loop
+                                         : o->bulk->loops[i - clients - 1];
+        branch->of_nodes = i >= clients;
+        branch->limits = branch->of_nodes ? &listener->node_limits : &listener->limits;
         list_init(&branch->newcomers);
         list_init(&branch->conns);
     }
@@ -43,12 +48,14 @@ static void fill_limits(struct net_listener *listener)
     const struct net_server_options *o = &listener->server->options;
     listener->limits = (struct stream_limits){
         .frame_bytes_max = o->request_bytes_max,
-        .budget = listener->options.unmetered ? NULL : o->budget,
+        .budget = o->budget,
         .idle_ms = listener->options.idle_ms == 0 ? IDLE_MS : listener->options.idle_ms,
         .frame_timeout_ms = o->frame_timeout_ms,
         .stall_timeout_ms = o->stall_timeout_ms,
         .counters = &listener->server->counters,
     };
+    listener->node_limits = listener->limits;
+    listener->node_limits.budget = o->node_budget;
     listener->login_limits = listener->limits;
     if (listener->options.login != NULL) {
         listener->login_limits.frame_bytes_max = listener->options.login->frame_bytes_max;
@@ -185,7 +192,8 @@ static void close_at_home(struct net_listener *listener)
     LIST_EACH(node, &listener->crowd->conns)
     {
         struct net_conn *conn = LIST_ENTRY(node, struct net_conn, at_home);
-        if (conn->branch->listener == listener && conn->stream.loop != listener->loop) {
+        bool is_far = conn->branch->loop != listener->loop || conn->transfer != NULL;
+        if (conn->branch->listener == listener && is_far) {
             net_conn_close(conn);
         }
     }

@@ -8,10 +8,12 @@
 #include "net/held.h"
 #include "net/stream_struct.h"
 
-/* The connections of a listener that live on one loop. */
+/* The connections of a listener that live on one loop: the clients', or the nodes'. */
 struct listener_branch {
     struct net_listener *listener;
     struct net_loop *loop;
+    const struct stream_limits *limits;
+    bool of_nodes;
     /* Touched on `loop` only. */
     struct list newcomers; /* have not sent a request yet, oldest first */
     struct list conns;     /* the others; whose last request is longest ago comes first */
@@ -24,6 +26,7 @@ struct net_listener {
     struct net_listener_options options;
     struct stream_limits limits;       /* of its connections */
     struct stream_limits login_limits; /* until they are logged in */
+    struct stream_limits node_limits;  /* of those that are known as nodes */
     int fd;                            /* -1: stopped */
     int port;
     struct os_watch acceptable;
@@ -31,8 +34,10 @@ struct net_listener {
     struct held held;       /* sockets of those who came too soon */
     int64_t starved_say_ms; /* that there are no descriptors, not before that */
     int64_t limit_say_ms;   /* that a limit is reached */
+    /* Those of clients, that of nodes on `loop`, those of nodes on the server's bulk loops. */
     struct listener_branch *branches;
     int branch_count;
+    int client_branches;
     int next_branch;
 
     struct crowd *crowd; /* the server's; under its lock: */

@@ -1,7 +1,8 @@
 /* The event loop: iterations and signals.
  *
- * An iteration waits for descriptors, runs their callbacks, then the tasks posted, the timers due
- * and the tasks deferred, and last serves the connections that were given something to send. */
+ * An iteration waits for descriptors, runs their callbacks, then the tasks posted, some of the
+ * clients' line, the timers due and the tasks deferred, and last serves the connections that were
+ * given something to send. */
 #include "net/loop.h"
 
 #include "base/mem.h"
@@ -10,6 +11,10 @@
 #include "net/tls.h"
 
 enum { WORK_THREADS = 2, POOL_BYTES_MAX = 64 << 20, POOL_IDLE_MS = 5000 };
+
+/* Of the clients' line in one iteration: so long do other nodes, disks and timers wait for it, and
+ * for one request more. */
+enum { LINE_US_MAX = 1000, LINE_TASKS_MAX = 256 };
 
 struct loop_signal {
     struct list link;
@@ -67,6 +72,14 @@ static void run_timers(struct net_loop *loop)
     }
 }
 
+static void run_line(struct net_loop *loop)
+{
+    int64_t until_us = os_now_us(loop->poll) + LINE_US_MAX;
+    int left = LINE_TASKS_MAX;
+    while (left-- > 0 && mailbox_run_next(&loop->mailbox) && os_now_us(loop->poll) < until_us) {
+    }
+}
+
 /* True if there is nothing to do before something happens. */
 static bool may_sleep(struct net_loop *loop)
 {
@@ -86,6 +99,7 @@ static void iterate(struct net_loop *loop, bool wait)
     os_poll_wait(loop->poll, sleeps);
     loop_entered(loop);
     mailbox_run(&loop->mailbox);
+    run_line(loop);
     run_timers(loop);
     task_list_run(&loop->deferred, &loop->deferred_spare);
     streams_service(loop);

@@ -15,6 +15,13 @@ enum {
     OUT_IOV_MAX = 128              /* pieces of one write */
 };
 
+/* How busy a loop was when one last looked (relief.c). */
+struct loop_strain {
+    int64_t at_ms;
+    int64_t busy_us;
+    bool is_busy;
+};
+
 struct net_loop {
     struct os_poll *poll;
     const struct log *log;
@@ -25,6 +32,7 @@ struct net_loop {
     int64_t turn_us; /* when this iteration found something to do; 0: not yet */
     struct histogram turns;
     _Atomic int64_t busy_us; /* all of them together; any thread */
+    struct loop_strain strain;
     atomic_bool stopped;
     bool has_thread; /* of its own, by net_crew_new() */
     bool freeing;

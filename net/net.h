@@ -2,6 +2,7 @@
  *
  *   loop.h     a loop: time, timers, tasks, blocking work on threads, signals, memory budget
  *   crew.h     loops with threads of their own, for the sockets of a server
+ *   bulk.h     those of them for large messages between nodes
  *   conn.h     what the user of a connection may know about it
  *   server.h   listeners and the dispatch of requests; how a request is answered
  *   client.h   one logical connection to a node, with calls that time out

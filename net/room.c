@@ -92,7 +92,7 @@ static struct net_conn *longest_silent(struct crowd *crowd, const struct net_loo
     LIST_EACH(node, &crowd->listeners)
     {
         struct net_listener *listener = LIST_ENTRY(node, struct net_listener, link);
-        for (int i = 0; i < listener->branch_count && !listener->places.limits.goes_first; i++) {
+        for (int i = 0; i < listener->client_branches && !listener->places.limits.goes_first; i++) {
             if (listener->branches[i].loop == loop) {
                 longest = longer_silent(&listener->branches[i].newcomers, longest);
                 longest = longer_silent(&listener->branches[i].conns, longest);
@@ -168,7 +168,7 @@ static void search_there(void *arg)
         search->found = search->at;
         search->since_ms = conn->stream.active_ms;
     }
-    if (++search->at < listener->branch_count) {
+    if (++search->at < listener->client_branches) {
         loop_post_duty(listener->branches[search->at].loop, search_there, search);
     } else if (search->found >= 0) {
         loop_post_duty(listener->branches[search->found].loop, close_there, search);

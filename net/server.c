@@ -13,10 +13,7 @@ enum {
     IN_FLIGHT_MAX = 8,
     OUTPUT_BYTES_MAX = 4 << 20,
     FRAME_TIMEOUT_MS = 30 * 1000,
-    STALL_TIMEOUT_MS = 30 * 1000,
-    /* Frames up to this size are copied into their request's arena, so that a parked request does
-     * not hold the shared buffer that it was read into. */
-    FRAME_COPY_BYTES_MAX = 4096
+    STALL_TIMEOUT_MS = 30 * 1000
 };
 
 struct net_server *net_server_new(const struct net_server_options *options)
@@ -49,29 +46,38 @@ static void pass(void *crowd)
     crowd_unref(crowd);
 }
 
+static struct net_loop *far_loop(const struct net_server_options *o, int i)
+{
+    return i < o->loop_count ? o->loops[i] : o->bulk->loops[i - o->loop_count];
+}
+
 /* Sockets on other loops may still be about to end, and tasks for them on their way. Their threads
  * go on by themselves; loops without one, as simulations have them, are turned here. */
 static void wait_for_others(struct net_server *server)
 {
     struct crowd *crowd = server->crowd;
     const struct net_server_options *o = &server->options;
+    int count = o->loop_count + server_bulk_count(server);
     bool threads = true;
     LIST_EACH(node, &crowd->conns)
     {
         slots_give_up(LIST_ENTRY(node, struct net_conn, at_home));
     }
-    for (int i = 0; i < o->loop_count; i++) {
+    for (int i = 0; i < count; i++) {
         crowd_send_far(crowd);
-        loop_post_duty(o->loops[i], pass, crowd_ref(crowd));
-        threads = threads && o->loops[i]->has_thread;
+        loop_post_duty(far_loop(o, i), pass, crowd_ref(crowd));
+        threads = threads && far_loop(o, i)->has_thread;
     }
     do {
-        for (int i = 0; i < o->loop_count && !threads; i++) {
-            net_loop_step(o->loops[i], 0);
+        for (int i = 0; i < count && !threads; i++) {
+            net_loop_step(far_loop(o, i), 0);
         }
         mailbox_run(&crowd->home->mailbox);
+        while (mailbox_run_next(&crowd->home->mailbox)) {
+        }
         conns_release(crowd);
     } while (crowd_has_far(crowd, threads));
+    mailbox_run(&crowd->home->mailbox); /* files of the last answers */
 }
 
 void net_server_free(struct net_server *server)
@@ -172,7 +178,7 @@ static void reply_unsupported(struct net_request *req, const struct net_api *api
 
 static void take_frame(struct slot *slot, struct slice frame, struct frame_buf *buf)
 {
-    if (frame.len <= FRAME_COPY_BYTES_MAX) {
+    if (frame.len <= SLOT_COPY_BYTES_MAX) {
         slot->req.frame = arena_dup(&slot->req.arena, frame);
     } else {
         slot->frame = frame_buf_ref(buf);

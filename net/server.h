@@ -10,6 +10,7 @@
 #define NET_SERVER_H
 
 #include "base/arena.h"
+#include "net/bulk.h"
 #include "net/conn.h"
 #include "wire/wire.h"
 
@@ -143,14 +144,16 @@ struct net_server_options {
     struct net_loop **loops; /* connections go round these; they outlive the server. NULL: they
                                 stay on the loop of their listener */
     int loop_count;
+    struct net_bulk *bulk;     /* for nodes, beside `loops`; outlives the server; may be NULL */
     struct net_budget *budget; /* frames and what they decode to; NULL: unbounded */
-    int32_t request_bytes_max; /* socket.request.max.bytes; default 100 MiB */
-    int in_flight_max;         /* requests of one connection being handled; default 8 */
-    size_t output_bytes_max;   /* encoded responses queued before reading pauses; default 4 MiB */
-    int64_t frame_timeout_ms;  /* from a request's first byte to its last, and the same again for
-                                  each MiB that has come: announcing much earns no time; also the
-                                  longest silence between two of its bytes; default 30,000 */
-    int64_t stall_timeout_ms;  /* a peer that takes no byte of a response; default 30,000 */
+    struct net_budget *node_budget; /* the same for nodes: net_conn_is_a_node() */
+    int32_t request_bytes_max;      /* socket.request.max.bytes; default 100 MiB */
+    int in_flight_max;              /* requests of one connection being handled; default 8 */
+    size_t output_bytes_max;  /* encoded responses queued before reading pauses; default 4 MiB */
+    int64_t frame_timeout_ms; /* from a request's first byte to its last, and the same again for
+                                 each MiB that has come: announcing much earns no time; also the
+                                 longest silence between two of its bytes; default 30,000 */
+    int64_t stall_timeout_ms; /* a peer that takes no byte of a response; default 30,000 */
 };
 
 struct net_server *net_server_new(const struct net_server_options *options);
@@ -229,9 +232,7 @@ struct net_listener_options {
     const char *host;              /* NULL or "": every address */
     int port;                      /* 0: the system chooses */
     struct net_server *server;
-    bool unmetered; /* not under the server's budget: for the nodes of the cluster, whose
-                       fetches must get through to end what holds the budget */
-    int backlog;    /* default 128 */
+    int backlog; /* default 128 */
     struct net_connection_limits limits;
     int64_t idle_ms;          /* connections.max.idle.ms; default 600,000; < 0: never */
     bool paused;              /* accept nothing before net_listener_open() */

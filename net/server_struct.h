@@ -19,6 +19,11 @@ struct net_server {
     _Atomic int64_t closed_stalled;
 };
 
+static inline int server_bulk_count(const struct net_server *server)
+{
+    return server->options.bulk == NULL ? 0 : server->options.bulk->count;
+}
+
 /* Takes one frame of `conn`: decodes it and calls its handler. */
 void server_dispatch(struct net_conn *conn, struct slice frame, struct frame_buf *buf);
 

@@ -8,6 +8,8 @@
 #include "net/output.h"
 #include "net/stream.h"
 
+enum { ANSWERS_AVERAGED = 8 };
+
 static void slot_sent(struct output *out, bool sent);
 
 struct slot *slot_new(struct net_conn *conn)
@@ -16,6 +18,7 @@ struct slot *slot_new(struct net_conn *conn)
     slot->req.conn = conn;
     slot->req.loop = conn->home;
     slot->req.server = conn->server;
+    slot->budget = conn->stream.limits->budget;
     slot->out.done = slot_sent;
     slot->out.loop = conn->stream.loop;
     slot->out.home = conn->home;
@@ -26,11 +29,6 @@ struct slot *slot_new(struct net_conn *conn)
     return slot;
 }
 
-static struct net_budget *budget_of(const struct slot *slot)
-{
-    return slot->req.conn->stream.limits->budget;
-}
-
 /* Most requests are small, and cheaper to leave out than to count. */
 enum { CHARGED_FROM_BYTES = 16 << 10 };
 
@@ -39,19 +37,25 @@ void slot_charge(struct slot *slot)
     ASSERT(slot->charged == 0);
     if (slot->req.arena.total >= CHARGED_FROM_BYTES) {
         slot->charged = slot->req.arena.total;
-        budget_charge(budget_of(slot), slot->charged);
+        budget_charge(slot->budget, slot->charged);
     }
+}
+
+static void drop_frame(void *arg)
+{
+    struct slot *slot = arg;
+    frame_buf_unref(slot->frame);
+    slot->frame = NULL;
 }
 
 static void free_request(struct slot *slot)
 {
     if (slot->charged > 0) {
-        budget_release(budget_of(slot), slot->charged);
+        budget_release(slot->budget, slot->charged);
         slot->charged = 0;
     }
     arena_fini(&slot->req.arena);
-    frame_buf_unref(slot->frame);
-    slot->frame = NULL;
+    drop_frame(slot);
 }
 
 static void free_slot(struct slot *slot)
@@ -130,9 +134,11 @@ void slot_complete(struct slot *slot, bool silent)
 {
     struct net_conn *conn = slot->req.conn;
     ASSERT(!list_empty(&slot->open_link));
+    size_t bytes = silent ? 0 : output_len(&slot->out);
+    conn->answer_bytes = (conn->answer_bytes * (ANSWERS_AVERAGED - 1) + bytes) / ANSWERS_AVERAGED;
     if (slot->entered) {
         struct net_door *door = conn->server->options.door;
-        door->leave(door, &slot->req, silent ? 0 : output_len(&slot->out));
+        door->leave(door, &slot->req, bytes);
     }
     list_remove(&slot->open_link);
     slot->silent = silent;
@@ -140,16 +146,22 @@ void slot_complete(struct slot *slot, bool silent)
     conn_let_go(conn);
 }
 
-static void unref_frame(void *arg)
-{
-    frame_buf_unref(arg);
-}
-
 void slot_drop_frame(struct slot *slot)
 {
-    struct frame_buf *frame = slot->frame;
-    slot->frame = NULL;
-    conn_tell_socket(slot->req.conn, unref_frame, frame);
+    if (slot->req.frame.len > SLOT_COPY_BYTES_MAX) {
+        conn_tell_socket(slot->req.conn, drop_frame, slot);
+    }
+}
+
+void slots_follow_stream(struct net_conn *conn)
+{
+    ASSERT(list_empty(&conn->sending));
+    LIST_EACH(node, &conn->slots)
+    {
+        struct slot *slot = LIST_ENTRY(node, struct slot, link);
+        slot->out.loop = conn->stream.loop;
+        frame_buf_adopt(slot->frame, &conn->stream.loop->pool);
+    }
 }
 
 void slots_drop_ready(struct net_conn *conn)

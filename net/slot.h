@@ -9,6 +9,10 @@
 
 #include "net/stream_struct.h"
 
+/* Frames up to this size are copied into their request's arena, so that a parked request does not
+ * hold the shared buffer that it was read into. */
+enum { SLOT_COPY_BYTES_MAX = 4096 };
+
 enum slot_state {
     SLOT_OPEN,   /* the handler has it */
     SLOT_READY,  /* answered; waits for those before it */
@@ -26,7 +30,8 @@ struct slot {
     bool entered;              /* through the server's door, which it has to leave by */
     struct output out;         /* the response */
     size_t weight;             /* counted in conn->queued_bytes */
-    struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena */
+    struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; the socket's */
+    struct net_budget *budget; /* of the connection when it came */
     size_t charged;            /* to the budget, for the arena */
     net_fn *on_close;
     void *on_close_arg;
@@ -49,6 +54,9 @@ void slot_complete(struct slot *slot, bool silent);
 
 /* The frame is needed no more. On the requests' side. */
 void slot_drop_frame(struct slot *slot);
+
+/* The stream has come to another loop. On the socket's side. */
+void slots_follow_stream(struct net_conn *conn);
 
 /* The connection is closed: the hooks of open slots are called. On the requests' side. */
 void slots_call_hooks(struct net_conn *conn);

@@ -17,22 +17,74 @@ static void on_input(void *arg);
 static void on_writable(void *arg);
 static void on_timer(void *arg);
 
-void stream_init(struct stream *s, struct net_loop *loop, int fd, const struct stream_ops *ops,
-                 const struct stream_limits *limits)
+void stream_init_detached(struct stream *s, int fd, const struct stream_ops *ops,
+                          const struct stream_limits *limits)
 {
-    *s = (struct stream){.loop = loop, .fd = fd, .ops = ops, .limits = limits};
-    list_add_tail(&loop->streams, &s->link);
+    *s = (struct stream){.fd = fd, .ops = ops, .limits = limits, .detached = true};
+    list_init(&s->link);
     list_init(&s->service_link);
     list_init(&s->hungry_link);
     output_queue_init(&s->out);
+}
+
+static void join_loop(struct stream *s, struct net_loop *loop)
+{
+    ASSERT(s->detached);
+    s->detached = false;
+    s->loop = loop;
+    list_add_tail(&loop->streams, &s->link);
     os_watch_init(&s->input, loop->poll, on_input, s);
     os_watch_init(&s->writable, loop->poll, on_writable, s);
-    os_watch_start(&s->input, fd, OS_READ);
+    os_watch_start(&s->input, s->fd, OS_READ);
     s->mode = READ_ON;
     s->active_ms = net_now_ms(loop);
     net_timer_init(&s->timer, loop, on_timer, s);
-    if (limits->idle_ms > 0) {
-        net_timer_set(&s->timer, limits->idle_ms);
+    if (s->limits->idle_ms > 0) {
+        net_timer_set(&s->timer, s->limits->idle_ms);
+    }
+}
+
+void stream_init(struct stream *s, struct net_loop *loop, int fd, const struct stream_ops *ops,
+                 const struct stream_limits *limits)
+{
+    stream_init_detached(s, fd, ops, limits);
+    join_loop(s, loop);
+}
+
+void stream_attach(struct stream *s, struct net_loop *loop)
+{
+    join_loop(s, loop);
+    frame_buf_adopt(s->in.buf, &loop->pool);
+    frame_buf_adopt(s->in.held, &loop->pool);
+    s->frame_ms = s->active_ms;
+    s->heard_ms = s->active_ms;
+    stream_touch(s);
+}
+
+bool stream_may_detach(const struct stream *s)
+{
+    return !stream_is_over(s) && !s->ended && list_empty(&s->out.list) && !stream_has_sealed(s);
+}
+
+void stream_detach(struct stream *s)
+{
+    s->detached = true;
+    os_watch_stop(&s->input);
+    os_watch_stop(&s->writable);
+    net_timer_stop(&s->timer);
+    list_remove(&s->link);
+    list_remove(&s->service_link);
+    list_remove(&s->hungry_link);
+}
+
+void stream_hand_on(struct stream *from, struct stream *to)
+{
+    ASSERT(from->detached);
+    ASSERT(to->detached);
+    to->in = from->in;
+    from->in = (struct input){0};
+    if (from->tls != NULL) {
+        stream_tls_hand_on(from, to);
     }
 }
 
@@ -41,17 +93,14 @@ void stream_close(struct stream *s, enum stream_end why, const char *reason)
     if (stream_is_closed(s)) {
         return;
     }
-    os_watch_stop(&s->input);
-    os_watch_stop(&s->writable);
-    net_timer_stop(&s->timer);
-    if (s->tls != NULL) {
-        stream_tls_close(s);
+    if (!s->detached) {
+        stream_detach(s);
+        if (s->tls != NULL) {
+            stream_tls_close(s);
+        }
+        os_close(s->fd);
     }
-    os_close(s->fd);
     s->fd = -1;
-    list_remove(&s->link);
-    list_remove(&s->service_link);
-    list_remove(&s->hungry_link);
     input_fini(&s->in);
     warm_forget(s);
     while (!list_empty(&s->out.list)) {
@@ -352,7 +401,14 @@ static void read_turns(struct stream *s)
 {
     s->writes_later = true;
     for (int turn = 0; turn < READ_TURNS_MAX; turn++) {
-        if (!may_take(s) || goes_hungry(s) || input_read(s) != INPUT_MORE) {
+        if (!may_take(s) || goes_hungry(s)) {
+            break;
+        }
+        enum input_status status = input_read(s);
+        if (s->in.buf != NULL && s->ops->part != NULL) {
+            s->ops->part(s);
+        }
+        if (status != INPUT_MORE || s->detached) {
             break;
         }
     }

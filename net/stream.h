@@ -34,6 +34,22 @@ void stream_end(struct stream *s);
 /* Once; a second call does nothing. */
 void stream_close(struct stream *s, enum stream_end why, const char *reason);
 
+/* ---- from loop to loop ----
+ *
+ * A detached stream neither reads nor writes, and its time stands still. What is sent waits. It is
+ * closed only when it has handed its socket on, which stays open then. */
+
+/* Is it open, with nothing on its way out? */
+bool stream_may_detach(const struct stream *s);
+void stream_detach(struct stream *s);
+void stream_attach(struct stream *s, struct net_loop *loop);
+
+void stream_init_detached(struct stream *s, int fd, const struct stream_ops *ops,
+                          const struct stream_limits *limits);
+
+/* Both are detached, and of one socket: `to` goes on with its TLS and with what was read. */
+void stream_hand_on(struct stream *from, struct stream *to);
+
 /* For the loop. */
 void streams_service(struct net_loop *loop);
 void streams_close_all(struct net_loop *loop);

@@ -42,6 +42,8 @@ struct stream_ops {
     /* A complete frame, without its size. It lies in `buf`; who wants it longer than the call takes
      * a reference. May close the stream. */
     void (*frame)(struct stream *s, struct slice frame, struct frame_buf *buf);
+    /* A frame has come in part; the owner may detach the stream. May be NULL. */
+    void (*part)(struct stream *s);
     /* Called once; the descriptor is closed, the output dropped. `reason` is for people. The memory
      * of the stream must stay until the deferred tasks run. */
     void (*closed)(struct stream *s, enum stream_end why, const char *reason);
@@ -119,6 +121,7 @@ struct stream {
     const char *fault;        /* why it has to be closed, for people; NULL: it has not */
     enum stream_end fault_end;
     enum read_mode mode;
+    bool detached;     /* no loop looks after the socket for it */
     bool muted;        /* reads no further than to the end of a frame that has begun */
     bool writes_later; /* inside a function that writes at its end */
     bool ended;        /* nothing more is sent, and what comes is thrown away */
@@ -157,7 +160,7 @@ static inline bool stream_is_over(const struct stream *s)
 /* Looks at the stream at the end of the iteration: sends, reads on. */
 static inline void stream_touch(struct stream *s)
 {
-    if (!stream_is_closed(s) && list_empty(&s->service_link)) {
+    if (!stream_is_closed(s) && !s->detached && list_empty(&s->service_link)) {
         list_add_tail(&s->loop->service, &s->service_link);
     }
 }

@@ -23,15 +23,20 @@ void task_list_fini(struct task_list *list)
     *list = (struct task_list){0};
 }
 
+static void clear(struct task_list *list)
+{
+    list->len = 0;
+    if (list->cap > TASKS_KEPT) {
+        task_list_fini(list);
+    }
+}
+
 static void run_all(struct task_list *list)
 {
     for (size_t i = 0; i < list->len; i++) {
         list->tasks[i].fn(list->tasks[i].arg);
     }
-    list->len = 0;
-    if (list->cap > TASKS_KEPT) {
-        task_list_fini(list);
-    }
+    clear(list);
 }
 
 bool task_list_run(struct task_list *list, struct task_list *spare)
@@ -79,31 +84,51 @@ void mailbox_init(struct mailbox *box, struct os_poll *poll)
 {
     *box = (struct mailbox){.poll = poll};
     pthread_mutex_init(&box->lock, NULL);
+    pthread_rwlock_init(&box->waking, NULL);
 }
 
 void mailbox_fini(struct mailbox *box)
 {
+    pthread_rwlock_wrlock(&box->waking);
+    pthread_rwlock_unlock(&box->waking);
+    pthread_rwlock_destroy(&box->waking);
     pthread_mutex_destroy(&box->lock);
+    task_list_fini(&box->line);
+    task_list_fini(&box->front);
     task_list_fini(&box->tasks);
     task_list_fini(&box->taken);
 }
 
-void mailbox_post(struct mailbox *box, struct task task)
+static void post(struct mailbox *box, struct task_list *list, struct task task)
 {
     pthread_mutex_lock(&box->lock);
-    task_list_add(&box->tasks, task);
-    if (box->sleeping) {
-        box->sleeping = false;
-        /* Inside the lock, as the owner may free the mailbox once it has run the task. */
-        os_poll_wake(box->poll);
+    task_list_add(list, task);
+    if (!box->sleeping) {
+        pthread_mutex_unlock(&box->lock);
+        return;
     }
-    pthread_mutex_unlock(&box->lock);
+    box->sleeping = false;
+    pthread_rwlock_rdlock(&box->waking);
+    pthread_mutex_unlock(&box->lock); /* who wakes finds it free */
+    os_poll_wake(box->poll);
+    pthread_rwlock_unlock(&box->waking);
+}
+
+void mailbox_post(struct mailbox *box, struct task task)
+{
+    post(box, &box->tasks, task);
+}
+
+void mailbox_line_up(struct mailbox *box, struct task task)
+{
+    ASSERT(task.duty);
+    post(box, &box->line, task);
 }
 
 bool mailbox_sleep(struct mailbox *box)
 {
     pthread_mutex_lock(&box->lock);
-    box->sleeping = box->tasks.len == 0;
+    box->sleeping = box->tasks.len == 0 && box->line.len == 0 && box->front_at == box->front.len;
     bool sleeping = box->sleeping;
     pthread_mutex_unlock(&box->lock);
     return sleeping;
@@ -128,8 +153,29 @@ void mailbox_run(struct mailbox *box)
     box->taken = now;
 }
 
+bool mailbox_run_next(struct mailbox *box)
+{
+    if (box->front_at == box->front.len) {
+        struct task_list used = box->front;
+        clear(&used);
+        pthread_mutex_lock(&box->lock);
+        box->front = box->line;
+        box->line = used;
+        pthread_mutex_unlock(&box->lock);
+        box->front_at = 0;
+    }
+    if (box->front.len == 0) {
+        return false;
+    }
+    struct task task = box->front.tasks[box->front_at++];
+    task.fn(task.arg);
+    return true;
+}
+
 void mailbox_run_duties(struct mailbox *box)
 {
+    while (mailbox_run_next(box)) {
+    }
     struct task_list now = take_all(box);
     task_list_run_duties(&now);
 }

@@ -245,6 +245,15 @@ void stream_secure(struct stream *s, struct tls *tls, const char *host)
     }
 }
 
+void stream_tls_hand_on(struct stream *from, struct stream *to)
+{
+    ASSERT(from->tls->ready);
+    to->tls = from->tls;
+    from->tls = NULL;
+    to->tls->stream = to;
+    BIO_set_data(SSL_get_rbio(to->tls->session), to);
+}
+
 bool stream_tls_is_halfway(const struct stream *s)
 {
     return s->tls->ready && SSL_in_init(s->tls->session);

@@ -52,6 +52,9 @@ void tls_method_free(struct bio_method_st *method);
 /* The stream's bytes are those of a TLS session from now on. `host`: of a client, which begins. */
 void stream_secure(struct stream *s, struct tls *tls, const char *host);
 
+/* The session goes on as that of another stream of the same socket; after the handshake. */
+void stream_tls_hand_on(struct stream *from, struct stream *to);
+
 /* Frees it; tells the peer first if that can be done at once. The descriptor is still open. */
 void stream_tls_close(struct stream *s);
 

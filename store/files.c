@@ -10,6 +10,7 @@
 
 struct store_files {
     const struct store_fs *fs;
+    int owners;
     pthread_mutex_t lock; /* guards everything below and the fields of all files */
     struct list idle;     /* open, not pinned; least recently used first */
     uint32_t open_max;
@@ -39,15 +40,22 @@ struct store_files *store_files_new(const struct store_fs *fs, uint32_t open_max
 {
     struct store_files *files = MEM_NEW(struct store_files);
     files->fs = fs;
+    files->owners = 1;
     files->open_max = open_max;
     list_init(&files->idle);
     pthread_mutex_init(&files->lock, NULL);
     return files;
 }
 
+struct store_files *store_files_share(struct store_files *files)
+{
+    files->owners++;
+    return files;
+}
+
 void store_files_free(struct store_files *files)
 {
-    if (files == NULL) {
+    if (files == NULL || --files->owners > 0) {
         return;
     }
     ASSERT(files->file_count == 0);

@@ -19,7 +19,10 @@ struct store_file;
  * be open for a while. `fs` must outlive it. */
 struct store_files *store_files_new(const struct store_fs *fs, uint32_t open_max);
 
-/* Every file must have been dropped and unpinned before (asserted). */
+/* One more owner, who calls store_files_free(), too. On the thread of the first. */
+struct store_files *store_files_share(struct store_files *files);
+
+/* Before the last owner does, every file must have been dropped and unpinned (asserted). */
 void store_files_free(struct store_files *files);
 
 const struct store_fs *store_files_fs(const struct store_files *files);

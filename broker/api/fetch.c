@@ -415,6 +415,15 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
     return fetch;
 }
 
+/* Without ACLs anybody may fetch as a follower, but shall not go before other clients for that. */
+static bool comes_from_a_broker(const struct fetch *fetch)
+{
+    const struct broker *broker = fetch->broker;
+    return fetch_is_follower(fetch) &&
+           strcmp(net_conn_listener(fetch->req->conn), broker->inter_broker_listener) == 0 &&
+           metadata_broker(broker->image, fetch->session->replica_id) != NULL;
+}
+
 static void refuse(struct net_request *req, enum err error)
 {
     struct wire_fetch_response response;
@@ -434,6 +443,9 @@ void broker_api_fetch(void *arg, struct net_request *req)
         return;
     }
     struct fetch *fetch = fetch_new(broker, req, session);
+    if (comes_from_a_broker(fetch)) {
+        net_conn_is_a_node(req->conn);
+    }
     int32_t wait_ms = request->max_wait_ms;
     bool closing = request->session_epoch < 0 && request->session_id != 0;
     bool ready = read_all(fetch, true) || wait_ms <= 0 || closing || session->count == 0;

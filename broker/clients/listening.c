@@ -115,12 +115,13 @@ static struct net_connection_limits limits_of(const struct broker *broker,
     return limits;
 }
 
-/* Kafka's 50 are too few for those who come back to a broker that has begun again: whoever finds no
- * place asks again after a second. So they count only where somebody has chosen them. */
-static int backlog_of(const struct settings *settings)
+/* Some of Kafka's defaults count only where somebody has chosen them. A backlog of 50 is too short
+ * for those who come back to a broker that has begun again: whoever finds no place asks again after
+ * a second. Buffers of 100 KB cut a large batch into ten reads, and keep the system from fitting
+ * them to the link. */
+static int chosen_or(const struct settings *settings, const char *name, int ours)
 {
-    static const char name[] = "socket.listen.backlog.size";
-    return settings_is_set(settings, name) ? settings_int(settings, name) : BACKLOG;
+    return settings_is_set(settings, name) ? settings_int(settings, name) : ours;
 }
 
 static enum err bind_socket(struct broker *broker, const struct broker_listening *all,
@@ -135,10 +136,10 @@ static enum err bind_socket(struct broker *broker, const struct broker_listening
         .server = broker->server,
         .paused = true, /* until unfenced: before, this broker could only mislead clients */
         .limits = limits_of(broker, all, l),
-        .backlog = backlog_of(settings),
+        .backlog = chosen_or(settings, "socket.listen.backlog.size", BACKLOG),
         .idle_ms = settings_long(settings, "connections.max.idle.ms"),
-        .send_buffer_bytes = settings_int(settings, "socket.send.buffer.bytes"),
-        .receive_buffer_bytes = settings_int(settings, "socket.receive.buffer.bytes")};
+        .send_buffer_bytes = chosen_or(settings, "socket.send.buffer.bytes", 0),
+        .receive_buffer_bytes = chosen_or(settings, "socket.receive.buffer.bytes", 0)};
     TRY(daemon_secure_listener(broker->secure, l->name, &options.tls, why));
     TRY(daemon_logins_listener(broker->logins, l->name, &options.login, why));
     struct net_error error;

@@ -48,7 +48,12 @@ static void call(struct far_broker *b, int16_t api, int16_t version, const void 
                  net_call_done *done)
 {
     b->call = broker_peers_call(b->far->peers, b->id,
-                                &(struct net_call_args){api, version, request, ANSWER_MS, done, b});
+                                &(struct net_call_args){.api = api,
+                                                        .version = version,
+                                                        .request = request,
+                                                        .timeout_ms = ANSWER_MS,
+                                                        .done = done,
+                                                        .arg = b});
     if (b->call == NULL) {
         forget(b);
     }

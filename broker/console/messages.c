@@ -120,9 +120,13 @@ static void answer(struct look *look)
 static void ask_leader(struct look *look, int16_t api, int16_t version, const void *request,
                        net_call_done *done)
 {
-    look->call =
-        broker_peers_call(look->console->peers, look->leader,
-                          &(struct net_call_args){api, version, request, ANSWER_MS, done, look});
+    look->call = broker_peers_call(look->console->peers, look->leader,
+                                   &(struct net_call_args){.api = api,
+                                                           .version = version,
+                                                           .request = request,
+                                                           .timeout_ms = ANSWER_MS,
+                                                           .done = done,
+                                                           .arg = look});
     if (look->call == NULL) {
         refuse(look, NET_HTTP_UNAVAILABLE, "The broker that leads the partition is not there.");
     }

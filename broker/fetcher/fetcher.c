@@ -66,6 +66,7 @@ static void send_request(void *arg)
                                      .version = FETCH_VERSION,
                                      .request = &request,
                                      .timeout_ms = request.max_wait_ms + FETCH_TIMEOUT_SLACK_MS,
+                                     .check = fetch_response_has_good_crcs,
                                      .done = on_response,
                                      .arg = source};
         source->in_flight = true;
@@ -100,7 +101,6 @@ static void back_off(struct fetch_source *source)
 
 static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
 {
-    (void)raw;
     struct fetch_source *source = arg;
     bool of_hurried = source->hurried; /* answers come in the order of their requests */
     source->hurried = false;
@@ -111,7 +111,8 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     if (of_hurried) {
         /* What is wrong with it is wrong with the next one, too. */
         if (e == ERR_NONE) {
-            fetch_response_apply(source, response, source->requests - 1);
+            fetch_response_apply(source, response, source->requests - 1,
+                                 net_response_is_checked(raw));
         }
         return;
     }
@@ -124,7 +125,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     }
     source->backoff_ms = 0;
     source->answered = true;
-    fetch_response_apply(source, response, source->requests);
+    fetch_response_apply(source, response, source->requests, net_response_is_checked(raw));
     want_source(source);
 }
 
@@ -217,6 +218,7 @@ static void connect_source(struct fetch_source *source)
                                              .client_id = client_id,
                                              .log = broker->log,
                                              .security = broker->to_brokers,
+                                             .bulk = broker->bulk,
                                              .on_closed = on_closed,
                                              .arg = source};
         source->client = net_client_new(broker->loop, &options);

@@ -93,9 +93,12 @@ bool fetch_partition_maybe_pause(struct fetch_partition *p);
 bool fetch_request_build(struct fetch_source *source, struct arena *arena,
                          struct wire_fetch_request *out);
 
-/* fetcher_response.c: uses what the leader answered to that request. */
+/* fetcher_response.c: uses what the leader answered to that request. `crcs_good`: that is known. */
 void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_response *response,
-                          uint64_t request);
+                          uint64_t request, bool crcs_good);
+
+/* Of all its whole batches. Any thread. */
+net_call_check fetch_response_has_good_crcs;
 
 /* fetcher_range.c: our offset is not in the leader's log: ask for its range and cut or restart. */
 void fetch_partition_resolve(struct fetch_partition *p);

@@ -8,8 +8,37 @@
 
 #define RESPONSE_PARTITION struct wire_fetch_response_responses_partitions
 
+static enum err check_crcs(struct slice records)
+{
+    struct wire_batches it = wire_batches_of(records);
+    for (;;) {
+        struct wire_batch batch;
+        bool got;
+        TRY(wire_batch_next(&it, &batch, &got));
+        if (!got) {
+            return ERR_NONE;
+        }
+        TRY(wire_batch_check_crc(&batch));
+    }
+}
+
+bool fetch_response_has_good_crcs(const void *decoded)
+{
+    const struct wire_fetch_response *response = decoded;
+    for (int t = 0; t < response->responses_count; t++) {
+        const struct wire_fetch_response_responses *topic = &response->responses[t];
+        for (int i = 0; i < topic->partitions_count; i++) {
+            if (check_crcs(topic->partitions[i].records) != ERR_NONE) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 /* Walks the whole batches in `records` (the last one may be cut off by the byte limit) and checks
- * what a broken leader or wire could have done to them. `*len` is where the whole ones end. */
+ * what a broken leader or wire could have done outside of their CRCs. `*len` is where the whole
+ * ones end. */
 static enum err check_batches(const struct replica *r, struct slice records, size_t *len)
 {
     int64_t next = r->part.log_end_offset;
@@ -25,7 +54,6 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
         if (batch.base_offset < next || batch.leader_epoch > r->part.state.leader_epoch) {
             return ERR_CORRUPT_MESSAGE;
         }
-        TRY(wire_batch_check_crc(&batch));
         next = wire_batch_last_offset(&batch) + 1;
     }
 }
@@ -157,7 +185,7 @@ static void count_throttled(struct fetch_partition *p, int64_t bytes)
 }
 
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,
-                            const RESPONSE_PARTITION *answer, uint64_t request)
+                            const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
 {
     struct replica *r = broker_replica(source->broker, topic_id, answer->partition_index);
     struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
@@ -169,7 +197,8 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
         take_error(p, error);
         return;
     }
-    enum err e = take_answer(p, answer);
+    enum err e = crcs_good ? ERR_NONE : check_crcs(answer->records);
+    e = e == ERR_NONE ? take_answer(p, answer) : e;
     if (e == ERR_NONE) {
         p->backoff_ms = 0;
         count_throttled(p, (int64_t)answer->records.len);
@@ -198,7 +227,7 @@ static void apply_session(struct fetch_source *source, const struct wire_fetch_r
 }
 
 void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_response *response,
-                          uint64_t request)
+                          uint64_t request, bool crcs_good)
 {
     if (request == source->requests) {
         apply_session(source, response);
@@ -206,7 +235,7 @@ void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_r
     for (int t = 0; t < response->responses_count; t++) {
         const struct wire_fetch_response_responses *topic = &response->responses[t];
         for (int i = 0; i < topic->partitions_count; i++) {
-            apply_partition(source, topic->topic_id, &topic->partitions[i], request);
+            apply_partition(source, topic->topic_id, &topic->partitions[i], request, crcs_good);
         }
     }
     if (source->session_id == FETCH_NO_SESSION) {

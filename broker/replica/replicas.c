@@ -551,6 +551,11 @@ static void free_preferences(struct map *map)
     map_fini(map);
 }
 
+struct store_files *broker_replicas_files(const struct broker *broker)
+{
+    return broker->replicas->files;
+}
+
 void broker_replicas_free(struct broker *broker)
 {
     struct broker_replicas *replicas = broker->replicas;

@@ -15,6 +15,9 @@ struct histogram;
  * directories; one that cannot be read fails. */
 void broker_replicas_start(struct broker *broker);
 
+/* The open files of all logs. */
+struct store_files *broker_replicas_files(const struct broker *broker);
+
 /* Follows the difference of two published images. The first call (from the empty image) has the
  * directories looked through and every log of this broker opened, and recovered if it was not
  * closed cleanly, on threads. */

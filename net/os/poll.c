@@ -116,7 +116,8 @@ struct event_base *os_poll_base(struct os_poll *poll)
 
 void os_poll_wait(struct os_poll *poll, bool wait)
 {
-    event_base_loop(poll->base, wait ? EVLOOP_ONCE : EVLOOP_NONBLOCK);
+    /* NONBLOCK alone goes on for as long as any descriptor is ready. */
+    event_base_loop(poll->base, EVLOOP_ONCE | (wait ? 0 : EVLOOP_NONBLOCK));
 }
 
 void os_poll_wake(struct os_poll *poll)

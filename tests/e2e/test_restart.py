@@ -3,8 +3,9 @@
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 
-from lib import admin, case, create_topic, main, new_topic, produce_all, read_all, unique
+from lib import Cluster, admin, case, create_topic, main, new_topic, produce_all, read_all, unique
 from load import Load
+from wire import Connection, request
 
 COUNT = 2000
 
@@ -88,6 +89,23 @@ def an_acknowledged_topic_survives_kill_9(cluster):
     cluster.kill()
     cluster.start()
     assert set(names) <= set(cluster.metadata().topics)
+
+
+@case
+def a_broker_stops_in_order_while_an_answer_is_half_sent(_: Cluster) -> None:
+    """The socket's loop still has the segment's file when the logs are closed."""
+    cluster = Cluster("half-sent", controllers=1, brokers=1,
+                      overrides=["num.network.threads=2", "socket.send.buffer.bytes=16384"])
+    cluster.start()
+    topic = new_topic(cluster, "large", replicas=1)
+    produce_all(cluster, topic, [{"value": b"x" * 500_000}] * 20)
+    partition = {"Partition": 0, "FetchOffset": 0, "PartitionMaxBytes": 1 << 30}
+    with Connection("127.0.0.1", cluster.port("broker-1")) as reader:
+        reader.socket.sendall(request("Fetch", 4, ReplicaId=-1, MaxBytes=1 << 30,
+                                      Topics=[{"Topic": topic, "Partitions": [partition]}]))
+        assert int.from_bytes(reader.socket.recv(4), "big") > 10_000_000
+        cluster.stop()
+    assert "BUG" not in cluster.log_text("broker-1"), cluster.log_text("broker-1")[-500:]
 
 
 main(needs_nodes=True)

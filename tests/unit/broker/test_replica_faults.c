@@ -220,6 +220,28 @@ static void replicate_txn(struct replica_fixture *f, int64_t from)
     buf_fini(&all);
 }
 
+START_TEST(a_follower_takes_no_damaged_batch)
+{
+    struct replica_fixture f;
+    struct buf bytes = {0};
+    struct wire_fetch_response_responses_partitions answer;
+    struct wire_fetch_response_responses topic = {.partitions = &answer, .partitions_count = 1};
+    struct wire_fetch_response response = {.responses = &topic, .responses_count = 1};
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
+    answer.records = txn_batch(&bytes, false);
+    wire_batch_stamp(bytes.data, 0, FIXTURE_EPOCH);
+    ck_assert(fetch_response_has_good_crcs(&response));
+    bytes.data[bytes.len - 2] ^= 1;
+    ck_assert(!fetch_response_has_good_crcs(&response));
+    fixture_answer(&f, &answer);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
+    ck_assert(replica_is_online(f.r));
+    buf_fini(&bytes);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(a_follower_asks_for_a_marker_again_that_it_has_no_room_for)
 {
     struct replica_fixture f;
@@ -253,6 +275,7 @@ int main(void)
     tcase_add_test(tc, a_broker_that_stops_in_a_cut_writes_nothing_wrong_down);
     tcase_add_test(tc, a_broker_begins_when_there_are_descriptors_to_look_at_its_disk);
     tcase_add_test(tc, a_marker_waits_for_room_to_tell_readers_of_it);
+    tcase_add_test(tc, a_follower_takes_no_damaged_batch);
     tcase_add_test(tc, a_follower_asks_for_a_marker_again_that_it_has_no_room_for);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);

@@ -170,7 +170,7 @@ static inline void fixture_answer(struct replica_fixture *f,
     topic.partitions_count = 1;
     response.responses = &topic;
     response.responses_count = 1;
-    fetch_response_apply(source, &response, source->requests);
+    fetch_response_apply(source, &response, source->requests, false);
     arena_fini(&arena);
 }
 

@@ -194,6 +194,7 @@ static inline void fix_init(struct fix *f, const struct net_server_options *so,
     server.log = &log;
     server.loops = f->crew->loops;
     server.loop_count = f->crew->count;
+    server.bulk = &f->crew->bulk;
     f->server = net_server_new(&server);
     struct net_listener_options listener = lo == NULL ? (struct net_listener_options){0} : *lo;
     listener.name = "TEST";
