@@ -57,7 +57,8 @@ static void check_isr_of_fenced(const struct change *c, const struct metadata_pa
 }
 
 /* When damaged or new disks are all that is left of an ISR, acknowledged records may be lost, as in
- * Kafka: the run is given up, and counted. */
+ * Kafka: the run is given up, and counted. An empty ISR waits for its eligible replicas, so these
+ * stand for it. */
 static void look_at_isr(struct sim_world *world, const char *partition, struct metadata_ids isr)
 {
     if (isr.count == 0) {
@@ -87,7 +88,8 @@ static void on_partition(void *arg, const struct metadata_partition_diff *d)
     }
     char topic[64];
     snprintf(topic, sizeof topic, "%.*s-%d", SLICE_ARG(d->topic->name), d->index);
-    look_at_isr(c->checks->world, topic, metadata_isr(after));
+    look_at_isr(c->checks->world, topic,
+                metadata_isr(after).count > 0 ? metadata_isr(after) : metadata_elr(after));
     check_unclean(c->checks, d);
     if (!within(metadata_isr(after), metadata_replicas(after))) {
         bad(c, "IsrWithinReplicas", d);

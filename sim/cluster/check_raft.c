@@ -292,7 +292,8 @@ void check_raft_dying(struct sim_checks *checks, const struct sim_machine *m)
     struct check_node *n = &checks->nodes[m->index];
     struct node_glance glance;
     node_glance(sim_machine_quorum_node(m), &glance);
-    n->flushed = min_i64(n->flushed, min_i64(glance.flushed_offset, glance.wanted_end));
+    n->flushed =
+        min_i64(glance.flushed_offset, glance.wanted_end); /* its last turn may tell more */
     check_vote_once(checks, m, n, &glance); /* the vote may have gone out before that */
 }
 

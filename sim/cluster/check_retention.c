@@ -37,9 +37,10 @@ static bool is_let_go(struct sim_machine *m, const struct check_partition *p,
 {
     const struct check_batch *last = check_log_find(&p->log, store_log_start_offset(log) - 1);
     bool by_size = p->retention_bytes >= 0 && store_log_size(log) >= (uint64_t)p->retention_bytes;
+    int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
     /* Nobody may have looked at a batch before it went. */
-    bool by_time = p->retention_ms >= 0 &&
-                   (last == NULL || net_wall_ms(m->loop) - last->max_timestamp > p->retention_ms);
+    bool by_time =
+        p->retention_ms >= 0 && (last == NULL || now_ms - last->max_timestamp > p->retention_ms);
     return by_size || by_time;
 }
 

@@ -182,7 +182,12 @@ static struct net_crew *new_crew(const struct sim_machine *m)
     int threads = m->kind == SIM_BROKER && settings_is_set(m->settings, name)
                       ? settings_int(m->settings, name)
                       : 1;
-    return net_crew_new(&(struct net_loop_options){.log = &m->log}, threads);
+    struct net_crew *crew = net_crew_new(&(struct net_loop_options){.log = &m->log}, threads);
+    /* Simulated messages are small and loops never busy; sockets shall change loops all the same.
+     */
+    crew->bulk.always = true;
+    crew->bulk.from_bytes = (size_t)16 << 2 * (m->life % 3);
+    return crew;
 }
 
 static enum err new_server(struct sim_machine *m, struct buf *why)
@@ -204,6 +209,7 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
             &(struct broker_server_options){.loop = m->loop,
                                             .socket_loops = m->crew->loops,
                                             .socket_loop_count = m->crew->count,
+                                            .bulk = &m->crew->bulk,
                                             .fs = sim_disk_store(m->disk),
                                             .settings = m->settings,
                                             .log = &m->log,
@@ -228,6 +234,12 @@ static void start_server(struct sim_machine *m)
     }
 }
 
+/* It turns the loops of its sockets; no check may meet it half freed. */
+static void free_broker(void *broker)
+{
+    broker_server_free(broker);
+}
+
 static void free_process(struct sim_machine *m)
 {
     if (sim_machine_quorum_node(m) != NULL) {
@@ -237,7 +249,7 @@ static void free_process(struct sim_machine *m)
     }
     sim_host_enter(m->host);
     controller_server_free(m->controller);
-    broker_server_free(m->broker);
+    sim_net_at_once(m->world->net, free_broker, m->broker);
     sim_load_workers_free(m->client);
     sim_client_free(m->client);
     net_crew_free(m->crew);

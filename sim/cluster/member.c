@@ -93,13 +93,20 @@ void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int
 enum err sim_member_committed(struct sim_member *m, enum err e,
                               const struct wire_offset_commit_response *r)
 {
+    /* One without an answer may still arrive, on its old connection, and is as good as any of its
+     * epoch: those promise no more than it. */
+    if (e != ERR_NONE && m->unanswered_epoch != m->epoch) {
+        m->unanswered_epoch = m->epoch;
+        memcpy(m->unanswered, m->committing, sizeof m->unanswered);
+    }
+    const int64_t *promised = m->unanswered_epoch == m->epoch ? m->unanswered : m->committing;
     for (int32_t i = 0; e == ERR_NONE && i < r->topics[0].partitions_count; i++) {
         const struct wire_offset_commit_response_topics_partitions *p = &r->topics[0].partitions[i];
         e = (enum err)p->error_code;
         if (e == ERR_NONE) {
-            sim_ledger_committed(m->worker.client->world->ledger, m->group,
-                                 m->log_of(m, p->partition_index),
-                                 m->committing[p->partition_index]);
+            sim_ledger_committed(
+                m->worker.client->world->ledger, m->group, m->log_of(m, p->partition_index),
+                min_i64(promised[p->partition_index], m->committing[p->partition_index]));
         }
     }
     return e;

@@ -26,6 +26,8 @@ struct sim_member {
     int (*log_of)(const struct sim_member *m, int32_t partition);
     int64_t floors[SIM_READER_PARTITIONS];     /* by partition: committed when it was asked for */
     int64_t committing[SIM_READER_PARTITIONS]; /* by partition */
+    int32_t unanswered_epoch; /* of the last commit that got no answer; 0: all did */
+    int64_t unanswered[SIM_READER_PARTITIONS]; /* the first such commit of that epoch */
 };
 
 /* `group`: if the load does not say which. The caller sets `log_of`. */

@@ -43,6 +43,7 @@ static void on_changed(void *arg, enum err e, const void *response, struct net_r
     /* Both answers begin alike. */
     const struct wire_add_raft_voter_response *r = response;
     struct sim_world *world = k->worker.client->world;
+    k->worker.client->world->voter_leaves = false;
     k->worker.call = NULL;
     e = e == ERR_NONE ? (enum err)r->error_code : e;
     if (e == ERR_NONE) {
@@ -79,6 +80,7 @@ static void remove_voter(struct keeper *k, int32_t id, struct uuid directory)
     request.voter_id = id;
     request.voter_directory_id = directory;
     k->change = "voters removed";
+    k->worker.client->world->voter_leaves = true;
     k->whole = false;
     ask(k, WIRE_API_REMOVE_RAFT_VOTER, CHANGE_VERSION, &request, on_changed);
 }

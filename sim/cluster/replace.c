@@ -37,7 +37,7 @@ bool sim_may_lose(const struct sim_machine *m)
     for (int i = 0; i < voters; i++) {
         votes = votes || all[i].id == m->node_id;
     }
-    return voters > 0 && (!votes || others + 1 <= (voters - 1) / 2);
+    return voters > 0 && (!votes || others + 1 <= (voters - world->voter_leaves - 1) / 2);
 }
 
 bool sim_others_in_sync(struct sim_machine *m, size_t others)
@@ -83,7 +83,8 @@ bool sim_others_keep(struct sim_machine *m)
     return true;
 }
 
-/* Is the broker in no ISR, and fenced, so that it comes into none before it is started again? */
+/* Is the broker in no ISR, and fenced, so that it comes into none before it is started again? An
+ * empty ISR may wait for this one, which led last. */
 static bool is_out_of_all(struct sim_machine *m)
 {
     const struct metadata_image *image = sim_checks_image(m->world->checks);
@@ -95,7 +96,7 @@ static bool is_out_of_all(struct sim_machine *m)
         metadata_partition_set(image, METADATA_SET_BROKER(m->node_id));
     const struct metadata_partition *p;
     while ((p = metadata_partition_set_next(&it)) != NULL) {
-        if (metadata_ids_contain(metadata_isr(p), m->node_id)) {
+        if (metadata_isr(p).count == 0 || metadata_ids_contain(metadata_isr(p), m->node_id)) {
             return false;
         }
     }

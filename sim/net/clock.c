@@ -32,3 +32,8 @@ int64_t sim_host_wall_ms(const struct sim_host *host)
 {
     return host->net->options.wall_ms + (sim_host_clock_us(host) + host->wall_offset_us) / 1000;
 }
+
+int64_t sim_host_ahead_us(const struct sim_host *host)
+{
+    return max_i64(host->busy_until_us - sim_net_now_us(host->net), 0);
+}

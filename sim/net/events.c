@@ -58,6 +58,14 @@ static void run_event(struct sim_net *net, struct sim_event *event)
     sim_set_current(before);
 }
 
+void sim_net_at_once(struct sim_net *net, void (*fn)(void *arg), void *arg)
+{
+    bool before = net->in_event;
+    net->in_event = true;
+    fn(arg);
+    net->in_event = before;
+}
+
 bool sim_net_step(struct sim_net *net)
 {
     ASSERT(!net->in_event);

@@ -145,10 +145,16 @@ struct sim_host *sim_host_new(struct sim_net *net, const struct sim_host_options
 
 const char *sim_host_name(const struct sim_host *host);
 
+/* How far its last turn, which may have waited for a disk, has run ahead of the world's clock. */
+int64_t sim_host_ahead_us(const struct sim_host *host);
+
 /* From now on the caller's code runs on this machine, until sim_host_leave(); its loops are turned
  * after that. Not nested, and not inside of an event of another host. */
 void sim_host_enter(struct sim_host *host);
 void sim_host_leave(void);
+
+/* Calls fn(arg). If that turns loops, the rest of the world stands still. */
+void sim_net_at_once(struct sim_net *net, void (*fn)(void *arg), void *arg);
 
 /* NULL: the world itself. */
 struct sim_host *sim_host_current(void);
