@@ -233,7 +233,9 @@ def written(cluster, count):
 
 def consume(cluster):
     topic = written(cluster, CONSUMED)
-    args = ["queued.min.messages=1000000", "fetch.message.max.bytes=10485760"]
+    # With a full queue librdkafka rests for a second.
+    args = [f"queued.min.messages={CONSUMED}", "queued.max.messages.kbytes=1048576",
+            "fetch.message.max.bytes=10485760"]
     cluster.generate("consume", topic, CONSUMED, 0, *args)
     result = timed_load(cluster, "consume", topic, CONSUMED, 0, args)
     cluster.delete(topic)

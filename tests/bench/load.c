@@ -186,7 +186,9 @@ static void consume(struct load *load)
     }
     while (load->delivered < load->count && now_us() < deadline) {
         bool is_first = load->delivered == 0;
-        ssize_t got = rd_kafka_consume_batch(topic, 0, 1000, batch, is_first ? 1 : BATCH);
+        /* It waits until it has as many as it is asked for. */
+        int64_t left = is_first ? 1 : load->count - load->delivered;
+        ssize_t got = rd_kafka_consume_batch(topic, 0, 1000, batch, left < BATCH ? left : BATCH);
         for (ssize_t i = 0; i < got; i++) {
             load->delivered += batch[i]->err == RD_KAFKA_RESP_ERR_NO_ERROR;
             rd_kafka_message_destroy(batch[i]);
