@@ -139,6 +139,9 @@ enum err segment_unlink(struct store_log *log, int64_t base) MUST_USE;
 /* Reads the sizes and ends of the indexes; rebuilds them if they are missing or broken. */
 enum err segment_load(struct store_log *log, struct segment *seg) MUST_USE;
 
+/* Loads it from its batches, whatever its index files say. ERR_CORRUPT: it stays unloaded. */
+enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg) MUST_USE;
+
 /* Takes the largest timestamp from the last entry of the time index. */
 enum err segment_load_newest(struct segment *seg) MUST_USE;
 
@@ -236,9 +239,6 @@ enum err segment_scan(struct store_log *log, struct segment *seg, bool check_crc
 
 /* Checks everything from the segment of `recovery_point` on; finds LEO. */
 enum err log_recover(struct store_log *log, int64_t recovery_point) MUST_USE;
-
-/* The first segment that it reads. */
-uint32_t log_recovery_floor(const struct store_log *log, int64_t recovery_point);
 
 /* Believes the indexes; finds LEO. Recovers the active segment if its end is no batch all the same.
  */

@@ -52,7 +52,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
 {
     enum err e = epochs_read(&log->epochs, log->fs, log->dir);
     /* Recovery from the first segment on finds all epochs anyway. */
-    bool whole = !options->clean && log_recovery_floor(log, options->recovery_point) == 0;
+    bool whole = !options->clean && log_segment_floor(log, options->recovery_point) == 0;
     bool epochs_lost = !whole && (e == ERR_CORRUPT || (!options->clean && log->epochs.count == 0));
     if (e != ERR_NONE && e != ERR_CORRUPT) {
         return store_fail_errno(why, e, "read the leader epochs in", log->dir);

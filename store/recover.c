@@ -115,16 +115,23 @@ static enum err recover_from(struct store_log *log, uint32_t first, const struct
     return ERR_NONE;
 }
 
-/* A segment that ends at the recovery point may have been the active one at that flush: its batches
- * are durable, but not its indexes, nor that the room behind it is gone. */
-uint32_t log_recovery_floor(const struct store_log *log, int64_t recovery_point)
+/* A segment that ends at the recovery point may have been the active one at that flush: all of it
+ * is durable but its indexes of offsets and times. Damage in it is found by who reads it. */
+static enum err index_before(struct store_log *log, uint32_t first, int64_t recovery_point)
 {
-    return log_segment_floor(log, recovery_point - 1);
+    if (first == 0 || log->segments[first].base != recovery_point) {
+        return ERR_NONE;
+    }
+    enum err e = segment_rebuild_indexes(log, &log->segments[first - 1]);
+    return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
 enum err log_recover(struct store_log *log, int64_t recovery_point)
 {
-    uint32_t first = log_recovery_floor(log, recovery_point);
+    /* Room behind a segment that ends at the recovery point may be back. */
+    int64_t from = recovery_point - (log->config.ahead_bytes > 0 ? 1 : 0);
+    uint32_t first = log_segment_floor(log, from);
+    TRY(index_before(log, first, recovery_point));
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);
     epochs_cut_end(&log->epochs, log->segments[first].base);
@@ -162,7 +169,7 @@ enum err log_trust(struct store_log *log)
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
-    return log_recover(log, log_active(log)->base + 1);
+    return log_recover(log, log_active(log)->base);
 }
 
 /* The epoch list from all batches, when its file cannot be read. */

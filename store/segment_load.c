@@ -38,7 +38,7 @@ static enum err load_indexes(struct segment *seg)
     return segment_load_newest(seg);
 }
 
-static enum err rebuild(struct store_log *log, struct segment *seg)
+enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg)
 {
     struct segment_scan scan = {.epoch = -1};
     enum err e = segment_scan(log, seg, false, &scan);
@@ -46,12 +46,12 @@ static enum err rebuild(struct store_log *log, struct segment *seg)
         e = ERR_CORRUPT;
     }
     if (e != ERR_NONE) {
+        seg->loaded = false;
         seg->offsets.loaded = false;
         seg->times.loaded = false;
         return e;
     }
     log->recovery.indexes_rebuilt++;
-    log_warn(log->log, "store", "rebuilt indexes", "dir=%s segment=%" PRId64, log->dir, seg->base);
     return seg == log_active(log) ? ERR_NONE : segment_finish(seg);
 }
 
@@ -62,7 +62,11 @@ enum err segment_load(struct store_log *log, struct segment *seg)
     }
     enum err e = load_indexes(seg);
     if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
-        e = rebuild(log, seg);
+        e = segment_rebuild_indexes(log, seg);
+        if (e == ERR_NONE) {
+            log_warn(log->log, "store", "rebuilt indexes", "dir=%s segment=%" PRId64, log->dir,
+                     seg->base);
+        }
     }
     seg->loaded = e == ERR_NONE;
     return e;
