@@ -67,9 +67,9 @@ struct store_log_options {
     /* Recovery does not cut below this offset: when it would have to, the open fails with
      * ERR_CORRUPT and every batch is still in its place. 0: it may cut anywhere. */
     int64_t promised_end;
-    /* Its owner may have begun to empty it: where whole segments are missing it is cut all the
-     * same. */
-    bool maybe_emptied;
+    /* For who promises: store_log_truncate_fully() syncs after each segment, so that a power cut
+     * leaves the beginning of the old log, and nothing that looks like damage. */
+    bool empties_in_order;
     int64_t now_ms;
     const struct log *log; /* NULL: silent */
     /* After a roll: a new segment begins at `base_offset`, and nothing is in it yet. Here the owner

@@ -30,7 +30,7 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->config = options->config;
     log->gapless = options->gapless;
     log->promised_end = options->promised_end;
-    log->maybe_emptied = options->maybe_emptied;
+    log->empties_in_order = options->empties_in_order;
     log->recovery.cut_offset = -1;
     return log;
 }

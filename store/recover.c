@@ -74,12 +74,11 @@ static enum err recover_segment(struct store_log *log, uint32_t i, struct segmen
     if (scan.ahead) {
         TRY(cut_ahead(log, &log->segments[i], scan.valid_bytes));
     }
-    bool is_hole = scan.reason == NULL && log->gapless && !is_last && scan.next_offset < scan.limit;
-    if (is_hole) {
+    if (scan.reason == NULL && log->gapless && !is_last && scan.next_offset < scan.limit) {
         scan.reason = "offsets are missing behind the segment";
     }
     *stop = scan.reason != NULL;
-    if (*stop && scan.next_offset < log->promised_end && !(is_hole && log->maybe_emptied)) {
+    if (*stop && scan.next_offset < log->promised_end) {
         log->recovery.reason = scan.reason;
         return ERR_CORRUPT;
     }
@@ -169,7 +168,7 @@ enum err log_trust(struct store_log *log)
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
-    return log_recover(log, log_active(log)->base);
+    return log_recover(log, log_active(log)->base + 1); /* the indexes before it were synced */
 }
 
 /* The epoch list from all batches, when its file cannot be read. */

@@ -134,11 +134,20 @@ enum err store_log_truncate_to(struct store_log *log, int64_t offset)
     return over(log, truncate_inside(log, offset));
 }
 
+static enum err drop_all(struct store_log *log)
+{
+    while (log->empties_in_order && log->segment_count > 0) {
+        TRY(drop_newest(log, log->segment_count - 1));
+        TRY(store_fs_sync_dir(log->fs, log->dir));
+    }
+    return drop_newest(log, 0);
+}
+
 static enum err begin_anew(struct store_log *log, int64_t offset)
 {
     int64_t created_ms = log_active(log)->created_ms;
     log_recent_clear(log);
-    enum err e = drop_newest(log, 0);
+    enum err e = drop_all(log);
     if (e == ERR_NONE) {
         e = segment_create(log, offset, created_ms);
     }

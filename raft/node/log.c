@@ -15,7 +15,7 @@ enum { UNSYNCED_BYTES_MAX = NODE_UNSYNCED_BYTES_MAX + NODE_FETCH_BYTES_MAX };
 
 /* Kafka opens this log as one never closed cleanly, from recovery point 0: every batch is checked.
  */
-enum err node_log_open(struct node *node, int64_t snapshot_end, struct store_error *why)
+enum err node_log_open(struct node *node, struct store_error *why)
 {
     struct node_log *log = &node->log;
     const struct store_fs *fs = node->options.fs;
@@ -29,7 +29,7 @@ enum err node_log_open(struct node *node, int64_t snapshot_end, struct store_err
         .log = node->options.log,
         /* Also below a snapshot: a cut there would take along what was synced behind it. */
         .promised_end = node->log.noted,
-        .maybe_emptied = node->log.noted <= snapshot_end,
+        .empties_in_order = node->options.is_controller,
     };
     options.config.segment_bytes = node->options.retention.segment_bytes;
     options.config.segment_ms = node->options.retention.segment_ms;

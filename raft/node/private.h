@@ -337,9 +337,9 @@ enum err node_batch_describe(const struct wire_batch *batch, struct arena *arena
 
 /* ---- log.c ---- */
 
-/* After node_synced_read(). `snapshot_end`: the newest snapshot's, 0: there is none. ERR_CORRUPT:
- * the log is damaged below what it once promised; it is as it was. */
-enum err node_log_open(struct node *node, int64_t snapshot_end, struct store_error *why) MUST_USE;
+/* After node_synced_read(). ERR_CORRUPT: the log is damaged below what it once promised; it is as
+ * it was. */
+enum err node_log_open(struct node *node, struct store_error *why) MUST_USE;
 void node_log_close(struct node *node);
 
 /* False: nothing is appended, for now or for ever. */

@@ -142,7 +142,6 @@ START_TEST(what_was_promised_is_not_cut)
     ck_assert_int_eq(store_fs_read_file(b.fs, segment_path(), FAR, &before), ERR_NONE);
     b.options.promised_end = 60;
     for (int i = 0; i < 2; i++) { /* it stays so */
-        b.options.maybe_emptied = i == 1;
         ck_assert_int_eq(log_bench_open(&b, false), ERR_CORRUPT);
         ck_assert_ptr_nonnull(strstr(b.why.text, "Nothing was cut"));
         ck_assert_ptr_nonnull(strstr(b.why.text, "wrong checksum"));
@@ -158,6 +157,25 @@ START_TEST(what_was_promised_is_not_cut)
     ck_assert_uint_eq(store_log_segment_count(b.log), 1);
     buf_fini(&before);
     buf_fini(&after);
+    log_bench_fini(&b);
+}
+END_TEST
+
+START_TEST(a_power_cut_while_it_is_emptied_looks_like_no_damage)
+{
+    struct log_bench b;
+    log_bench_init(&b, (uint64_t)_i);
+    b.options.config.segment_bytes = 1000;
+    b.options.gapless = true;
+    b.options.empties_in_order = true;
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    fill(&b, 20);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    fault_fs_fail(b.disk, FAULT_ALL, (uint32_t)_i, ERR_IO, FAULT_FOREVER);
+    (void)!store_log_truncate_fully(b.log, 50); /* inside of a batch */
+    log_bench_crash(&b, FAULT_CRASH_RANDOM, 0);
+    b.options.promised_end = 50;
+    ck_assert_msg(log_bench_open(&b, false) == ERR_NONE, "%s", b.why.text);
     log_bench_fini(&b);
 }
 END_TEST
@@ -564,6 +582,7 @@ int main(void)
     tcase_add_test(tc, a_flipped_bit_anywhere_is_found);
     tcase_add_test(tc, segments_behind_the_cut_go);
     tcase_add_test(tc, what_was_promised_is_not_cut);
+    tcase_add_loop_test(tc, a_power_cut_while_it_is_emptied_looks_like_no_damage, 0, 40);
     tcase_add_test(tc, below_the_recovery_point_nothing_is_read);
     tcase_add_test(tc, the_segment_that_ends_at_the_recovery_point_gets_new_indexes);
     tcase_add_test(tc, clean_and_yet_torn_is_recovered);
