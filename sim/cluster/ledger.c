@@ -31,6 +31,7 @@ struct claim {
     int32_t generation; /* −1: nobody has it */
     char *member;
     int64_t committed;
+    struct buf unanswered; /* offsets */
 };
 
 struct sim_ledger {
@@ -64,6 +65,7 @@ void sim_ledger_free(struct sim_ledger *ledger)
     for (int i = 0; i < ledger->claim_count; i++) {
         mem_free(ledger->claims[i].group);
         mem_free(ledger->claims[i].member);
+        buf_fini(&ledger->claims[i].unanswered);
     }
     mem_free(ledger->logs);
     mem_free(ledger->claims);
@@ -306,6 +308,25 @@ void sim_ledger_committed(struct sim_ledger *ledger, const char *group, int log,
 int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log)
 {
     return log < 0 ? 0 : find_claim(ledger, group, log)->committed;
+}
+
+void sim_ledger_unanswered(struct sim_ledger *ledger, const char *group, int log, int64_t offset)
+{
+    if (log >= 0) {
+        buf_put_i64(&find_claim(ledger, group, log)->unanswered, offset);
+    }
+}
+
+bool sim_ledger_came_late(struct sim_ledger *ledger, const char *group, int log, int64_t offset)
+{
+    struct claim *claim = find_claim(ledger, group, log);
+    for (size_t at = 0; at < claim->unanswered.len; at += sizeof offset) {
+        if ((int64_t)load_u64(claim->unanswered.data + at) == offset) {
+            claim->committed = offset;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- values as bytes ---- */

@@ -76,6 +76,12 @@ void sim_ledger_committed(struct sim_ledger *ledger, const char *group, int log,
 /* The highest one: who asks from now on must be told no less. 0: none. */
 int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log);
 
+/* This one got no answer. It may still arrive on its old connection, after later ones. */
+void sim_ledger_unanswered(struct sim_ledger *ledger, const char *group, int log, int64_t offset);
+
+/* The group was told less than its floor: is it such a commit? Then that is its floor. */
+bool sim_ledger_came_late(struct sim_ledger *ledger, const char *group, int log, int64_t offset);
+
 struct sim_ledger_counts {
     int64_t sent;
     int64_t acked;

@@ -61,7 +61,9 @@ void sim_member_note_floor(struct sim_member *m, int32_t partition)
 void sim_member_begin_at(struct sim_member *m, int32_t partition, int64_t committed)
 {
     int64_t floor = m->floors[partition];
-    if (committed < floor && floor > 0) {
+    if (committed < floor && floor > 0 &&
+        !sim_ledger_came_late(m->worker.client->world->ledger, m->group, m->log_of(m, partition),
+                              committed)) {
         sim_fail(m->worker.client->world, "LostCommit: a committed offset went back",
                  "group %s %s-%d: %" PRId64 " was committed, %" PRId64 " is there", m->group,
                  m->reader.topic, partition, floor, committed);
@@ -72,6 +74,7 @@ void sim_member_begin_at(struct sim_member *m, int32_t partition, int64_t commit
 void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int32_t count,
                             struct sim_commit *out)
 {
+    memset(m->committing, -1, sizeof m->committing);
     for (int32_t i = 0; i < count; i++) {
         struct wire_offset_commit_request_topics_partitions *p = &out->partitions[i];
         wire_init(&wire_msg_offset_commit_request_topics_partitions, p);
@@ -93,20 +96,19 @@ void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int
 enum err sim_member_committed(struct sim_member *m, enum err e,
                               const struct wire_offset_commit_response *r)
 {
-    /* One without an answer may still arrive, on its old connection, and is as good as any of its
-     * epoch: those promise no more than it. */
-    if (e != ERR_NONE && m->unanswered_epoch != m->epoch) {
-        m->unanswered_epoch = m->epoch;
-        memcpy(m->unanswered, m->committing, sizeof m->unanswered);
+    for (int32_t i = 0; e != ERR_NONE && i < SIM_READER_PARTITIONS; i++) {
+        if (m->committing[i] >= 0) {
+            sim_ledger_unanswered(m->worker.client->world->ledger, m->group, m->log_of(m, i),
+                                  m->committing[i]);
+        }
     }
-    const int64_t *promised = m->unanswered_epoch == m->epoch ? m->unanswered : m->committing;
     for (int32_t i = 0; e == ERR_NONE && i < r->topics[0].partitions_count; i++) {
         const struct wire_offset_commit_response_topics_partitions *p = &r->topics[0].partitions[i];
         e = (enum err)p->error_code;
         if (e == ERR_NONE) {
-            sim_ledger_committed(
-                m->worker.client->world->ledger, m->group, m->log_of(m, p->partition_index),
-                min_i64(promised[p->partition_index], m->committing[p->partition_index]));
+            sim_ledger_committed(m->worker.client->world->ledger, m->group,
+                                 m->log_of(m, p->partition_index),
+                                 m->committing[p->partition_index]);
         }
     }
     return e;

@@ -25,9 +25,7 @@ struct sim_member {
     /* In the ledger; −1: not known. */
     int (*log_of)(const struct sim_member *m, int32_t partition);
     int64_t floors[SIM_READER_PARTITIONS];     /* by partition: committed when it was asked for */
-    int64_t committing[SIM_READER_PARTITIONS]; /* by partition */
-    int32_t unanswered_epoch; /* of the last commit that got no answer; 0: all did */
-    int64_t unanswered[SIM_READER_PARTITIONS]; /* the first such commit of that epoch */
+    int64_t committing[SIM_READER_PARTITIONS]; /* by partition; −1: not in this commit */
 };
 
 /* `group`: if the load does not say which. The caller sets `log_of`. */
