@@ -305,9 +305,11 @@ void sim_ledger_committed(struct sim_ledger *ledger, const char *group, int log,
     }
 }
 
-int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log)
+int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log,
+                                   int32_t generation)
 {
-    return log < 0 ? 0 : find_claim(ledger, group, log)->committed;
+    const struct claim *claim = log < 0 ? NULL : find_claim(ledger, group, log);
+    return claim == NULL || claim->generation > generation ? 0 : claim->committed;
 }
 
 void sim_ledger_unanswered(struct sim_ledger *ledger, const char *group, int log, int64_t offset)

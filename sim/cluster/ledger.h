@@ -73,8 +73,10 @@ void sim_ledger_assigned(struct sim_ledger *ledger, const struct sim_assignment 
 /* The group's commit of this offset was acknowledged. */
 void sim_ledger_committed(struct sim_ledger *ledger, const char *group, int log, int64_t offset);
 
-/* The highest one: who asks from now on must be told no less. 0: none. */
-int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log);
+/* The highest one: who asks from now on must be told no less. 0: none, or the partition was given
+ * out in a later generation than the asker's: a deposed coordinator may answer that one. */
+int64_t sim_ledger_committed_floor(struct sim_ledger *ledger, const char *group, int log,
+                                   int32_t generation);
 
 /* This one got no answer. It may still arrive on its old connection, after later ones. */
 void sim_ledger_unanswered(struct sim_ledger *ledger, const char *group, int log, int64_t offset);

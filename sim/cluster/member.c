@@ -55,7 +55,7 @@ void sim_member_find(struct sim_member *m)
 void sim_member_note_floor(struct sim_member *m, int32_t partition)
 {
     m->floors[partition] = sim_ledger_committed_floor(m->worker.client->world->ledger, m->group,
-                                                      m->log_of(m, partition));
+                                                      m->log_of(m, partition), m->epoch);
 }
 
 void sim_member_begin_at(struct sim_member *m, int32_t partition, int64_t committed)
