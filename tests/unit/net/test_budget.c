@@ -139,7 +139,7 @@ START_TEST(silent_halves_starve_nobody)
         ck_assert(fix_is_closed(&f, liars[i].fd));
         os_close(liars[i].fd);
     }
-    ck_assert_int_eq(net_budget_used(budget), 0);
+    FIX_UNTIL(&f, net_budget_used(budget) == 0);
     os_close(honest->fd);
     buf_fini(&out);
     fix_fini(&f);
@@ -164,7 +164,7 @@ START_TEST(ends_in_the_middle)
         send_some(peers, PEERS, 64 << 10);
         net_loop_step(f.loop, 0);
     }
-    ck_assert_int_ge(net_budget_used(budget), BUDGET / 2);
+    FIX_UNTIL(&f, (send_some(peers, PEERS, 64 << 10), net_budget_used(budget) >= BUDGET / 2));
     fix_fini(&f);
     ck_assert_int_eq(net_budget_used(budget), 0);
     for (int i = 0; i < PEERS; i++) {

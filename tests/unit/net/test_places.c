@@ -35,6 +35,21 @@ static int connect_to(struct fix *f, struct net_listener *to)
     return fd;
 }
 
+static void count(void *arg)
+{
+    ++*(_Atomic int *)arg;
+}
+
+/* A connection is silent from when its loop takes it up, and loops keep no order among them. */
+static void wait_for_loops(struct fix *f)
+{
+    _Atomic int through = 0;
+    for (int i = 0; i < f->crew->count; i++) {
+        net_post(f->crew->loops[i], count, &through);
+    }
+    FIX_UNTIL(f, through == f->crew->count);
+}
+
 START_TEST(over_the_limit_they_wait_for_a_place)
 {
     struct fix f;
@@ -68,13 +83,14 @@ START_TEST(limits_of_all_listeners_together)
     struct net_connection_limits two = {.connections_max = 2};
     ck_assert_int_eq(net_server_set_limits(f.server, &two, NULL), ERR_NONE);
     int oldest = connect_to(&f, f.listener);
+    wait_for_loops(&f);
     int other = connect_to(&f, f.listener);
     /* Nodes wait like all others, until they go first: then who was silent for longest goes. */
     int node = connect_in_vain(&f, nodes);
     struct net_connection_limits first = {.connections_max = 2, .goes_first = true};
     ck_assert_int_eq(net_listener_set_limits(nodes, &first, NULL), ERR_NONE);
     ck_assert(fix_is_closed(&f, oldest));
-    ck_assert_int_eq(net_server_stats(f.server).connections, 2);
+    FIX_UNTIL(&f, net_server_stats(f.server).connections == 2);
     int second = connect_to(&f, nodes);
     ck_assert(fix_is_closed(&f, other));
     /* Only nodes are left, as many as their listener may have. */
@@ -89,7 +105,7 @@ START_TEST(limits_of_all_listeners_together)
     ck_assert_int_eq(net_server_set_limits(f.server, &two, NULL), ERR_NONE);
     ck_assert_int_eq(net_listener_set_limits(nodes, &first, NULL), ERR_NONE);
     ck_assert(fix_is_closed(&f, client));
-    ck_assert_int_eq(net_server_stats(f.server).connections, 1);
+    FIX_UNTIL(&f, net_server_stats(f.server).connections == 1);
     int fds[] = {oldest, other, client, third};
     for (size_t i = 0; i < ARRAY_LEN(fds); i++) {
         os_close(fds[i]);

@@ -138,7 +138,7 @@ START_TEST(garbage_closes)
     expect_thrown_out(&f, "\0\n\0\0\0\0\0\1\xff\xff\0\5ab", 14); /* body too short */
     ck_assert_int_eq(net_server_stats(f.server).closed_malformed, 7);
     fix_settle(&f);
-    ck_assert_int_eq(net_server_stats(f.server).connections, 0);
+    FIX_UNTIL(&f, net_server_stats(f.server).connections == 0);
     ck_assert_int_eq(f.handled, 0);
     fix_fini(&f);
 }
