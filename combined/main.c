@@ -21,7 +21,8 @@ static struct net_crew *new_crew(const struct daemon_context *context)
                                                          : system_cores();
     struct net_loop_options options = {
         .log = context->log,
-        .pool_bytes_max = max_size(POOLS_BYTES / (size_t)(count + count / 2 + 1), POOL_BYTES_MIN)};
+        .pool_bytes_max =
+            max_size(POOLS_BYTES / (size_t)(net_crew_size(count) + 1), POOL_BYTES_MIN)};
     struct net_crew *crew = net_crew_new(&options, count);
     net_crew_start(crew);
     return crew;

@@ -7,9 +7,9 @@
 /* Less is read and checked in the time that handing it over takes. */
 enum { BULK_FROM_BYTES = 64 << 10 };
 
-static int all_of(const struct net_crew *crew)
+int net_crew_size(int count)
 {
-    return crew->count + crew->bulk.count;
+    return count <= 1 ? 0 : count + count / 2;
 }
 
 static void run(void *arg)
@@ -24,11 +24,12 @@ struct net_crew *net_crew_new(const struct net_loop_options *options, int count)
         return crew;
     }
     crew->count = count;
-    crew->bulk = (struct net_bulk){.count = count / 2, .from_bytes = BULK_FROM_BYTES};
-    crew->loops = mem_zalloc((size_t)all_of(crew), sizeof *crew->loops);
+    crew->bulk =
+        (struct net_bulk){.count = net_crew_size(count) - count, .from_bytes = BULK_FROM_BYTES};
+    crew->loops = mem_zalloc((size_t)net_crew_size(crew->count), sizeof *crew->loops);
     crew->bulk.loops = crew->loops + count;
-    crew->jobs = mem_zalloc((size_t)all_of(crew), sizeof *crew->jobs);
-    for (int i = 0; i < all_of(crew); i++) {
+    crew->jobs = mem_zalloc((size_t)net_crew_size(crew->count), sizeof *crew->jobs);
+    for (int i = 0; i < net_crew_size(crew->count); i++) {
         crew->loops[i] = net_loop_new(options);
     }
     return crew;
@@ -39,8 +40,8 @@ void net_crew_start(struct net_crew *crew)
     if (crew->count == 0) {
         return;
     }
-    crew->threads = os_threads_new(crew->loops[0]->poll, "network", all_of(crew));
-    for (int i = 0; i < all_of(crew); i++) {
+    crew->threads = os_threads_new(crew->loops[0]->poll, "network", net_crew_size(crew->count));
+    for (int i = 0; i < net_crew_size(crew->count); i++) {
         crew->jobs[i] = (struct os_job){.fn = run, .arg = crew->loops[i]};
         crew->loops[i]->has_thread = true;
         int error = os_threads_run(crew->threads, &crew->jobs[i]);
@@ -53,11 +54,11 @@ void net_crew_free(struct net_crew *crew)
     if (crew == NULL) {
         return;
     }
-    for (int i = 0; i < all_of(crew); i++) {
+    for (int i = 0; i < net_crew_size(crew->count); i++) {
         net_loop_stop(crew->loops[i]);
     }
     os_threads_free(crew->threads);
-    for (int i = 0; i < all_of(crew); i++) {
+    for (int i = 0; i < net_crew_size(crew->count); i++) {
         net_loop_free(crew->loops[i]);
     }
     mem_free(crew->jobs);

@@ -26,6 +26,9 @@ struct net_crew {
  * sockets, too. `options` may be NULL. */
 struct net_crew *net_crew_new(const struct net_loop_options *options, int count);
 
+/* How many loops that makes, those for bulk included. */
+int net_crew_size(int count);
+
 /* Starts the threads. Without it whoever drives the loop of the server drives these, too, as
  * simulations do. */
 void net_crew_start(struct net_crew *crew);

@@ -43,7 +43,7 @@ static void on_changed(void *arg, enum err e, const void *response, struct net_r
     /* Both answers begin alike. */
     const struct wire_add_raft_voter_response *r = response;
     struct sim_world *world = k->worker.client->world;
-    k->worker.client->world->voter_leaves = false;
+    world->voter_leaves = false;
     k->worker.call = NULL;
     e = e == ERR_NONE ? (enum err)r->error_code : e;
     if (e == ERR_NONE) {
