@@ -16,9 +16,7 @@ struct node {
 
 static struct net_crew *new_crew(const struct daemon_context *context)
 {
-    static const char name[] = "num.network.threads";
-    int count = settings_is_set(context->settings, name) ? settings_int(context->settings, name)
-                                                         : system_cores();
+    int count = settings_int_or(context->settings, "num.network.threads", system_cores());
     struct net_loop_options options = {
         .log = context->log,
         .pool_bytes_max =

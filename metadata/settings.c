@@ -385,6 +385,11 @@ int32_t settings_int(const struct settings *s, const char *name)
     return (int32_t)min_i64(number_of(s, row), INT32_MAX);
 }
 
+int32_t settings_int_or(const struct settings *s, const char *name, int32_t ours)
+{
+    return settings_is_set(s, name) ? settings_int(s, name) : ours;
+}
+
 bool settings_bool(const struct settings *s, const char *name)
 {
     const char *text = settings_str(s, name);

@@ -122,6 +122,7 @@ struct slice settings_notes(const struct settings *s);
  * type (asserted: it is our own program that asks). int covers INT and SHORT, long every whole
  * number. */
 int32_t settings_int(const struct settings *s, const char *name);
+int32_t settings_int_or(const struct settings *s, const char *name, int32_t ours); /* if not set */
 int64_t settings_long(const struct settings *s, const char *name);
 bool settings_bool(const struct settings *s, const char *name);
 double settings_double(const struct settings *s, const char *name);

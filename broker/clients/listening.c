@@ -119,11 +119,6 @@ static struct net_connection_limits limits_of(const struct broker *broker,
  * for those who come back to a broker that has begun again: whoever finds no place asks again after
  * a second. Buffers of 100 KB cut a large batch into ten reads, and keep the system from fitting
  * them to the link. */
-static int chosen_or(const struct settings *settings, const char *name, int ours)
-{
-    return settings_is_set(settings, name) ? settings_int(settings, name) : ours;
-}
-
 static enum err bind_socket(struct broker *broker, const struct broker_listening *all,
                             const struct metadata_listener *l, struct net_listener **out,
                             struct buf *why)
@@ -136,10 +131,10 @@ static enum err bind_socket(struct broker *broker, const struct broker_listening
         .server = broker->server,
         .paused = true, /* until unfenced: before, this broker could only mislead clients */
         .limits = limits_of(broker, all, l),
-        .backlog = chosen_or(settings, "socket.listen.backlog.size", BACKLOG),
+        .backlog = settings_int_or(settings, "socket.listen.backlog.size", BACKLOG),
         .idle_ms = settings_long(settings, "connections.max.idle.ms"),
-        .send_buffer_bytes = chosen_or(settings, "socket.send.buffer.bytes", 0),
-        .receive_buffer_bytes = chosen_or(settings, "socket.receive.buffer.bytes", 0)};
+        .send_buffer_bytes = settings_int_or(settings, "socket.send.buffer.bytes", 0),
+        .receive_buffer_bytes = settings_int_or(settings, "socket.receive.buffer.bytes", 0)};
     TRY(daemon_secure_listener(broker->secure, l->name, &options.tls, why));
     TRY(daemon_logins_listener(broker->logins, l->name, &options.login, why));
     struct net_error error;

@@ -178,10 +178,8 @@ static void on_failed(void *arg, const char *what)
 /* In the simulation brokers have one loop for everything unless their settings say otherwise. */
 static struct net_crew *new_crew(const struct sim_machine *m)
 {
-    static const char name[] = "num.network.threads";
-    int threads = m->kind == SIM_BROKER && settings_is_set(m->settings, name)
-                      ? settings_int(m->settings, name)
-                      : 1;
+    int threads =
+        m->kind == SIM_BROKER ? settings_int_or(m->settings, "num.network.threads", 1) : 1;
     struct net_crew *crew = net_crew_new(&(struct net_loop_options){.log = &m->log}, threads);
     /* Simulated messages are small and loops never busy; sockets shall change loops all the same.
      */
