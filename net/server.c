@@ -229,12 +229,20 @@ static void read_body(struct slot *slot)
     struct wire_input input = net_input_of(req->raw, req->header.api_version);
     req->body = arena_alloc(&req->arena, wire_size(m));
     enum err e = wire_decode_within(m, &input, &req->arena, req->body);
-    slot_charge(slot);
     if (e != ERR_NONE) {
         slot->problem = e == ERR_MESSAGE_TOO_LARGE ? "arrays too large" : "malformed body";
     } else if (req->server->options.prepare != NULL) {
         req->server->options.prepare(req->server->options.arg, req);
     }
+    slot_charge(slot);
+}
+
+/* Nobody waits for an answer to it: the client may close as soon as it is sent. */
+static bool is_one_way(const struct slot *slot)
+{
+    const struct net_request *req = &slot->req;
+    return slot->problem == NULL && req->header.api_key == WIRE_API_PRODUCE &&
+           ((const struct wire_produce_request *)req->body)->acks == 0;
 }
 
 /* On the requests' side, where it is decided what becomes of it. */
@@ -301,6 +309,7 @@ void server_dispatch(struct net_conn *conn, struct slice frame, struct frame_buf
         read_header(slot);
         if (slot->api != NULL && is_supported(slot)) {
             read_body(slot);
+            conn->stream.reads_to_end = conn->stream.reads_to_end || is_one_way(slot);
         }
     }
     conn_tell_home(conn, take_request, slot);

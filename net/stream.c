@@ -308,7 +308,7 @@ static void set_read_mode(struct stream *s, enum read_mode mode)
     s->mode = mode;
     if (mode == READ_ON) {
         os_watch_start(&s->input, s->fd, OS_READ);
-    } else if (mode == READ_PAUSED) {
+    } else if (mode == READ_PAUSED && !s->reads_to_end) {
         os_watch_start(&s->input, s->fd, OS_HANGUP);
     }
 }

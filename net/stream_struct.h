@@ -123,6 +123,8 @@ struct stream {
     enum read_mode mode;
     bool detached;     /* no loop looks after the socket for it */
     bool muted;        /* reads no further than to the end of a frame that has begun */
+    bool reads_to_end; /* what came before the peer closed counts: paused, it does not watch for
+                          that */
     bool writes_later; /* inside a function that writes at its end */
     bool ended;        /* nothing more is sent, and what comes is thrown away */
     struct input in;

@@ -306,6 +306,33 @@ START_TEST(paused_connection_notices_that_the_peer_is_gone)
 }
 END_TEST
 
+/* With acks=0 a client sends and closes; it is not gone, it is done. */
+START_TEST(what_expects_no_answer_is_read_to_its_end)
+{
+    struct fix f;
+    struct net_server_options so = {.in_flight_max = 1};
+    fix_init(&f, &so, NULL);
+    int fd = fix_connect(&f);
+    struct buf out = {0};
+    fix_put_produce(&out, 0, 0, 10);
+    fix_put_heartbeat(&out, 1); /* keeps the connection's one place */
+    fix_send(&f, fd, buf_slice(&out));
+    FIX_UNTIL(&f, f.parked_count == 1);
+    buf_reset(&out);
+    fix_put_produce(&out, 2, 0, 20);
+    fix_send(&f, fd, buf_slice(&out));
+    os_end_sending(fd);
+    fix_settle(&f);
+    fix_reply_parked(&f, 0);
+    FIX_UNTIL(&f, net_server_stats(f.server).connections == 0);
+    FIX_UNTIL(&f, f.handled == 3);
+    ck_assert_uint_eq(f.last_records, 20);
+    buf_fini(&out);
+    os_close(fd);
+    fix_fini(&f);
+}
+END_TEST
+
 START_TEST(unsupported_versions_are_answered)
 {
     struct fix f;
@@ -468,6 +495,7 @@ int main(void)
     tcase_add_test(tc, responses_keep_the_order_of_requests);
     tcase_add_test(tc, connection_dies_with_parked_requests);
     tcase_add_test(tc, paused_connection_notices_that_the_peer_is_gone);
+    tcase_add_test(tc, what_expects_no_answer_is_read_to_its_end);
     tcase_add_test(tc, unsupported_versions_are_answered);
     tcase_add_test(tc, connection_hooks_and_data);
     tcase_add_test(tc, a_connection_is_finished_in_order);
