@@ -30,6 +30,7 @@ struct produce {
     struct net_request *req;
     struct wire_produce_response response;
     struct produce_txn *txn;
+    const struct batch_facts *facts; /* of the next batch, or of one before */
     struct produce_part *parts;
     int parts_count;
     int waiting; /* parts that are not acknowledged yet */
@@ -213,15 +214,23 @@ static bool is_surprise(enum err e)
     }
 }
 
+/* Those of topics that the door has taken out of the request are passed by. */
+static const struct batch_facts *facts_of(struct produce *produce, struct slice records)
+{
+    while (produce->facts->records.data != records.data) {
+        produce->facts++;
+    }
+    return produce->facts;
+}
+
 static enum err append(struct produce *produce, struct produce_part *part, struct replica *r,
                        struct slice records)
 {
     const struct wire_produce_request *request = produce->req->body;
-    const struct batch_facts *facts = produce->req->prepared;
     struct replica_append append = {.batches = records,
                                     .acks = request->acks,
                                     .from_client = true,
-                                    .facts = &facts[part - produce->parts],
+                                    .facts = facts_of(produce, records),
                                     .refusal.arena = &produce->req->arena};
     TRY(check_codec(produce, records));
     TRY(produce_txn_guard(produce->txn, (int)(part - produce->parts), records, &append.guard));
@@ -317,6 +326,7 @@ void broker_api_produce(void *broker, struct net_request *req)
     struct produce *produce = ARENA_NEW(&req->arena, struct produce);
     produce->broker = broker;
     produce->req = req;
+    produce->facts = req->prepared;
     net_timer_init(&produce->timer, req->loop, on_timeout, produce);
     wire_init(wire_response(WIRE_API_PRODUCE), &produce->response);
     produce->parts = ARENA_ARRAY(&req->arena, produce_parts_count(request), struct produce_part);

@@ -39,7 +39,7 @@ void broker_inspect_records(const struct wire_batch *batch, struct batch_facts *
 void broker_inspect(struct slice records, bool opens, struct batch_facts *out)
 {
     struct wire_batch batch;
-    *out = (struct batch_facts){0};
+    *out = (struct batch_facts){.records = records};
     if (slice_is_null(records) || wire_batch_parse(records, &batch) != ERR_NONE ||
         batch.bytes.len != records.len) {
         return;

@@ -10,7 +10,8 @@
 enum { BROKER_UNFOLDED_BYTES_MAX = 128 << 20 };
 
 struct batch_facts {
-    bool has_crc; /* it was looked at: */
+    struct slice records; /* whose they are */
+    bool has_crc;         /* it was looked at: */
     enum err crc;
     bool is_open; /* the records were, if the CRC is right: */
     enum err form;

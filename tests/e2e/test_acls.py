@@ -4,11 +4,13 @@ about. Which request needs what: tests/unit/security/acl/test_guard.c."""
 import subprocess
 from typing import Any
 
+from batches import batch, seal
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from lib import BIN, Cluster, case, create_topic, main, wait_for
 from wire import Connection
 
 READ_DENIED = 29
+CORRUPT_MESSAGE = 2
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -49,6 +51,28 @@ def an_acl_closes_a_topic_for_all_others(cluster: Cluster) -> None:
         consumer.close()
     acl(cluster, "remove", "allow", "User:alice", "read", "topic", "closed")
     assert produce_one(cluster, "closed") is None
+
+
+@case
+def batches_behind_a_denied_topic_are_judged_by_their_own_bytes(cluster: Cluster) -> None:
+    for topic in "denied", "behind":
+        create_topic(cluster, topic, replicas=1)
+    acl(cluster, "add", "allow", "User:alice", "write", "topic", "denied")
+    good = seal(batch([1000]))
+    bad = good[:-2] + b"?" + good[-1:]
+
+    def errors(first: bytes, second: bytes) -> dict[str, int]:
+        topics = [{"Name": name, "PartitionData": [{"Index": 0, "Records": records}]}
+                  for name, records in (("denied", first), ("behind", second))]
+        with Connection("127.0.0.1", cluster.port("broker-1")) as connection:
+            answer = connection.call("Produce", 9, Acks=1, TimeoutMs=10000, TransactionalId=None,
+                                     TopicData=topics)
+        return {topic["Name"]: topic["PartitionResponses"][0]["ErrorCode"]
+                for topic in answer["Responses"]}
+    wait_for(lambda: errors(good, good)["denied"] == READ_DENIED, 10, "it is refused")
+    assert errors(good, bad) == {"denied": READ_DENIED, "behind": CORRUPT_MESSAGE}
+    assert errors(bad, good) == {"denied": READ_DENIED, "behind": 0}
+    acl(cluster, "remove", "allow", "User:alice", "write", "topic", "denied")
 
 
 @case

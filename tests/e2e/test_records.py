@@ -2,33 +2,15 @@
 """Batches that no careful client sends, made by hand, and what a broker makes of them."""
 import struct
 import time
-from typing import Any, Dict, List, Optional
+from typing import Any, Dict
 
 from confluent_kafka import Consumer, TopicPartition
-from kafka.record.default_records import DefaultRecordBatchBuilder
-from kafka.record.util import calc_crc32c
 
+from batches import AT_MAX_TIMESTAMP, AT_RECORDS, GZIP, NONE, batch, seal
 from lib import Cluster, case, main, new_topic
 from wire import Connection
 
 INVALID_RECORD = 87
-NONE, GZIP = 0, 1
-AT_CRC, AT_ATTRIBUTES, AT_MAX_TIMESTAMP, AT_RECORDS = 17, 21, 35, 61
-
-
-def batch(timestamps: List[int], keys: Optional[List[Optional[bytes]]] = None,
-          codec: int = NONE) -> bytearray:
-    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec, is_transactional=0,
-                                        producer_id=-1, producer_epoch=-1, base_sequence=-1,
-                                        batch_size=1 << 20)
-    for n, timestamp in enumerate(timestamps):
-        builder.append(n, timestamp, keys[n] if keys else b"key", b"value %d" % n, [])
-    return bytearray(builder.build())
-
-
-def seal(data: bytearray) -> bytes:
-    struct.pack_into(">I", data, AT_CRC, calc_crc32c(bytes(data[AT_ATTRIBUTES:])))
-    return bytes(data)
 
 
 def send(cluster: Cluster, topic: str, data: bytes) -> Dict[str, Any]:

@@ -1,0 +1,23 @@
+"""Record batches made by hand."""
+import struct
+
+from kafka.record.default_records import DefaultRecordBatchBuilder
+from kafka.record.util import calc_crc32c
+
+NONE, GZIP, LZ4, ZSTD = 0, 1, 3, 4
+AT_CRC, AT_ATTRIBUTES, AT_MAX_TIMESTAMP, AT_RECORDS = 17, 21, 35, 61
+
+
+def batch(timestamps: list[int], keys: list[bytes | None] | None = None, codec: int = NONE,
+          value: bytes | None = None) -> bytearray:
+    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec, is_transactional=0,
+                                        producer_id=-1, producer_epoch=-1, base_sequence=-1,
+                                        batch_size=1 << 20)
+    for n, timestamp in enumerate(timestamps):
+        builder.append(n, timestamp, keys[n] if keys else b"key", value or b"value %d" % n, [])
+    return bytearray(builder.build())
+
+
+def seal(data: bytearray) -> bytes:
+    struct.pack_into(">I", data, AT_CRC, calc_crc32c(bytes(data[AT_ATTRIBUTES:])))
+    return bytes(data)
