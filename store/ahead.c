@@ -52,7 +52,9 @@ enum err segment_write(struct store_log *log, struct segment *seg, const struct 
     uint32_t end = seg->size + bytes;
     uint32_t to = write_to(log, seg, end, bytes);
     seg->file_size = (uint32_t)max_size(seg->file_size, to);
-    segment_reserve(log, seg, end);
+    struct store_reserve reserve = reserve_plan(log, bytes);
+    reserve_run(&reserve, log->fs, fd);
+    reserve_note(&reserve, log);
     if (to == end) {
         return store_fs_pwritev(log->fs, fd, parts, count, seg->size);
     }

@@ -80,6 +80,7 @@ static enum err should_roll(struct store_log *log, const struct incoming *in, in
 enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms)
 {
     ASSERT(base >= log->end);
+    ASSERT(!log->writing);
     if (log_active(log)->base == base) {
         return ERR_NONE;
     }
@@ -162,23 +163,34 @@ static enum err undo_far_roll(struct store_log *log, enum err e)
     return back == ERR_NONE ? e : log_go_offline(log, "take back a new segment", back);
 }
 
-/* Appends what goes into one segment. */
-static enum err append_run(struct store_log *log, const struct slice *parts, size_t count,
-                           const struct incoming *in, int64_t now_ms)
+/* Could a segment that begins at LEO have these offsets? */
+static bool is_near(const struct store_log *log, const struct incoming *in)
+{
+    return in->last_offset - log->end <= INT32_MAX;
+}
+
+/* Afterwards the active segment is the one to write to, and nothing can fail but the write. */
+static enum err make_ready(struct store_log *log, const struct incoming *in, int64_t now_ms)
 {
     bool roll = false;
     TRY(segment_load(log, log_active(log)));
     TRY(should_roll(log, in, now_ms, &roll));
     if (roll) {
-        bool near = in->last_offset - log->end <= INT32_MAX;
-        TRY(log_roll(log, near ? log->end : in->first_offset, now_ms));
+        TRY(log_roll(log, is_near(log, in) ? log->end : in->first_offset, now_ms));
     }
     struct segment *seg = log_active(log);
     TRY(index_maybe_write(&seg->offsets, (uint32_t)log->config.index_bytes_max));
-    TRY(index_maybe_write(&seg->times, (uint32_t)log->config.index_bytes_max));
+    return index_maybe_write(&seg->times, (uint32_t)log->config.index_bytes_max);
+}
+
+/* Appends what goes into one segment. */
+static enum err append_run(struct store_log *log, const struct slice *parts, size_t count,
+                           const struct incoming *in, int64_t now_ms)
+{
+    TRY(make_ready(log, in, now_ms));
     enum err e = write_parts(log, parts, count, (uint32_t)in->bytes);
     if (e != ERR_NONE) {
-        return seg->base > log->end ? undo_far_roll(log, e) : e;
+        return log_active(log)->base > log->end ? undo_far_roll(log, e) : e;
     }
     for (size_t i = 0; i < count; i++) {
         note_part(log, parts[i]);
@@ -202,22 +214,28 @@ static enum err append_each(struct store_log *log, struct slice part, int64_t no
     return ERR_NONE;
 }
 
-enum err store_log_append(struct store_log *log, const struct slice *parts, size_t count,
-                          int64_t now_ms)
+static enum err admit(const struct store_log *log, const struct slice *parts, size_t count,
+                      struct incoming *in)
 {
-    struct incoming in = {.max_timestamp = -1};
+    ASSERT(!log->writing);
+    *in = (struct incoming){.max_timestamp = -1};
     int64_t expected = log->end;
     if (log->offline) {
         return ERR_IO;
     }
     for (size_t i = 0; i < count; i++) {
-        TRY(look_at(parts[i], &expected, &in));
+        TRY(look_at(parts[i], &expected, in));
     }
+    return in->bytes > INT32_MAX ? ERR_RECORD_LIST_TOO_LARGE : ERR_NONE;
+}
+
+enum err store_log_append(struct store_log *log, const struct slice *parts, size_t count,
+                          int64_t now_ms)
+{
+    struct incoming in;
+    TRY(admit(log, parts, count, &in));
     if (in.batches == 0) {
         return ERR_NONE;
-    }
-    if (in.bytes > INT32_MAX) {
-        return ERR_RECORD_LIST_TOO_LARGE;
     }
     bool one_segment = in.bytes <= (uint64_t)log->config.segment_bytes &&
                        in.last_offset - in.first_offset <= INT32_MAX;
@@ -233,5 +251,59 @@ enum err store_log_append(struct store_log *log, const struct slice *parts, size
         enum err back = store_log_truncate_to(log, before);
         e = back == ERR_NONE ? e : log_go_offline(log, "take back a failed append", back);
     }
+    return e;
+}
+
+/* ---- in three steps ---- */
+
+enum err store_log_write_begin(struct store_log *log, struct slice batches, int64_t now_ms,
+                               struct store_write *write)
+{
+    struct incoming in;
+    TRY(admit(log, &batches, 1, &in));
+    if (in.batches == 0 || in.bytes > (uint64_t)log->config.segment_bytes || !is_near(log, &in) ||
+        log->config.ahead_bytes > 0) {
+        return ERR_UNSUPPORTED;
+    }
+    TRY(make_ready(log, &in, now_ms));
+    struct segment *seg = log_active(log);
+    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    *write = (struct store_write){.file = seg->file,
+                                  .batches = batches,
+                                  .position = seg->size,
+                                  .reserve = reserve_plan(log, batches.len)};
+    log->writing = true;
+    return ERR_NONE;
+}
+
+void store_write_run(struct store_write *write)
+{
+    const struct store_fs *fs = store_file_fs(write->file);
+    int fd = store_file_fd(write->file);
+    reserve_run(&write->reserve, fs, fd);
+    write->result = store_fs_pwrite(fs, fd, write->batches, write->position);
+}
+
+void store_write_drop(struct store_write *write)
+{
+    store_file_unpin(write->file);
+}
+
+enum err store_log_write_done(struct store_log *log, struct store_write *write)
+{
+    struct segment *seg = log_active(log);
+    ASSERT(log->writing);
+    ASSERT(seg->file == write->file);
+    ASSERT(seg->size == write->position);
+    log->writing = false;
+    reserve_note(&write->reserve, log);
+    enum err e = log->offline ? ERR_IO : write->result;
+    if (e == ERR_NONE) {
+        note_part(log, write->batches);
+        seg->file_size = (uint32_t)max_size(seg->file_size, seg->size);
+    } else if (!log->offline) {
+        e = take_back(log, seg, e);
+    }
+    store_write_drop(write);
     return e;
 }

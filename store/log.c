@@ -108,6 +108,7 @@ struct store_epoch_end store_log_epoch_end(const struct store_log *log, int32_t 
 
 void store_log_assign_epoch(struct store_log *log, int32_t epoch)
 {
+    ASSERT(!log->writing);
     epochs_lead(&log->epochs, epoch, log->end);
 }
 

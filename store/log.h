@@ -9,7 +9,7 @@
  *     TRY(store_log_close(log));                             // then the clean-shutdown marker
  *
  * Threads: no lock inside; one owner at a time calls these functions. What was handed out pinned
- * (struct store_read, struct store_flush) may be used and given back on any thread.
+ * (struct store_read, store_write, store_flush) may be used and given back on any thread.
  *
  * Errors: ERR_NO_SPACE and ERR_IO from the disk, with the log as it was before the call. When that
  * cannot be had (a failed fsync, a write that could not be taken back) the log goes offline: every
@@ -142,6 +142,38 @@ size_t store_log_memory(const struct store_log *log); /* bytes on the heap, abou
  * ERR_RECORD_LIST_TOO_LARGE, ERR_NO_SPACE, ERR_IO; LEO is unchanged then. */
 enum err store_log_append(struct store_log *log, const struct slice *parts, size_t count,
                           int64_t now_ms) MUST_USE;
+
+/* Would an append of so many bytes ask the file system for room, which may read from the disk? */
+bool store_log_append_allocates(const struct store_log *log, size_t bytes);
+
+/* Private. */
+struct store_reserve {
+    uint32_t from;
+    uint32_t to; /* 0: nothing is set aside */
+    enum err result;
+};
+
+/* An append in three steps: begin and done on the owner's thread, run on any. The batches are the
+ * log's with `done` and not before. Until then the log is read, flushed, compacted and loses old
+ * segments as usual, but nothing else is appended, and it is not rolled, cut, renamed or closed
+ * (asserted). The fields are private. */
+struct store_write {
+    struct store_file *file; /* pinned */
+    struct slice batches;    /* borrowed until done */
+    uint32_t position;
+    struct store_reserve reserve;
+    enum err result;
+};
+
+/* Errors, of both: those of store_log_append(). Of begin also ERR_UNSUPPORTED: these batches are
+ * not for one plain write; nothing has changed, and store_log_append() takes them. */
+enum err store_log_write_begin(struct store_log *log, struct slice batches, int64_t now_ms,
+                               struct store_write *write) MUST_USE;
+void store_write_run(struct store_write *write);
+enum err store_log_write_done(struct store_log *log, struct store_write *write) MUST_USE;
+
+/* In place of done, when the log is going to be abandoned. */
+void store_write_drop(struct store_write *write);
 
 /* Begins a new segment at LEO if the active one has anything in it. */
 enum err store_log_roll(struct store_log *log, int64_t now_ms) MUST_USE;

@@ -71,6 +71,7 @@ struct store_log {
     uint32_t dir_version; /* counts names made in the directory */
     uint32_t dir_synced;  /* the version that is durable */
     uint32_t flushes;     /* under way */
+    bool writing;         /* between store_log_write_begin() and its end */
     bool offline;
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
     bool gapless;
@@ -160,8 +161,11 @@ enum err segment_cut_ahead(struct store_log *log, struct segment *seg) MUST_USE;
 
 /* ---- reserve.c ---- */
 
-/* Sets room aside on the disk if a write up to `end` will go beyond what is. The file is pinned. */
-void segment_reserve(struct store_log *log, struct segment *seg, uint32_t end);
+/* What to set aside on the disk before the active segment gets so many bytes more; doing that, on
+ * any thread; and taking note. */
+struct store_reserve reserve_plan(const struct store_log *log, size_t appended);
+void reserve_run(struct store_reserve *reserve, const struct store_fs *fs, int fd);
+void reserve_note(const struct store_reserve *reserve, struct store_log *log);
 
 /* ---- walk.c: batch headers one after the other ---- */
 

@@ -5,6 +5,7 @@
 enum err store_log_rename(struct store_log *log, const char *dir)
 {
     ASSERT(log->flushes == 0);
+    ASSERT(!log->writing);
     if (log->offline) {
         return ERR_IO;
     }

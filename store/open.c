@@ -141,6 +141,7 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
 
 static enum err close_clean(struct store_log *log)
 {
+    ASSERT(!log->writing);
     if (log->offline) {
         return ERR_IO;
     }
@@ -165,6 +166,7 @@ void store_log_abandon(struct store_log *log)
 
 enum err store_log_delete(struct store_log *log, struct uuid unique, char **path)
 {
+    ASSERT(!log->writing);
     const char *slash = strrchr(log->dir, '/');
     size_t root = slash == NULL ? 0 : (size_t)(slash - log->dir) + 1;
     struct store_dir_name name;

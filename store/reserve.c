@@ -7,20 +7,37 @@
 
 enum { SHARE = 16, BYTES_MIN = 1 << 20, BYTES_MAX = 4 << 20 };
 
-void segment_reserve(struct store_log *log, struct segment *seg, uint32_t end)
+struct store_reserve reserve_plan(const struct store_log *log, size_t appended)
 {
+    const struct segment *seg = &log->segments[log->segment_count - 1];
+    size_t end = seg->size + appended;
     size_t bytes = min_size(end / SHARE, BYTES_MAX);
-    if (end <= seg->reserved || bytes < BYTES_MIN || log->no_reserve) {
-        return;
+    size_t to = min_size(end + bytes, (size_t)log->config.segment_bytes);
+    bool is_last = to <= end; /* of the segment's writes, or nearly */
+    if (end <= seg->reserved || bytes < BYTES_MIN || log->no_reserve || is_last) {
+        return (struct store_reserve){0};
     }
-    uint32_t from = (uint32_t)max_size(seg->reserved, seg->size);
-    uint32_t to = (uint32_t)min_size(end + bytes, (size_t)log->config.segment_bytes);
-    if (to <= end) {
-        return; /* it is the segment's last write, or nearly */
+    return (struct store_reserve){.from = (uint32_t)max_size(seg->reserved, seg->size),
+                                  .to = (uint32_t)to};
+}
+
+void reserve_run(struct store_reserve *reserve, const struct store_fs *fs, int fd)
+{
+    if (reserve->to > 0) {
+        reserve->result = store_fs_reserve(fs, fd, reserve->from, reserve->to - reserve->from);
     }
-    if (store_fs_reserve(log->fs, store_file_fd(seg->file), from, to - from) == ERR_NONE) {
-        seg->reserved = to;
-    } else {
+}
+
+void reserve_note(const struct store_reserve *reserve, struct store_log *log)
+{
+    if (reserve->result != ERR_NONE) {
         log->no_reserve = true;
+    } else if (reserve->to > 0) {
+        log_active(log)->reserved = reserve->to;
     }
+}
+
+bool store_log_append_allocates(const struct store_log *log, size_t bytes)
+{
+    return reserve_plan(log, bytes).to > 0;
 }

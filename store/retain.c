@@ -145,8 +145,8 @@ static enum err count_removable(struct store_log *log, const struct store_retent
     *out = 0;
     for (uint32_t i = 0; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
-        bool last_and_empty = i + 1 == log->segment_count && seg->size == 0;
-        if (last_and_empty || log_segment_end(log, i) > r->high_watermark) {
+        bool is_needed = i + 1 == log->segment_count && (seg->size == 0 || log->writing);
+        if (is_needed || log_segment_end(log, i) > r->high_watermark) {
             break;
         }
         by_size = by_size && over >= seg->size && over > 0;

@@ -119,6 +119,7 @@ static enum err over(struct store_log *log, enum err e)
 
 enum err store_log_truncate_to(struct store_log *log, int64_t offset)
 {
+    ASSERT(!log->writing);
     if (log->offline) {
         return ERR_IO;
     }
@@ -164,6 +165,7 @@ static enum err begin_anew(struct store_log *log, int64_t offset)
 
 enum err store_log_truncate_fully(struct store_log *log, int64_t offset)
 {
+    ASSERT(!log->writing);
     if (log->offline) {
         return ERR_IO;
     }
