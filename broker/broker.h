@@ -34,6 +34,7 @@ struct acl_guard;
 struct broker_assign;
 struct broker_channel;
 struct broker_cleaner;
+struct broker_codecs;
 struct broker_dirs;
 struct broker_fetchers;
 struct broker_forward;
@@ -104,6 +105,7 @@ struct broker {
     void (*tell)(struct broker *broker, enum broker_news news, struct replica *r);
 
     bool checks_compressed; /* craft.produce.check.compressed, for any thread: it never changes */
+    struct broker_codecs *codecs; /* for the loops of sockets; NULL: there are none */
 
     /* Followers serve consumers here: clients/read_replica.h. */
     bool consumers_at_followers;

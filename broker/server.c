@@ -28,6 +28,7 @@
 #include "broker/news.h"
 #include "broker/observer.h"
 #include "broker/publish.h"
+#include "broker/replica/codecs.h"
 #include "broker/replica/dirs.h"
 #include "broker/replica/replicas.h"
 #include "broker/waiting.h"
@@ -140,7 +141,6 @@ static struct net_server *new_net_server(struct broker_server *server)
     budget = budget > 0 ? budget : REQUEST_BYTES_TOTAL;
     broker->budget = net_budget_new(budget);
     broker->follower_budget = net_budget_new(min_i64(budget, FOLLOWER_BYTES_TOTAL));
-    broker->bulk = server->options.bulk;
     struct net_server_options options = {
         .log = broker->log,
         .apis = broker_apis,
@@ -261,6 +261,8 @@ enum err broker_server_new(const struct broker_server_options *options, struct b
     server->broker.given = options->settings;
     server->broker.settings = options->settings;
     server->broker.loop = options->loop;
+    server->broker.bulk = options->bulk;
+    server->broker.codecs = options->socket_loop_count > 0 ? broker_codecs_new() : NULL;
     server->broker.checks_compressed =
         settings_bool(options->settings, "craft.produce.check.compressed");
     server->fs = *options->fs;
@@ -397,6 +399,7 @@ void broker_server_free(struct broker_server *server)
     broker_channel_free(broker->channel);
     broker_publisher_free(broker->publisher);
     net_server_free(broker->server);
+    broker_codecs_free(broker->codecs);
     store_files_free(server->files);
     daemon_door_fini(&server->door);
     net_budget_free(broker->budget);

@@ -360,7 +360,9 @@ const struct setting settings_server_rows[] = {
          "An acks=all write is refused unless this many replicas are in sync."),
     ACTS("node.id", INT, "-1", NULL, READ_ONLY, "broker.id",
          "Id of this server in the cluster; controllers and brokers share one number space."),
-    KNOWN("num.io.threads", INT, "8", "1..", CLUSTER_WIDE, NULL),
+    ACTS("num.io.threads", INT, "8", "1..", CLUSTER_WIDE, NULL,
+         "Threads of each log directory that write large batches, at most; with one network thread "
+         "there are none. It counts from the next start on, and only in the file."),
     ACTS("num.network.threads", INT, NULL, "1..", CLUSTER_WIDE, NULL,
          "Threads for the sockets of clients; 1: the one that decides has them, too. Not set: one "
          "for each core. It counts from the next start on, and only in the file."),
@@ -369,8 +371,9 @@ const struct setting settings_server_rows[] = {
     LATER("num.recovery.threads.per.data.dir", INT, "2", "1..", CLUSTER_WIDE, NULL,
           "Logs of a directory that are recovered at the same time after a crash."),
     KNOWN("num.replica.alter.log.dirs.threads", INT, NULL, NULL, READ_ONLY, NULL),
-    LATER("num.replica.fetchers", INT, "1", NULL, CLUSTER_WIDE, NULL,
-          "Fetch connections from a follower to each leader."),
+    ACTS("num.replica.fetchers", INT, "1", NULL, CLUSTER_WIDE, NULL,
+         "Fetch connections from a follower to each leader. It counts from the next start on, and "
+         "only in the file."),
     ACTS("offset.metadata.max.bytes", INT, "4096", NULL, READ_ONLY, NULL,
          "Largest metadata text of a committed offset."),
     ACTS("offsets.commit.timeout.ms", INT, "5000", "1..", READ_ONLY, NULL,

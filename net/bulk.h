@@ -17,4 +17,8 @@ struct net_bulk {
     int next;          /* whose turn it is; on the loop that decides */
 };
 
+/* Should `loop`, the one that decides, leave the work on so many bytes to another thread? `bulk`
+ * may be NULL. */
+bool net_bulk_is_due(const struct net_bulk *bulk, struct net_loop *loop, size_t bytes);
+
 #endif

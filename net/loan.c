@@ -141,7 +141,7 @@ void loan_maybe_begin(struct link *link)
     struct stream *s = &link->stream;
     struct net_client *client = link->client;
     struct net_bulk *bulk = client->options.bulk;
-    if (!relief_is_due(bulk, s->loop, s->in.size - s->in.have) || client->state != CLIENT_OPEN ||
+    if (!net_bulk_is_due(bulk, s->loop, s->in.size - s->in.have) || client->state != CLIENT_OPEN ||
         list_empty(&client->sent) || !stream_may_detach(s)) {
         return;
     }

@@ -18,7 +18,7 @@ static bool is_busy(struct net_loop *loop)
     return last->is_busy;
 }
 
-bool relief_is_due(const struct net_bulk *bulk, struct net_loop *loop, size_t bytes)
+bool net_bulk_is_due(const struct net_bulk *bulk, struct net_loop *loop, size_t bytes)
 {
     return bulk != NULL && bulk->count > 0 && bytes >= bulk->from_bytes &&
            (bulk->always || is_busy(loop));

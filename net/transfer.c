@@ -81,7 +81,7 @@ static struct listener_branch *branch_wanted(const struct net_conn *conn)
     struct listener_branch *at_home = &listener->branches[listener->client_branches];
     struct net_bulk *bulk = conn->server->options.bulk;
     bool is_out = conn->branch > at_home;
-    if (!relief_is_due(bulk, conn->home, conn->answer_bytes * (is_out ? SMALLER_TIMES : 1))) {
+    if (!net_bulk_is_due(bulk, conn->home, conn->answer_bytes * (is_out ? SMALLER_TIMES : 1))) {
         return at_home;
     }
     return is_out ? conn->branch : at_home + 1 + relief_next(bulk);

@@ -1,9 +1,24 @@
-/* What is found out about a request before anything is decided: a Produce's batches are looked at.
- * Sockets may live on loops of their own, and this is done there. */
+/* What is done about a request before anything is decided: a Produce's batches are looked at, and
+ * written anew for topics that want another codec. Sockets may live on loops of their own, and this
+ * is done there. */
 #include "broker/api/api.h"
 #include "broker/api/produce_parts.h"
-#include "broker/replica/inspect.h"
+#include "broker/replica/codecs.h"
+#include "broker/replica/validate.h"
 #include "wire/wire.h"
+
+/* Batches may grow a thousandfold. Those for which the request has no room are left to the loop
+ * that decides, which holds one at a time. */
+static void recompress(struct net_request *req, int codec, struct batch_facts *facts)
+{
+    size_t room = net_input_of(req->raw, req->header.api_version).memory_max;
+    struct buf bytes = {0};
+    if (req->arena.total < room && broker_recompress_ahead(facts, codec, &bytes) &&
+        req->arena.total + bytes.len <= room) {
+        facts->recompressed = arena_dup(&req->arena, buf_slice(&bytes));
+    }
+    buf_fini(&bytes);
+}
 
 void broker_prepare(void *arg, struct net_request *req)
 {
@@ -17,8 +32,12 @@ void broker_prepare(void *arg, struct net_request *req)
     req->prepared = facts;
     for (int32_t t = 0; t < request->topic_data_count; t++) {
         const struct wire_produce_request_topic_data *topic = &request->topic_data[t];
-        for (int32_t p = 0; p < topic->partition_data_count; p++) {
-            broker_inspect(topic->partition_data[p].records, broker->checks_compressed, facts++);
+        int codec = broker_codecs_get(broker->codecs, topic->topic_id, topic->name);
+        for (int32_t p = 0; p < topic->partition_data_count; p++, facts++) {
+            broker_inspect(topic->partition_data[p].records, broker->checks_compressed, facts);
+            if (codec != BROKER_CODEC_OF_PRODUCER) {
+                recompress(req, codec, facts);
+            }
         }
     }
 }

@@ -8,7 +8,7 @@
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
 #include "broker/replica/inspect.h"
-#include "broker/replica/replica.h"
+#include "broker/replica/replica_submit.h"
 #include "wire/batch.h"
 #include "wire/wire.h"
 
@@ -18,6 +18,7 @@ struct produce;
 
 /* One partition of the request. */
 struct produce_part {
+    struct replica_submission submission;
     struct replica_ack ack;
     struct produce *produce;
     struct wire_produce_response_responses_partition_responses *answer;
@@ -33,7 +34,8 @@ struct produce {
     const struct batch_facts *facts; /* of the next batch, or of one before */
     struct produce_part *parts;
     int parts_count;
-    int waiting; /* parts that are not acknowledged yet */
+    int appending; /* parts that are not in their logs yet */
+    int waiting;   /* parts that are not acknowledged yet, and one while any is `appending` */
     struct net_timer timer;
 };
 
@@ -161,6 +163,10 @@ static void on_gone(void *arg)
 static void park(struct produce *produce, int32_t timeout_ms)
 {
     struct arena *arena = &produce->req->arena;
+    if (net_request_cancelled(produce->req)) {
+        on_gone(produce);
+        return;
+    }
     for (int i = 0; i < produce->response.responses_count; i++) {
         struct wire_produce_response_responses *topic = &produce->response.responses[i];
         topic->name = arena_dup(arena, topic->name);
@@ -214,6 +220,50 @@ static bool is_surprise(enum err e)
     }
 }
 
+static void one_less_appending(struct produce *produce)
+{
+    const struct wire_produce_request *request = produce->req->body;
+    if (--produce->appending > 0) {
+        return;
+    }
+    if (--produce->waiting > 0) {
+        park(produce, request->timeout_ms);
+    } else {
+        answer(produce);
+    }
+}
+
+/* The batch is in the log; returns what its client is told if it need not wait. */
+static enum err wait_for_acks(struct produce_part *part, struct replica *r)
+{
+    struct produce *produce = part->produce;
+    const struct replica_append *append = &part->submission.append;
+    enum err e = ERR_NONE;
+    if (produce->req->header.api_version < PRODUCE_VERSION_HINTS) {
+        broker_client_wrote(produce->broker, produce->req->conn, r);
+    }
+    part->answer->base_offset = append->base_offset;
+    part->answer->log_append_time_ms = append->log_append_time_ms;
+    part->answer->log_start_offset = r->part.log_start_offset;
+    part->ack.only_here = append->acks == 1;
+    if (append->acks != 0 && !replica_wait_acked(r, &part->ack, append->required_offset, &e)) {
+        produce->waiting++;
+    }
+    return e;
+}
+
+static void on_appended(struct replica_submission *submission, struct replica *r, enum err e)
+{
+    struct produce_part *part = container_of(submission, struct produce_part, submission);
+    r->traffic->counts.produces++;
+    r->traffic->counts.failed_produces += is_surprise(e);
+    if (submission->append.refusal.message != NULL) {
+        tell_refusal(part->produce, part, &submission->append.refusal);
+    }
+    set_error(part, e == ERR_NONE ? wait_for_acks(part, r) : e);
+    one_less_appending(part->produce);
+}
+
 /* Those of topics that the door has taken out of the request are passed by. */
 static const struct batch_facts *facts_of(struct produce *produce, struct slice records)
 {
@@ -223,35 +273,30 @@ static const struct batch_facts *facts_of(struct produce *produce, struct slice 
     return produce->facts;
 }
 
+/* Without an error on_appended() comes, or has come. */
 static enum err append(struct produce *produce, struct produce_part *part, struct replica *r,
                        struct slice records)
 {
     const struct wire_produce_request *request = produce->req->body;
-    struct replica_append append = {.batches = records,
-                                    .acks = request->acks,
-                                    .from_client = true,
-                                    .facts = facts_of(produce, records),
-                                    .refusal.arena = &produce->req->arena};
+    int index = (int)(part - produce->parts);
+    struct replica_submission *submission = &part->submission;
+    submission->done = on_appended;
+    submission->append = (struct replica_append){.batches = records,
+                                                 .acks = request->acks,
+                                                 .from_client = true,
+                                                 .facts = facts_of(produce, records),
+                                                 .refusal.arena = &produce->req->arena};
     TRY(check_codec(produce, records));
-    TRY(produce_txn_guard(produce->txn, (int)(part - produce->parts), records, &append.guard));
-    enum err e = replica_append(r, &append);
-    r->traffic->counts.produces++;
-    r->traffic->counts.failed_produces += is_surprise(e);
-    if (append.refusal.message != NULL) {
-        tell_refusal(produce, part, &append.refusal);
+    TRY(produce_txn_guard(produce->txn, index, records, &submission->append.guard));
+    produce->appending++;
+    if (submission->append.guard == PRODUCER_GUARD_NONE) {
+        replica_submit(r, submission);
+    } else {
+        /* Until a transaction has a batch in the log, each of its next ones would wait for the
+         * coordinator, and be overtaken by the one after. */
+        on_appended(submission, r, replica_append(r, &submission->append));
     }
-    TRY(e);
-    if (produce->req->header.api_version < PRODUCE_VERSION_HINTS) {
-        broker_client_wrote(produce->broker, produce->req->conn, r);
-    }
-    part->answer->base_offset = append.base_offset;
-    part->answer->log_append_time_ms = append.log_append_time_ms;
-    part->answer->log_start_offset = r->part.log_start_offset;
-    part->ack.only_here = request->acks == 1;
-    if (request->acks != 0 && !replica_wait_acked(r, &part->ack, append.required_offset, &e)) {
-        produce->waiting++;
-    }
-    return e;
+    return ERR_NONE;
 }
 
 static void produce_partition(struct produce *produce, struct produce_part *part,
@@ -278,7 +323,10 @@ static void produce_partition(struct produce *produce, struct produce_part *part
             metadata_topic_by_name(produce->broker->image, topic->name);
         part->topic_id = known == NULL ? topic->topic_id : known->id;
     }
-    set_error(part, e != ERR_NONE ? e : append(produce, part, r, data->records));
+    e = e != ERR_NONE ? e : append(produce, part, r, data->records);
+    if (e != ERR_NONE) {
+        set_error(part, e);
+    }
 }
 
 static void produce_topic(struct produce *produce,
@@ -310,14 +358,11 @@ static void append_all(void *arg)
     const struct wire_produce_request *request = produce->req->body;
     /* Held above zero until all partitions are appended, so that none answers early. */
     produce->waiting = 1;
+    produce->appending = 1;
     for (int t = 0; t < request->topic_data_count; t++) {
         produce_topic(produce, &request->topic_data[t]);
     }
-    if (--produce->waiting > 0) {
-        park(produce, request->timeout_ms);
-        return;
-    }
-    answer(produce);
+    one_less_appending(produce);
 }
 
 void broker_api_produce(void *broker, struct net_request *req)

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/cleaner/round.h"
 #include "broker/replica/replica_trim.h"
+#include "broker/replica/replica_write.h"
 #include "broker/replica/replicas.h"
 
 /* Some microseconds each on the loop, with room for other work between the turns. Logs that are not
@@ -35,12 +36,14 @@ static void look_later(struct broker_cleaner *cleaner)
                   max_i64(settings_long(cleaner->broker->settings, "log.cleaner.backoff.ms"), 1));
 }
 
-static enum err roll_coordinator(const struct replica *r)
+static enum err roll_coordinator(struct replica *r)
 {
     int64_t records = store_log_end_offset(r->log) - store_log_active_base(r->log);
-    return broker_topic_is_internal(slice_str(r->topic)) && records >= COORDINATOR_ACTIVE_RECORDS
-               ? store_log_roll(r->log, net_wall_ms(r->broker->loop))
-               : ERR_NONE;
+    if (!broker_topic_is_internal(slice_str(r->topic)) || records < COORDINATOR_ACTIVE_RECORDS) {
+        return ERR_NONE;
+    }
+    replica_write_finish(r);
+    return store_log_roll(r->log, net_wall_ms(r->broker->loop));
 }
 
 /* Who is compacted loses old segments here, as those are left alone during a round. */

@@ -15,7 +15,7 @@ enum {
 };
 
 struct broker_fetchers {
-    struct map by_leader; /* struct fetch_source */
+    struct map by_lane; /* struct fetch_source */
 };
 
 static void on_response(void *arg, enum err e, const void *response, struct net_response *raw);
@@ -52,7 +52,7 @@ static void send_request(void *arg)
     struct fetch_source *source = arg;
     bool hurry = source->in_flight;
     source->send_deferred = false;
-    if (source->client == NULL || net_timer_is_set(&source->retry_timer) ||
+    if (source->client == NULL || net_timer_is_set(&source->retry_timer) || source->writing > 0 ||
         (hurry && !may_hurry(source))) {
         return;
     }
@@ -99,6 +99,28 @@ static void back_off(struct fetch_source *source)
     net_timer_set(&source->retry_timer, source->backoff_ms);
 }
 
+void fetch_source_written(struct fetch_source *source)
+{
+    if (--source->writing > 0) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(source->kept); i++) {
+        net_kept_free(source->kept[i]);
+        source->kept[i] = NULL;
+    }
+    want_source(source);
+}
+
+static void apply(struct fetch_source *source, const void *response, uint64_t request,
+                  struct net_response *raw)
+{
+    fetch_response_apply(source, response, request, net_response_is_checked(raw));
+    if (source->writing > 0) {
+        ASSERT(source->kept[1] == NULL);
+        source->kept[source->kept[0] != NULL] = net_response_take(raw);
+    }
+}
+
 static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     struct fetch_source *source = arg;
@@ -111,21 +133,20 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     if (of_hurried) {
         /* What is wrong with it is wrong with the next one, too. */
         if (e == ERR_NONE) {
-            fetch_response_apply(source, response, source->requests - 1,
-                                 net_response_is_checked(raw));
+            apply(source, response, source->requests - 1, raw);
         }
         return;
     }
     if (e != ERR_NONE) {
         log_debug(source->broker->log, "fetcher", "fetch failed", "leader=%d error=%s",
-                  source->leader_id, err_name(e));
+                  source->lane.leader_id, err_name(e));
         reset_session(source);
         back_off(source);
         return;
     }
     source->backoff_ms = 0;
     source->answered = true;
-    fetch_response_apply(source, response, source->requests, net_response_is_checked(raw));
+    apply(source, response, source->requests, raw);
     want_source(source);
 }
 
@@ -203,7 +224,7 @@ static void connect_source(struct fetch_source *source)
 {
     struct broker *broker = source->broker;
     const struct metadata_endpoint *endpoint =
-        broker_endpoint(broker, source->leader_id, slice_str(broker->inter_broker_listener));
+        broker_endpoint(broker, source->lane.leader_id, slice_str(broker->inter_broker_listener));
     if (endpoint == NULL) {
         return; /* told again when brokers change */
     }
@@ -236,19 +257,23 @@ static struct fetch_limits limits_of(const struct settings *settings)
     };
 }
 
-static struct fetch_source *source_of(struct broker *broker, int32_t leader_id)
+/* A partition always takes the same lane, so that no two sessions of a leader have it. */
+static struct fetch_source *source_of(const struct replica *r)
 {
-    struct map *map = &broker->fetchers->by_leader;
-    struct fetch_source *source = map_get(map, MAP_KEY(leader_id));
+    struct broker *broker = r->broker;
+    uint64_t lanes = (uint64_t)max_i64(settings_int(broker->given, "num.replica.fetchers"), 1);
+    struct fetch_lane lane = {r->part.state.leader, (int32_t)(map_hash(MAP_KEY(r->key)) % lanes)};
+    struct map *map = &broker->fetchers->by_lane;
+    struct fetch_source *source = map_get(map, MAP_KEY(lane));
     if (source == NULL) {
         source = MEM_NEW(struct fetch_source);
         source->broker = broker;
         source->limits = limits_of(broker->settings);
-        source->leader_id = leader_id;
+        source->lane = lane;
         list_init(&source->partitions);
         list_init(&source->changed);
         net_timer_init(&source->retry_timer, broker->loop, retry_now, source);
-        map_put(map, MAP_KEY(source->leader_id), source);
+        map_put(map, MAP_KEY(source->lane), source);
         connect_source(source);
     }
     return source;
@@ -258,7 +283,7 @@ void broker_fetcher_add(struct replica *r)
 {
     broker_fetcher_remove(r);
     struct fetch_partition *p = MEM_NEW(struct fetch_partition);
-    p->source = source_of(r->broker, r->part.state.leader);
+    p->source = source_of(r);
     p->replica = r;
     p->sent_offset = -1;
     list_init(&p->changed);
@@ -274,6 +299,7 @@ void broker_fetcher_remove(struct replica *r)
     if (p == NULL) {
         return;
     }
+    ASSERT(!replica_is_writing(r));
     fetch_partition_leave(p);
     net_timer_stop(&p->backoff_timer);
     list_remove(&p->node);
@@ -304,7 +330,7 @@ void broker_fetcher_go_on(struct replica *r)
 void broker_fetchers_brokers_changed(struct broker *broker)
 {
     size_t at = 0;
-    struct map *map = &broker->fetchers->by_leader;
+    struct map *map = &broker->fetchers->by_lane;
     for (struct fetch_source *s = map_next(map, &at); s != NULL; s = map_next(map, &at)) {
         connect_source(s);
         want_source(s);
@@ -324,10 +350,11 @@ void broker_fetchers_free(struct broker *broker)
     size_t at = 0;
     for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
          r = broker_replicas_next(broker, &at)) {
+        replica_write_give_up(r, ERR_NOT_LEADER_OR_FOLLOWER);
         broker_fetcher_remove(r);
     }
     at = 0;
-    struct map *map = &broker->fetchers->by_leader;
+    struct map *map = &broker->fetchers->by_lane;
     for (struct fetch_source *s = map_next(map, &at); s != NULL; s = map_next(map, &at)) {
         ASSERT(list_empty(&s->partitions));
         net_client_free(s->client); /* a call in flight fails now and sets the timer */

@@ -1,4 +1,4 @@
-/* Followers pull: one fetch loop per leader this broker follows, with an incremental session.
+/* Followers pull: num.replica.fetchers fetch loops per leader, each with an incremental session.
  *
  * A partition is given to its leader's fetcher when this broker becomes its follower and taken away
  * when that ends. A response's batches are appended straight from the received frame. Divergence is

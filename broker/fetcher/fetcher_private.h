@@ -1,10 +1,10 @@
-/* What the files of broker/fetcher/fetcher.h share: one source per leader, one entry per partition.
- */
+/* What the files of broker/fetcher/fetcher.h share: sources, and an entry for each partition. */
 #ifndef BROKER_FETCHER_PRIVATE_H
 #define BROKER_FETCHER_PRIVATE_H
 
 #include "base/arena.h"
 #include "broker/fetcher/fetcher.h"
+#include "broker/replica/replica_write.h"
 #include "wire/messages.h"
 
 enum {
@@ -23,11 +23,17 @@ struct fetch_limits {
     int32_t partition_bytes_max;
 };
 
-/* A leader and what is fetched from it. */
+/* One of the num.replica.fetchers connections to a leader. */
+struct fetch_lane {
+    int32_t leader_id;
+    int32_t number;
+};
+
+/* A connection and what is fetched by it. */
 struct fetch_source {
     struct broker *broker;
     struct fetch_limits limits;
-    int32_t leader_id;
+    struct fetch_lane lane;
     struct net_client *client; /* NULL while its address is unknown */
     struct list partitions;    /* struct fetch_partition */
     struct list changed;       /* those that the next request must name */
@@ -40,6 +46,8 @@ struct fetch_source {
     bool answered;     /* since the session was reset: what there is to know of it is known */
     bool hurried;      /* the request before the one in flight is still to be answered */
     uint64_t requests; /* sent ever */
+    int writing;       /* partitions whose records are not in their logs yet: no request is sent */
+    struct net_kept *kept[2]; /* the answers that those lie in, the hurried one and the next */
     struct net_timer retry_timer;
     int64_t backoff_ms;
 };
@@ -59,6 +67,10 @@ struct fetch_partition {
     struct net_timer backoff_timer; /* set: left out of requests until it fires */
     bool resolving;                 /* a ListOffsets is under way */
     bool halted;                    /* the log is busy */
+    /* While records are written: */
+    struct replica_writer writer;
+    const struct wire_fetch_response_responses_partitions *answer;
+    struct slice batches;
 };
 
 /* Is it to be named in requests? */
@@ -72,6 +84,9 @@ static inline int32_t fetch_next_epoch(int32_t epoch)
 {
     return epoch == INT32_MAX ? 1 : epoch + 1;
 }
+
+/* One less is `writing`. */
+void fetch_source_written(struct fetch_source *source);
 
 /* The partition must be named again: its position changed. */
 void fetch_partition_changed(struct fetch_partition *p);
@@ -93,7 +108,8 @@ bool fetch_partition_maybe_pause(struct fetch_partition *p);
 bool fetch_request_build(struct fetch_source *source, struct arena *arena,
                          struct wire_fetch_request *out);
 
-/* fetcher_response.c: uses what the leader answered to that request. `crcs_good`: that is known. */
+/* fetcher_response.c: uses what the leader answered to that request. `crcs_good`: that is known.
+ * The response is needed for as long as the source is `writing`. */
 void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_response *response,
                           uint64_t request, bool crcs_good);
 

@@ -52,7 +52,7 @@ static void not_resolved(struct fetch_partition *p, enum err e)
     p->resolving = false;
     log_warn(p->replica->broker->log, "fetcher", "range not resolved",
              "partition=%s-%d leader=%d error=%s", p->replica->topic, p->replica->index,
-             p->source->leader_id, err_name(e));
+             p->source->lane.leader_id, err_name(e));
     fetch_partition_back_off(p);
 }
 
@@ -118,8 +118,8 @@ void fetch_partition_resolve(struct fetch_partition *p)
 {
     struct replica *r = p->replica;
     log_info(r->broker->log, "fetcher", "offset not in the leader's log",
-             "partition=%s-%d leader=%d offset=%" PRId64, r->topic, r->index, p->source->leader_id,
-             r->part.log_end_offset);
+             "partition=%s-%d leader=%d offset=%" PRId64, r->topic, r->index,
+             p->source->lane.leader_id, r->part.log_end_offset);
     /* Out of the session until it is known where to go on. */
     fetch_partition_leave(p);
     p->resolving = true;

@@ -92,23 +92,15 @@ static enum err follow_log_start(struct fetch_partition *p, int64_t leader_start
     return ERR_NONE;
 }
 
-static enum err append_records(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
+/* The batches of the answer, if it has any, are in the log. */
+static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION *answer,
+                             struct slice batches)
 {
     struct replica *r = p->replica;
     enum err noted = ERR_NONE;
-    size_t len = 0;
-    if (!slice_is_null(answer->records)) {
-        TRY(begin_with_batch(r, answer));
-        if (p->halted) {
-            return ERR_NONE;
-        }
-        TRY(check_batches(r, answer->records, &len));
-    }
-    if (len > 0) {
-        struct slice whole = slice_of(answer->records.data, len);
-        TRY(store_log_append(r->log, &whole, 1, net_wall_ms(r->broker->loop)));
-        r->traffic->counts.replicated_in += (int64_t)len;
-        noted = replica_log_note_producers(r, whole); /* what came before that place counts */
+    if (batches.len > 0) {
+        r->traffic->counts.replicated_in += (int64_t)batches.len;
+        noted = replica_log_note_producers(r, batches); /* what came before that place counts */
     }
     /* Before the records count: what of ours is below the leader's start may differ from what the
      * leader had there, and must not come to stand below the high watermark. Epochs do not tell
@@ -118,13 +110,15 @@ static enum err append_records(struct fetch_partition *p, const RESPONSE_PARTITI
     replica_flush_appended(r);
     if (replica_has_uncounted(r)) {
         broker_fetcher_halt(r); /* the next fetch tells that we have it */
-    } else if (len > 0) {
+    } else if (batches.len > 0) {
         fetch_partition_changed(p);
     }
-    return noted;
+    TRY(noted);
+    /* It may lie in what has just come. */
+    return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
 
-static enum err cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
+static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
 {
     struct replica *r = p->replica;
     int32_t epoch = answer->diverging_epoch.epoch;
@@ -137,17 +131,6 @@ static enum err cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITI
     if (!replica_cut(r, max_i64(cut.offset, r->part.log_start_offset))) {
         fetch_partition_changed(p);
     }
-    return ERR_NONE;
-}
-
-static enum err take_answer(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
-{
-    if (answer->diverging_epoch.end_offset >= 0) {
-        return cut_divergence(p, answer);
-    }
-    TRY(append_records(p, answer));
-    /* It may lie in what has just come. */
-    return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
 
 static void take_error(struct fetch_partition *p, enum err error)
@@ -159,7 +142,7 @@ static void take_error(struct fetch_partition *p, enum err error)
     }
     log_debug(r->broker->log, "fetcher", "partition refused",
               "partition=%s-%d leader=%d epoch=%d error=%s", r->topic, r->index,
-              p->source->leader_id, p->sent_epoch, err_name(error));
+              p->source->lane.leader_id, p->sent_epoch, err_name(error));
     fetch_partition_back_off(p);
 }
 
@@ -184,21 +167,10 @@ static void count_throttled(struct fetch_partition *p, int64_t bytes)
     }
 }
 
-static void apply_partition(struct fetch_source *source, struct uuid topic_id,
-                            const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
+/* The answer has been used, or `e` says why not. */
+static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer, enum err e)
 {
-    struct replica *r = broker_replica(source->broker, topic_id, answer->partition_index);
-    struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
-    if (!is_current(source, p, request)) {
-        return;
-    }
-    enum err error = (enum err)answer->error_code;
-    if (error != ERR_NONE) {
-        take_error(p, error);
-        return;
-    }
-    enum err e = crcs_good ? ERR_NONE : check_crcs(answer->records);
-    e = e == ERR_NONE ? take_answer(p, answer) : e;
+    struct replica *r = p->replica;
     if (e == ERR_NONE) {
         p->backoff_ms = 0;
         count_throttled(p, (int64_t)answer->records.len);
@@ -206,13 +178,74 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
     }
     log_warn(r->broker->log, "fetcher", "answer not used",
              "partition=%s-%d leader=%d offset=%" PRId64 " error=%s", r->topic, r->index,
-             source->leader_id, p->sent_offset, err_name(e));
+             p->source->lane.leader_id, p->sent_offset, err_name(e));
     if (replica_is_disk_error(r, e)) {
         replica_offline(r, err_text(e));
         broker_fetcher_remove(r);
         return;
     }
     fetch_partition_back_off(p);
+}
+
+static void on_written(struct replica_writer *writer, struct replica *r, enum err e)
+{
+    (void)r;
+    struct fetch_partition *p = container_of(writer, struct fetch_partition, writer);
+    struct fetch_source *source = p->source; /* the partition may go */
+    conclude(p, p->answer, e == ERR_NONE ? note_records(p, p->answer, p->batches) : e);
+    fetch_source_written(source);
+}
+
+/* Which of the records are to be appended; none if that has made the partition halt. */
+static enum err admit(struct fetch_partition *p, const RESPONSE_PARTITION *answer, bool crcs_good,
+                      struct slice *batches)
+{
+    *batches = slice_of(answer->records.data, 0);
+    if (slice_is_null(answer->records)) {
+        return ERR_NONE;
+    }
+    TRY(crcs_good ? ERR_NONE : check_crcs(answer->records));
+    TRY(begin_with_batch(p->replica, answer));
+    return p->halted ? ERR_NONE : check_batches(p->replica, answer->records, &batches->len);
+}
+
+static void take_records(struct fetch_partition *p, const RESPONSE_PARTITION *answer,
+                         bool crcs_good)
+{
+    struct slice batches;
+    enum err e = admit(p, answer, crcs_good, &batches);
+    if (e != ERR_NONE || p->halted) {
+        conclude(p, answer, e);
+    } else if (batches.len == 0) {
+        conclude(p, answer, note_records(p, answer, batches));
+    } else {
+        p->writer.written = on_written;
+        p->answer = answer;
+        p->batches = batches;
+        p->source->writing++;
+        replica_write(p->replica, batches, net_wall_ms(p->source->broker->loop), &p->writer);
+    }
+}
+
+static void apply_partition(struct fetch_source *source, struct uuid topic_id,
+                            const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
+{
+    struct replica *r = broker_replica(source->broker, topic_id, answer->partition_index);
+    if (r != NULL) {
+        replica_write_finish(r); /* of the answer before, if this one was hurried along */
+    }
+    struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
+    if (!is_current(source, p, request)) {
+        return;
+    }
+    if (answer->error_code != ERR_NONE) {
+        take_error(p, (enum err)answer->error_code);
+    } else if (answer->diverging_epoch.end_offset >= 0) {
+        cut_divergence(p, answer);
+        conclude(p, answer, ERR_NONE);
+    } else {
+        take_records(p, answer, crcs_good);
+    }
 }
 
 static void apply_session(struct fetch_source *source, const struct wire_fetch_response *response)

@@ -10,14 +10,16 @@
  *   replica_compact.h  its compaction
  *   replica_cut.h    for the fetchers: cutting a log that has other records than its leader's,
  *   replica_log.h    what goes with appended batches,
+ *   replica_write.h  who writes them,
  *   replica_flush.h  and when they count
+ *   replica_submit.h  appends of clients; inspect.h, validate.h and codecs.h for what comes before
  *   traffic.h        what is counted of it
  *
  * Produce, Fetch, the replica fetchers and the group coordinator work on this. Everything happens
  * on the broker's loop. A replica lives as long as the metadata says that this broker hosts it;
  * who waits on it is told before it goes.
  *
- * The hot path: replica_append() stamps offset and epoch into the caller's bytes and makes one
+ * The hot path: replica_submit() stamps offset and epoch into the caller's bytes and makes one
  * write of them; replica_read() names a range of the segment file, which the connection sends. */
 #ifndef BROKER_REPLICA_H
 #define BROKER_REPLICA_H
@@ -49,6 +51,7 @@ struct broker_dir;
 struct replica_flush;
 struct replica_job;
 struct replica_move;
+struct replica_write;
 
 struct replica {
     struct broker *broker;
@@ -68,6 +71,9 @@ struct replica {
     struct topic_traffic *traffic; /* its topic's: counts are added there */
     int isr_counted;               /* size of the ISR that the last change was counted from */
 
+    struct replica_write *write;    /* a thread has it, or NULL: replica_write.h */
+    struct list appends_waiting;    /* for its end: struct replica_submission */
+    bool appends_go_on;             /* that is deferred */
     struct list acks_waiting;       /* struct replica_ack, by required offset */
     struct list writes_waiting;     /* the same, for this broker's own disk */
     struct list data_waiting;       /* struct replica_wait */
@@ -156,10 +162,11 @@ struct replica_append {
     struct replica_refusal refusal; /* its arena is given when from_client */
 };
 
-/* Validates (broker/replica/validate.c) and appends. A duplicate of an idempotent producer is
- * ERR_NONE with the offsets of the first attempt. Errors are Kafka's (NOT_LEADER_OR_FOLLOWER,
- * NOT_ENOUGH_REPLICAS, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD,
- * OUT_OF_ORDER_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, …); nothing is appended then. */
+/* Validates (broker/replica/validate.c) and appends, at once and on the loop. A duplicate of an
+ * idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
+ * (NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE,
+ * INVALID_TIMESTAMP, INVALID_RECORD, OUT_OF_ORDER_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, …); nothing
+ * is appended then. */
 enum err replica_append(struct replica *r, struct replica_append *append) MUST_USE;
 
 /* Does the log have records that do not count yet? With flush.messages they do when they are

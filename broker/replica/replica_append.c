@@ -1,7 +1,9 @@
 /* Appending as the leader: check, stamp, one write, note. */
-#include "broker/replica/replica.h"
+#include "broker/replica/replica_append.h"
+
 #include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_log.h"
+#include "broker/replica/replica_write.h"
 #include "broker/replica/validate.h"
 
 /* An idempotent producer's retry is answered from what is known of the first attempt. */
@@ -73,54 +75,85 @@ static enum err append_failed(struct replica *r, enum err e)
     return disk || e == ERR_NO_SPACE ? ERR_KAFKA_STORAGE_ERROR : e;
 }
 
-static enum err write_batches(struct replica *r, struct replica_append *append,
-                              struct slice batches, int64_t now_ms)
+static enum err recompress(struct replica *r, const struct replica_append *append,
+                           struct wire_batch *batch, struct replica_stamped *out)
 {
-    stamp(r, append, batches, now_ms);
-    enum err e = store_log_append(r->log, &batches, 1, now_ms);
-    if (e == ERR_NONE) {
-        e = replica_log_note_producers(r, batches);
+    out->batches = broker_recompressed(r, append->facts);
+    if (out->batches.len > 0) {
+        return ERR_NONE;
     }
+    enum err e = broker_recompress(r, batch, &out->recompressed);
+    if (e != ERR_NONE) {
+        buf_fini(&out->recompressed);
+    }
+    out->batches = buf_slice(&out->recompressed);
+    return e;
+}
+
+/* What of a client's batch is to be written. */
+static enum err admit(struct replica *r, struct replica_append *append, struct replica_stamped *out)
+{
+    struct wire_batch batch;
+    bool duplicate;
+    TRY(broker_validate_client_batch(r, append, out->now_ms, &batch));
+    TRY(check_producer(r, &batch, append, &duplicate));
+    if (duplicate) {
+        out->batches.len = 0;
+    } else if (broker_needs_recompression(r, &batch)) {
+        return recompress(r, append, &batch, out);
+    }
+    return ERR_NONE;
+}
+
+enum err replica_append_stamp(struct replica *r, struct replica_append *append,
+                              struct replica_stamped *out)
+{
+    append->refusal.message = NULL;
+    append->log_append_time_ms = -1;
+    TRY(replica_check_leader(r, -1));
+    if (!replica_is_online(r)) {
+        return ERR_KAFKA_STORAGE_ERROR; /* the write before has failed */
+    }
+    if (append->acks == -1) {
+        TRY(partition_check_min_isr(&r->part));
+    }
+    *out = (struct replica_stamped){.batches = append->batches,
+                                    .now_ms = net_wall_ms(r->broker->loop)};
+    if (append->from_client) {
+        TRY(admit(r, append, out));
+    }
+    if (out->batches.len > 0) {
+        stamp(r, append, out->batches, out->now_ms);
+    }
+    return ERR_NONE;
+}
+
+enum err replica_append_note(struct replica *r, const struct replica_append *append,
+                             struct replica_stamped *stamped, enum err e)
+{
+    size_t bytes = stamped->batches.len;
+    if (e == ERR_NONE) {
+        e = replica_log_note_producers(r, stamped->batches);
+    }
+    buf_fini(&stamped->recompressed);
     if (e != ERR_NONE) {
         return append_failed(r, e);
     }
     r->append_fails = false;
-    r->traffic->counts.bytes_in += (int64_t)batches.len;
+    r->traffic->counts.bytes_in += (int64_t)bytes;
     r->traffic->counts.messages_in += append->required_offset - append->base_offset;
     replica_flush_appended(r);
     return ERR_NONE;
 }
 
-static enum err append_from_client(struct replica *r, struct replica_append *append, int64_t now_ms)
-{
-    struct wire_batch batch;
-    bool duplicate;
-    TRY(broker_validate_client_batch(r, append, now_ms, &batch));
-    TRY(check_producer(r, &batch, append, &duplicate));
-    if (duplicate) {
-        return ERR_NONE;
-    }
-    if (!broker_needs_recompression(r, &batch)) {
-        return write_batches(r, append, append->batches, now_ms);
-    }
-    struct buf recompressed = {0};
-    enum err e = broker_recompress(r, &batch, &recompressed);
-    if (e == ERR_NONE) {
-        e = write_batches(r, append, buf_slice(&recompressed), now_ms);
-    }
-    buf_fini(&recompressed);
-    return e;
-}
-
 enum err replica_append(struct replica *r, struct replica_append *append)
 {
-    append->refusal.message = NULL;
-    append->log_append_time_ms = -1;
-    TRY(replica_check_leader(r, -1));
-    if (append->acks == -1) {
-        TRY(partition_check_min_isr(&r->part));
+    struct replica_stamped stamped;
+    replica_write_finish(r);
+    TRY(replica_append_stamp(r, append, &stamped));
+    if (stamped.batches.len == 0) {
+        return ERR_NONE;
     }
-    int64_t now_ms = net_wall_ms(r->broker->loop);
-    return append->from_client ? append_from_client(r, append, now_ms)
-                               : write_batches(r, append, append->batches, now_ms);
+    enum err e = store_log_append(r->log, &stamped.batches, 1, stamped.now_ms);
+    return replica_append_note(r, append, &stamped, e);
 }

@@ -61,6 +61,7 @@ void replica_jobs_look(struct broker *broker)
 void replica_job_start(struct replica *r, struct replica_job *job)
 {
     ASSERT(r->job == NULL);
+    ASSERT(r->write == NULL);
     struct broker_replicas *replicas = r->broker->replicas;
     job->broker = r->broker;
     job->replica = r;

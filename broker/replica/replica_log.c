@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
+#include "broker/replica/codecs.h"
 #include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_job.h"
 #include "broker/replica/replica_place.h"
@@ -75,7 +76,7 @@ static int compression_of(const struct replica *r)
             return (int)i;
         }
     }
-    return -1;
+    return BROKER_CODEC_OF_PRODUCER;
 }
 
 /* Partitions that were made together shall not all roll at once; each keeps what it has drawn. */
@@ -133,6 +134,7 @@ void replica_log_configure(struct replica *r)
         .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),
         .compression = compression_of(r),
         .check_compressed = settings_bool(r->broker->settings, "craft.produce.check.compressed")};
+    broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, r->config.compression);
     r->part.config = (struct partition_config){
         .min_insync_replicas = (int32_t)replica_log_setting(r, "min.insync.replicas"),
         .replica_lag_time_max_ms = settings_long(r->broker->settings, "replica.lag.time.max.ms")};
@@ -153,7 +155,9 @@ enum err replica_log_close(struct replica *r)
         return ERR_KAFKA_STORAGE_ERROR;
     }
     replica_flush_detach(r);
-    enum err saved = save_producers(r, store_log_end_offset(r->log));
+    /* In a directory that has failed they may not know the last write. */
+    enum err saved =
+        replica_is_online(r) ? save_producers(r, store_log_end_offset(r->log)) : ERR_IO;
     /* The checkpoint of the recovery point is written after this: everything is flushed then. */
     r->part.log_end_offset = store_log_end_offset(r->log);
     enum err closed = store_log_close(r->log);

@@ -6,6 +6,7 @@
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_move_private.h"
 #include "broker/replica/replica_place.h"
+#include "broker/replica/replica_write.h"
 
 enum { CLAIMED_MS = 100 };
 
@@ -289,7 +290,7 @@ static enum err exchange(struct replica_move *move, bool *exchanged)
     struct replica *r = move->replica;
     *exchanged = false;
     TRY(copy_rest(move));
-    if (move->view.end_offset != store_log_end_offset(r->log)) {
+    if (move->view.end_offset != store_log_end_offset(r->log) || replica_is_writing(r)) {
         return ERR_NONE;
     }
     if (!is_durable(move)) {

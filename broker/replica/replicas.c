@@ -2,12 +2,15 @@
 #include "broker/replica/replicas.h"
 
 #include "base/mem.h"
+#include "broker/replica/codecs.h"
 #include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_job.h"
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_move.h"
 #include "broker/replica/replica_open.h"
+#include "broker/replica/replica_submit.h"
 #include "broker/replica/replica_trim.h"
+#include "broker/replica/replica_write.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/retention.h"
 
@@ -69,6 +72,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->topic_id = c->topic_id;
     r->topic = slice_dup_str(c->topic);
     r->index = c->index;
+    list_init(&r->appends_waiting);
     list_init(&r->acks_waiting);
     list_init(&r->writes_waiting);
     list_init(&r->data_waiting);
@@ -93,6 +97,8 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
 /* Nobody serves or fetches through `r` any more under what was so until now. */
 static void stop_serving(struct replica *r, enum err e)
 {
+    replica_write_finish(r);
+    replica_submissions_fail(r, e);
     replica_end_waits(r, e);
     replica_tell(r, BROKER_NEWS_STOPS);
 }
@@ -104,6 +110,9 @@ static void free_replica(struct replica *r)
         r->dir->logs--;
     }
     map_remove(&r->broker->replicas->by_key, slice_of(r->key, sizeof r->key));
+    if (r->traffic->replicas == 1) {
+        broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, BROKER_CODEC_OF_PRODUCER);
+    }
     traffic_leave(&r->broker->replicas->traffic, r->traffic);
     producers_fini(&r->producers);
     mem_free(r->topic);
@@ -185,6 +194,9 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
     struct replica *r = broker_replica(broker, c->topic_id, c->index);
     if (r == NULL) {
         r = add_replica(broker, c);
+    }
+    if (c->after->partition_epoch != r->part.state.partition_epoch) {
+        replica_write_finish(r);
     }
     if (!replica_is_online(r)) {
         return; /* every request says so */
@@ -436,6 +448,7 @@ static void start_dir(struct broker_dir *dir)
     const struct broker *broker = dir->broker;
     dir->queue = net_work_queue_new(broker->loop, "craft-disk", 1);
     dir->log_queue = net_work_queue_new(broker->loop, "craft-logs", LOG_THREADS);
+    replica_writes_start(dir);
     enum err e = replicas_checkpoints_read(dir);
     if (e == ERR_NONE) {
         e = store_clean_mark_take(broker->fs, dir->path, &dir->clean, &dir->previous_epoch);
@@ -517,6 +530,9 @@ static void close_dir(struct broker_dir *dir)
 /* Nothing is done to logs on threads afterwards. */
 static void end_queues(struct broker *broker)
 {
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        replica_writes_stop(broker->dirs->items[i]); /* first: a write may ask for a flush */
+    }
     replica_jobs_end(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         struct broker_dir *dir = broker->dirs->items[i];
@@ -556,6 +572,16 @@ struct store_files *broker_replicas_files(const struct broker *broker)
     return broker->replicas->files;
 }
 
+static void give_up_appends(struct broker *broker)
+{
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        replica_write_give_up(r, ERR_NOT_LEADER_OR_FOLLOWER);
+        replica_submissions_fail(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    }
+}
+
 void broker_replicas_free(struct broker *broker)
 {
     struct broker_replicas *replicas = broker->replicas;
@@ -564,6 +590,7 @@ void broker_replicas_free(struct broker *broker)
     }
     replicas->ending = true;
     broker->waits = "the broker ends";
+    give_up_appends(broker);
     replica_flushes_detach(broker);
     end_queues(broker);
     net_work_queue_free(replicas->queue);

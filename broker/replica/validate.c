@@ -216,10 +216,10 @@ static enum err copy_records(const struct wire_batch *batch, struct wire_builder
     }
 }
 
-enum err broker_recompress(const struct replica *r, struct wire_batch *batch, struct buf *out)
+static enum err recompress(const struct wire_batch *batch, int codec, struct buf *out)
 {
-    struct wire_builder_options options = {
-        WIRE_BUILDER_DEFAULTS, .compression = (enum wire_compression)r->config.compression};
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
+                                           .compression = (enum wire_compression)codec};
     options.producer_id = batch->producer_id;
     options.producer_epoch = batch->producer_epoch;
     options.base_sequence = batch->base_sequence;
@@ -229,12 +229,36 @@ enum err broker_recompress(const struct replica *r, struct wire_batch *batch, st
     wire_builder_init(&builder, &options, out);
     enum err e = copy_records(batch, &builder, &arena);
     if (e == ERR_NONE) {
-        struct slice written = wire_builder_finish(&builder);
-        e = wire_batch_parse(written, batch);
-    }
-    if (e == ERR_NONE && batch->bytes.len > (size_t)r->config.max_message_bytes) {
-        e = ERR_MESSAGE_TOO_LARGE;
+        wire_builder_finish(&builder);
     }
     arena_fini(&arena);
     return e;
+}
+
+enum err broker_recompress(const struct replica *r, struct wire_batch *batch, struct buf *out)
+{
+    TRY(recompress(batch, r->config.compression, out));
+    TRY(wire_batch_parse(buf_slice(out), batch));
+    return out->len > (size_t)r->config.max_message_bytes ? ERR_MESSAGE_TOO_LARGE : ERR_NONE;
+}
+
+bool broker_recompress_ahead(const struct batch_facts *facts, int codec, struct buf *out)
+{
+    struct wire_batch batch;
+    struct replica_refusal why;
+    bool is_sound = facts->has_crc && facts->crc == ERR_NONE && facts->form == ERR_NONE &&
+                    wire_batch_parse(facts->records, &batch) == ERR_NONE &&
+                    check_header(&batch, &why) == ERR_NONE;
+    return is_sound && codec != (int)wire_batch_compression(&batch) &&
+           recompress(&batch, codec, out) == ERR_NONE;
+}
+
+struct slice broker_recompressed(const struct replica *r, const struct batch_facts *facts)
+{
+    struct wire_batch batch;
+    bool fits = facts != NULL && facts->recompressed.len > 0 &&
+                facts->recompressed.len <= (size_t)r->config.max_message_bytes &&
+                wire_batch_parse(facts->recompressed, &batch) == ERR_NONE &&
+                !broker_needs_recompression(r, &batch);
+    return fits ? facts->recompressed : SLICE_NULL;
 }

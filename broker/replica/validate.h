@@ -28,4 +28,11 @@ bool broker_needs_recompression(const struct replica *r, const struct wire_batch
 enum err broker_recompress(const struct replica *r, struct wire_batch *batch,
                            struct buf *out) MUST_USE;
 
+/* Any thread: the same for a batch that is not validated yet. False: it has that codec, or is not
+ * sound as far as its facts tell; `out` is to be freed all the same. */
+bool broker_recompress_ahead(const struct batch_facts *facts, int codec, struct buf *out);
+
+/* What was made so, if this partition takes it; else empty. */
+struct slice broker_recompressed(const struct replica *r, const struct batch_facts *facts);
+
 #endif

@@ -675,5 +675,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (chance(&d, 50)) { /* sockets on loops of their own, whose messages come when they may */
         sim_scenario_set(s, "brokers", "num.network.threads=%" PRId64, between(&d, 2, 3));
     }
+    if (chance(&d, 25)) {
+        sim_scenario_set(s, "brokers", "num.replica.fetchers=%" PRId64, between(&d, 2, 4));
+    }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

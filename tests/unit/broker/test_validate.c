@@ -346,6 +346,36 @@ START_TEST(another_codec_means_writing_anew)
 }
 END_TEST
 
+START_TEST(what_was_written_anew_ahead_counts_if_the_topic_still_wants_it)
+{
+    struct replica r = replica_with((struct replica_config){.compression = WIRE_COMPRESSION_LZ4});
+    struct buf bytes = batch_with((struct wire_builder_options){WIRE_BUILDER_DEFAULTS}, NOW_MS);
+    struct batch_facts facts;
+    struct wire_batch batch;
+    struct buf ahead = {0};
+    struct buf late = {0};
+    broker_inspect(buf_slice(&bytes), true, &facts);
+    ck_assert(!broker_recompress_ahead(&facts, WIRE_COMPRESSION_NONE, &ahead));
+    ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
+    ck_assert(broker_recompress_ahead(&facts, WIRE_COMPRESSION_LZ4, &ahead));
+    facts.recompressed = buf_slice(&ahead);
+    ck_assert_int_eq(wire_batch_parse(buf_slice(&bytes), &batch), ERR_NONE);
+    ck_assert_int_eq(broker_recompress(&r, &batch, &late), ERR_NONE);
+    ck_assert(slice_eq(broker_recompressed(&r, &facts), buf_slice(&late)));
+    r.config.compression = WIRE_COMPRESSION_ZSTD;
+    ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
+    r.config.compression = WIRE_COMPRESSION_LZ4;
+    r.config.max_message_bytes = (int32_t)ahead.len - 1;
+    ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
+    bytes.data[bytes.len - 2] ^= 1; /* a new CRC would hide it */
+    broker_inspect(buf_slice(&bytes), true, &facts);
+    ck_assert(!broker_recompress_ahead(&facts, WIRE_COMPRESSION_LZ4, &ahead));
+    buf_fini(&late);
+    buf_fini(&ahead);
+    buf_fini(&bytes);
+}
+END_TEST
+
 START_TEST(the_producer_s_codec_is_kept)
 {
     struct replica r = replica_with(plain);
@@ -562,8 +592,9 @@ UNIT_MAIN("validate", a_plain_batch_is_taken, no_records_are_refused, damaged_by
           what_only_brokers_write_is_refused, transactions_need_a_producer, counts_must_agree,
           an_idempotent_batch_needs_epoch_and_sequence, timestamps_have_a_window,
           a_producer_does_not_set_log_append_time, a_compacted_topic_needs_keys,
-          another_codec_means_writing_anew, the_producer_s_codec_is_kept,
-          what_unfolds_too_large_is_refused, records_that_nobody_can_read_are_refused,
-          a_broken_block_is_not_written_anew, linked_blocks_of_lz4_are_refused,
-          the_header_gets_the_largest_timestamp, a_header_without_timestamp_is_not_trusted,
-          refused_records_are_named)
+          another_codec_means_writing_anew,
+          what_was_written_anew_ahead_counts_if_the_topic_still_wants_it,
+          the_producer_s_codec_is_kept, what_unfolds_too_large_is_refused,
+          records_that_nobody_can_read_are_refused, a_broken_block_is_not_written_anew,
+          linked_blocks_of_lz4_are_refused, the_header_gets_the_largest_timestamp,
+          a_header_without_timestamp_is_not_trusted, refused_records_are_named)

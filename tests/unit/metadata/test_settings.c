@@ -152,7 +152,7 @@ START_TEST(notes_for_the_operator)
     free(parse(s,
                "lisners=PLAINTEXT://:1\n"
                "node.id=1\n"
-               "num.io.threads=4\n"
+               "metrics.num.samples=4\n"
                "node.id=2\n"
                "my.own.plugin.thing=3\n",
                ERR_NONE));
@@ -164,7 +164,7 @@ START_TEST(notes_for_the_operator)
         notes,
         "server.properties:1: lisners is not a known setting and is ignored; did you mean "
         "listeners?\n"
-        "server.properties:3: num.io.threads is a setting of Apache Kafka that has no effect "
+        "server.properties:3: metrics.num.samples is a setting of Apache Kafka that has no effect "
         "here\n"
         "server.properties:4: node.id is set again; the last value counts\n"
         "server.properties:5: my.own.plugin.thing is not a known setting and is ignored\n");

@@ -291,8 +291,8 @@ START_TEST(only_a_busy_loop_gives_away)
     for (size_t i = 0; i < ARRAY_LEN(seconds); i++) {
         loop.now_ms += 1000;
         loop.busy_us += seconds[i].percent * 10000;
-        ck_assert(relief_is_due(&bulk, &loop, LARGE) == seconds[i].is_due);
-        ck_assert(!relief_is_due(&bulk, &loop, SMALL));
+        ck_assert(net_bulk_is_due(&bulk, &loop, LARGE) == seconds[i].is_due);
+        ck_assert(!net_bulk_is_due(&bulk, &loop, SMALL));
     }
 }
 END_TEST

@@ -1,0 +1,25 @@
+/* The topics hosted here whose compression.type names a codec, for the threads that look at a
+ * Produce before it is handled. What they read is a hint: the replica's own settings decide. */
+#ifndef BROKER_CODECS_H
+#define BROKER_CODECS_H
+
+#include "base/slice.h"
+#include "base/uuid.h"
+
+enum { BROKER_CODEC_OF_PRODUCER = -1 };
+
+struct broker_codecs;
+
+struct broker_codecs *broker_codecs_new(void);
+
+/* All topics have been forgotten. NULL is allowed, here and below: nothing is known. */
+void broker_codecs_free(struct broker_codecs *codecs);
+
+/* On the loop. `codec`: enum wire_compression; BROKER_CODEC_OF_PRODUCER forgets the topic. */
+void broker_codecs_set(struct broker_codecs *codecs, struct uuid topic_id, const char *topic,
+                       int codec);
+
+/* Any thread. By the id, or by the name if that is zero. */
+int broker_codecs_get(struct broker_codecs *codecs, struct uuid topic_id, struct slice topic);
+
+#endif

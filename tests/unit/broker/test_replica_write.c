@@ -1,0 +1,334 @@
+/* A replica while a thread writes to it. */
+#include <semaphore.h>
+#include <stdatomic.h>
+
+#include "broker/replica/replica_submit.h"
+#include "broker/replica/replica_txn.h"
+#include "store/snapshot.h"
+#include "tests/unit/broker/test_replica_fixture.h"
+#include "tests/unit/unit.h"
+
+enum { RECORDS = 3, TURNS_MAX = 1000, SENT_MAX = 100 };
+
+struct sent {
+    struct replica_submission submission;
+    struct buf bytes;
+    int told;
+    enum err e;
+};
+
+static struct replica_fixture f;
+static struct net_bulk every_write = {.count = 1, .always = true};
+static struct sent sent[SENT_MAX];
+static int sent_count;
+
+/* A disk whose next write stands still until the test lets it go. */
+static struct {
+    struct store_fs_ops ops;
+    const struct store_fs_ops *real;
+    atomic_bool holds;
+    sem_t entered;
+    sem_t released;
+} gate;
+
+static enum err gated_pwritev(void *state, int fd, const struct slice *parts, size_t count,
+                              uint64_t offset)
+{
+    if (atomic_exchange(&gate.holds, false)) {
+        sem_post(&gate.entered);
+        sem_wait(&gate.released);
+    }
+    return gate.real->pwritev(state, fd, parts, count, offset);
+}
+
+static void start(int32_t leader)
+{
+    fixture_start(&f, leader, NULL);
+    struct store_fs *fs = (struct store_fs *)(uintptr_t)f.broker.fs;
+    gate.real = fs->ops;
+    gate.ops = *fs->ops;
+    gate.ops.pwritev = gated_pwritev;
+    fs->ops = &gate.ops;
+    sem_init(&gate.entered, 0, 0);
+    sem_init(&gate.released, 0, 0);
+    f.broker.bulk = &every_write;
+    replica_writes_start(f.r->dir);
+    sent_count = 0;
+}
+
+/* However it ends, everybody has been told, and once. */
+static void stop(void)
+{
+    fixture_stop(&f);
+    for (int i = 0; i < sent_count; i++) {
+        ck_assert_int_eq(sent[i].told, 1);
+        buf_fini(&sent[i].bytes);
+    }
+}
+
+static void on_done(struct replica_submission *submission, struct replica *r, enum err e)
+{
+    (void)r;
+    struct sent *s = container_of(submission, struct sent, submission);
+    s->told++;
+    s->e = e;
+}
+
+static struct sent *submit(int32_t sequence)
+{
+    struct sent *s = &sent[sent_count++];
+    *s = (struct sent){.submission.done = on_done};
+    s->submission.append = (struct replica_append){
+        .batches = fixture_batch(&s->bytes, sequence, RECORDS), .acks = 1, .from_client = true};
+    replica_submit(f.r, &s->submission);
+    return s;
+}
+
+static void expect(const struct sent *s, enum err e, int64_t base_offset)
+{
+    for (int turns = 0; turns < TURNS_MAX && s->told == 0; turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert_int_eq(s->told, 1);
+    ck_assert_int_eq(s->e, e);
+    ck_assert(e != ERR_NONE || s->submission.append.base_offset == base_offset);
+}
+
+static void change_leader(int32_t leader)
+{
+    struct metadata_delta *delta = metadata_delta_begin(f.broker.image);
+    struct metadata_record change = {.type = METADATA_RECORD_PARTITION_CHANGE,
+                                     .partition_change =
+                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
+    change.partition_change.leader = leader;
+    ck_assert_int_eq(metadata_delta_replay(delta, 2, &change), ERR_NONE);
+    const struct metadata_image *before = f.broker.image;
+    f.broker.image = metadata_delta_finish(delta);
+    broker_replicas_apply(&f.broker, before, f.broker.image);
+    metadata_image_unref(before);
+}
+
+/* ---- the leader ---- */
+
+START_TEST(the_loop_goes_on_while_the_disk_stands_still)
+{
+    start(FIXTURE_ME);
+    gate.holds = true;
+    struct sent *first = submit(0);
+    sem_wait(&gate.entered);
+    struct sent *second = submit(RECORDS);
+    net_loop_step(f.broker.loop, 0);
+    ck_assert_int_eq(first->told + second->told, 0);
+    ck_assert_int_eq(f.r->part.log_end_offset, 0);
+    sem_post(&gate.released);
+    expect(first, ERR_NONE, 0);
+    expect(second, ERR_NONE, RECORDS);
+    ck_assert_int_eq(f.r->part.log_end_offset, 2 * RECORDS);
+    stop();
+}
+END_TEST
+
+/* The warning is the last thing that the loop does before it waits. */
+static void release_on_warning(void *arg, enum log_level level, const char *line)
+{
+    (void)level;
+    if (strstr(line, "stands still") != NULL) {
+        *(bool *)arg = true;
+        sem_post(&gate.released);
+    }
+}
+
+START_TEST(the_loop_does_not_go_on_for_ever)
+{
+    bool warned = false;
+    struct log log = {.level = LOG_WARN, .write = release_on_warning, .arg = &warned};
+    start(FIXTURE_ME);
+    f.broker.log = &log;
+    gate.holds = true;
+    struct sent *s = submit(0);
+    sem_wait(&gate.entered);
+    for (int turns = 0; turns < TURNS_MAX && !warned; turns++) {
+        net_loop_step(f.broker.loop, 100);
+    }
+    ck_assert_int_eq(s->told, 1); /* in that very turn */
+    stop();
+}
+END_TEST
+
+START_TEST(each_is_checked_against_all_before_it)
+{
+    start(FIXTURE_ME);
+    struct sent *first = submit(0);
+    struct sent *retry = submit(0);
+    struct sent *early = submit(2 * RECORDS);
+    struct sent *second = submit(RECORDS);
+    expect(first, ERR_NONE, 0);
+    expect(retry, ERR_NONE, 0);
+    expect(early, ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
+    expect(second, ERR_NONE, RECORDS);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    stop();
+}
+END_TEST
+
+START_TEST(a_long_line_is_taken_bit_by_bit_and_in_order)
+{
+    start(FIXTURE_ME);
+    submit(0);
+    f.broker.bulk = NULL; /* the others are the loop's */
+    for (int i = 1; i < SENT_MAX - 1; i++) {
+        submit(i * RECORDS);
+    }
+    expect(&sent[1], ERR_NONE, RECORDS);
+    ck_assert_int_eq(sent[SENT_MAX - 2].told, 0);
+    submit((SENT_MAX - 1) * RECORDS);
+    for (int i = 0; i < SENT_MAX; i++) {
+        expect(&sent[i], ERR_NONE, i * RECORDS);
+    }
+    stop();
+}
+END_TEST
+
+START_TEST(a_full_disk_leaves_no_hole_in_a_producer_s_sequence)
+{
+    start(FIXTURE_ME);
+    expect(submit(0), ERR_NONE, 0);
+    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    struct sent *refused = submit(RECORDS);
+    struct sent *next = submit(2 * RECORDS);
+    expect(refused, ERR_KAFKA_STORAGE_ERROR, -1);
+    expect(next, ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
+    expect(submit(RECORDS), ERR_NONE, RECORDS);
+    stop();
+}
+END_TEST
+
+START_TEST(a_marker_is_judged_by_the_write_before_it)
+{
+    start(FIXTURE_ME);
+    struct sent *written = submit(0);
+    struct sent *overtaken = submit(RECORDS);
+    int64_t end;
+    struct replica_marker fence = {.producer_id = FIXTURE_PRODUCER, .producer_epoch = 1};
+    ck_assert_int_eq(replica_append_marker(f.r, &fence, &end), ERR_NONE);
+    ck_assert_int_eq(end, RECORDS + 1);
+    expect(written, ERR_NONE, 0);
+    expect(overtaken, ERR_INVALID_PRODUCER_EPOCH, -1);
+    stop();
+}
+END_TEST
+
+START_TEST(a_leader_ends_its_write_before_it_follows)
+{
+    start(FIXTURE_ME);
+    struct sent *written = submit(0);
+    struct sent *in_line = submit(RECORDS);
+    change_leader(FIXTURE_OTHER);
+    ck_assert_int_eq(written->told + in_line->told, 2);
+    expect(in_line, ERR_NOT_LEADER_OR_FOLLOWER, -1);
+    ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
+    ck_assert_int_eq(store_log_latest_epoch(f.r->log), FIXTURE_EPOCH);
+    stop();
+}
+END_TEST
+
+START_TEST(a_broker_that_is_freed_tells_everybody)
+{
+    start(FIXTURE_ME);
+    submit(0);
+    submit(RECORDS);
+    stop();
+    ck_assert_int_eq(sent[0].e, ERR_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(sent[1].e, ERR_NOT_LEADER_OR_FOLLOWER);
+}
+END_TEST
+
+static void go_on_regardless(void *arg, const char *what)
+{
+    (void)arg;
+    (void)what;
+}
+
+START_TEST(a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot)
+{
+    struct store_snapshot snapshot;
+    start(FIXTURE_ME);
+    f.broker.failed = go_on_regardless;
+    struct sent *written = submit(0);
+    broker_dir_fail(f.r->dir, "the test says so");
+    broker_replicas_close(&f.broker);
+    expect(written, ERR_KAFKA_STORAGE_ERROR, -1);
+    ck_assert_int_eq(store_snapshot_load(f.broker.fs, "/data/t-0", RECORDS, &snapshot), ERR_NONE);
+    ck_assert_int_lt(snapshot.offset, RECORDS); /* it would not know of that batch */
+    mem_free(snapshot.entries);
+    stop();
+}
+END_TEST
+
+/* ---- a follower ---- */
+
+static struct wire_fetch_response_responses_partitions answer;
+static struct buf fetched;
+
+static struct fetch_source *fetch_first_batch(void)
+{
+    struct slice batch = fixture_batch(&fetched, 0, RECORDS);
+    wire_batch_stamp(fetched.data, 0, FIXTURE_EPOCH);
+    wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
+    answer.records = batch;
+    answer.high_watermark = RECORDS;
+    fixture_answer(&f, &answer);
+    ck_assert(replica_is_writing(f.r));
+    return ((struct fetch_partition *)f.r->fetcher_state)->source;
+}
+
+START_TEST(a_follower_has_what_is_written_and_no_more)
+{
+    start(FIXTURE_OTHER);
+    struct fetch_source *source = fetch_first_batch();
+    ck_assert_int_eq(f.r->part.log_end_offset, 0);
+    ck_assert_int_eq(f.r->part.high_watermark, 0);
+    fixture_answer(&f, &answer); /* a request that was hurried along brings the same again */
+    ck_assert_int_eq(source->writing, 0);
+    ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
+    ck_assert_int_eq(f.r->part.high_watermark, RECORDS);
+    ck_assert_uint_eq(store_log_size(f.r->log), fetched.len);
+    stop();
+    buf_fini(&fetched);
+}
+END_TEST
+
+START_TEST(a_follower_refuses_a_client_at_once)
+{
+    start(FIXTURE_OTHER);
+    fetch_first_batch();
+    struct sent *stray = submit(RECORDS);
+    ck_assert_int_eq(stray->told, 1);
+    ck_assert_int_eq(stray->e, ERR_NOT_LEADER_OR_FOLLOWER);
+    stop();
+    buf_fini(&fetched);
+}
+END_TEST
+
+START_TEST(a_follower_leads_from_the_end_of_its_write)
+{
+    start(FIXTURE_OTHER);
+    fetch_first_batch();
+    change_leader(FIXTURE_ME);
+    ck_assert_int_eq(store_log_epoch_end(f.r->log, FIXTURE_EPOCH).end_offset, RECORDS);
+    expect(submit(0), ERR_NONE, 0); /* the producer's retry is known */
+    expect(submit(RECORDS), ERR_NONE, RECORDS);
+    stop();
+    buf_fini(&fetched);
+}
+END_TEST
+
+UNIT_MAIN("replica_write", the_loop_goes_on_while_the_disk_stands_still,
+          the_loop_does_not_go_on_for_ever, each_is_checked_against_all_before_it,
+          a_long_line_is_taken_bit_by_bit_and_in_order,
+          a_full_disk_leaves_no_hole_in_a_producer_s_sequence,
+          a_marker_is_judged_by_the_write_before_it, a_leader_ends_its_write_before_it_follows,
+          a_broker_that_is_freed_tells_everybody,
+          a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
+          a_follower_has_what_is_written_and_no_more, a_follower_refuses_a_client_at_once,
+          a_follower_leads_from_the_end_of_its_write)
