@@ -265,7 +265,7 @@ $(O)/tests/load: $(O)/obj/tests/bench/load.o
 	$(call link,-lrdkafka)
 bench: ## measure a cluster on this machine; with Java and Maven Central also beside Apache Kafka
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
 	@$(PYTHON) scripts/bench/bench.py
 	@$(PYTHON) scripts/bench/peer.py --goals || [ $$? = 77 ]
 $(O)/tests/pump: $(O)/obj/tests/bench/pump.o $(call libs_for,wire)
@@ -345,7 +345,7 @@ bench-burn: ## a cluster beside busy cores for ten minutes: no elections, no cha
 	@CRAFT_BURN_S=$${CRAFT_BURN_S:-600} $(PYTHON) tests/e2e/test_burn.py
 bench-peer: ## the same loads beside Apache Kafka, in turn (needs Java and Maven Central)
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
 	@$(PYTHON) scripts/bench/peer.py
 bench-etcd: ## the metadata quorum beside etcd, in turn (needs etcd, or Debian's archive)
 	@scripts/deps.sh test
@@ -399,7 +399,7 @@ test: ## run every test: unit, simulation, fuzz, end to end
 
 # ThreadSanitizer ends a node at the first race; its log says where.
 RACES ?= e2e/test_kcat e2e/test_topics e2e/test_transactions e2e/test_configs e2e/test_faults e2e/test_moves \
-         e2e/test_cli_groups e2e/test_restart
+         e2e/test_cli_groups e2e/test_restart e2e/test_large_batches
 test-races: ## end-to-end tests with nodes that find races between their threads (RACES="words")
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=tsan all

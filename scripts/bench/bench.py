@@ -13,6 +13,9 @@ them.
   produce100   100 B values, acks=all, RF 3, 4 partitions, linger 50 ms, 1 MB batches,
                6,000,000 messages
   produce1k    1 KiB values, 1,000,000 messages
+  plain100     100 B values by plain Produce requests of 1 MB, 4 in flight to each broker, acks=all,
+               RF 3, for 3 s: how fast the servers take them from a client that costs nothing
+  plain1k      the same with 1 KiB
   idempotent   produce100 with enable.idempotence
   keyed        3,000,000 messages of 100 B with 10,000 keys over 100 partitions
   unkeyed      the same without keys: librdkafka fills one partition after the other (KIP-480)
@@ -53,7 +56,7 @@ import time
 
 from confluent_kafka.admin import NewTopic
 from measure import BATCHING, KEYED, LOADS, ONCE, RATIOS, ROOT, SETTINGS, Cluster, FullPageCache
-from measure import machine, options_of, save, show, show_ratios, wait_for
+from measure import machine, options_of, save, show, show_ratios, wait_for, wait_for_rest
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 from lib import free_port_base  # noqa: E402
@@ -190,6 +193,7 @@ def main():
                 runs = 1 if name in ONCE else options.runs
                 results[name] = []
                 for _ in range(runs):
+                    wait_for_rest(Cluster.data)
                     page_cache.refill()
                     results[name].append(OURS[name](cluster))
                 show(name, cluster.name, results[name])

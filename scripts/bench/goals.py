@@ -12,6 +12,8 @@ GOALS = [
     ("produce100", "server_cpu_us/msg", 0.12),
     ("produce1k", "msg/s", 4),
     ("produce1k", "server_cpu_us/msg", 0.12),
+    ("plain100", "msg/s", 3),
+    ("plain1k", "msg/s", 4),
     ("consume100", "msg/s", 1),
     ("fetch100", "msg/s", 2),
 ]

@@ -10,6 +10,7 @@ import os
 import platform
 import re
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -25,6 +26,7 @@ from fetch import Fetcher
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BENCH_DIR = os.path.join(ROOT, "build", "bench")
 LOAD = os.path.join(ROOT, "build", "opt", "tests", "load")
+PUMP = os.path.join(ROOT, "build", "opt", "tests", "pump")
 HZ = os.sysconf("SC_CLK_TCK")
 GIB = 1 << 30
 BATCHING = [
@@ -38,6 +40,7 @@ BATCHING = [
 SETTINGS = {"log.segment.delete.delay.ms": 1000, "log.cleaner.backoff.ms": 1000}
 DEADLINE_S = 60
 CONSUMED = 5_000_000
+PUMP_S = 3
 FETCH_PASSES = 4  # CPU is counted in steps of 10 ms; a pass takes but a few dozen of them
 
 
@@ -210,6 +213,39 @@ def produce(size, count, warm, *properties, partitions=4):
         result = timed_load(cluster, "produce", topic, count, size, args)
         cluster.delete(topic)
         return result
+
+    return run
+
+
+def pump(size):
+    """Each broker leads a topic, which gets the same batch of 1 MB again and again."""
+    def run(cluster):
+        admin = cluster.admin()
+        brokers = admin.list_topics(timeout=10).brokers
+        topics = {f"bench-{time.time_ns()}-{n}": n for n in brokers}
+        wishes = [NewTopic(topic, 1, replica_assignment=[[n, *(set(brokers) - {n})]])
+                  for topic, n in topics.items()]
+        for topic, made in admin.create_topics(wishes).items():
+            made.result(30)
+            cluster.wait_led(topic, 1)
+        secure = cluster.secured()
+        tls = ["--tls", f"{secure}/ca.pem", "--cert", f"{secure}/admin.pem"] * cluster.secure
+        cpu = cluster.cpu_s()
+        running = [subprocess.Popen([PUMP, "produce", f"{brokers[n].host}:{brokers[n].port}", topic,
+                                     "1", "1000000", str(size), str(PUMP_S), "1", *tls],
+                                    stdout=subprocess.PIPE) for topic, n in topics.items()]
+        printed = [process.communicate()[0] for process in running]
+        cpu = cluster.cpu_s() - cpu
+        if not all(printed):
+            sys.exit("pump failed")
+        for topic in topics:
+            cluster.delete(topic)
+        results = [json.loads(line) for line in printed]
+        return {
+            "msg/s": sum(r["records/s"] for r in results),
+            "MB/s": sum(r["MB/s"] for r in results),
+            "server_cpu_us/msg": cpu * 1e6 / sum(r["records/s"] * r["seconds"] for r in results),
+        }
 
     return run
 
@@ -426,6 +462,8 @@ LOADS = {
     "create": create,
     "produce100": produce(100, 6_000_000, 1_000_000),
     "produce1k": produce(1024, 1_000_000, 200_000),
+    "plain100": pump(100),
+    "plain1k": pump(1024),
     "idempotent": produce(100, 6_000_000, 1_000_000, "enable.idempotence=true"),
     **{name: produce(100, 3_000_000, 500_000, *own, partitions=100) for name, own in KEYED.items()},
     "txn100": transactions,
@@ -458,6 +496,26 @@ def memory_bytes(field):
     return int(re.search(field + r":\s+(\d+)", open("/proc/meminfo").read())[1]) * 1024
 
 
+def wait_for_rest(directory):
+    """Until no deleted file is left there and its disk has done nothing large for half a second:
+    what the last load has left is not in the figures of the next."""
+    device = os.stat(directory).st_dev
+    path = f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat"
+
+    def busy_ms():
+        if not os.path.exists(path):
+            return 0
+        with open(path) as stat:
+            return int(stat.read().split()[9])
+
+    def rests():
+        before = busy_ms()
+        time.sleep(0.5)
+        return busy_ms() - before < 250 and not glob.glob(f"{directory}/*/*/*-delete")
+
+    wait_for(rests, "a disk at rest")
+
+
 class FullPageCache:
     """Keeps the page cache full of a clean file, which is deleted in the end.
 
@@ -465,17 +523,16 @@ class FullPageCache:
     into pages taken from an old file. A virtual machine that was just started, or that gave memory
     back to its host, pays some 10 us for the first touch of each page instead, more than all the
     rest of a write. The removal of a topic gives memory back, too, so `refill` before each load.
-    `gib` None: all memory but 4 GiB; 0: none.
+    `gib` None: all memory; 0: none.
     """
 
-    FREE = 768 << 20  # as much as the kernel keeps free by itself, and the processes' own room
-    BLOCK = 8 << 20
+    FREE = 400 << 20  # as much as the kernel keeps free by itself
+    BLOCK = 64 << 20
 
     def __init__(self, gib):
         os.makedirs(BENCH_DIR, exist_ok=True)
         self.path = os.path.join(BENCH_DIR, "filling")
-        size = memory_bytes("MemAvailable") - 4 * GIB if gib is None else int(gib * GIB)
-        self.size = max(size, 0)
+        self.size = memory_bytes("MemTotal") if gib is None else int(gib * GIB)
 
     def __enter__(self):
         if not self.size:
@@ -493,12 +550,15 @@ class FullPageCache:
             os.unlink(self.path)
 
     def refill(self):
-        """Reads back what was evicted, until no memory is free or all of it is there."""
+        """Reads back what was evicted, until no memory is free or all of it is there. Twice, as
+        some hosts take back what was idle for seconds, also during the first time."""
         if not self.size:
             return
-        with open(self.path, "rb", buffering=0) as f:
-            while memory_bytes("MemFree") > self.FREE and f.read(self.BLOCK):
-                pass
+        with open(self.path, "rb") as f, open(os.devnull, "wb") as nowhere:
+            for at in [*range(0, self.size, self.BLOCK)] * 2:
+                if memory_bytes("MemFree") <= self.FREE:
+                    return
+                os.sendfile(nowhere.fileno(), f.fileno(), at, self.BLOCK)
 
 
 def show(load, name, samples, base=None):
@@ -525,11 +585,12 @@ def options_of(parser, loads):
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--only", default=",".join(loads))
     parser.add_argument("--bin", default="build/opt/bin")
-    parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all but 4 GiB")
+    parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--json", help="a file for all samples")
     parser.add_argument("--secure", action="store_true", help="TLS everywhere")
     parser.add_argument("--data", default=BENCH_DIR, help="a directory; /dev/shm: without a disk")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that clusters are stopped
     Cluster.data = os.path.abspath(options.data)
     Cluster.secure = options.secure
     for name in options.only.split(","):

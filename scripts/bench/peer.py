@@ -19,13 +19,12 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 
 from bench import Craft
 from goals import GOAL_LOADS, show_goals
 from lib import free_port_base
 from measure import LOADS, ONCE, ROOT, SETTINGS, Cluster, FullPageCache, machine, options_of, save
-from measure import show, show_ratios, wait_for
+from measure import show, show_ratios, wait_for, wait_for_rest
 
 SKIPPED = 77
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
@@ -136,7 +135,7 @@ def one_load(name, clusters, runs, page_cache):
     samples = {c.name: [] for c in clusters}
     for i in range(runs):
         for cluster in clusters if i % 2 == 0 else clusters[::-1]:
-            time.sleep(2)  # the files of the last topic go after a second
+            wait_for_rest(Cluster.data)
             page_cache.refill()
             samples[cluster.name].append(LOADS[name](cluster))
     first = samples[clusters[0].name]
