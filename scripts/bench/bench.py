@@ -13,9 +13,9 @@ them.
   produce100   100 B values, acks=all, RF 3, 4 partitions, linger 50 ms, 1 MB batches,
                6,000,000 messages
   produce1k    1 KiB values, 1,000,000 messages
-  plain100     100 B values by plain Produce requests of 1 MB, 4 in flight to each broker, acks=all,
+  flood100     100 B values by plain Produce requests of 1 MB, 4 in flight to each broker, acks=all,
                RF 3, for 3 s: how fast the servers take them from a client that costs nothing
-  plain1k      the same with 1 KiB
+  flood1k      the same with 1 KiB
   idempotent   produce100 with enable.idempotence
   keyed        3,000,000 messages of 100 B with 10,000 keys over 100 partitions
   unkeyed      the same without keys: librdkafka fills one partition after the other (KIP-480)
@@ -28,6 +28,8 @@ them.
                message that the client delivers to the last, without its start
   fetch100     the same by plain Fetch requests, one after the other, records not parsed: how fast
                the servers hand them out
+  drain100     the same 10 MiB again and again, 4 requests in flight, for 3 s, by a client that
+               throws them away in the kernel
   latency200   200 messages/s of 100 B, linger 0, one partition, 20 s: send to ack
   latency1000  the same at 1,000 messages/s
   connect1000  1,000 new connections a second, each with one request: CPU of the brokers for one,

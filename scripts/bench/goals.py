@@ -12,10 +12,12 @@ GOALS = [
     ("produce100", "server_cpu_us/msg", 0.12),
     ("produce1k", "msg/s", 4),
     ("produce1k", "server_cpu_us/msg", 0.12),
-    ("plain100", "msg/s", 3),
-    ("plain1k", "msg/s", 4),
     ("consume100", "msg/s", 1),
     ("fetch100", "msg/s", 2),
+    # The same goals where the client, which shares the cores, costs next to nothing.
+    ("flood100", "msg/s", 3),
+    ("flood1k", "msg/s", 4),
+    ("drain100", "msg/s", 2),
 ]
 GOAL_LOADS = list(dict.fromkeys(load for load, _, _ in GOALS))
 

@@ -217,35 +217,44 @@ def produce(size, count, warm, *properties, partitions=4):
     return run
 
 
-def pump(size):
+def pumped(cluster, mode, topics, *sizes):
+    """A client that costs next to nothing for each of the topics, which have one partition."""
+    found = cluster.admin().list_topics(timeout=10)
+    secure = cluster.secured()
+    tls = ["--tls", f"{secure}/ca.pem", "--cert", f"{secure}/admin.pem"] if cluster.secure else []
+    cpu = cluster.cpu_s()
+    running = []
+    for topic in topics:
+        leader = found.brokers[found.topics[topic].partitions[0].leader]
+        words = [mode, f"{leader.host}:{leader.port}", topic, 1, *sizes, PUMP_S, 1, *tls]
+        running.append(subprocess.Popen([PUMP, *map(str, words)], stdout=subprocess.PIPE))
+    printed = [process.communicate()[0] for process in running]
+    cpu = cluster.cpu_s() - cpu
+    if not all(printed):
+        sys.exit(f"pump {mode} failed")
+    for topic in topics:
+        cluster.delete(topic)
+    results = [json.loads(line) for line in printed]
+    return {
+        "msg/s": sum(r["records/s"] for r in results),
+        "MB/s": sum(r["MB/s"] for r in results),
+        "server_cpu_us/msg": cpu * 1e6 / sum(r["records/s"] * r["seconds"] for r in results),
+    }
+
+
+def flood(size):
     """Each broker leads a topic, which gets the same batch of 1 MB again and again."""
     def run(cluster):
         admin = cluster.admin()
-        brokers = admin.list_topics(timeout=10).brokers
-        topics = {f"bench-{time.time_ns()}-{n}": n for n in brokers}
-        wishes = [NewTopic(topic, 1, replica_assignment=[[n, *(set(brokers) - {n})]])
-                  for topic, n in topics.items()]
-        for topic, made in admin.create_topics(wishes).items():
-            made.result(30)
+        brokers = set(admin.list_topics(timeout=10).brokers)
+        wishes = [NewTopic(f"bench-{time.time_ns()}-{n}", 1,
+                           replica_assignment=[[n, *(brokers - {n})]]) for n in brokers]
+        made = admin.create_topics(wishes)
+        for topic, future in made.items():
+            future.result(30)
             cluster.wait_led(topic, 1)
-        secure = cluster.secured()
-        tls = ["--tls", f"{secure}/ca.pem", "--cert", f"{secure}/admin.pem"] * cluster.secure
-        cpu = cluster.cpu_s()
-        running = [subprocess.Popen([PUMP, "produce", f"{brokers[n].host}:{brokers[n].port}", topic,
-                                     "1", "1000000", str(size), str(PUMP_S), "1", *tls],
-                                    stdout=subprocess.PIPE) for topic, n in topics.items()]
-        printed = [process.communicate()[0] for process in running]
-        cpu = cluster.cpu_s() - cpu
-        if not all(printed):
-            sys.exit("pump failed")
-        for topic in topics:
-            cluster.delete(topic)
-        results = [json.loads(line) for line in printed]
-        return {
-            "msg/s": sum(r["records/s"] for r in results),
-            "MB/s": sum(r["MB/s"] for r in results),
-            "server_cpu_us/msg": cpu * 1e6 / sum(r["records/s"] * r["seconds"] for r in results),
-        }
+            cluster.generate("produce", topic, 1, size, "acks=all")  # all replicas are there
+        return pumped(cluster, "produce", list(made), 1_000_000, size)
 
     return run
 
@@ -293,6 +302,10 @@ def fetch(cluster):
         "MB/s": size / seconds / 1e6,
         "server_cpu_us/msg": cpu * 1e6 / count,
     }
+
+
+def drain(cluster):
+    return pumped(cluster, "fetch", [written(cluster, 200_000)], 10 << 20)
 
 
 def latency(rate):
@@ -462,14 +475,15 @@ LOADS = {
     "create": create,
     "produce100": produce(100, 6_000_000, 1_000_000),
     "produce1k": produce(1024, 1_000_000, 200_000),
-    "plain100": pump(100),
-    "plain1k": pump(1024),
+    "flood100": flood(100),
+    "flood1k": flood(1024),
     "idempotent": produce(100, 6_000_000, 1_000_000, "enable.idempotence=true"),
     **{name: produce(100, 3_000_000, 500_000, *own, partitions=100) for name, own in KEYED.items()},
     "txn100": transactions,
     "compact": compact,
     "consume100": consume,
     "fetch100": fetch,
+    "drain100": drain,
     "latency200": latency(200),
     "latency1000": latency(1000),
     "connect1000": connect1000,
