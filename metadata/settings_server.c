@@ -361,8 +361,9 @@ const struct setting settings_server_rows[] = {
     ACTS("node.id", INT, "-1", NULL, READ_ONLY, "broker.id",
          "Id of this server in the cluster; controllers and brokers share one number space."),
     ACTS("num.io.threads", INT, "8", "1..", CLUSTER_WIDE, NULL,
-         "Threads of each log directory that write large batches, at most; with one network thread "
-         "there are none. It counts from the next start on, and only in the file."),
+         "Threads of each log directory that write large batches of clients, at most; as many "
+         "write for followers. With one network thread there are none. It counts from the next "
+         "start on, and only in the file."),
     ACTS("num.network.threads", INT, NULL, "1..", CLUSTER_WIDE, NULL,
          "Threads for the sockets of clients; 1: the one that decides has them, too. Not set: one "
          "for each core. It counts from the next start on, and only in the file."),

@@ -31,10 +31,12 @@ struct broker_dir {
     bool left_dirty;        /* this one could not close all of them */
     int64_t previous_epoch; /* that process's broker epoch, −1 unknown */
     int lock_fd;
-    struct net_work_queue *queue;       /* flushes and checkpoints: one thread, in order */
-    struct net_work_queue *log_queue;   /* opening and cutting logs */
-    struct net_work_queue *write_queue; /* replica_write.h; NULL: the loop writes */
-    size_t logs;                        /* that are in it, those that are being moved here too */
+    struct net_work_queue *queue;     /* flushes and checkpoints: one thread, in order */
+    struct net_work_queue *log_queue; /* opening and cutting logs */
+    /* Of replica_write.h, for leaders and for followers; NULL: the loop writes. */
+    struct net_work_queue *write_queue;
+    struct net_work_queue *follow_queue;
+    size_t logs; /* that are in it, those that are being moved here too */
     /* Of broker/replica/replicas_checkpoint.c: what the files said at the start (struct
      * replicas_checkpoint, by name), how many logs have gone since, how many of those the files do
      * not speak of any more, and the writing under way. */

@@ -79,11 +79,17 @@ static void on_made(void *arg)
     mem_free(w);
 }
 
+/* Followers have their own, and so do not wait behind clients. */
+static struct net_work_queue *queue_of(const struct replica *r)
+{
+    return r->part.role == PARTITION_ROLE_LEADER ? r->dir->write_queue : r->dir->follow_queue;
+}
+
 /* A move to another directory ends at a moment without a write, and there might be none. */
 static bool is_for_a_thread(const struct replica *r, size_t bytes)
 {
     const struct broker *broker = r->broker;
-    return r->dir->write_queue != NULL && r->move == NULL &&
+    return queue_of(r) != NULL && r->move == NULL &&
            (bytes >= LARGE_BYTES || store_log_append_allocates(r->log, bytes) ||
             net_bulk_is_due(broker->bulk, broker->loop, bytes));
 }
@@ -106,21 +112,28 @@ void replica_write(struct replica *r, struct slice batches, int64_t now_ms,
     pthread_mutex_init(&r->write->lock, NULL);
     net_timer_init(&r->write->patience, r->broker->loop, on_overdue, r);
     net_timer_set(&r->write->patience, PATIENCE_MS);
-    net_work_on(r->dir->write_queue, make, on_made, r->write);
+    net_work_on(queue_of(r), make, on_made, r->write);
 }
 
 void replica_writes_start(struct broker_dir *dir)
 {
     const struct broker *broker = dir->broker;
     if (broker->bulk != NULL && broker->bulk->count > 0) {
-        dir->write_queue = net_work_queue_new(broker->loop, "craft-write",
-                                              settings_int(broker->given, "num.io.threads"));
+        int threads = settings_int(broker->given, "num.io.threads");
+        dir->write_queue = net_work_queue_new(broker->loop, "craft-write", threads);
+        dir->follow_queue = net_work_queue_new(broker->loop, "craft-follow", threads);
     }
+}
+
+static void stop(struct net_work_queue **of_dir)
+{
+    struct net_work_queue *queue = *of_dir;
+    *of_dir = NULL; /* those who are told of one write may ask for the next */
+    net_work_queue_free(queue);
 }
 
 void replica_writes_stop(struct broker_dir *dir)
 {
-    struct net_work_queue *queue = dir->write_queue;
-    dir->write_queue = NULL; /* those who are told of one write may ask for the next */
-    net_work_queue_free(queue);
+    stop(&dir->write_queue);
+    stop(&dir->follow_queue);
 }

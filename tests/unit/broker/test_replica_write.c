@@ -298,6 +298,30 @@ START_TEST(a_follower_has_what_is_written_and_no_more)
 }
 END_TEST
 
+static void stand_still(void *arg)
+{
+    (void)arg;
+    sem_wait(&gate.released);
+}
+
+START_TEST(a_follower_does_not_wait_behind_clients)
+{
+    start(FIXTURE_OTHER);
+    int threads = settings_int(f.settings, "num.io.threads");
+    for (int i = 0; i < threads; i++) {
+        net_work_on(f.r->dir->write_queue, stand_still, NULL, NULL);
+    }
+    gate.holds = true;
+    fetch_first_batch();
+    sem_wait(&gate.entered); /* by a thread, as the loop does not turn */
+    for (int i = 0; i <= threads; i++) {
+        sem_post(&gate.released);
+    }
+    stop();
+    buf_fini(&fetched);
+}
+END_TEST
+
 START_TEST(a_follower_refuses_a_client_at_once)
 {
     start(FIXTURE_OTHER);
@@ -330,5 +354,5 @@ UNIT_MAIN("replica_write", the_loop_goes_on_while_the_disk_stands_still,
           a_marker_is_judged_by_the_write_before_it, a_leader_ends_its_write_before_it_follows,
           a_broker_that_is_freed_tells_everybody,
           a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
-          a_follower_has_what_is_written_and_no_more, a_follower_refuses_a_client_at_once,
-          a_follower_leads_from_the_end_of_its_write)
+          a_follower_has_what_is_written_and_no_more, a_follower_does_not_wait_behind_clients,
+          a_follower_refuses_a_client_at_once, a_follower_leads_from_the_end_of_its_write)
