@@ -12,6 +12,7 @@
 struct net_bulk {
     struct net_loop **loops;
     int count;         /* 0: all stays on the loop that decides */
+    int cores;         /* that the node is meant to use */
     size_t from_bytes; /* what is large */
     bool always;       /* for tests: busy or not */
     int next;          /* whose turn it is; on the loop that decides */

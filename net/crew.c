@@ -24,8 +24,8 @@ struct net_crew *net_crew_new(const struct net_loop_options *options, int count)
         return crew;
     }
     crew->count = count;
-    crew->bulk =
-        (struct net_bulk){.count = net_crew_size(count) - count, .from_bytes = BULK_FROM_BYTES};
+    crew->bulk = (struct net_bulk){
+        .count = net_crew_size(count) - count, .cores = count, .from_bytes = BULK_FROM_BYTES};
     crew->loops = mem_zalloc((size_t)net_crew_size(crew->count), sizeof *crew->loops);
     crew->bulk.loops = crew->loops + count;
     crew->jobs = mem_zalloc((size_t)net_crew_size(crew->count), sizeof *crew->jobs);

@@ -85,13 +85,19 @@ static struct net_work_queue *queue_of(const struct replica *r)
     return r->part.role == PARTITION_ROLE_LEADER ? r->dir->write_queue : r->dir->follow_queue;
 }
 
+/* Writes are half of what a Produce costs: on two cores the other one has the rest, and no time. */
+static bool loop_needs_relief(const struct broker *broker, size_t bytes)
+{
+    return net_bulk_is_due(broker->bulk, broker->loop, bytes) &&
+           (broker->bulk->cores > 2 || broker->bulk->always);
+}
+
 /* A move to another directory ends at a moment without a write, and there might be none. */
 static bool is_for_a_thread(const struct replica *r, size_t bytes)
 {
-    const struct broker *broker = r->broker;
     return queue_of(r) != NULL && r->move == NULL &&
            (bytes >= LARGE_BYTES || store_log_append_allocates(r->log, bytes) ||
-            net_bulk_is_due(broker->bulk, broker->loop, bytes));
+            loop_needs_relief(r->broker, bytes));
 }
 
 void replica_write(struct replica *r, struct slice batches, int64_t now_ms,
