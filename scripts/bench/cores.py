@@ -112,6 +112,7 @@ def measure(cluster: Pinned, load: str, seconds: int) -> Figures:
         "MB/s": result["MB/s"],
         "broker CPU s/GB": whole,
         "busiest thread s/GB": busiest,
+        "deciding loop s/GB": sum(cpu for name, cpu in used.items() if "craft-broker" in name) / gb,
         "client CPU s/GB": result["cpu_s"] / gb,
         "possible MB/s": 1000 / max(busiest, whole / cluster.cores),
     }
