@@ -237,12 +237,16 @@ static void read_body(struct slot *slot)
     slot_charge(slot);
 }
 
-/* Nobody waits for an answer to it: the client may close as soon as it is sent. */
-static bool is_one_way(const struct slot *slot)
+/* Behind a Produce with acks=0 a client may close at once, and means all that it has sent. Behind
+ * what may wait for long its end must be noticed. Producers ask for metadata in between. */
+static void note_if_one_way(const struct slot *slot)
 {
     const struct net_request *req = &slot->req;
-    return slot->problem == NULL && req->header.api_key == WIRE_API_PRODUCE &&
-           ((const struct wire_produce_request *)req->body)->acks == 0;
+    if (slot->problem == NULL && req->header.api_key != WIRE_API_METADATA) {
+        req->conn->stream.reads_to_end =
+            req->header.api_key == WIRE_API_PRODUCE &&
+            ((const struct wire_produce_request *)req->body)->acks == 0;
+    }
 }
 
 /* On the requests' side, where it is decided what becomes of it. */
@@ -309,7 +313,7 @@ void server_dispatch(struct net_conn *conn, struct slice frame, struct frame_buf
         read_header(slot);
         if (slot->api != NULL && is_supported(slot)) {
             read_body(slot);
-            conn->stream.reads_to_end = conn->stream.reads_to_end || is_one_way(slot);
+            note_if_one_way(slot);
         }
     }
     conn_tell_home(conn, take_request, slot);

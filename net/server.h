@@ -30,12 +30,13 @@ struct net_request {
     struct net_loop *loop;
     struct net_server *server;
     struct wire_header header;
-    void *body;         /* the decoded request: struct wire_…_request * */
-    struct slice frame; /* header and body as they came, without the size */
-    struct slice raw;   /* the body's bytes in `frame` */
-    struct arena arena; /* for the request's own needs, freed with it */
-    int64_t since_us;   /* when it had come, by net_now_us(); 0 without a door */
-    int64_t parked_us;  /* when its handler had left it for later; the door's, as the next two */
+    void *body;           /* the decoded request: struct wire_…_request * */
+    struct slice frame;   /* header and body as they came, without the size */
+    struct slice raw;     /* the body's bytes in `frame` */
+    struct arena arena;   /* for the request's own needs, freed with it */
+    struct arena scratch; /* for what prepare() makes of the frame, and freed with that */
+    int64_t since_us;     /* when it had come, by net_now_us(); 0 without a door */
+    int64_t parked_us;    /* when its handler had left it for later; the door's, as the next two */
     int kind;
     void *pass;
     void *state;    /* free for the handler */
@@ -51,7 +52,8 @@ bool net_request_cancelled(const struct net_request *req);
 void net_request_on_close(struct net_request *req, net_fn *fn, void *arg);
 
 /* Gives the frame's memory back while the request stays parked: `body`, `frame` and `raw` become
- * NULL. What is taken from `arena` by the handler stays, what the body has there too. */
+ * NULL, `scratch` is gone. What is taken from `arena` by the handler stays, what the body has there
+ * too. */
 void net_request_drop_body(struct net_request *req);
 
 /* ---- answers: each of them ends the request ---- */

@@ -39,6 +39,10 @@ void slot_charge(struct slot *slot)
         slot->charged = slot->req.arena.total;
         budget_charge(slot->budget, slot->charged);
     }
+    if (slot->req.scratch.total > 0) {
+        slot->scratch_charged = slot->req.scratch.total;
+        budget_charge(slot->budget, slot->scratch_charged);
+    }
 }
 
 static void drop_frame(void *arg)
@@ -46,6 +50,11 @@ static void drop_frame(void *arg)
     struct slot *slot = arg;
     frame_buf_unref(slot->frame);
     slot->frame = NULL;
+    if (slot->scratch_charged > 0) {
+        budget_release(slot->budget, slot->scratch_charged);
+        slot->scratch_charged = 0;
+        arena_fini(&slot->req.scratch);
+    }
 }
 
 static void free_request(struct slot *slot)
@@ -148,7 +157,8 @@ void slot_complete(struct slot *slot, bool silent)
 
 void slot_drop_frame(struct slot *slot)
 {
-    if (slot->req.frame.len > SLOT_COPY_BYTES_MAX) {
+    size_t len = slot->req.frame.len; /* 0: this was called before */
+    if (len > SLOT_COPY_BYTES_MAX || (len > 0 && slot->scratch_charged > 0)) {
         conn_tell_socket(slot->req.conn, drop_frame, slot);
     }
 }

@@ -3,19 +3,15 @@
  * is done there. */
 #include "broker/api/api.h"
 #include "broker/api/produce_parts.h"
-#include "broker/replica/codecs.h"
 #include "broker/replica/validate.h"
 #include "wire/wire.h"
 
-/* Batches may grow a thousandfold. Those for which the request has no room are left to the loop
- * that decides, which holds one at a time. */
-static void recompress(struct net_request *req, int codec, struct batch_facts *facts)
+static void recompress(struct net_request *req, struct broker_codec wish, size_t *room,
+                       struct batch_facts *facts)
 {
-    size_t room = net_input_of(req->raw, req->header.api_version).memory_max;
     struct buf bytes = {0};
-    if (req->arena.total < room && broker_recompress_ahead(facts, codec, &bytes) &&
-        req->arena.total + bytes.len <= room) {
-        facts->recompressed = arena_dup(&req->arena, buf_slice(&bytes));
+    if (broker_recompress_ahead(facts, wish, room, &bytes)) {
+        facts->recompressed = arena_dup(&req->scratch, buf_slice(&bytes));
     }
     buf_fini(&bytes);
 }
@@ -30,13 +26,17 @@ void broker_prepare(void *arg, struct net_request *req)
     struct batch_facts *facts =
         ARENA_ARRAY(&req->arena, produce_parts_count(request), struct batch_facts);
     req->prepared = facts;
+    /* Batches may unfold a thousandfold, and nobody has asked yet who sends them. Those beyond this
+     * are left to the loop that decides, which holds one at a time. */
+    size_t room = min_size(net_input_of(req->raw, req->header.api_version).memory_max,
+                           BROKER_UNFOLDED_BYTES_MAX);
     for (int32_t t = 0; t < request->topic_data_count; t++) {
         const struct wire_produce_request_topic_data *topic = &request->topic_data[t];
-        int codec = broker_codecs_get(broker->codecs, topic->topic_id, topic->name);
+        struct broker_codec wish = broker_codecs_get(broker->codecs, topic->topic_id, topic->name);
         for (int32_t p = 0; p < topic->partition_data_count; p++, facts++) {
             broker_inspect(topic->partition_data[p].records, broker->checks_compressed, facts);
-            if (codec != BROKER_CODEC_OF_PRODUCER) {
-                recompress(req, codec, facts);
+            if (wish.codec != BROKER_CODEC_OF_PRODUCER) {
+                recompress(req, wish, &room, facts);
             }
         }
     }

@@ -10,7 +10,7 @@
 struct topic_codec {
     struct uuid id;
     char *name;
-    int codec;
+    struct broker_codec wish;
 };
 
 struct broker_codecs {
@@ -47,25 +47,26 @@ static void forget(struct broker_codecs *codecs, struct topic_codec *topic)
     mem_free(topic);
 }
 
-static int codec_of(const struct topic_codec *topic)
+static struct broker_codec wish_of(const struct topic_codec *topic)
 {
-    return topic == NULL ? BROKER_CODEC_OF_PRODUCER : topic->codec;
+    return topic == NULL ? BROKER_CODEC_NOT_NAMED : topic->wish;
 }
 
 void broker_codecs_set(struct broker_codecs *codecs, struct uuid topic_id, const char *topic,
-                       int codec)
+                       struct broker_codec wish)
 {
     struct topic_codec *old = codecs == NULL ? NULL : map_get(&codecs->by_id, MAP_KEY(topic_id));
-    if (codecs == NULL || codec == codec_of(old)) {
+    bool is_named = wish.codec != BROKER_CODEC_OF_PRODUCER;
+    if (codecs == NULL || (old == NULL && !is_named)) {
         return;
     }
     pthread_mutex_lock(&codecs->lock);
     if (old != NULL) {
         forget(codecs, old);
     }
-    if (codec != BROKER_CODEC_OF_PRODUCER) {
+    if (is_named) {
         struct topic_codec *now = MEM_NEW(struct topic_codec);
-        *now = (struct topic_codec){topic_id, mem_strdup(topic), codec};
+        *now = (struct topic_codec){topic_id, mem_strdup(topic), wish};
         map_put(&codecs->by_id, MAP_KEY(now->id), now);
         map_put(&codecs->by_name, slice_str(now->name), now);
     }
@@ -73,14 +74,16 @@ void broker_codecs_set(struct broker_codecs *codecs, struct uuid topic_id, const
     pthread_mutex_unlock(&codecs->lock);
 }
 
-int broker_codecs_get(struct broker_codecs *codecs, struct uuid topic_id, struct slice topic)
+struct broker_codec broker_codecs_get(struct broker_codecs *codecs, struct uuid topic_id,
+                                      struct slice topic)
 {
     if (codecs == NULL || !codecs->any) {
-        return BROKER_CODEC_OF_PRODUCER;
+        return BROKER_CODEC_NOT_NAMED;
     }
     pthread_mutex_lock(&codecs->lock);
-    int codec = codec_of(uuid_is_zero(topic_id) ? map_get(&codecs->by_name, topic)
-                                                : map_get(&codecs->by_id, MAP_KEY(topic_id)));
+    struct broker_codec wish =
+        wish_of(uuid_is_zero(topic_id) ? map_get(&codecs->by_name, topic)
+                                       : map_get(&codecs->by_id, MAP_KEY(topic_id)));
     pthread_mutex_unlock(&codecs->lock);
-    return codec;
+    return wish;
 }

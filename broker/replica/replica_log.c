@@ -134,7 +134,8 @@ void replica_log_configure(struct replica *r)
         .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),
         .compression = compression_of(r),
         .check_compressed = settings_bool(r->broker->settings, "craft.produce.check.compressed")};
-    broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, r->config.compression);
+    broker_codecs_set(r->broker->codecs, r->topic_id, r->topic,
+                      (struct broker_codec){r->config.compression, r->config.max_message_bytes});
     r->part.config = (struct partition_config){
         .min_insync_replicas = (int32_t)replica_log_setting(r, "min.insync.replicas"),
         .replica_lag_time_max_ms = settings_long(r->broker->settings, "replica.lag.time.max.ms")};

@@ -111,7 +111,7 @@ static void free_replica(struct replica *r)
     }
     map_remove(&r->broker->replicas->by_key, slice_of(r->key, sizeof r->key));
     if (r->traffic->replicas == 1) {
-        broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, BROKER_CODEC_OF_PRODUCER);
+        broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, BROKER_CODEC_NOT_NAMED);
     }
     traffic_leave(&r->broker->replicas->traffic, r->traffic);
     producers_fini(&r->producers);

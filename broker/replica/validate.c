@@ -200,13 +200,14 @@ bool broker_needs_recompression(const struct replica *r, const struct wire_batch
            r->config.compression != (int)wire_batch_compression(batch);
 }
 
-static enum err copy_records(const struct wire_batch *batch, struct wire_builder *builder,
-                             struct arena *arena)
+static enum err copy_records(const struct wire_batch *batch, size_t *room,
+                             struct wire_builder *builder, struct arena *arena)
 {
     struct wire_records records;
     struct wire_record record;
     bool got = true;
-    TRY(wire_records_open(&records, batch, BROKER_UNFOLDED_BYTES_MAX, arena));
+    TRY(wire_records_open(&records, batch, *room, arena));
+    *room -= reader_left(&records.r);
     for (;;) {
         TRY(wire_record_next(&records, &record, &got));
         if (!got) {
@@ -216,7 +217,7 @@ static enum err copy_records(const struct wire_batch *batch, struct wire_builder
     }
 }
 
-static enum err recompress(const struct wire_batch *batch, int codec, struct buf *out)
+static enum err recompress(const struct wire_batch *batch, int codec, size_t *room, struct buf *out)
 {
     struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
                                            .compression = (enum wire_compression)codec};
@@ -227,7 +228,7 @@ static enum err recompress(const struct wire_batch *batch, int codec, struct buf
     struct wire_builder builder;
     struct arena arena = {0};
     wire_builder_init(&builder, &options, out);
-    enum err e = copy_records(batch, &builder, &arena);
+    enum err e = copy_records(batch, room, &builder, &arena);
     if (e == ERR_NONE) {
         wire_builder_finish(&builder);
     }
@@ -237,20 +238,29 @@ static enum err recompress(const struct wire_batch *batch, int codec, struct buf
 
 enum err broker_recompress(const struct replica *r, struct wire_batch *batch, struct buf *out)
 {
-    TRY(recompress(batch, r->config.compression, out));
+    size_t room = BROKER_UNFOLDED_BYTES_MAX;
+    TRY(recompress(batch, r->config.compression, &room, out));
     TRY(wire_batch_parse(buf_slice(out), batch));
     return out->len > (size_t)r->config.max_message_bytes ? ERR_MESSAGE_TOO_LARGE : ERR_NONE;
 }
 
-bool broker_recompress_ahead(const struct batch_facts *facts, int codec, struct buf *out)
+bool broker_recompress_ahead(const struct batch_facts *facts, struct broker_codec wish,
+                             size_t *room, struct buf *out)
 {
     struct wire_batch batch;
     struct replica_refusal why;
     bool is_sound = facts->has_crc && facts->crc == ERR_NONE && facts->form == ERR_NONE &&
+                    facts->records.len <= (size_t)wish.bytes_max &&
                     wire_batch_parse(facts->records, &batch) == ERR_NONE &&
                     check_header(&batch, &why) == ERR_NONE;
-    return is_sound && codec != (int)wire_batch_compression(&batch) &&
-           recompress(&batch, codec, out) == ERR_NONE;
+    if (!is_sound || wish.codec == (int)wire_batch_compression(&batch) || *room == 0) {
+        return false;
+    }
+    if (recompress(&batch, wish.codec, room, out) != ERR_NONE) {
+        *room = 0;
+        return false;
+    }
+    return out->len <= (size_t)wish.bytes_max;
 }
 
 struct slice broker_recompressed(const struct replica *r, const struct batch_facts *facts)

@@ -7,6 +7,7 @@
 #ifndef BROKER_VALIDATE_H
 #define BROKER_VALIDATE_H
 
+#include "broker/replica/codecs.h"
 #include "broker/replica/inspect.h"
 #include "broker/replica/replica.h"
 #include "wire/batch.h"
@@ -28,9 +29,11 @@ bool broker_needs_recompression(const struct replica *r, const struct wire_batch
 enum err broker_recompress(const struct replica *r, struct wire_batch *batch,
                            struct buf *out) MUST_USE;
 
-/* Any thread: the same for a batch that is not validated yet. False: it has that codec, or is not
- * sound as far as its facts tell; `out` is to be freed all the same. */
-bool broker_recompress_ahead(const struct batch_facts *facts, int codec, struct buf *out);
+/* Any thread: the same for a batch that is not validated yet. Its records, unfolded, are taken off
+ * `*room`; all of that is if they do not fit. False: nothing was made of it, as it has that codec,
+ * is too large or not sound; `out` is to be freed all the same. */
+bool broker_recompress_ahead(const struct batch_facts *facts, struct broker_codec wish,
+                             size_t *room, struct buf *out);
 
 /* What was made so, if this partition takes it; else empty. */
 struct slice broker_recompressed(const struct replica *r, const struct batch_facts *facts);

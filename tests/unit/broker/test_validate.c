@@ -355,9 +355,21 @@ START_TEST(what_was_written_anew_ahead_counts_if_the_topic_still_wants_it)
     struct buf ahead = {0};
     struct buf late = {0};
     broker_inspect(buf_slice(&bytes), true, &facts);
-    ck_assert(!broker_recompress_ahead(&facts, WIRE_COMPRESSION_NONE, &ahead));
+    struct broker_codec lz4 = {WIRE_COMPRESSION_LZ4, 1000};
+    struct broker_codec same = {WIRE_COMPRESSION_NONE, 1000};
+    struct broker_codec small = {WIRE_COMPRESSION_LZ4, (int32_t)bytes.len - 1};
+    size_t unfolded = bytes.len - WIRE_BATCH_HEADER;
+    size_t room = unfolded - 1;
+    ck_assert(!broker_recompress_ahead(&facts, same, &room, &ahead));
+    ck_assert(!broker_recompress_ahead(&facts, small, &room, &ahead));
+    ck_assert_uint_eq(room, unfolded - 1); /* they were not even opened */
+    ck_assert(!broker_recompress_ahead(&facts, lz4, &room, &ahead));
+    ck_assert_uint_eq(room, 0);
+    buf_reset(&ahead);
+    room = 3 * unfolded;
     ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
-    ck_assert(broker_recompress_ahead(&facts, WIRE_COMPRESSION_LZ4, &ahead));
+    ck_assert(broker_recompress_ahead(&facts, lz4, &room, &ahead));
+    ck_assert_uint_eq(room, 2 * unfolded);
     facts.recompressed = buf_slice(&ahead);
     ck_assert_int_eq(wire_batch_parse(buf_slice(&bytes), &batch), ERR_NONE);
     ck_assert_int_eq(broker_recompress(&r, &batch, &late), ERR_NONE);
@@ -369,7 +381,7 @@ START_TEST(what_was_written_anew_ahead_counts_if_the_topic_still_wants_it)
     ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
     bytes.data[bytes.len - 2] ^= 1; /* a new CRC would hide it */
     broker_inspect(buf_slice(&bytes), true, &facts);
-    ck_assert(!broker_recompress_ahead(&facts, WIRE_COMPRESSION_LZ4, &ahead));
+    ck_assert(!broker_recompress_ahead(&facts, lz4, &room, &ahead));
     buf_fini(&late);
     buf_fini(&ahead);
     buf_fini(&bytes);

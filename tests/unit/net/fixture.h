@@ -8,6 +8,7 @@
 
 #include <check.h>
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,7 +42,7 @@ struct fix {
     int file_count;
     size_t last_records; /* of the last Produce */
     bool park_produce;
-    int warnings;
+    atomic_int warnings; /* other loops count when they have closed the socket */
 };
 
 static inline void fix_log(void *arg, enum log_level level, const char *line)
@@ -158,10 +159,10 @@ static inline void fix_produce(void *arg, struct net_request *req)
     const struct wire_produce_request *rq = req->body;
     f->handled++;
     f->last_records = rq->topic_data[0].partition_data[0].records.len;
-    if (rq->acks == 0) {
-        net_reply_none(req);
-    } else if (f->park_produce) {
+    if (f->park_produce) {
         f->parked[f->parked_count++] = req;
+    } else if (rq->acks == 0) {
+        net_reply_none(req);
     } else {
         fix_produce_reply(req);
     }

@@ -276,6 +276,35 @@ START_TEST(what_was_read_before_a_client_was_muted_is_handled)
 }
 END_TEST
 
+static void unfold(void *arg, struct net_request *req)
+{
+    (void)arg;
+    req->prepared = arena_alloc(&req->scratch, LARGE);
+}
+
+START_TEST(what_was_made_of_a_frame_counts_and_goes_with_it)
+{
+    struct fix f;
+    struct net_budget *budget = net_budget_new(BUDGET);
+    fix_init(&f, &(struct net_server_options){.budget = budget, .prepare = unfold}, NULL);
+    f.park_produce = true;
+    int fd = fix_connect(&f);
+    struct buf out = {0};
+    fix_put_produce(&out, 1, 1, 10);
+    fix_send(&f, fd, buf_slice(&out));
+    FIX_UNTIL(&f, f.parked_count == 1);
+    ck_assert_int_ge(net_budget_used(budget), LARGE);
+    net_request_drop_body(f.parked[0]);
+    FIX_UNTIL(&f, net_budget_used(budget) == 0);
+    fix_produce_reply(f.parked[0]);
+    ck_assert_int_eq(fix_recv_id(&f, fd), 1);
+    buf_fini(&out);
+    os_close(fd);
+    fix_fini(&f);
+    net_budget_free(budget);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("budget");
@@ -288,6 +317,7 @@ int main(void)
     tcase_add_test(tc, who_was_fed_in_vain_is_watched);
     tcase_add_test(tc, who_is_muted_inside_of_a_frame_costs_nobody);
     tcase_add_test(tc, what_was_read_before_a_client_was_muted_is_handled);
+    tcase_add_test(tc, what_was_made_of_a_frame_counts_and_goes_with_it);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }

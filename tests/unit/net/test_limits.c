@@ -97,7 +97,7 @@ START_TEST(arrays_that_take_too_much_memory_are_refused)
     FIX_UNTIL(&f, fix_is_closed(&f, fd));
     ck_assert_int_eq(f.handled, 0);
     FIX_UNTIL(&f, net_budget_used(budget) == 0);
-    ck_assert_int_eq(net_server_stats(f.server).closed_malformed, 1);
+    FIX_UNTIL(&f, net_server_stats(f.server).closed_malformed == 1);
     buf_fini(&out);
     os_close(fd);
     fix_fini(&f);
@@ -179,7 +179,7 @@ START_TEST(idle_connection_closes_busy_one_stays)
     fix_reply_parked(&f, 0);
     ck_assert_int_eq(fix_recv_id(&f, busy), 1);
     ck_assert(fix_is_closed(&f, busy)); /* now it is idle */
-    ck_assert_int_eq(net_server_stats(f.server).closed_idle, 2);
+    FIX_UNTIL(&f, net_server_stats(f.server).closed_idle == 2);
     buf_fini(&out);
     os_close(idle);
     os_close(busy);

@@ -99,13 +99,13 @@ START_TEST(oversized_frame_closes)
     int fd = fix_connect(&f);
     fix_send(&f, fd, slice_of(out.data, 4));
     ck_assert(fix_is_closed(&f, fd));
-    ck_assert_int_eq(net_server_stats(f.server).closed_malformed, 1);
+    FIX_UNTIL(&f, net_server_stats(f.server).closed_malformed == 1);
     os_close(fd);
     fd = fix_connect(&f);
     fix_send(&f, fd, slice_of("\xff\xff\xff\xfe", 4));
     ck_assert(fix_is_closed(&f, fd));
     ck_assert_int_eq(f.handled, 0);
-    ck_assert_int_eq(f.warnings, 2);
+    FIX_UNTIL(&f, f.warnings == 2);
     os_close(fd);
     buf_fini(&out);
     fix_fini(&f);
@@ -292,6 +292,7 @@ START_TEST(paused_connection_notices_that_the_peer_is_gone)
     fix_init(&f, &so, NULL);
     int fd = fix_connect(&f);
     struct buf out = {0};
+    fix_put_produce(&out, 99, 0, 10); /* that it once expected no answer makes no difference */
     fix_put_heartbeat(&out, 0);
     fix_send(&f, fd, buf_slice(&out));
     FIX_UNTIL(&f, f.parked_count == 1);
@@ -300,7 +301,7 @@ START_TEST(paused_connection_notices_that_the_peer_is_gone)
     net_request_on_close(f.parked[0], count_cancel, &f);
     os_close(fd);
     FIX_UNTIL(&f, f.cancelled == 1);
-    ck_assert_int_eq(f.handled, 1);
+    ck_assert_int_eq(f.handled, 2);
     buf_fini(&out);
     fix_fini(&f);
 }
@@ -315,7 +316,7 @@ START_TEST(what_expects_no_answer_is_read_to_its_end)
     int fd = fix_connect(&f);
     struct buf out = {0};
     fix_put_produce(&out, 0, 0, 10);
-    fix_put_heartbeat(&out, 1); /* keeps the connection's one place */
+    f.park_produce = true; /* it keeps the connection's one place */
     fix_send(&f, fd, buf_slice(&out));
     FIX_UNTIL(&f, f.parked_count == 1);
     buf_reset(&out);
@@ -323,9 +324,10 @@ START_TEST(what_expects_no_answer_is_read_to_its_end)
     fix_send(&f, fd, buf_slice(&out));
     os_end_sending(fd);
     fix_settle(&f);
-    fix_reply_parked(&f, 0);
+    f.park_produce = false;
+    net_reply_none(f.parked[0]);
     FIX_UNTIL(&f, net_server_stats(f.server).connections == 0);
-    FIX_UNTIL(&f, f.handled == 3);
+    FIX_UNTIL(&f, f.handled == 2);
     ck_assert_uint_eq(f.last_records, 20);
     buf_fini(&out);
     os_close(fd);
