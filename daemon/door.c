@@ -4,6 +4,7 @@
 #include "metadata/settings.h"
 #include "security/security.h"
 #include "wire/field.h"
+#include "wire/one_way.h"
 
 enum { REPORT_MS = 60 * 1000 };
 
@@ -258,8 +259,7 @@ static void handle_counted(struct daemon_door *door, const struct net_api *api, 
         daemon_throttle_count(&door->throttle, quotas_of(door), req, METADATA_QUOTA_PRODUCE,
                               (double)req->frame.len);
     }
-    bool is_silent =
-        api->key == WIRE_API_PRODUCE && ((const struct wire_produce_request *)req->body)->acks == 0;
+    bool is_silent = wire_is_one_way(api->key, req->body);
     int64_t since_us = net_now_us(door->loop);
     api->handle(arg, req);
     const struct metadata_image *image = quotas_of(door);

@@ -7,6 +7,7 @@
 #include "net/server_struct.h"
 #include "net/slot.h"
 #include "net/stream.h"
+#include "wire/one_way.h"
 
 enum {
     REQUEST_BYTES_MAX = 100 << 20,
@@ -243,9 +244,7 @@ static void note_if_one_way(const struct slot *slot)
 {
     const struct net_request *req = &slot->req;
     if (slot->problem == NULL && req->header.api_key != WIRE_API_METADATA) {
-        req->conn->stream.reads_to_end =
-            req->header.api_key == WIRE_API_PRODUCE &&
-            ((const struct wire_produce_request *)req->body)->acks == 0;
+        req->conn->stream.reads_to_end = wire_is_one_way(req->header.api_key, req->body);
     }
 }
 

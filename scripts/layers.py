@@ -60,7 +60,7 @@ PUBLIC = {
     "base": "*",
     "proto": "*",
     "wire": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
-             "mirror.h", "tags.h", "aborted.h", "list_offsets.h"],
+             "mirror.h", "tags.h", "aborted.h", "list_offsets.h", "one_way.h"],
     "raft": "raft.h",
     "metadata": "*",
     "store": "store.h",

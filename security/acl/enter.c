@@ -3,6 +3,7 @@
 #include "security/acl/pass.h"
 #include "security/acl/recall.h"
 #include "wire/field.h"
+#include "wire/one_way.h"
 
 /* ---- names ---- */
 
@@ -251,7 +252,7 @@ static const void *refuse_whole(const struct entering *e)
 
 static bool expects_no_answer(const struct acl_request *r)
 {
-    return r->api == WIRE_API_PRODUCE && ((const struct wire_produce_request *)r->body)->acks == 0;
+    return wire_is_one_way(r->api, r->body);
 }
 
 /* Goes through the row; false: the request is refused by it. */
