@@ -40,8 +40,7 @@ void slot_charge(struct slot *slot)
         budget_charge(slot->budget, slot->charged);
     }
     if (slot->req.scratch.total > 0) {
-        slot->scratch_charged = slot->req.scratch.total;
-        budget_charge(slot->budget, slot->scratch_charged);
+        budget_charge(slot->budget, slot->req.scratch.total);
     }
 }
 
@@ -50,9 +49,8 @@ static void drop_frame(void *arg)
     struct slot *slot = arg;
     frame_buf_unref(slot->frame);
     slot->frame = NULL;
-    if (slot->scratch_charged > 0) {
-        budget_release(slot->budget, slot->scratch_charged);
-        slot->scratch_charged = 0;
+    if (slot->req.scratch.total > 0) {
+        budget_release(slot->budget, slot->req.scratch.total);
         arena_fini(&slot->req.scratch);
     }
 }
@@ -158,7 +156,7 @@ void slot_complete(struct slot *slot, bool silent)
 void slot_drop_frame(struct slot *slot)
 {
     size_t len = slot->req.frame.len; /* 0: this was called before */
-    if (len > SLOT_COPY_BYTES_MAX || (len > 0 && slot->scratch_charged > 0)) {
+    if (len > SLOT_COPY_BYTES_MAX || (len > 0 && slot->req.scratch.total > 0)) {
         conn_tell_socket(slot->req.conn, drop_frame, slot);
     }
 }

@@ -33,7 +33,6 @@ struct slot {
     struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; the socket's */
     struct net_budget *budget; /* of the connection when it came */
     size_t charged;            /* to the budget, for the arena */
-    size_t scratch_charged;
     net_fn *on_close;
     void *on_close_arg;
 };
