@@ -55,10 +55,14 @@ static struct broker_codec wish_of(const struct topic_codec *topic)
 void broker_codecs_set(struct broker_codecs *codecs, struct uuid topic_id, const char *topic,
                        struct broker_codec wish)
 {
-    struct topic_codec *old = codecs == NULL ? NULL : map_get(&codecs->by_id, MAP_KEY(topic_id));
-    bool is_named = wish.codec != BROKER_CODEC_OF_PRODUCER;
-    if (codecs == NULL || (old == NULL && !is_named)) {
+    if (codecs == NULL) {
         return;
+    }
+    struct topic_codec *old = map_get(&codecs->by_id, MAP_KEY(topic_id));
+    struct broker_codec known = wish_of(old);
+    bool is_named = wish.codec != BROKER_CODEC_OF_PRODUCER;
+    if (wish.codec == known.codec && (!is_named || wish.bytes_max == known.bytes_max)) {
+        return; /* each replica of the topic says so */
     }
     pthread_mutex_lock(&codecs->lock);
     if (old != NULL) {
