@@ -6,6 +6,8 @@ import shutil
 import socket
 import ssl
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from confluent_kafka import KafkaError, Producer
@@ -111,29 +113,43 @@ def another_user_may_do_what_acls_allow(cluster: Cluster) -> None:
     wait_for(lambda: may_produce(cluster, login, topic), 20, "he may produce")
 
 
+@contextmanager
+def ruined(path: str) -> Iterator[None]:
+    """The file is half a key; the cases that follow find it whole, however this one ends."""
+    shutil.copy(path, path + ".kept")
+    try:
+        with open(path, "w") as pem:
+            pem.write("-----BEGIN PRIVATE KEY-----\n")
+        yield
+    finally:
+        os.replace(path + ".kept", path)
+
+
+def complaints(cluster: Cluster, node: str) -> int:
+    return sum("cannot be renewed" in line and "listener=CLIENT" in line
+               for line in cluster.log_text(node).splitlines())
+
+
 @case
 def certificates_are_renewed_without_a_restart(cluster: Cluster) -> None:
     before = certificate(cluster, "broker-1")
     renewed = issue_again(cluster, "node")
-    for node in ("broker-1", "controller-1"):
-        wait_for(lambda: certificate(cluster, node) == renewed, 30, f"{node} shows the new one")
     assert renewed != before
+    for node in cluster.nodes:  # each looks at its files in its own time
+        wait_for(lambda: certificate(cluster, node) == renewed, 30, f"{node} shows the new one")
     # A bad one changes nothing and is told; by a setting of one broker, as Kafka's tools do it,
     # that one has another.
-    good = file_of(cluster, "node.pem")
-    shutil.copy(good, good + ".kept")
-    with open(good, "w") as pem:
-        pem.write("-----BEGIN PRIVATE KEY-----\n")
-    other = issue_again(cluster, "other")
-    name = "listener.name.client.ssl.keystore.location"
-    subprocess.run([f"{BIN}/kafka-configs.sh", "--bootstrap-server", cluster.bootstrap,
-                    "--command-config", file_of(cluster, "admin.properties"), "--alter",
-                    "--entity-type", "brokers", "--entity-name", "1", "--add-config",
-                    f"{name}={file_of(cluster, 'other.pem')}"], check=True, timeout=30)
-    wait_for(lambda: certificate(cluster, "broker-1") == other, 30, "the one of the setting")
-    wait_for(lambda: "cannot be renewed" in cluster.log_text("broker-2"), 30, "a complaint")
-    assert certificate(cluster, "broker-2") == renewed
-    os.replace(good + ".kept", good)
+    earlier = complaints(cluster, "broker-2")  # it may have looked while there was no file
+    with ruined(file_of(cluster, "node.pem")):
+        other = issue_again(cluster, "other")
+        name = "listener.name.client.ssl.keystore.location"
+        subprocess.run([f"{BIN}/kafka-configs.sh", "--bootstrap-server", cluster.bootstrap,
+                        "--command-config", file_of(cluster, "admin.properties"), "--alter",
+                        "--entity-type", "brokers", "--entity-name", "1", "--add-config",
+                        f"{name}={file_of(cluster, 'other.pem')}"], check=True, timeout=30)
+        wait_for(lambda: certificate(cluster, "broker-1") == other, 30, "the one of the setting")
+        wait_for(lambda: complaints(cluster, "broker-2") > earlier, 30, "a complaint")
+        assert certificate(cluster, "broker-2") == renewed
     new_topic(cluster, "after-renewal", replicas=2)
 
 
