@@ -140,7 +140,8 @@ struct broker {
     struct broker_peers *peers;
     struct broker_txns *txns;
     struct broker_txn_asks *txn_asks;
-    struct map clients; /* of clients/client.h: what is known of some, by connection */
+    struct map clients;       /* of clients/client.h: what is known of some, by connection */
+    struct map produce_lines; /* of api/produce_txn.h: who waits for a coordinator, by connection */
     struct broker_telemetry *telemetry; /* of clients; NULL: they are asked for none */
 };
 

@@ -289,13 +289,7 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
     TRY(check_codec(produce, records));
     TRY(produce_txn_guard(produce->txn, index, records, &submission->append.guard));
     produce->appending++;
-    if (submission->append.guard == PRODUCER_GUARD_NONE) {
-        replica_submit(r, submission);
-    } else {
-        /* Until a transaction has a batch in the log, each of its next ones would wait for the
-         * coordinator, and be overtaken by the one after. */
-        on_appended(submission, r, replica_append(r, &submission->append));
-    }
+    replica_submit(r, submission);
     return ERR_NONE;
 }
 

@@ -1,6 +1,7 @@
 /* See produce_txn.h. */
 #include "broker/api/produce_txn.h"
 
+#include "base/mem.h"
 #include "broker/api/produce_parts.h"
 #include "broker/coordinator/txn_ask.h"
 #include "wire/batch.h"
@@ -16,8 +17,19 @@ struct guarded {
     int asked; /* which of the ask's partitions; −1: none */
 };
 
+/* The requests of a connection that wait, in broker->produce_lines. The first has asked its
+ * coordinator; the others have not been looked at. */
+struct line {
+    struct broker *broker;
+    struct net_conn *conn; /* the key */
+    struct list requests;  /* struct produce_txn */
+    bool moves;            /* on_answer() is at work on it */
+};
+
 struct produce_txn {
-    struct txn_ask ask;
+    struct txn_ask ask; /* with a count of 0 until the coordinator is asked */
+    struct line *line;
+    struct list in_line;
     struct broker *broker;
     struct net_request *req;
     net_fn *ready;
@@ -36,6 +48,8 @@ enum err produce_find_replica(struct broker *broker, const struct net_request *r
                ? broker_replica_find_id(broker, topic->topic_id, index, out)
                : broker_replica_find(broker, topic->name, index, out);
 }
+
+/* ---- asking ---- */
 
 /* Who has an older epoch than is known here is refused without a question. */
 static bool is_fenced(const struct replica *r, const struct wire_batch *batch)
@@ -90,18 +104,81 @@ static void look_at_partition(struct produce_txn *txn, struct guarded *out,
     }
 }
 
+/* Looks at all batches. True: the coordinator is being asked. */
+static bool ask(struct produce_txn *txn)
+{
+    const struct wire_produce_request *request = txn->req->body;
+    int k = 0;
+    for (int32_t t = 0; t < request->topic_data_count; t++) {
+        for (int32_t i = 0; i < request->topic_data[t].partition_data_count; i++) {
+            look_at_partition(txn, &txn->partitions[k++], &request->topic_data[t], i);
+        }
+    }
+    if (txn->error != ERR_NONE || txn->ask.count == 0) {
+        return false;
+    }
+    txn->ask.partitions = txn->wanted;
+    txn->ask.errors = ARENA_ARRAY(&txn->req->arena, txn->ask.count, enum err);
+    broker_txn_ask(txn->broker->txn_asks, &txn->ask);
+    return true;
+}
+
+/* ---- waiting in line ---- */
+
+static struct line *new_line(struct broker *broker, struct net_conn *conn)
+{
+    struct line *line = MEM_NEW(struct line);
+    line->broker = broker;
+    line->conn = conn;
+    list_init(&line->requests);
+    map_put(&broker->produce_lines, MAP_KEY(line->conn), line);
+    return line;
+}
+
+static void free_line_if_done(struct line *line)
+{
+    struct map *lines = &line->broker->produce_lines;
+    if (line->moves || !list_empty(&line->requests)) {
+        return;
+    }
+    map_remove(lines, MAP_KEY(line->conn));
+    mem_free(line);
+    if (lines->count == 0) {
+        map_fini(lines);
+    }
+}
+
+static struct produce_txn *first_of(const struct line *line)
+{
+    return LIST_ENTRY(line->requests.next, struct produce_txn, in_line);
+}
+
+/* All of its line go the same way, so nobody has to move up. */
 static void on_gone(void *arg)
 {
     struct produce_txn *txn = arg;
-    broker_txn_ask_cancel(&txn->ask);
+    if (txn->ask.count > 0) {
+        broker_txn_ask_cancel(&txn->ask);
+    }
+    list_remove(&txn->in_line);
+    free_line_if_done(txn->line);
     net_request_close(txn->req);
 }
 
-static void on_answer(struct txn_ask *ask)
+/* Lets the first go on, and those behind it up to one that has to ask. Each may end its request,
+ * and with that the connection and the others. */
+static void on_answer(struct txn_ask *answered)
 {
-    struct produce_txn *txn = container_of(ask, struct produce_txn, ask);
-    net_request_on_close(txn->req, NULL, NULL);
-    txn->ready(txn->arg);
+    struct line *line = container_of(answered, struct produce_txn, ask)->line;
+    line->moves = true;
+    do {
+        struct produce_txn *txn = first_of(line);
+        list_remove(&txn->in_line);
+        net_request_on_close(txn->req, NULL, NULL);
+        txn->ready(txn->arg);
+    } while (!list_empty(&line->requests) && !ask(first_of(line)));
+    line->moves = false;
+    free_line_if_done(line);
 }
 
 bool produce_txn_begin(struct broker *broker, struct net_request *req, net_fn *ready, void *arg,
@@ -126,21 +203,19 @@ bool produce_txn_begin(struct broker *broker, struct net_request *req, net_fn *r
     txn->ask.adds = req->header.api_version >= PRODUCE_VERSION_ADDS;
     txn->ask.done = on_answer;
     *out = txn;
-    int k = 0;
-    for (int32_t t = 0; t < request->topic_data_count; t++) {
-        for (int32_t i = 0; i < request->topic_data[t].partition_data_count; i++) {
-            look_at_partition(txn, &txn->partitions[k++], &request->topic_data[t], i);
+    txn->line = map_get(&broker->produce_lines, MAP_KEY(req->conn));
+    if (txn->line == NULL) {
+        if (!ask(txn)) {
+            return false;
         }
+        txn->line = new_line(broker, req->conn);
     }
-    if (txn->error != ERR_NONE || txn->ask.count == 0) {
-        return false;
-    }
-    txn->ask.partitions = txn->wanted;
-    txn->ask.errors = ARENA_ARRAY(&req->arena, txn->ask.count, enum err);
+    list_add_tail(&txn->line->requests, &txn->in_line);
     net_request_on_close(req, on_gone, txn);
-    broker_txn_ask(broker->txn_asks, &txn->ask);
     return true;
 }
+
+/* ---- what came of it ---- */
 
 /* The coordinator's word in that of Produce, as clients of each version understand it. What only
  * says that there was no answer makes them try again. */

@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Transactions with librdkafka: what is committed is seen, nothing else, and offsets go with it."""
+from typing import Any
+
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import case, main, new_topic, unique, wait_for
+from lib import Cluster, admin, case, main, new_topic, unique, wait_for
 from txn import producer_of, read_to_end, write
 from wire import Connection
 
@@ -162,6 +165,73 @@ def a_producer_may_mix_the_protocols(cluster):
         wait_for(write_one, 30, "the end of the transaction before")
         wait_for(lambda: end_transaction(cluster, name, who, commit), 30, "the end")
     wait_for(lambda: read_to_end(cluster, topic) == ["0", "2"], 30, "what was committed")
+
+
+class OpenTransaction:
+    """Of the second protocol, on two topics of one broker; it has written to `old` alone."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.name = cluster, unique("t")
+        self.old, self.new = unique("old"), unique("new")
+        client = admin(cluster)
+        topics = [NewTopic(name, 1, replica_assignment=[[1]]) for name in (self.old, self.new)]
+        for created in client.create_topics(topics).values():
+            created.result(30)
+        self.who = begin_transactional(cluster, self.name)
+        for broker in cluster.brokers:  # the coordinator is one of them
+            wait_for(lambda: self.are_known_to(broker), 30, f"{broker} knows the topics")
+        wait_for(lambda: self.errors([self.produce({self.old: 0})]) == [[0]], 30, "a first batch")
+
+    def are_known_to(self, broker: str) -> bool:
+        known = speak(self.cluster, broker, "Metadata", 12, AllowAutoTopicCreation=False,
+                      Topics=[{"Name": self.old}, {"Name": self.new}])
+        return not any(topic["ErrorCode"] for topic in known["Topics"])
+
+    def batch(self, sequence: int) -> bytes:
+        builder = DefaultRecordBatchBuilder(2, 0, True, self.who["ProducerId"],
+                                            self.who["ProducerEpoch"], sequence, 1 << 16)
+        builder.append(0, 1700000000000, None, b"%d" % sequence, [])
+        return bytes(builder.build())
+
+    def produce(self, sequences: dict[str, int]) -> dict[str, Any]:
+        return {"Acks": -1, "TransactionalId": self.name, "TimeoutMs": 20000, "TopicData": [
+            {"Name": topic, "PartitionData": [{"Index": 0, "Records": self.batch(sequence)}]}
+            for topic, sequence in sequences.items()]}
+
+    def three_more(self) -> list[dict[str, Any]]:
+        """Only the first needs the coordinator, for `new`."""
+        return [self.produce({self.old: 1, self.new: 0}), self.produce({self.old: 2}),
+                self.produce({self.old: 3, self.new: 1})]
+
+    def connect(self) -> Connection:
+        return Connection("127.0.0.1", self.cluster.port("broker-1"))
+
+    def errors(self, requests: list[dict[str, Any]]) -> list[list[int]]:
+        with self.connect() as connection:
+            return [[topic["PartitionResponses"][0]["ErrorCode"]
+                     for topic in connection.answer("Produce", 12, to=n)["Responses"]]
+                    for n in connection.send_together("Produce", 12, requests)]
+
+    def ends_whole(self) -> None:
+        errors = self.errors(self.three_more())
+        assert errors == [[0, 0], [0], [0, 0]], errors
+        wait_for(lambda: end_transaction(self.cluster, self.name, self.who, True), 30, "the end")
+        for topic, values in (self.old, ["0", "1", "2", "3"]), (self.new, ["0", "1"]):
+            assert wait_for(lambda: read_to_end(self.cluster, topic), 30, "its marker") == values
+
+
+@case
+def a_produce_that_waits_for_the_coordinator_is_not_overtaken(cluster: Cluster) -> None:
+    """OUT_OF_ORDER_SEQUENCE_NUMBER would make a client abort."""
+    OpenTransaction(cluster).ends_whole()
+
+
+@case
+def produces_behind_it_may_be_left_and_sent_again(cluster: Cluster) -> None:
+    transaction = OpenTransaction(cluster)
+    with transaction.connect() as connection:
+        connection.send_together("Produce", 12, transaction.three_more())
+    transaction.ends_whole()
 
 
 @case

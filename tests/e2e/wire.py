@@ -13,6 +13,7 @@ import os
 import socket
 import struct
 import sys
+from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "wire"))
@@ -210,10 +211,19 @@ class Connection:
             data += more
         return data
 
-    def answer(self, api, version):
+    def send_together(self, api: str, version: int, requests: list[dict[str, Any]]) -> range:
+        """In one write; their correlation ids."""
+        ids = range(self.correlation_id + 1, self.correlation_id + 1 + len(requests))
+        self.correlation_id = ids[-1]
+        self.socket.sendall(b"".join(request(api, version, n, **fields)
+                                     for n, fields in zip(ids, requests)))
+        return ids
+
+    def answer(self, api, version, to=None):
+        """To the request with that correlation id, or else to the last."""
         reader = Reader(self.receive(struct.unpack(">i", self.receive(4))[0]))
         correlation_id = reader.number(">i")
-        assert correlation_id == self.correlation_id, "another request's answer"
+        assert correlation_id == (to or self.correlation_id), "another request's answer"
         response = APIS[api].response
         if version >= response.flexible and api != "ApiVersions":
             assert reader.uvarint() == 0, "tags in the header"
