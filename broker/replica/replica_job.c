@@ -16,18 +16,23 @@ static void run(void *arg)
 
 static void completed(void *arg);
 
-/* A log that is being removed is still there under its name. */
-static bool is_free(const struct replica_job *job)
+bool replica_job_is_left(const struct broker_dir *dir, const char *name)
 {
-    LIST_EACH(node, &job->broker->replicas->jobs_left)
+    LIST_EACH(node, &dir->broker->replicas->jobs_left)
     {
-        const struct replica_job *other = LIST_ENTRY(node, struct replica_job, node);
-        if (other->dir == job->dir && strcmp(other->name.text, job->name.text) == 0) {
-            return false;
+        const struct replica_job *job = LIST_ENTRY(node, struct replica_job, node);
+        if (job->dir == dir && strcmp(job->name.text, name) == 0) {
+            return true;
         }
     }
+    return false;
+}
+
+static bool is_free(const struct replica_job *job)
+{
     bool opens = job->log == NULL;
-    return !opens || !replicas_is_claimed(job->dir, job->name.text);
+    return !replica_job_is_left(job->dir, job->name.text) &&
+           !(opens && replicas_is_claimed(job->dir, job->name.text));
 }
 
 static void give_to_thread(struct replica_job *job, struct net_work_queue *queue)

@@ -73,6 +73,9 @@ void replica_job_leave(struct replica *r, bool keep);
  * after log.segment.delete.delay.ms. */
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log);
 
+/* Is a log that no replica has any more still in the directory under that name? */
+bool replica_job_is_left(const struct broker_dir *dir, const char *name);
+
 /* Those that waited for something try again. */
 void replica_jobs_look(struct broker *broker);
 

@@ -8,7 +8,7 @@
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replica_write.h"
 
-enum { CLAIMED_MS = 100 };
+enum { NAME_TAKEN_MS = 100 }; /* until it is looked at again */
 
 static void step(void *arg);
 
@@ -324,6 +324,20 @@ static bool is_told(const struct replica_move *move)
     return uuid_eq(replica_assigned_dir(move->replica), move->view.to->id);
 }
 
+/* Is the log of before an earlier move still there under its name? After a crash only the metadata
+ * would tell it from the present one (replica_place.c), so they must not change yet. */
+static bool has_old_log(const struct replica *r)
+{
+    const struct broker_dirs *dirs = r->broker->dirs;
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    for (size_t i = 0; i < dirs->count; i++) {
+        if (dirs->items[i]->online && replica_job_is_left(dirs->items[i], name.text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void copy_on(struct replica_move *move)
 {
     enum err e = read_piece(move);
@@ -351,7 +365,7 @@ static void end_now(struct replica_move *move)
     struct store_dir_text name =
         store_dir_format(slice_str(move->replica->topic), move->replica->index);
     if (replicas_is_claimed(move->view.to, name.text)) {
-        net_timer_set(&move->timer, CLAIMED_MS); /* by a compaction that ends */
+        net_timer_set(&move->timer, NAME_TAKEN_MS); /* by a compaction that ends */
         return;
     }
     move->read_failed = false;
@@ -384,6 +398,10 @@ static void step(void *arg)
     bool fresh = move->fresh;
     move->fresh = false;
     if (move->state == MOVE_COPYING && all && is_durable(move)) {
+        if (has_old_log(r)) {
+            net_timer_set(&move->timer, NAME_TAKEN_MS);
+            return;
+        }
         move->state = MOVE_TELLING;
         replica_tell(r, BROKER_NEWS_PLACE);
     }

@@ -282,7 +282,7 @@ static enum err make_future(struct replica *r, struct broker_dir *in, const char
                             struct store_error *why)
 {
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    if (replicas_checkpoint_find(in, name.text) != NULL) {
+    if (replicas_checkpoint_find(in, name.text) != NULL || replica_job_is_left(in, name.text)) {
         replicas_checkpoint_note_gone(in, name.text);
         enum err e = replicas_checkpoints_write(in);
         if (e != ERR_NONE) {

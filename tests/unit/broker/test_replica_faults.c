@@ -119,7 +119,8 @@ START_TEST(a_broker_begins_when_there_are_descriptors_to_look_at_its_disk)
 {
     struct replica_fixture f;
     int64_t offset;
-    fixture_start_busy(&f, FIXTURE_ME, NULL, 2);
+    fixture_make(&f, FIXTURE_ME, NULL);
+    fixture_begin(&f, 2);
     ck_assert(fault_fs_struck(f.disk));
     ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
     fixture_stop(&f);

@@ -32,10 +32,11 @@ static void fixture_failed(void *arg, const char *what)
     ck_abort_msg("the broker failed: %s", what);
 }
 
-static const struct metadata_image *fixture_image(int32_t leader)
+/* `dir`: where the replica of this broker is said to be. */
+static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid dir)
 {
     static const int32_t replicas[] = {FIXTURE_ME, FIXTURE_OTHER};
-    static const struct uuid dirs[] = {{8, 8000}, {9, 9000}};
+    const struct uuid dirs[] = {dir, {9, 9000}};
     struct metadata_image *empty = metadata_image_new(slice_str("cluster"));
     struct metadata_delta *delta = metadata_delta_begin(empty);
     struct metadata_record topic = {.type = METADATA_RECORD_TOPIC,
@@ -54,6 +55,11 @@ static const struct metadata_image *fixture_image(int32_t leader)
     return image;
 }
 
+static const struct metadata_image *fixture_image(int32_t leader)
+{
+    return fixture_image_in(leader, fixture_dir);
+}
+
 /* Lets threads finish what they have of the log, and what waits for them go on. */
 static void fixture_settle(struct replica_fixture *f)
 {
@@ -67,10 +73,8 @@ static void fixture_settle(struct replica_fixture *f)
     ck_abort_msg("the log is busy for ever");
 }
 
-/* `setting`: NAME=VALUE, or NULL. `lists_busy`: so often there is no descriptor for a look into a
- * directory when the broker begins. */
-static void fixture_start_busy(struct replica_fixture *f, int32_t leader, const char *setting,
-                               uint32_t lists_busy)
+/* A broker that has not begun. `setting`: NAME=VALUE, or NULL. */
+static void fixture_make(struct replica_fixture *f, int32_t leader, const char *setting)
 {
     struct buf message = {0};
     *f = (struct replica_fixture){.disk = fault_fs_new(1), .settings = settings_new()};
@@ -89,8 +93,14 @@ static void fixture_start_busy(struct replica_fixture *f, int32_t leader, const 
                          .inter_broker_listener = "PLAINTEXT",
                          .image = fixture_image(leader)};
     ck_assert_int_eq(store_fs_mkdir(b->fs, "/data"), ERR_NONE);
-    struct metadata_image *before = metadata_image_new(slice_str("cluster"));
     broker_dirs_add(b, "/data", fixture_dir);
+}
+
+/* `lists_busy`: so often there is no descriptor for a look into a directory. */
+static void fixture_begin(struct replica_fixture *f, uint32_t lists_busy)
+{
+    struct broker *b = &f->broker;
+    struct metadata_image *before = metadata_image_new(slice_str("cluster"));
     broker_fetchers_start(b);
     broker_isr_start(b);
     broker_replicas_start(b);
@@ -107,7 +117,8 @@ static void fixture_start_busy(struct replica_fixture *f, int32_t leader, const 
 
 static inline void fixture_start(struct replica_fixture *f, int32_t leader, const char *setting)
 {
-    fixture_start_busy(f, leader, setting, 0);
+    fixture_make(f, leader, setting);
+    fixture_begin(f, 0);
 }
 
 static void fixture_stop(struct replica_fixture *f)
