@@ -31,13 +31,13 @@ struct uuid replica_assigned_dir(const struct replica *r)
     return replica_dir_of(r, r->broker->id);
 }
 
-/* Was a directory of the partition found there when the broker started? (Others of its name had
- * been set aside by then.) */
+/* Was the log of the partition found there when the broker started? (Others of its name had been
+ * set aside by then.) A future log is none, whatever the metadata say: it may lack records. */
 static bool holds(const struct replica *r, const struct broker_dir *dir)
 {
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
     const struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
-    return c != NULL && !c->used;
+    return c != NULL && c->is_log && !c->used;
 }
 
 static void set_aside(void *arg)

@@ -137,18 +137,26 @@ void replicas_checkpoint_note_gone(struct broker_dir *dir, const char *name)
     }
 }
 
-void replicas_checkpoints_prune(struct broker_dir *dir, struct slice names)
+static void note_found(struct broker_dir *dir, struct slice names, bool are_logs)
+{
+    for (size_t i = 0; i < names.len;) {
+        const char *name = (const char *)names.data + i;
+        struct replicas_checkpoint *c = find_or_add(dir, name);
+        c->used = false;
+        c->is_log |= are_logs;
+        i += strlen(name) + 1;
+    }
+}
+
+void replicas_checkpoints_prune(struct broker_dir *dir, struct slice logs, struct slice futures)
 {
     size_t at = 0;
     for (struct replicas_checkpoint *c = map_next(&dir->checkpoints, &at); c != NULL;
          c = map_next(&dir->checkpoints, &at)) {
         c->used = true;
     }
-    for (size_t i = 0; i < names.len;) {
-        const char *name = (const char *)names.data + i;
-        find_or_add(dir, name)->used = false;
-        i += strlen(name) + 1;
-    }
+    note_found(dir, logs, true);
+    note_found(dir, futures, false);
     at = 0;
     for (struct replicas_checkpoint *c = map_next(&dir->checkpoints, &at); c != NULL;
          c = map_next(&dir->checkpoints, &at)) {

@@ -25,6 +25,7 @@ struct replica_preference {
 struct replicas_checkpoint {
     char *name;   /* "<topic>-<partition>" */
     bool used;    /* its log was opened, or is gone: not to be believed, nor written again */
+    bool is_log;  /* a directory of that very name was found, not only a future one */
     int64_t gone; /* number of its going, of broker_dir.checkpoints_gone; 0: it is there */
     int64_t high_watermark;
     int64_t recovery_point;
@@ -125,9 +126,9 @@ void replicas_checkpoint_gone(struct broker_dir *dir, const char *name);
  * (replicas_checkpoint_find()), that is noted here, and the next writing awaited. */
 void replicas_checkpoint_note_gone(struct broker_dir *dir, const char *name);
 
-/* Before any log is opened: `names`, each with its NUL, are the partitions that have a directory
- * here. The others are forgotten. */
-void replicas_checkpoints_prune(struct broker_dir *dir, struct slice names);
+/* Before any log is opened: the names of partitions, each with its NUL, that have a log here, and
+ * of those that have a future one. The others are forgotten. */
+void replicas_checkpoints_prune(struct broker_dir *dir, struct slice logs, struct slice futures);
 
 /* Writes what has moved now rather than at the next turn of the timer, in the background. */
 void replicas_checkpoints_hurry(struct broker *broker);

@@ -6,7 +6,8 @@
 
 struct found {
     struct broker_dir *dir; /* NULL: it was offline */
-    struct buf names;       /* of partitions' directories, each with its NUL */
+    struct buf logs;        /* names of partitions, each with its NUL */
+    struct buf futures;     /* the same of those that have a future log */
     enum err result;
 };
 
@@ -20,9 +21,11 @@ struct replicas_scan {
 static void note_name(void *arg, const char *path, const struct store_dir_name *name)
 {
     (void)path;
+    struct found *f = arg;
     if (name->kind == STORE_DIR_PARTITION || name->kind == STORE_DIR_FUTURE) {
         struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
-        buf_put(arg, text.text, strlen(text.text) + 1);
+        buf_put(name->kind == STORE_DIR_FUTURE ? &f->futures : &f->logs, text.text,
+                strlen(text.text) + 1);
     }
 }
 
@@ -45,7 +48,7 @@ static void work(void *arg)
     for (size_t i = 0; i < count; i++) {
         struct found *f = &scan->found[i];
         if (f->dir != NULL && f->result == ERR_NONE) {
-            f->result = store_dir_scan(scan->broker->fs, f->dir->path, note_name, &f->names);
+            f->result = store_dir_scan(scan->broker->fs, f->dir->path, note_name, f);
         }
     }
 }
@@ -71,11 +74,12 @@ static void done(void *arg)
     for (size_t i = 0; i < broker->dirs->count; i++) {
         struct found *f = &scan->found[i];
         if (f->dir != NULL && f->result == ERR_NONE) {
-            replicas_checkpoints_prune(f->dir, buf_slice(&f->names));
+            replicas_checkpoints_prune(f->dir, buf_slice(&f->logs), buf_slice(&f->futures));
         } else if (f->dir != NULL && !again && !broker->replicas->ending) {
             broker_dir_fail(f->dir, "it cannot be read");
         }
-        buf_fini(&f->names);
+        buf_fini(&f->logs);
+        buf_fini(&f->futures);
     }
     metadata_image_unref(scan->image);
     void (*next)(struct broker * broker, bool again) = scan->done;

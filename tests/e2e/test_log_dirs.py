@@ -3,14 +3,17 @@
 import collections
 import json
 import os
+import shutil
 import subprocess
 import threading
 import time
+from itertools import product
 
 from confluent_kafka import Producer
+from confluent_kafka.admin import NewTopic
 
 from cli_lib import FAILED, at
-from lib import BIN, case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import BIN, Cluster, admin, case, main, new_topic, produce_all, read_all, unique, wait_for
 from wire import Connection
 
 DIRS = 3
@@ -273,6 +276,86 @@ def break_dir(path):
 def mend_dir(path):
     os.remove(path)
     os.rename(path + ".away", path)
+
+
+def only_on_broker_1(cluster: Cluster, ways: list[tuple[str, str]]) -> str:
+    """A topic with a record in each partition, which has moved from one directory to the other: so
+    the metadata name the second."""
+    topic = unique("only")
+    client = admin(cluster)
+    wanted = NewTopic(topic, len(ways), replica_assignment=[[1]] * len(ways))
+    client.create_topics([wanted], operation_timeout=20)[topic].result(30)
+    produce_all(cluster, topic, [{"value": b"%d" % p, "partition": p} for p in range(len(ways))])
+    for p, way in enumerate(ways):
+        for path in way:
+            assert move(cluster, "broker-1", path, topic, p) == NONE
+            moved(cluster, "broker-1", path, topic, p)
+    return topic
+
+
+def has_its_records(cluster: Cluster, topic: str) -> None:
+    found = {p: [m.value() for m in messages] for p, messages in read_all(cluster, topic).items()}
+    assert found == {p: [b"%d" % p] for p in found}, found
+
+
+def future_of(log: str) -> str:
+    return f"{log}.{'0123456789abcdef' * 2}-future"
+
+
+# What a move leaves when its broker ends, made of a log that is where the metadata say.
+def just_begun(named: str, other: str) -> None:
+    os.mkdir(future_of(other))
+    shutil.copy(named + "/partition.metadata", future_of(other))
+
+
+def told_to_the_controller(named: str, other: str) -> None:
+    shutil.copytree(named, other)
+    os.rename(named, future_of(named))
+
+
+def between_the_renames(named: str, other: str) -> None:
+    shutil.copytree(named, other)
+
+
+def only_the_old_name_is_durably_gone(named: str, _other: str) -> None:
+    os.rename(named, future_of(named))
+
+
+@case
+def a_broker_may_end_at_any_step_of_a_move(cluster: Cluster) -> None:
+    first, second, _ = paths(cluster, "broker-1")
+    steps = just_begun, told_to_the_controller, between_the_renames, \
+        only_the_old_name_is_durably_gone
+    moves = list(product(steps, [(first, second), (second, first)]))
+    topic = only_on_broker_1(cluster, [way for _, way in moves])
+    cluster.stop("broker-1")
+    for p, (step, (other, named)) in enumerate(moves):
+        step(f"{named}/{topic}-{p}", f"{other}/{topic}-{p}")
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    for p, (step, (other, named)) in enumerate(moves):
+        moved(cluster, "broker-1", other if step is just_begun else named, topic, p)
+    has_its_records(cluster, topic)
+
+
+@case
+def the_beginning_of_a_copy_does_not_stand_in_for_a_failed_disk(cluster: Cluster) -> None:
+    _, other, named = paths(cluster, "broker-1")
+    topic = only_on_broker_1(cluster, [(other, named)])
+    cluster.stop("broker-1")
+    just_begun(f"{named}/{topic}-0", f"{other}/{topic}-0")
+    break_dir(named)
+    try:
+        cluster.start("broker-1")
+        wait_for(lambda: not os.path.exists(future_of(f"{other}/{topic}-0")), 30,
+                 "all logs are open, and the copy is set aside")
+        assert not os.path.exists(f"{other}/{topic}-0"), "an empty log has taken its place"
+    finally:
+        cluster.stop("broker-1")
+        mend_dir(named)
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    has_its_records(cluster, topic)
 
 
 @case

@@ -500,7 +500,7 @@ START_TEST(checkpoints_of_an_unopened_partition_stay)
                          .tell = broker_news};
     struct broker_dir *dir = broker_dirs_add(b, f.dir, dir_id);
     broker_replicas_start(b);
-    replicas_checkpoints_prune(dir, slice_of("t-0", sizeof "t-0"));
+    replicas_checkpoints_prune(dir, slice_of("t-0", sizeof "t-0"), SLICE_NULL);
     ck_assert_int_eq(replicas_checkpoints_write(dir), ERR_NONE);
     broker_replicas_free(b);
     broker_dirs_free(b);
