@@ -121,8 +121,9 @@ struct changes {
     bool configs;
     bool own_configs; /* of this broker, or of all */
     bool topics;      /* some are new, gone, or have more partitions */
-    bool partitions;  /* some are new, gone, or led by somebody else */
-    bool users;       /* or delegation tokens */
+    bool partitions;  /* some are new, gone, led by somebody else, or on other brokers */
+    bool features;
+    bool users; /* or delegation tokens */
 };
 
 /* With eligible leader replicas all brokers must mean the same min.insync.replicas. The first one
@@ -140,6 +141,7 @@ static void see_feature(void *arg, const struct metadata_feature *before,
                         const struct metadata_feature *after)
 {
     struct changes *changes = arg;
+    changes->features = true;
     if (after == NULL) {
         return;
     }
@@ -233,8 +235,10 @@ static void see_topic(void *arg, const struct metadata_topic *before,
 static void see_partition(void *arg, const struct metadata_partition_diff *diff)
 {
     struct changes *changes = arg;
-    changes->partitions = changes->partitions || diff->before == NULL || diff->after == NULL ||
-                          diff->before->leader_epoch != diff->after->leader_epoch;
+    changes->partitions =
+        changes->partitions || diff->before == NULL || diff->after == NULL ||
+        diff->before->leader_epoch != diff->after->leader_epoch ||
+        !metadata_ids_equal(metadata_replicas(diff->before), metadata_replicas(diff->after));
 }
 
 static void see_scram(void *arg, const struct metadata_scram *before,
@@ -285,7 +289,7 @@ static void publish(void *arg)
     }
     bool rules = metadata_acls_offset(before) != metadata_acls_offset(after) ||
                  metadata_quotas_offset(before) != metadata_quotas_offset(after);
-    if (changes.configs || changes.partitions || changes.users || rules) {
+    if (changes.configs || changes.partitions || changes.users || changes.features || rules) {
         /* Whoever asked for this is answered when the controller knows that it has happened. */
         broker_lifecycle_heartbeat_now(broker->lifecycle);
     }
