@@ -36,6 +36,8 @@ from typing import Any, NoReturn
 from confluent_kafka import Consumer, Message, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from wire import Connection
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.path.abspath(os.environ.get("CRAFT_BIN", os.path.join(ROOT, "build/bin")))
 SCRIPT = os.path.splitext(os.path.basename(sys.argv[0]))[0]
@@ -124,6 +126,8 @@ NOTHING_IS_OLD = "log.initial.task.delay.ms=3600000"
 class Cluster:
     """A cluster under build/test, driven through scripts/cluster.sh. It is stopped when the test
     ends, however it ends, and its directory stays for the one who looks for the reason."""
+
+    paused: frozenset[str] = frozenset()
 
     def __init__(self, name: str = "cluster", controllers: int = 3, brokers: int = 3,
                  overrides: Iterable[str] = (), log_dirs: int = 1, racks: int = 0,
@@ -221,17 +225,21 @@ class Cluster:
 
     def stop(self, node: str | None = None) -> None:
         self.up -= self.targets(node)
+        self.paused -= self.targets(node)
         self.must("stop", *([node] if node else []))
 
     def kill(self, node: str | None = None) -> None:
         self.up -= self.targets(node)
+        self.paused -= self.targets(node)
         self.must("kill", *([node] if node else []))
 
     def pause(self, node: str) -> None:
         self.must("pause", node)
+        self.paused |= {node}
 
     def resume(self, node: str) -> None:
         self.must("resume", node)
+        self.paused -= {node}
 
     def craft(self, *words: str, timeout: float = 10) -> tuple[int, str, str]:
         """Runs the command-line tool: (exit status, standard output, standard error)."""
@@ -281,6 +289,24 @@ class Cluster:
         client = AdminClient({"bootstrap.servers": running, "log_level": 0, **self.login})
         cluster = client.list_topics(topic, timeout=5)
         return cluster.topics[topic] if topic else cluster
+
+    def views(self, topic: str) -> list[dict[int, Any]]:
+        """What each broker that is awake says of the topic's partitions. Brokers hear of a change
+        one after the other, and metadata() asks any. None is asked where that needs a login."""
+        def view(node: str) -> dict[int, Any]:
+            with Connection("127.0.0.1", self.port(node), 5) as connection:
+                answer = connection.call("Metadata", 7, Topics=[{"Name": topic}],
+                                         AllowAutoTopicCreation=False)
+            return {p["PartitionIndex"]: p for p in answer["Topics"][0]["Partitions"]}
+        return [view(node) for node in self.brokers
+                if node in self.up - self.paused and not self.secure]
+
+    def wait_until_agreed(self, topic: str) -> None:
+        """All brokers name the same leaders. librdkafka keeps what the first one tells it."""
+        def agreed() -> bool:
+            leaders = [{p: view[p]["LeaderId"] for p in view} for view in self.views(topic)]
+            return all(each == leaders[0] for each in leaders)
+        wait_for(agreed, 30, f"brokers agree on the leaders of {topic}")
 
     def unfenced(self) -> set[int]:
         """The ids of the brokers that serve."""
@@ -383,6 +409,7 @@ def create_topic(cluster: Cluster, name: str, partitions: int = 1, replicas: int
     wait_for(lambda: len(cluster.metadata(name).partitions) == partitions and all(
         p.leader > 0 for p in cluster.metadata(name).partitions.values()),
         20, f"leaders of {name}")
+    cluster.wait_until_agreed(name)
     return name
 
 
@@ -415,6 +442,7 @@ def produce_all(cluster: Cluster, topic: str, records: Iterable[dict[str, Any]],
 
 def read_all(cluster: Cluster, topic: str, **config: Any) -> dict[int, list[Message]]:
     """Every record of a topic up to its present end: a list of messages per partition."""
+    cluster.wait_until_agreed(topic)
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": unique("reader"),
                          "enable.auto.commit": False, "auto.offset.reset": "error",
                          **cluster.login, **config})

@@ -13,6 +13,14 @@ def replicas(cluster: Cluster, topic: str) -> dict[int, tuple[list[int], int, se
             for number, p in cluster.metadata(topic).partitions.items()}
 
 
+def wait_until_known(cluster: Cluster, topic: str, targets: dict[int, list[int]],
+                     deadline_s: float = 30) -> None:
+    """Every broker that runs names these replicas: {partition: replicas}."""
+    wait_for(lambda: all(view[p]["ReplicaNodes"] == target for view in cluster.views(topic)
+                         for p, target in targets.items()),
+             deadline_s, f"{topic} is known to be on {targets}")
+
+
 def move(cluster: Cluster, topic: str, targets: dict[int, list[int]],
          deadline_s: float = 30) -> None:
     """Moves partitions and waits for the end: {partition: replicas}."""
@@ -20,8 +28,6 @@ def move(cluster: Cluster, topic: str, targets: dict[int, list[int]],
         codes = admin.alter_reassignments({(topic, p): r for p, r in targets.items()})
         assert set(codes.values()) == {0}, codes
         wait_for(lambda: not admin.list_reassignments(), deadline_s, f"{topic} has moved")
-
-    def settled() -> bool:
-        now = replicas(cluster, topic)
-        return all(now[p][0] == r and now[p][2] == set(r) for p, r in targets.items())
-    wait_for(settled, deadline_s, f"{topic} is known to be on {targets}")
+    wait_until_known(cluster, topic, targets, deadline_s)
+    wait_for(lambda: all(replicas(cluster, topic)[p][2] == set(r) for p, r in targets.items()),
+             deadline_s, f"all replicas of {topic} are in sync")
