@@ -49,19 +49,26 @@ struct wire_metadata_request *cluster_question(const struct slice *topics, int32
     return request;
 }
 
-enum err cluster_refresh(struct cli *cli, const struct slice *topics, int32_t count)
+enum err cluster_refresh_from(struct cli *cli, int32_t broker, const struct slice *topics,
+                              int32_t count)
 {
     struct arena arena = {0};
     struct wire_metadata_request *request = cluster_question(topics, count, &arena);
     request->allow_auto_topic_creation = cli->creates_topics;
     const void *answer;
-    struct client_call call = {CLIENT_ANY, WIRE_API_METADATA, CLUSTER_METADATA_VERSION, request, 0};
-    enum err e = client_call(cli, &call, &answer);
+    struct client_call call = {broker, WIRE_API_METADATA, CLUSTER_METADATA_VERSION, request, 0};
+    enum err e = broker == CLIENT_ANY ? client_call(cli, &call, &answer)
+                                      : client_call_once(cli, &call, &answer);
     arena_fini(&arena);
     if (e == ERR_NONE) {
         learn(cli, answer);
     }
     return e;
+}
+
+enum err cluster_refresh(struct cli *cli, const struct slice *topics, int32_t count)
+{
+    return cluster_refresh_from(cli, CLIENT_ANY, topics, count);
 }
 
 void cluster_ask(struct cli *cli, const struct slice *topics, int32_t count)

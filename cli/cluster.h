@@ -16,7 +16,11 @@ struct wire_metadata_request *cluster_question(const struct slice *topics, int32
  * client. Errors: of client_call(); those of single topics are in the answer. */
 enum err cluster_refresh(struct cli *cli, const struct slice *topics, int32_t count) MUST_USE;
 
-/* The same, or the command ends. */
+/* The same of one broker, and without a second attempt. */
+enum err cluster_refresh_from(struct cli *cli, int32_t broker, const struct slice *topics,
+                              int32_t count) MUST_USE;
+
+/* cluster_refresh(), or the command ends. */
 void cluster_ask(struct cli *cli, const struct slice *topics, int32_t count);
 
 /* The same for no topic: who the brokers are. */

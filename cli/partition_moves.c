@@ -13,7 +13,7 @@ static const struct table_column result_columns[] = {{"TOPIC", "topic", TABLE_TE
 static void alter(struct cli *cli, struct parts *parts)
 {
     int failed = 0;
-    reassignments_alter(cli, parts, true);
+    reassignments_alter(cli, parts, REASSIGNMENTS_MAY_RESIZE);
     for (int32_t i = 0; i < parts->count; i++) {
         const struct part *part = &parts->items[i];
         TABLE_ROW(&cli->out, part->topic, part->partition,

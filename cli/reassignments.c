@@ -81,11 +81,11 @@ static void take(const struct wire_alter_partition_reassignments_response *respo
     }
 }
 
-void reassignments_alter(struct cli *cli, struct parts *parts, bool may_resize)
+void reassignments_alter(struct cli *cli, struct parts *parts, enum reassignments_size size)
 {
     struct wire_alter_partition_reassignments_request request;
     wire_init(&wire_msg_alter_partition_reassignments_request, &request);
-    request.allow_replication_factor_change = may_resize;
+    request.allow_replication_factor_change = size == REASSIGNMENTS_MAY_RESIZE;
     request.timeout_ms = (int32_t)client_left_ms(cli);
     request.topics = wire_new_array(&wire_msg_alter_partition_reassignments_request_topics,
                                     &cli->arena, parts->count);
@@ -101,10 +101,16 @@ void reassignments_alter(struct cli *cli, struct parts *parts, bool may_resize)
         request.topics[i].partitions = partition;
         request.topics[i].partitions_count = 1;
     }
-    take(ask_cluster(
-             cli, NULL,
-             CLIENT_CALL(ASK_ACTIVE, ALTER_PARTITION_REASSIGNMENTS, ALTER_VERSION, &request)),
-         parts);
+    const struct client_call *call =
+        CLIENT_CALL(ASK_ACTIVE, ALTER_PARTITION_REASSIGNMENTS, ALTER_VERSION, &request);
+    const void *answer;
+    enum err e = ask_try(cli, NULL, call, &answer);
+    if (e == ERR_UNSUPPORTED_VERSION && size == REASSIGNMENTS_KEEP_SIZE_IF_ABLE) {
+        request.allow_replication_factor_change = true;
+        e = ask_try(cli, NULL, call, &answer);
+    }
+    ask_need(cli, NULL, e);
+    take(answer, parts);
 }
 
 void reassignments_plan(struct cli *cli, struct move_plan *plan,

@@ -34,9 +34,16 @@ bool reassignments_is_done(const struct wire_metadata_response_topics_partitions
 struct parts reassignments_parts(const struct wire_list_partition_reassignments_response *response,
                                  struct arena *arena);
 
-/* Begins moves to `replicas`, or gives those up that have none. `may_resize`: the number of
- * replicas may change. Each has its error; the command ends if the cluster refuses as a whole. */
-void reassignments_alter(struct cli *cli, struct parts *parts, bool may_resize);
+/* May a move change the number of replicas (KIP-860)? */
+enum reassignments_size {
+    REASSIGNMENTS_MAY_RESIZE,
+    REASSIGNMENTS_KEEP_SIZE,        /* a cluster that cannot see to that ends the command */
+    REASSIGNMENTS_KEEP_SIZE_IF_ABLE /* Kafka before 4.1 is not */
+};
+
+/* Begins moves to `replicas`, or gives those up that have none. Each has its error; the command
+ * ends if the cluster refuses as a whole. */
+void reassignments_alter(struct cli *cli, struct parts *parts, enum reassignments_size size);
 
 /* Adds the partitions of a topic to a plan. */
 void reassignments_plan(struct cli *cli, struct move_plan *plan,

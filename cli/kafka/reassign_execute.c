@@ -250,7 +250,8 @@ void reassign_execute(struct cli *cli)
     check_partitions(cli, file);
     print_current(cli, file);
     reassign_set_throttles(cli);
-    reassignments_alter(cli, file, !cli_has(cli, "disallow-replication-factor-change"));
+    bool keeps = cli_has(cli, "disallow-replication-factor-change");
+    reassignments_alter(cli, file, keeps ? REASSIGNMENTS_KEEP_SIZE : REASSIGNMENTS_MAY_RESIZE);
     check_answers(cli, file, "Error reassigning partition(s):", "Error reassigning partition(s):");
     printf("Successfully started partition reassignment%s for ", file->count == 1 ? "" : "s");
     print_names(cli, file);
@@ -276,7 +277,7 @@ void reassign_cancel(struct cli *cli)
     if (moving.count == 0) {
         puts("None of the specified partition reassignments are active.");
     } else {
-        reassignments_alter(cli, &moving, true);
+        reassignments_alter(cli, &moving, REASSIGNMENTS_MAY_RESIZE);
         check_answers(cli, &moving, "Error cancelling partition reassignment for:",
                       "Error cancelling partition reassignments for:");
         printf("Successfully cancelled partition reassignment%s for: ",

@@ -28,12 +28,13 @@ static void apply(struct cli *cli)
 {
     struct parts *moves = cli->state;
     carry_mind_signals(cli);
-    if (cli->args.word_count == 0) {
+    bool has_file = cli->args.word_count > 0;
+    if (!has_file) {
         struct survey survey;
         plan_take(cli, &survey);
         *moves = survey_moves(cli, &survey);
     }
-    carry_out(cli, moves);
+    carry_out(cli, moves, has_file ? REASSIGNMENTS_MAY_RESIZE : REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     if (!cli->has_failed) {
         printf(moves->count == 0 ? "all is even: nothing moved\n" : "%" PRId32 " partitions done\n",
                moves->count);
@@ -67,7 +68,7 @@ static void cancel(struct cli *cli)
     }
     struct parts moves = reassignments_parts(response, &cli->arena);
     if (moves.count > 0) {
-        reassignments_alter(cli, &moves, true);
+        reassignments_alter(cli, &moves, REASSIGNMENTS_MAY_RESIZE);
     }
     int32_t cancelled = 0;
     for (int32_t i = 0; i < moves.count; i++) {

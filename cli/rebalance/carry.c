@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "cli/election.h"
-#include "cli/reassignments.h"
+#include "cli/rebalance/arrival.h"
 #include "cli/rebalance/throttle.h"
 
 enum { BATCH_USUAL = 20, PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 1000 };
@@ -99,7 +99,7 @@ static const struct wire_list_partition_reassignments_response *ask_moves(struct
 }
 
 /* What the cluster refuses to move is told, and taken out of the batch. */
-static void begin(struct cli *cli, struct parts *batch)
+static void begin(struct cli *cli, struct parts *batch, enum reassignments_size size)
 {
     const struct wire_list_partition_reassignments_response *moves = ask_moves(cli);
     struct parts open = {0};
@@ -118,7 +118,7 @@ static void begin(struct cli *cli, struct parts *batch)
     if (open.count == 0) {
         return;
     }
-    reassignments_alter(cli, &open, true);
+    reassignments_alter(cli, &open, size);
     carry_complain(cli, &open, ERR_NONE);
     int32_t kept = 0;
     for (int32_t i = 0; i < batch->count; i++) {
@@ -169,19 +169,25 @@ void carry_elect(struct cli *cli, const struct parts *moves)
 
 /* ---- all of them ---- */
 
-void carry_out(struct cli *cli, struct parts *moves)
+void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size)
 {
     struct carrier c = {.cli = cli, .total = moves->count, .shown = -1};
-    int32_t size = (int32_t)cli_number(cli, "batch", BATCH_USUAL);
+    struct parts ended = {0};
+    int32_t step = (int32_t)cli_number(cli, "batch", BATCH_USUAL);
     if (cli_has(cli, "throttle")) {
         throttle_set(cli, moves, cli_text(cli, "throttle"));
     }
-    for (int32_t at = 0; at < moves->count; at += size) {
+    for (int32_t at = 0; at < moves->count; at += step) {
         struct parts batch = {.items = moves->items + at,
-                              .count = (int32_t)min_i64(size, moves->count - at)};
-        begin(cli, &batch);
+                              .count = (int32_t)min_i64(step, moves->count - at)};
+        begin(cli, &batch, size);
         wait_for(&c, &batch);
         carry_elect(cli, &batch);
+        for (int32_t i = 0; i < batch.count; i++) {
+            const struct part *part = &batch.items[i];
+            *parts_add(&ended, &cli->arena, part->topic, part->partition) = *part;
+        }
     }
     throttle_clear(cli);
+    arrival_wait(cli, &ended);
 }

@@ -3,7 +3,7 @@
 #ifndef CLI_REBALANCE_CARRY_H
 #define CLI_REBALANCE_CARRY_H
 
-#include "cli/cluster.h"
+#include "cli/reassignments.h"
 
 /* Of the commands that carry out moves. */
 #define CARRY_OPTIONS \
@@ -14,10 +14,10 @@
 /* SIGINT and SIGTERM end the command from now on, with a sentence about what goes on and how. */
 void carry_mind_signals(struct cli *cli);
 
-/* Returns when every partition lives where it shall, and throttles are taken back. What is there
- * already, or on its way, is not begun again. What the cluster refuses is told, and fails the
- * command in the end. */
-void carry_out(struct cli *cli, struct parts *moves);
+/* Returns when every partition lives where it shall, the brokers know it, and throttles are taken
+ * back. What is there already, or on its way, is not begun again. What the cluster refuses, or
+ * somebody gives up meanwhile, is told, and fails the command in the end. */
+void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size);
 
 /* Tells what the cluster refused, but for the error that is `expected`. */
 void carry_complain(struct cli *cli, const struct parts *parts, enum err expected);

@@ -68,7 +68,7 @@ static void move_leaders(struct cli *cli, const struct survey *survey)
         }
     }
     if (led.count > 0) {
-        reassignments_alter(cli, &led, false);
+        reassignments_alter(cli, &led, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
         carry_elect(cli, &led);
     }
 }
@@ -122,7 +122,7 @@ static void wait_until_empty(struct cli *cli, int32_t id)
 
 static void begin(struct cli *cli, struct parts *moves, int32_t id)
 {
-    reassignments_alter(cli, moves, false);
+    reassignments_alter(cli, moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     carry_complain(cli, moves, ERR_NONE);
     printf("%" PRId32 " partitions leave broker %" PRId32 "; the same with --wait says when it is "
            "empty\n",
@@ -153,7 +153,7 @@ static void drain(struct cli *cli)
     }
     carry_mind_signals(cli);
     while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
-        carry_out(cli, &moves);
+        carry_out(cli, &moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
         survey_broker(cli, id, &survey);
         moves = survey_moves(cli, &survey);
     }

@@ -130,13 +130,9 @@ static bool must_stay(struct survey *survey, const struct survey_choice *choice,
 
 static void add_partitions(struct cli *cli, const struct survey_choice *choice,
                            const struct wire_describe_cluster_response *brokers,
+                           const struct wire_list_partition_reassignments_response *moves,
                            struct survey *survey)
 {
-    const struct wire_list_partition_reassignments_response *moves;
-    enum err e = reassignments_list(cli, &moves);
-    if (e != ERR_NONE) {
-        ask_fail(cli, NULL, e);
-    }
     survey->moving = reassignments_parts(moves, &cli->arena);
     struct move_plan *plan = &survey->plan;
     for (const struct wire_metadata_response_topics **topic = cluster_topics(cli); *topic != NULL;
@@ -212,10 +208,14 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     *out = (struct survey){.drained = choice->drained,
                            .plan.only_needed = choice->drained != SURVEY_NOBODY};
     const struct wire_describe_cluster_response *brokers = ask_brokers(cli);
+    /* In this order: the metadata of a moving partition name the replicas of before and after
+     * together, so its move must be in the list, even if it ends between the two questions. */
+    const struct wire_list_partition_reassignments_response *moves;
+    ask_need(cli, NULL, reassignments_list(cli, &moves));
     cluster_ask(cli, NULL, 0);
     check_names(cli, choice);
     add_brokers(cli, choice, brokers, &out->plan);
-    add_partitions(cli, choice, brokers, out);
+    add_partitions(cli, choice, brokers, moves, out);
     read_sizes(cli, brokers, &out->plan);
 }
 

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 from collections import Counter
+from collections.abc import Callable
 from typing import Any
 
 from confluent_kafka.admin import ConfigResource
@@ -13,6 +14,9 @@ from cli_lib import FAILED, USAGE, craft
 from lib import (BIN, DIR, Cluster, admin, case, create_topic, main, produce_all, read_all, unique,
                  wait_for)
 from load import Load
+from moves import raw, wait_until_known
+from relay import Relay
+from wire import APIS
 
 RACKS = 2  # brokers 1 and 3 are in one, 2 and 4 in the other
 SIZE = 100_000
@@ -166,6 +170,68 @@ def an_interrupted_move_goes_on_or_is_given_up(cluster: Cluster) -> None:
     assert all(len(messages) == 1 for messages in read_all(cluster, topic).values())
 
 
+METADATA, LIST_MOVES = APIS["Metadata"].key, APIS["ListPartitionReassignments"].key
+
+
+def moving_to_3(cluster: Cluster, hold: Callable[[str], None]) -> str:
+    """A partition on its way from brokers 1 and 2 to 1 and 3, which is stopped or paused."""
+    topic = filled(cluster, 1, [1, 2])
+    hold("broker-3")
+    with raw(cluster) as asker:
+        assert asker.alter_reassignments({(topic, 0): [1, 3]}) == {(topic, 0): 0}
+    wait_until_known(cluster, topic, {0: [1, 3, 2]})
+    return topic
+
+
+@case
+def a_move_that_ends_while_a_plan_is_made_adds_no_replica(cluster: Cluster) -> None:
+    topic = moving_to_3(cluster, cluster.stop)
+
+    def ends_before_it_is_listed(key: int, ask: Callable[[], bytes]) -> bytes:
+        if key == LIST_MOVES:
+            cluster.start("broker-3")
+            wait_until_known(cluster, topic, {0: [1, 3]})
+        return ask()
+    with Relay(cluster.port("broker-1"), ends_before_it_is_listed) as relay:
+        out, _ = craft("rebalance", "plan", "--format", "json", "--timeout", "60",
+                       "--bootstrap-server", relay.address)
+    assert sum(b["replicasThen"] for b in json.loads(out)["brokers"]) == \
+        sum(shares(cluster)[0].values()), out
+
+
+@case
+def a_broker_that_has_not_heard_of_its_end_adds_none(cluster: Cluster) -> None:
+    topic = moving_to_3(cluster, cluster.pause)
+    old: list[bytes] = []
+
+    def as_it_was(key: int, ask: Callable[[], bytes]) -> bytes:
+        if key == METADATA and not old:
+            old.append(ask())
+        return old[0] if key == METADATA else ask()
+    with Relay(cluster.port("broker-1"), as_it_was) as relay:
+        craft("topic", "list", "--bootstrap-server", relay.address)
+        cluster.resume("broker-3")
+        wait_until_known(cluster, topic, {0: [1, 3]})
+        _, err = craft("broker", "drain", "2", "--wait", "--bootstrap-server", relay.address,
+                       status=FAILED, timeout=20)
+    assert f"{topic}-0: INVALID_REPLICATION_FACTOR" in err, err
+    assert cluster.metadata(topic).partitions[0].replicas == [1, 3]
+
+
+@case
+def a_move_that_somebody_gives_up_is_not_called_done(cluster: Cluster) -> None:
+    topic = moving_to_3(cluster, cluster.stop)
+    path = write({"version": 1, "partitions": [
+        {"topic": topic, "partition": 0, "replicas": [1, 3]}]})
+    words = [BIN + "/craft", "rebalance", "apply", path, "--timeout", "3", "--bootstrap-server",
+             cluster.address("broker-1")]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as run:
+        assert run.stderr is not None and "0 of 1 partitions" in run.stderr.readline()
+        at(cluster, "rebalance", "cancel")
+        out, err = run.communicate(timeout=30)
+    assert run.returncode == FAILED and f"{topic}-0 is not where it shall be" in err, out + err
+
+
 @case
 def a_broker_is_drained_and_comes_back(cluster: Cluster) -> None:
     with Load(cluster):
@@ -196,8 +262,9 @@ def what_cannot_leave_is_told_before_anything_moves(cluster: Cluster) -> None:
 @case
 def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     client = admin(cluster)
-    for name in [t for t in cluster.metadata().topics if t.startswith("everywhere")]:
-        client.delete_topics([name])[name].result(30)
+    for name, known in cluster.metadata().topics.items():
+        if len(known.partitions[0].replicas) in (1, 4):  # nothing to copy from, or nowhere to go
+            client.delete_topics([name])[name].result(30)
     cluster.kill("broker-3")
     wait_for(lambda: 3 not in cluster.unfenced(), 30, "broker 3 is fenced")
     held = shares(cluster)[0][3]
