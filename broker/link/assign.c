@@ -51,11 +51,19 @@ static void retry_now(void *arg)
     want_flush(arg);
 }
 
+/* Also of a replica on a failed disk: the controller counts on it as long as it believes it to be
+ * on another, as near the end of a move. */
+static bool is_to_be_told(const struct replica *r)
+{
+    bool has_failed = r->dir != NULL && !r->dir->online;
+    return (replica_is_online(r) || has_failed) &&
+           !replica_is_assigned_to(r, replica_move_wanted_dir(r));
+}
+
 void broker_assign_check(struct replica *r)
 {
     struct broker_assign *assign = r->broker->assign;
-    bool agreed = uuid_eq(replica_assigned_dir(r), replica_move_wanted_dir(r));
-    if (!replica_is_online(r) || agreed) {
+    if (!is_to_be_told(r)) {
         list_remove(&r->in_assign_queue);
         return;
     }
@@ -88,10 +96,13 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
     if (e == ERR_NONE) {
         e = (enum err)answer->error_code;
     }
-    for (int i = 0; e != ERR_NONE && i < assign->sent_count; i++) {
+    for (int i = 0; i < assign->sent_count; i++) {
         struct replica *r =
             broker_replica(assign->broker, assign->sent[i].topic_id, assign->sent[i].index);
-        if (r != NULL && list_empty(&r->in_assign_queue)) {
+        if (r != NULL && e == ERR_NONE) {
+            r->dir_answered = true;
+            replica_move_changed(r);
+        } else if (r != NULL && list_empty(&r->in_assign_queue)) {
             list_add_tail(&assign->queue, &r->in_assign_queue);
         }
     }
@@ -131,10 +142,11 @@ static void fill_request(struct broker_assign *assign, struct arena *arena,
     while (!list_empty(&assign->queue) && assign->sent_count < ASSIGN_BATCH_MAX) {
         struct replica *r = LIST_ENTRY(assign->queue.next, struct replica, in_assign_queue);
         list_remove(&r->in_assign_queue);
-        struct uuid wanted = replica_move_wanted_dir(r);
-        if (!replica_is_online(r) || uuid_eq(replica_assigned_dir(r), wanted)) {
+        if (!is_to_be_told(r)) {
             continue;
         }
+        struct uuid wanted = r->dir_sent = replica_move_wanted_dir(r);
+        r->dir_answered = false;
         DIRECTORY *directory = directory_of(request, wanted, arena);
         TOPIC *topic = &directory->topics[directory->topics_count++];
         topic->topic_id = r->topic_id;

@@ -8,7 +8,7 @@
 struct broker_assign *broker_assign_new(struct broker *broker);
 void broker_assign_free(struct broker_assign *assign);
 
-/* Tells the controller if the newest image and replica_move_wanted_dir() differ. */
+/* Tells the controller unless it has replica_move_wanted_dir() already. */
 void broker_assign_check(struct replica *r);
 
 /* The replica goes. */

@@ -81,6 +81,8 @@ struct replica {
     void *fetcher_state;            /* the fetcher's own, NULL: not being fetched */
     struct list in_isr_queue;       /* of broker/link/isr.c; alone: not queued */
     struct list in_assign_queue;    /* of broker/link/assign.c */
+    struct uuid dir_sent;           /* by that, the last time; zero: none was */
+    bool dir_answered;              /* the controller has decided on it */
     struct replica_flush *flushing; /* a background flush under way, or NULL */
     struct net_timer flush_timer;
     bool flush_names_only; /* what the timer is for */

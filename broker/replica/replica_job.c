@@ -153,7 +153,8 @@ void replica_job_finish(struct replica_job *job)
 
 struct deletion {
     struct replica_job job;
-    char *path;
+    const struct broker_dir *successor; /* NULL: the log has none */
+    char *path;                         /* of what is left to remove; NULL: nothing */
 };
 
 static void delete_work(struct replica_job *job)
@@ -161,6 +162,23 @@ static void delete_work(struct replica_job *job)
     struct deletion *deletion = container_of(job, struct deletion, job);
     job->result = store_log_delete(job->log, uuid_random(), &deletion->path);
     job->log = NULL;
+}
+
+static void retire_work(struct replica_job *job)
+{
+    const struct deletion *deletion = container_of(job, struct deletion, job);
+    const struct store_fs *fs = job->broker->fs;
+    char *path = mem_strdup(store_log_dir(job->log));
+    enum err ignored = store_fs_sync_dir(fs, deletion->successor->path); /* its own flush tells */
+    (void)ignored;
+    delete_work(job);
+    if (job->result != ERR_NONE) {
+        job->result = store_fs_remove_tree(fs, path);
+    }
+    if (job->result == ERR_NONE) {
+        job->result = store_fs_sync_dir(fs, job->dir->path);
+    }
+    mem_free(path);
 }
 
 static void deletion_free(struct replica_job *job)
@@ -175,13 +193,17 @@ static void deleted(struct replica_job *job)
         log_error(job->broker->log, "replicas", "directory not renamed for deletion",
                   "partition=%s dir=%s error=%s", job->name.text, job->dir->path,
                   err_name(job->result));
-    } else {
+    }
+    if (deletion->path != NULL) {
         replicas_remove_later(job->dir, deletion->path);
+    }
+    if (deletion->path != NULL || job->result == ERR_NONE) {
         replicas_checkpoint_gone(job->dir, job->name.text);
     }
 }
 
-void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
+static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
+                           const struct broker_dir *successor)
 {
     struct deletion *deletion = MEM_NEW(struct deletion);
     struct replica_job *job = &deletion->job;
@@ -191,13 +213,25 @@ void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
                                 .dir = dir,
                                 .name = store_dir_format(slice_str(name.topic), name.partition),
                                 .log = take_log,
-                                .work = delete_work,
+                                .work = successor == NULL ? delete_work : retire_work,
                                 .done = deleted,
                                 .free = deletion_free};
+    deletion->successor = successor;
     list_init(&job->written.node);
     list_add_tail(&dir->broker->replicas->jobs_left, &job->node);
     /* Behind flushes of that log, which write files by their names. */
     give_to_thread(job, dir->queue);
+}
+
+void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
+{
+    start_deletion(dir, take_log, NULL);
+}
+
+void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
+                        const struct broker_dir *successor)
+{
+    start_deletion(dir, take_log, successor);
 }
 
 /* Nobody waits for it any more. */

@@ -73,6 +73,12 @@ void replica_job_leave(struct replica *r, bool keep);
  * after log.segment.delete.delay.ms. */
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log);
 
+/* The same for one whose place a log in `successor` has taken: that one's name is durable first,
+ * and the job is left until the old name is gone for good, even from a disk without room for
+ * another. */
+void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
+                        const struct broker_dir *successor);
+
 /* Is a log that no replica has any more still in the directory under that name? */
 bool replica_job_is_left(const struct broker_dir *dir, const char *name);
 

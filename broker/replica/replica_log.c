@@ -220,7 +220,7 @@ enum err replica_log_replace(struct replica *r, struct store_log *log, struct br
     if (r->part.role == PARTITION_ROLE_LEADER) {
         store_log_assign_epoch(log, r->part.state.leader_epoch);
     }
-    replica_job_delete(r->dir, r->log);
+    replica_job_retire(r->dir, r->log, to);
     r->log = log;
     r->dir->logs--;
     to->logs++;
@@ -231,6 +231,6 @@ enum err replica_log_replace(struct replica *r, struct store_log *log, struct br
         log_warn(r->broker->log, "replica", "producer snapshot not written", "partition=%s-%d",
                  r->topic, r->index);
     }
-    replica_flush_soon(r, 0); /* its name is new */
+    replica_flush_soon(r, 0); /* its name is new, and records may wait to count */
     return ERR_NONE;
 }

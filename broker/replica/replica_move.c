@@ -55,6 +55,7 @@ void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_l
     move->view.to = to;
     move->log = take_log;
     move->cut_to = INT64_MAX;
+    move->end_seen = INT64_MAX;
     net_timer_init(&move->timer, broker->loop, step, move);
     list_add_tail(&broker->replicas->moves, &move->node);
     to->logs++;
@@ -183,13 +184,15 @@ static void copy_piece(void *arg)
     mem_free(bytes);
 }
 
-/* The next piece of the log, into move->read. */
+/* The next piece of the log, into move->read. Records that wait for a flush to count are copied
+ * like others: there may never be a moment without them. */
 static enum err read_piece(struct replica_move *move)
 {
     struct replica *r = move->replica;
+    move->end_seen = store_log_end_offset(r->log);
     struct store_read_query query = {.offset =
                                          max_i64(move->view.end_offset, r->part.log_start_offset),
-                                     .end_offset = r->part.log_end_offset,
+                                     .end_offset = move->end_seen,
                                      .max_bytes = MOVE_PIECE_BYTES,
                                      .min_one = true};
     move->now_ms = net_wall_ms(move->broker->loop);
@@ -264,6 +267,11 @@ static void flush_done(void *arg)
 
 /* ---- the exchange ---- */
 
+static bool has_all(const struct replica_move *move)
+{
+    return move->view.end_offset == store_log_end_offset(move->replica->log);
+}
+
 /* What is durable in the old log must be durable in the new one. */
 static bool is_durable(const struct replica_move *move)
 {
@@ -274,7 +282,7 @@ static bool is_durable(const struct replica_move *move)
 static enum err copy_rest(struct replica_move *move)
 {
     for (int i = 0; i < MOVE_REST_PIECES; i++) {
-        if (move->view.end_offset == move->replica->part.log_end_offset) {
+        if (has_all(move)) {
             break;
         }
         TRY(read_piece(move));
@@ -290,7 +298,7 @@ static enum err exchange(struct replica_move *move, bool *exchanged)
     struct replica *r = move->replica;
     *exchanged = false;
     TRY(copy_rest(move));
-    if (move->view.end_offset != store_log_end_offset(r->log) || replica_is_writing(r)) {
+    if (!has_all(move) || replica_is_writing(r)) {
         return ERR_NONE;
     }
     if (!is_durable(move)) {
@@ -321,7 +329,7 @@ static void forget(struct replica_move *move)
 
 static bool is_told(const struct replica_move *move)
 {
-    return uuid_eq(replica_assigned_dir(move->replica), move->view.to->id);
+    return replica_is_assigned_to(move->replica, move->view.to->id);
 }
 
 /* Is the log of before an earlier move still there under its name? After a crash only the metadata
@@ -353,6 +361,8 @@ static void flush_on(struct replica_move *move)
     enum err e = store_log_flush_begin(move->log, &move->flush);
     if (e == ERR_NONE) {
         move->flushing = true;
+        move->was_flushed = true;
+        move->end_seen = INT64_MAX;
         work(move, flush_piece, flush_done);
     } else {
         failed(move, e, false);
@@ -394,10 +404,16 @@ static void step(void *arg)
         failed(move, e, false);
         return;
     }
-    bool all = move->view.end_offset == r->part.log_end_offset;
+    bool all = has_all(move);
     bool fresh = move->fresh;
     move->fresh = false;
-    if (move->state == MOVE_COPYING && all && is_durable(move)) {
+    /* Under a steady load it is always a little behind, in what it has and in what is durable. */
+    bool caught_up = all || (fresh && move->view.end_offset >= move->end_seen);
+    if (move->state == MOVE_COPYING && caught_up) {
+        if (!is_durable(move) && !move->was_flushed) {
+            flush_on(move);
+            return;
+        }
         if (has_old_log(r)) {
             net_timer_set(&move->timer, NAME_TAKEN_MS);
             return;

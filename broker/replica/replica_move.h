@@ -1,8 +1,8 @@
 /* Moving a replica to another log directory of this broker (KIP-113, KIP-858).
  *
  * Beside the log a *future* one grows in the other directory, "<topic>-<n>.<hex>-future", by
- * copying the log piece by piece on a thread of its own. When it has everything and that is
- * durable, the controller is told of the new directory; when the metadata say so, too, the future
+ * copying the log piece by piece on a thread of its own. When it has caught up and was
+ * flushed, the controller is told of the new directory; when the metadata say so, too, the future
  * log takes the place of the old one, whose directory is removed. Reading and writing go on all the
  * while. A move survives a restart and is given up when the other directory fails.
  *
@@ -39,7 +39,7 @@ void replica_move_cut(struct replica *r);
 void replica_move_changed(struct replica *r);
 
 /* The directory that the metadata should name: that of the log, or of a future log that has
- * everything. */
+ * caught up. */
 struct uuid replica_move_wanted_dir(const struct replica *r);
 
 /* What is known of a future log. False: there is none. */

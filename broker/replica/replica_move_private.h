@@ -13,7 +13,7 @@ enum {
 enum move_state {
     MOVE_WAITING, /* for one of REPLICA_MOVES_MAX places */
     MOVE_COPYING,
-    MOVE_TELLING /* it had everything once; the metadata do not name the new directory yet */
+    MOVE_TELLING /* it has caught up once; the metadata do not name the new directory yet */
 };
 
 struct replica_move {
@@ -24,10 +24,12 @@ struct replica_move {
     struct replica_move_view view; /* of the log, as of the last time it was ours */
     struct store_log *log;         /* the thread's while `busy` */
     bool busy;
-    bool flushing;  /* and that is what it does */
-    bool closed;    /* the broker stops; what is still under way is not heard any more */
-    bool keep;      /* given up, and the files are left alone */
-    int64_t cut_to; /* the log was cut there meanwhile; INT64_MAX: it was not */
+    bool flushing;    /* and that is what it does */
+    bool closed;      /* the broker stops; what is still under way is not heard any more */
+    bool keep;        /* given up, and the files are left alone */
+    bool was_flushed; /* after it had caught up */
+    int64_t end_seen; /* of the log when the last piece was read; INT64_MAX: a flush came since */
+    int64_t cut_to;   /* the log was cut there meanwhile; INT64_MAX: it was not */
     struct net_timer timer;
     /* The work under way. */
     struct store_read read;

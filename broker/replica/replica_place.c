@@ -31,6 +31,13 @@ struct uuid replica_assigned_dir(const struct replica *r)
     return replica_dir_of(r, r->broker->id);
 }
 
+bool replica_is_assigned_to(const struct replica *r, struct uuid dir)
+{
+    bool is_last =
+        uuid_eq(r->dir_sent, UUID_ZERO) || (uuid_eq(r->dir_sent, dir) && r->dir_answered);
+    return is_last && uuid_eq(replica_assigned_dir(r), dir);
+}
+
 /* Was the log of the partition found there when the broker started? (Others of its name had been
  * set aside by then.) A future log is none, whatever the metadata say: it may lack records. */
 static bool holds(const struct replica *r, const struct broker_dir *dir)

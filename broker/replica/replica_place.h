@@ -20,6 +20,10 @@ char *replica_path_in(const struct replica *r, const struct broker_dir *dir);
 struct uuid replica_dir_of(const struct replica *r, int32_t broker_id);
 struct uuid replica_assigned_dir(const struct replica *r);
 
+/* Does the controller have this directory for the replica? The image alone may be older than what
+ * it was told last (broker/link/assign.h). */
+bool replica_is_assigned_to(const struct replica *r, struct uuid dir);
+
 /* A partition that is not here yet goes to `dir` if it comes without an assignment. */
 void replica_place_prefer(struct broker *broker, struct uuid topic_id, int32_t index,
                           struct broker_dir *dir);

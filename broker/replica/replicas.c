@@ -199,6 +199,7 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
         replica_write_finish(r);
     }
     if (!replica_is_online(r)) {
+        replica_tell(r, BROKER_NEWS_PLACE);
         return; /* every request says so */
     }
     struct partition_state state = state_of(c->after);
@@ -356,6 +357,7 @@ static void take_offline(struct replica *r)
     stop_serving(r, ERR_KAFKA_STORAGE_ERROR);
     replica_move_give_up(r, true); /* what was copied may be all that is left */
     replica_log_give_up(r);
+    replica_tell(r, BROKER_NEWS_PLACE);
 }
 
 void broker_replicas_dirs_failed(struct broker *broker)

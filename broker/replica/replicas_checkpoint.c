@@ -238,11 +238,12 @@ static void add_unopened(const struct broker_dir *dir, enum column column,
     }
 }
 
-static int64_t future_value_of(const struct replica_move_view *future, enum column column)
+static int64_t future_value_of(const struct replica *r, const struct replica_move_view *future,
+                               enum column column)
 {
     switch (column) {
     case HIGH_WATERMARK:
-        return future->end_offset;
+        return min_i64(future->end_offset, r->part.high_watermark);
     case RECOVERY_POINT:
         return future->recovery_point;
     case LOG_START:
@@ -265,7 +266,7 @@ static void fill_column(const struct broker_dir *dir, enum column column,
             add_value(r, column, value_of(r, column), out);
         }
         if (replica_move_view(r, &future) && future.to == dir) {
-            add_value(r, column, future_value_of(&future, column), out);
+            add_value(r, column, future_value_of(r, &future, column), out);
         }
     }
 }

@@ -39,7 +39,7 @@ static void work(void *arg)
             f->result = replicas_set_strays_aside(f->dir, scan->image);
         }
     }
-    for (size_t i = 0; count > 1 && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct found *f = &scan->found[i];
         if (f->dir != NULL && f->result == ERR_NONE) {
             f->result = replica_moves_find(f->dir, scan->image);

@@ -1,124 +1,379 @@
-/* A replica that moves on while the directory that it has left is still there under its name. */
+/* A replica that moves to another log directory while disks are slow or fail, records come, and the
+ * metadata are late. */
 #include <semaphore.h>
 
+#include "broker/link/assign.h"
 #include "broker/replica/replica_move.h"
+#include "store/meta.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
-enum { DIRS = 3, RECORDS = 3, TURNS_MAX = 1000, IDLE_TURNS = 20 };
+enum { FIRST, SECOND, THIRD };
+enum { RECORDS = 3, TURNS_MAX = 1000, IDLE_TURNS = 20 };
 
 static struct replica_fixture f;
-static sem_t released;
 
 static struct broker_dir *dir(int i)
 {
     return f.broker.dirs->items[i];
 }
 
-/* The test is the controller. */
-static void tell(struct broker *broker, enum broker_news news, struct replica *r)
+static bool exists(const char *path)
 {
-    if (news != BROKER_NEWS_PLACE) {
-        broker_news(broker, news, r);
-    }
+    return store_fs_exists(f.broker.fs, path);
+}
+
+static void produce(void)
+{
+    int64_t offset;
+    int32_t sequence = (int32_t)store_log_end_offset(f.r->log);
+    ck_assert_int_eq(fixture_produce(&f, sequence, RECORDS, &offset), ERR_NONE);
+}
+
+/* With records in the first of three directories. Not registered: nothing is sent to a controller.
+ */
+static void start(const char *setting)
+{
+    fixture_make(&f, FIXTURE_ME, setting);
+    f.broker.epoch = -1;
+    f.broker.assign = broker_assign_new(&f.broker);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/third"), ERR_NONE);
+    ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/"), ERR_NONE);
+    broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
+    broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
+    fixture_begin(&f, 0);
+    produce();
+    fixture_settle(&f);
+    ck_assert_int_eq(replicas_checkpoints_write(dir(FIRST)), ERR_NONE);
+}
+
+static void stop(void)
+{
+    broker_assign_free(f.broker.assign);
+    f.broker.assign = NULL;
+    fixture_stop(&f);
+}
+
+/* ---- the test is the controller ---- */
+
+static void metadata_name(struct uuid id)
+{
+    const struct metadata_image *before = f.broker.image;
+    f.broker.image = fixture_image_in(FIXTURE_ME, id);
+    broker_replicas_apply(&f.broker, before, f.broker.image);
+    metadata_image_unref(before);
 }
 
 static void turn(void)
 {
     net_loop_step(f.broker.loop, 10);
-    metadata_image_unref(f.broker.image);
-    f.broker.image = fixture_image_in(FIXTURE_ME, replica_move_wanted_dir(f.r));
-    replica_move_changed(f.r);
+    metadata_name(replica_move_wanted_dir(f.r));
 }
 
-static void turn_until_in(const struct broker_dir *to)
+static void turn_until_in(int to)
 {
     for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL; turns++) {
         turn();
     }
-    ck_assert_str_eq(f.r->dir->path, to->path);
-    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    ck_assert_str_eq(f.r->dir->path, dir(to)->path);
 }
 
-static void hold_thread(void *arg)
+static bool wants(int i)
 {
-    (void)arg;
-    sem_wait(&released);
+    return uuid_eq(replica_move_wanted_dir(f.r), dir(i)->id);
 }
 
-/* The replica has moved from the first directory to the second; the thread that renames what it has
- * left stands still. */
-static void start(void)
+/* Up to where the controller is to be told. */
+static void copy_to(int to)
 {
-    int64_t offset;
-    fixture_make(&f, FIXTURE_ME, NULL);
-    f.broker.tell = tell;
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/third"), ERR_NONE);
-    broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
-    broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
-    fixture_begin(&f, 0);
-    ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
-    ck_assert_int_eq(replicas_checkpoints_write(dir(0)), ERR_NONE);
-    sem_init(&released, 0, 0);
-    net_work_on(dir(0)->queue, hold_thread, NULL, NULL);
-    ck_assert_int_eq(replica_move_to(f.r, dir(1)), ERR_NONE);
-    turn_until_in(dir(1));
-    ck_assert(store_fs_exists(f.broker.fs, "/data/t-0"));
+    ck_assert_int_eq(replica_move_to(f.r, dir(to)), ERR_NONE);
+    for (int turns = 0; turns < TURNS_MAX && !wants(to); turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert(wants(to));
 }
 
-/* After a crash only the metadata say which of the two is the log. */
-static void moves_on_to(struct broker_dir *to)
+/* ---- a disk that stands still ---- */
+
+struct hold {
+    sem_t reached;
+    sem_t released;
+};
+
+static void stand_still(void *arg)
 {
-    ck_assert_int_eq(replica_move_to(f.r, to), ERR_NONE);
+    struct hold *hold = arg;
+    sem_post(&hold->reached);
+    sem_wait(&hold->released);
+}
+
+/* Behind what its thread has to do now. */
+static void hold_disk(int i, struct hold *hold)
+{
+    sem_init(&hold->reached, 0, 0);
+    sem_init(&hold->released, 0, 0);
+    net_work_on(dir(i)->queue, stand_still, NULL, hold);
+}
+
+static struct hold first_disk;
+
+/* ---- the old log ---- */
+
+static void move_and_leave_the_old_log(void)
+{
+    hold_disk(FIRST, &first_disk);
+    sem_wait(&first_disk.reached);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    turn_until_in(SECOND);
+    ck_assert(exists("/data/t-0"));
+}
+
+/* After a crash only the metadata would say which of the two is the log. */
+static void moves_on_when_it_is_gone(int to)
+{
+    start(NULL);
+    move_and_leave_the_old_log();
+    ck_assert_int_eq(replica_move_to(f.r, dir(to)), ERR_NONE);
     for (int turns = 0; turns < TURNS_MAX && f.r->future->end_offset < RECORDS; turns++) {
         turn();
     }
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
         turn();
-        ck_assert(uuid_eq(replica_move_wanted_dir(f.r), dir(1)->id));
+        ck_assert(wants(SECOND));
     }
-    sem_post(&released);
+    sem_post(&first_disk.released);
     turn_until_in(to);
-    fixture_stop(&f);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    stop();
 }
 
 START_TEST(back_to_where_it_was)
 {
-    start();
-    moves_on_to(dir(0));
+    moves_on_when_it_is_gone(FIRST);
 }
 END_TEST
 
 START_TEST(on_to_a_third_directory)
 {
-    start();
-    moves_on_to(dir(DIRS - 1));
+    moves_on_when_it_is_gone(THIRD);
 }
 END_TEST
 
-static void count_line(void *arg, struct slice topic, int32_t partition, int64_t offset)
+/* Of the only partition, in a file of checkpoints. */
+struct line {
+    bool is_there;
+    int64_t offset;
+};
+
+static void note_line(void *arg, struct slice topic, int32_t partition, int64_t offset)
 {
     (void)topic;
     (void)partition;
-    (void)offset;
-    ++*(int *)arg;
+    *(struct line *)arg = (struct line){true, offset};
+}
+
+static struct line line_of(const char *path)
+{
+    struct line line = {0};
+    struct store_error why = {""};
+    ck_assert_int_eq(store_checkpoint_read(f.broker.fs, path, note_line, &line, &why), ERR_NONE);
+    return line;
 }
 
 START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
 {
-    int lines = 0;
-    struct store_error why = {""};
-    start();
-    ck_assert_int_eq(replica_move_to(f.r, dir(0)), ERR_NONE);
-    ck_assert_int_eq(store_checkpoint_read(f.broker.fs, "/data/" STORE_HIGH_WATERMARK_FILE,
-                                           count_line, &lines, &why),
+    start(NULL);
+    move_and_leave_the_old_log();
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST)), ERR_NONE);
+    ck_assert(!line_of("/data/" STORE_HIGH_WATERMARK_FILE).is_there);
+    sem_post(&first_disk.released);
+    stop();
+}
+END_TEST
+
+/* Lets the first disk do what it has to do now, and no more; the second does nothing at all. */
+static void retire_the_old_log(void (*before)(void), void (*after)(void))
+{
+    struct hold second_disk;
+    struct hold again;
+    start("log.flush.interval.messages=1");
+    hold_disk(SECOND, &second_disk);
+    move_and_leave_the_old_log();
+    hold_disk(FIRST, &again);
+    if (before != NULL) {
+        before();
+    }
+    sem_post(&first_disk.released);
+    sem_wait(&again.reached);
+    if (after != NULL) {
+        after();
+    }
+    ck_assert(!exists("/data/t-0"));
+    ck_assert(exists("/second/t-0"));
+    sem_post(&again.released);
+    sem_post(&second_disk.released);
+    stop();
+}
+
+static void no_room_for_a_name(void)
+{
+    fault_fs_fail(f.disk, FAULT_RENAME, 0, ERR_NO_SPACE, 1);
+}
+
+static void cut_the_power(void)
+{
+    fault_fs_crash(f.disk, FAULT_CRASH_LOSE);
+}
+
+START_TEST(the_old_log_leaves_a_full_disk)
+{
+    retire_the_old_log(no_room_for_a_name, NULL);
+}
+END_TEST
+
+START_TEST(a_power_cut_does_not_bring_the_old_log_back)
+{
+    retire_the_old_log(NULL, cut_the_power);
+}
+END_TEST
+
+/* ---- the old disk fails ---- */
+
+static bool is_to_be_told(void)
+{
+    return !list_empty(&f.r->in_assign_queue);
+}
+
+static void first_disk_fails(void)
+{
+    dir(FIRST)->online = false;
+    broker_replicas_dirs_failed(&f.broker);
+}
+
+/* It counts on a replica that it believes to be on a good disk. */
+START_TEST(the_controller_hears_that_the_log_had_not_left_it)
+{
+    start(NULL);
+    copy_to(SECOND);
+    metadata_name(dir(SECOND)->id);
+    ck_assert(!is_to_be_told());
+    first_disk_fails();
+    ck_assert(is_to_be_told() && wants(FIRST));
+    stop();
+}
+END_TEST
+
+START_TEST(also_when_the_metadata_are_late)
+{
+    start(NULL);
+    copy_to(SECOND);
+    first_disk_fails();
+    metadata_name(dir(SECOND)->id);
+    ck_assert(is_to_be_told() && wants(FIRST));
+    stop();
+}
+END_TEST
+
+START_TEST(the_copy_becomes_the_log_in_the_only_directory_that_is_left)
+{
+    static const char future[] = "/data/t-0.0123456789abcdef0123456789abcdef-future";
+    fixture_make(&f, FIXTURE_ME, NULL);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, future), ERR_NONE);
+    ck_assert_int_eq(store_partition_meta_write(f.broker.fs, future, fixture_topic, true),
                      ERR_NONE);
-    ck_assert_int_eq(lines, 0);
-    sem_post(&released);
-    fixture_stop(&f);
+    struct store_files *files = store_files_new(f.broker.fs, 16);
+    struct store_log_options options = {
+        .files = files, .dir = future, .config = STORE_LOG_CONFIG_DEFAULT};
+    struct store_log *log;
+    struct store_error why = {""};
+    struct buf bytes = {0};
+    struct slice batch = fixture_batch(&bytes, 0, RECORDS);
+    wire_batch_stamp(bytes.data, 0, FIXTURE_EPOCH);
+    ck_assert_int_eq(store_log_open(&options, &log, &why), ERR_NONE);
+    ck_assert_int_eq(store_log_append(log, &batch, 1, 0), ERR_NONE);
+    ck_assert_int_eq(store_log_close(log), ERR_NONE);
+    store_files_free(files);
+    buf_fini(&bytes);
+    fixture_begin(&f, 0);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    stop();
+}
+END_TEST
+
+/* ---- the metadata are late ---- */
+
+/* As after a restart near the end of a move: the first directory was sent, and they still name the
+ * second. */
+START_TEST(it_does_not_end_by_metadata_that_are_older_than_the_last_word)
+{
+    start(NULL);
+    f.r->dir_sent = dir(FIRST)->id;
+    f.r->dir_answered = true;
+    metadata_name(dir(SECOND)->id);
+    copy_to(SECOND);
+    for (int turns = 0; turns < IDLE_TURNS; turns++) {
+        turn();
+    }
+    ck_assert_ptr_eq(f.r->dir, dir(FIRST));
+    ck_assert(is_to_be_told());
+    f.r->dir_sent = dir(SECOND)->id;
+    replica_move_changed(f.r);
+    turn_until_in(SECOND);
+    stop();
+}
+END_TEST
+
+START_TEST(the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not)
+{
+    start(NULL);
+    copy_to(SECOND);
+    ck_assert_int_eq(replicas_checkpoints_write(dir(SECOND)), ERR_NONE);
+    struct line line = line_of("/second/" STORE_HIGH_WATERMARK_FILE);
+    ck_assert(line.is_there && f.r->part.high_watermark < RECORDS);
+    ck_assert_int_eq(line.offset, f.r->part.high_watermark);
+    stop();
+}
+END_TEST
+
+/* ---- records come all the while ---- */
+
+START_TEST(it_ends_though_each_turn_brings_durable_records)
+{
+    start(NULL);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL; turns++) {
+        produce();
+        ck_assert_int_eq(store_log_flush(f.r->log), ERR_NONE);
+        turn();
+    }
+    ck_assert_ptr_eq(f.r->dir, dir(SECOND));
+    stop();
+}
+END_TEST
+
+START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
+{
+    start("log.flush.interval.messages=1");
+    hold_disk(FIRST, &first_disk);
+    produce();
+    ck_assert(replica_has_uncounted(f.r));
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    turn_until_in(SECOND);
+    fixture_settle(&f);
+    ck_assert_int_eq(f.r->part.log_end_offset, 2 * RECORDS);
+    ck_assert_int_eq(store_log_recovery_point(f.r->log), 2 * RECORDS);
+    sem_post(&first_disk.released);
+    stop();
 }
 END_TEST
 
 UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
-          the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
+          the_copy_does_not_inherit_the_checkpoints_of_the_old_log, the_old_log_leaves_a_full_disk,
+          a_power_cut_does_not_bring_the_old_log_back,
+          the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
+          the_copy_becomes_the_log_in_the_only_directory_that_is_left,
+          it_does_not_end_by_metadata_that_are_older_than_the_last_word,
+          the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
+          it_ends_though_each_turn_brings_durable_records,
+          records_that_wait_for_the_old_disk_count_on_the_new_one)
