@@ -178,6 +178,9 @@ class Nodes:
             node.start()
         self.wait_until_served()
 
+    def open_ports(self) -> list[int]:
+        return [node.port for node in self.brokers if node.process]
+
     def metadata(self, topic: str | None = None) -> Any:
         running = ",".join(node.address for node in self.brokers if node.process)
         cluster = AdminClient({"bootstrap.servers": running, "log_level": 0}).list_topics(

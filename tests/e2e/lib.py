@@ -290,23 +290,10 @@ class Cluster:
         cluster = client.list_topics(topic, timeout=5)
         return cluster.topics[topic] if topic else cluster
 
-    def views(self, topic: str) -> list[dict[int, Any]]:
-        """What each broker that is awake says of the topic's partitions. Brokers hear of a change
-        one after the other, and metadata() asks any. None is asked where that needs a login."""
-        def view(node: str) -> dict[int, Any]:
-            with Connection("127.0.0.1", self.port(node), 5) as connection:
-                answer = connection.call("Metadata", 7, Topics=[{"Name": topic}],
-                                         AllowAutoTopicCreation=False)
-            return {p["PartitionIndex"]: p for p in answer["Topics"][0]["Partitions"]}
-        return [view(node) for node in self.brokers
-                if node in self.up - self.paused and not self.secure]
-
-    def wait_until_agreed(self, topic: str) -> None:
-        """All brokers name the same leaders. librdkafka keeps what the first one tells it."""
-        def agreed() -> bool:
-            leaders = [{p: view[p]["LeaderId"] for p in view} for view in self.views(topic)]
-            return all(each == leaders[0] for each in leaders)
-        wait_for(agreed, 30, f"brokers agree on the leaders of {topic}")
+    def open_ports(self) -> list[int]:
+        """Of the brokers that are awake and ask for no login."""
+        awake = self.up - self.paused
+        return [self.port(node) for node in self.brokers if node in awake and not self.secure]
 
     def unfenced(self) -> set[int]:
         """The ids of the brokers that serve."""
@@ -399,6 +386,25 @@ def admin(cluster: Cluster) -> AdminClient:
     return AdminClient({"bootstrap.servers": cluster.bootstrap, **cluster.login})
 
 
+def views(cluster: Cluster, topic: str) -> list[dict[int, Any]]:
+    """What each broker says of the topic's partitions. They hear of a change one after the other,
+    and Cluster.metadata() asks any."""
+    def view(port: int) -> dict[int, Any]:
+        with Connection("127.0.0.1", port, 5) as connection:
+            answer = connection.call("Metadata", 7, Topics=[{"Name": topic}],
+                                     AllowAutoTopicCreation=False)
+        return {p["PartitionIndex"]: p for p in answer["Topics"][0]["Partitions"]}
+    return [view(port) for port in cluster.open_ports()]
+
+
+def wait_until_agreed(cluster: Cluster, topic: str) -> None:
+    """All brokers name the same leaders. librdkafka keeps what the first one tells it."""
+    def agreed() -> bool:
+        leaders = [{p: view[p]["LeaderId"] for p in view} for view in views(cluster, topic)]
+        return all(each == leaders[0] for each in leaders)
+    wait_for(agreed, 30, f"brokers agree on the leaders of {topic}")
+
+
 def create_topic(cluster: Cluster, name: str, partitions: int = 1, replicas: int = 3,
                  **config: object) -> str:
     """Creates a topic and waits until every partition has a leader; dots are '_' in config."""
@@ -409,7 +415,7 @@ def create_topic(cluster: Cluster, name: str, partitions: int = 1, replicas: int
     wait_for(lambda: len(cluster.metadata(name).partitions) == partitions and all(
         p.leader > 0 for p in cluster.metadata(name).partitions.values()),
         20, f"leaders of {name}")
-    cluster.wait_until_agreed(name)
+    wait_until_agreed(cluster, name)
     return name
 
 
@@ -442,7 +448,7 @@ def produce_all(cluster: Cluster, topic: str, records: Iterable[dict[str, Any]],
 
 def read_all(cluster: Cluster, topic: str, **config: Any) -> dict[int, list[Message]]:
     """Every record of a topic up to its present end: a list of messages per partition."""
-    cluster.wait_until_agreed(topic)
+    wait_until_agreed(cluster, topic)
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": unique("reader"),
                          "enable.auto.commit": False, "auto.offset.reset": "error",
                          **cluster.login, **config})

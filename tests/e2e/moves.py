@@ -1,5 +1,5 @@
 """Moving partitions, for the tests of it."""
-from lib import Cluster, wait_for
+from lib import Cluster, views, wait_for
 from raw import Raw
 
 
@@ -16,7 +16,7 @@ def replicas(cluster: Cluster, topic: str) -> dict[int, tuple[list[int], int, se
 def wait_until_known(cluster: Cluster, topic: str, targets: dict[int, list[int]],
                      deadline_s: float = 30) -> None:
     """Every broker that runs names these replicas: {partition: replicas}."""
-    wait_for(lambda: all(view[p]["ReplicaNodes"] == target for view in cluster.views(topic)
+    wait_for(lambda: all(view[p]["ReplicaNodes"] == target for view in views(cluster, topic)
                          for p, target in targets.items()),
              deadline_s, f"{topic} is known to be on {targets}")
 

@@ -11,7 +11,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from lib import BIN, case, create_topic, main, new_topic, produce_all, read_all, unique, wait_for
 from load import Load
-from moves import move, raw, replicas
+from moves import move, raw, replicas, wait_until_known
 from raw import BROKER, DELETE, PREFERRED, TOPIC, UNCLEAN
 from steady import OLD_S
 from wire import Connection
@@ -212,7 +212,7 @@ def a_plan_may_hold_a_dead_broker(cluster):
     assert dirs == ["any" if node == dead else f"{cluster.dir}/broker-{node}"
                     for node in holders], dirs
     wait_for(lambda: "is completed" in plan_with("--verify")[1], 30, "the move has ended")
-    assert replicas(cluster, topic)[0][0] == target
+    wait_until_known(cluster, topic, {0: target})
     cluster.start(f"broker-{dead}")
     cluster.wait_until_whole()
 

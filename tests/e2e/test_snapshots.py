@@ -199,6 +199,7 @@ def a_broker_that_was_paused_gets_one_in_the_middle_of_its_life(cluster):
     class Rest:
         bootstrap = others
         metadata = cluster.metadata
+        open_ports = cluster.open_ports
         login = cluster.login
     client = admin(Rest)
     client.delete_topics([gone])[gone].result(30)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Topics, partitions and brokers come and go by requests; what was answered is so everywhere."""
+import json
 import time
 import uuid
 
@@ -124,9 +125,9 @@ def a_broker_is_unregistered_and_comes_back(cluster):
         assert admin.ask("UnregisterBroker", broker_id=3)["error_code"] == 0
         assert admin.ask("UnregisterBroker", broker_id=3)["error_code"] == \
             BROKER_ID_NOT_REGISTERED
-        wait_for(lambda: 3 not in {b["id"] for b in cluster.craft_json(
-            "broker", "list", "--bootstrap-server", cluster.address("broker-1"))}, 10,
-            "it is not listed")
+        words = "broker", "list", "--format", "json", "-b", cluster.address("broker-1")
+        wait_for(lambda: 3 not in {b["id"] for b in json.loads(cluster.craft(*words)[1])}, 10,
+                 "it is not listed")  # while it is, as fenced, the command fails
         assert admin.create_topic(unique("two"), 1, 3) == INVALID_REPLICATION_FACTOR
         produce_all(cluster, topic, [{"value": b"x"}], acks="all")
     cluster.start("broker-3")
