@@ -57,6 +57,7 @@ void arrival_wait(struct cli *cli, const struct parts *moves)
     if (moves->count == 0) {
         return;
     }
+    client_restart_clock(cli);
     cluster_ask_brokers(cli);
     const struct wire_metadata_response *serving = cli->metadata;
     for (int32_t i = 0; i < serving->brokers_count; i++) {

@@ -81,7 +81,9 @@ static bool is_on_its_way(const struct wire_list_partition_reassignments_respons
         return false;
     }
     for (int32_t i = 0; i < move.replicas.count && same < part->replica_count; i++) {
-        same += move.replicas.ids[i] == part->replicas[same];
+        int32_t id = move.replicas.ids[i];
+        same += id == part->replicas[same] &&
+                !move_plan_contains(move.removing.ids, move.removing.count, id);
     }
     return same == part->replica_count &&
            move.replicas.count - move.removing.count == part->replica_count;

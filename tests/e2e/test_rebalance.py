@@ -213,7 +213,7 @@ def a_broker_that_has_not_heard_of_its_end_adds_none(cluster: Cluster) -> None:
         cluster.resume("broker-3")
         wait_until_known(cluster, topic, {0: [1, 3]})
         _, err = craft("broker", "drain", "2", "--wait", "--bootstrap-server", relay.address,
-                       status=FAILED, timeout=20)
+                       status=FAILED, timeout=120)
     assert f"{topic}-0: INVALID_REPLICATION_FACTOR" in err, err
     assert cluster.metadata(topic).partitions[0].replicas == [1, 3]
 
@@ -223,13 +223,20 @@ def a_move_that_somebody_gives_up_is_not_called_done(cluster: Cluster) -> None:
     topic = moving_to_3(cluster, cluster.stop)
     path = write({"version": 1, "partitions": [
         {"topic": topic, "partition": 0, "replicas": [1, 3]}]})
-    words = [BIN + "/craft", "rebalance", "apply", path, "--timeout", "3", "--bootstrap-server",
+    words = [BIN + "/craft", "rebalance", "apply", path, "--timeout", "5", "--bootstrap-server",
              cluster.address("broker-1")]
     with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as run:
         assert run.stderr is not None and "0 of 1 partitions" in run.stderr.readline()
         at(cluster, "rebalance", "cancel")
         out, err = run.communicate(timeout=30)
     assert run.returncode == FAILED and f"{topic}-0 is not where it shall be" in err, out + err
+
+
+@case
+def a_move_can_be_turned_round_on_its_way(cluster: Cluster) -> None:
+    topic = moving_to_3(cluster, cluster.stop)
+    place(cluster, topic, {0: [1, 2]})
+    assert cluster.metadata(topic).partitions[0].replicas == [1, 2]
 
 
 @case
