@@ -74,7 +74,7 @@ static void find_in(struct describing *d, const struct broker_dir *dir)
         if (moves) {
             add(d, r,
                 (PARTITION){.partition_size = (int64_t)future.size,
-                            .offset_lag = r->part.log_end_offset - future.end_offset,
+                            .offset_lag = max_i64(0, r->part.log_end_offset - future.end_offset),
                             .is_future_key = true});
         }
     }

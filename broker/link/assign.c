@@ -52,10 +52,11 @@ static void retry_now(void *arg)
 }
 
 /* Also of a replica on a failed disk: the controller counts on it as long as it believes it to be
- * on another, as near the end of a move. */
+ * on another, as near the end of a move. But of an only replica that copy is all that is left, and
+ * at the next start it becomes the log if the metadata name it (replica_moves_find()). */
 static bool is_to_be_told(const struct replica *r)
 {
-    bool has_failed = r->dir != NULL && !r->dir->online;
+    bool has_failed = r->dir != NULL && !r->dir->online && r->part.state.replicas_count > 1;
     return (replica_is_online(r) || has_failed) &&
            !replica_is_assigned_to(r, replica_move_wanted_dir(r));
 }

@@ -201,6 +201,7 @@ static enum err read_piece(struct replica_move *move)
         e = ERR_CORRUPT; /* there is something between here and the log end */
     }
     move->read_failed = e != ERR_NONE;
+    move->unflushed_bytes += move->read_failed ? 0 : move->read.length;
     return e;
 }
 
@@ -361,7 +362,7 @@ static void flush_on(struct replica_move *move)
     enum err e = store_log_flush_begin(move->log, &move->flush);
     if (e == ERR_NONE) {
         move->flushing = true;
-        move->was_flushed = true;
+        move->unflushed_bytes = 0;
         move->end_seen = INT64_MAX;
         work(move, flush_piece, flush_done);
     } else {
@@ -409,11 +410,12 @@ static void step(void *arg)
     move->fresh = false;
     /* Under a steady load it is always a little behind, in what it has and in what is durable. */
     bool caught_up = all || (fresh && move->view.end_offset >= move->end_seen);
+    bool must_flush = !is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES;
+    if (caught_up && must_flush) {
+        flush_on(move);
+        return;
+    }
     if (move->state == MOVE_COPYING && caught_up) {
-        if (!is_durable(move) && !move->was_flushed) {
-            flush_on(move);
-            return;
-        }
         if (has_old_log(r)) {
             net_timer_set(&move->timer, NAME_TAKEN_MS);
             return;
@@ -421,7 +423,7 @@ static void step(void *arg)
         move->state = MOVE_TELLING;
         replica_tell(r, BROKER_NEWS_PLACE);
     }
-    if (move->state == MOVE_TELLING && is_told(move) && (all || fresh)) {
+    if (move->state == MOVE_TELLING && is_told(move) && (all || fresh) && !must_flush) {
         end_now(move); /* little has come since the last piece */
     } else if (!all) {
         copy_on(move);

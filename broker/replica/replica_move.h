@@ -1,10 +1,11 @@
 /* Moving a replica to another log directory of this broker (KIP-113, KIP-858).
  *
  * Beside the log a *future* one grows in the other directory, "<topic>-<n>.<hex>-future", by
- * copying the log piece by piece on a thread of its own. When it has caught up and was
- * flushed, the controller is told of the new directory; when the metadata say so, too, the future
- * log takes the place of the old one, whose directory is removed. Reading and writing go on all the
- * while. A move survives a restart and is given up when the other directory fails.
+ * copying the log piece by piece on a thread of its own. When it has caught up and
+ * little is left to flush, the controller is told of the new directory; when the metadata say so,
+ * too, the future log takes the place of the old one, whose directory is removed. Reading and
+ * writing go on all the while. A move survives a restart and is given up when the other directory
+ * fails.
  *
  *     WAITING → COPYING → (told to the controller) → TELLING → (in the metadata) → over
  *

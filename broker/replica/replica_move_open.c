@@ -155,8 +155,9 @@ static struct broker_dir *dir_of(const struct broker *broker, const char *path)
 }
 
 /* The log may have been cut while the future one could not be. Then it is copied anew: an epoch
- * that ends elsewhere here and there tells. */
-static enum err settle(struct replica *r, struct store_log *future)
+ * that ends elsewhere here and there tells. An empty log may stand for one that is lost: then the
+ * copy is all there is, and stays as it is. */
+static enum err settle(struct replica *r, struct store_log *future, struct store_error *why)
 {
     int32_t epoch = store_log_latest_epoch(future);
     int64_t end = store_log_end_offset(future);
@@ -164,6 +165,9 @@ static enum err settle(struct replica *r, struct store_log *future)
     bool same = store_log_size(future) == 0 || (own.epoch == epoch && own.end_offset >= end);
     if (same && end <= r->part.log_end_offset) {
         return ERR_NONE;
+    }
+    if (store_log_size(r->log) == 0 && store_log_size(future) > 0) {
+        return store_fail(why, ERR_EXISTS, "the copy has records, and the log has none");
     }
     int64_t base;
     TRY(move_first_offset(r, &base));
@@ -176,7 +180,7 @@ static enum err resume(struct replica *r, struct broker_dir *to, const char *pat
     struct store_error why = {""};
     enum err e = replica_open_future(r, path, -1, &log, &why);
     if (e == ERR_NONE) {
-        e = settle(r, log);
+        e = settle(r, log, &why);
     }
     if (e == ERR_NONE) {
         move_add(r, to, log);

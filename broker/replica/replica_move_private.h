@@ -7,7 +7,8 @@
 
 enum {
     MOVE_PIECE_BYTES = 1 << 20,
-    MOVE_REST_PIECES = 2 /* copied on the loop at the end */
+    MOVE_REST_PIECES = 2,               /* copied on the loop at the end */
+    MOVE_REST_UNFLUSHED_BYTES = 8 << 20 /* flushed there; more by a thread, before */
 };
 
 enum move_state {
@@ -24,10 +25,10 @@ struct replica_move {
     struct replica_move_view view; /* of the log, as of the last time it was ours */
     struct store_log *log;         /* the thread's while `busy` */
     bool busy;
-    bool flushing;    /* and that is what it does */
-    bool closed;      /* the broker stops; what is still under way is not heard any more */
-    bool keep;        /* given up, and the files are left alone */
-    bool was_flushed; /* after it had caught up */
+    bool flushing;            /* and that is what it does */
+    bool closed;              /* the broker stops; what is still under way is not heard any more */
+    bool keep;                /* given up, and the files are left alone */
+    uint64_t unflushed_bytes; /* copied since the last flush began */
     int64_t end_seen; /* of the log when the last piece was read; INT64_MAX: a flush came since */
     int64_t cut_to;   /* the log was cut there meanwhile; INT64_MAX: it was not */
     struct net_timer timer;

@@ -1,5 +1,6 @@
 /* A replica that moves to another log directory while disks are slow or fail, records come, and the
  * metadata are late. */
+#include <pthread.h>
 #include <semaphore.h>
 
 #include "broker/link/assign.h"
@@ -30,9 +31,8 @@ static void produce(void)
     ck_assert_int_eq(fixture_produce(&f, sequence, RECORDS, &offset), ERR_NONE);
 }
 
-/* With records in the first of three directories. Not registered: nothing is sent to a controller.
- */
-static void start(const char *setting)
+/* With three directories. Not registered: nothing is sent to a controller. */
+static void make(const char *setting)
 {
     fixture_make(&f, FIXTURE_ME, setting);
     f.broker.epoch = -1;
@@ -42,10 +42,21 @@ static void start(const char *setting)
     ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/"), ERR_NONE);
     broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
     broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
+}
+
+/* With records in the first. */
+static void begin(void)
+{
     fixture_begin(&f, 0);
     produce();
     fixture_settle(&f);
     ck_assert_int_eq(replicas_checkpoints_write(dir(FIRST)), ERR_NONE);
+}
+
+static void start(const char *setting)
+{
+    make(setting);
+    begin();
 }
 
 static void stop(void)
@@ -275,10 +286,25 @@ START_TEST(also_when_the_metadata_are_late)
 }
 END_TEST
 
-START_TEST(the_copy_becomes_the_log_in_the_only_directory_that_is_left)
+/* Nobody else could lead; and at the next start the copy takes the place of the log only if the
+ * metadata still name its directory. */
+START_TEST(but_not_of_the_only_replica)
 {
-    static const char future[] = "/data/t-0.0123456789abcdef0123456789abcdef-future";
-    fixture_make(&f, FIXTURE_ME, NULL);
+    start(NULL);
+    copy_to(SECOND);
+    metadata_name(dir(SECOND)->id);
+    f.r->part.state.replicas_count = 1;
+    first_disk_fails();
+    ck_assert(!is_to_be_told());
+    stop();
+}
+END_TEST
+
+#define FUTURE "/t-0.0123456789abcdef0123456789abcdef-future"
+
+/* With records, for a broker that has not begun. */
+static void leave_a_copy(const char *future)
+{
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, future), ERR_NONE);
     ck_assert_int_eq(store_partition_meta_write(f.broker.fs, future, fixture_topic, true),
                      ERR_NONE);
@@ -295,8 +321,25 @@ START_TEST(the_copy_becomes_the_log_in_the_only_directory_that_is_left)
     ck_assert_int_eq(store_log_close(log), ERR_NONE);
     store_files_free(files);
     buf_fini(&bytes);
+}
+
+START_TEST(the_copy_becomes_the_log_in_the_only_directory_that_is_left)
+{
+    fixture_make(&f, FIXTURE_ME, NULL);
+    leave_a_copy("/data" FUTURE);
     fixture_begin(&f, 0);
     ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    stop();
+}
+END_TEST
+
+START_TEST(a_copy_is_not_cut_down_to_a_log_that_was_lost)
+{
+    make(NULL);
+    leave_a_copy("/second" FUTURE);
+    fixture_begin(&f, 0);
+    ck_assert_ptr_null(f.r->move);
+    ck_assert(!exists("/second" FUTURE)); /* set aside */
     stop();
 }
 END_TEST
@@ -352,6 +395,47 @@ START_TEST(it_ends_though_each_turn_brings_durable_records)
 }
 END_TEST
 
+static struct {
+    struct store_fs_ops ops;
+    const struct store_fs_ops *real;
+    pthread_t loop;
+    int on_loop;
+} syncs;
+
+static enum err counted_sync(void *state, int fd)
+{
+    if (pthread_equal(pthread_self(), syncs.loop)) {
+        syncs.on_loop++;
+    }
+    return syncs.real->sync(state, fd);
+}
+
+/* The loop would stand still while it is synced. */
+START_TEST(much_that_came_late_is_flushed_by_a_thread)
+{
+    enum { BATCHES = 24, PER_BATCH = 80 * 1000 }; /* some 900 KB each */
+    int64_t offset;
+    make(NULL);
+    syncs.real = f.broker.fs->ops;
+    syncs.ops = *syncs.real;
+    syncs.ops.sync = counted_sync;
+    syncs.loop = pthread_self();
+    ((struct store_fs *)(uintptr_t)f.broker.fs)->ops = &syncs.ops;
+    begin();
+    copy_to(SECOND);
+    for (int i = 0; i < BATCHES; i++) {
+        ck_assert_int_eq(fixture_produce(&f, RECORDS + i * PER_BATCH, PER_BATCH, &offset),
+                         ERR_NONE);
+    }
+    ck_assert_int_eq(store_log_flush(f.r->log), ERR_NONE);
+    syncs.on_loop = 0;
+    turn_until_in(SECOND);
+    ck_assert_int_eq(syncs.on_loop, 0);
+    ck_assert_int_eq(store_log_recovery_point(f.r->log), RECORDS + BATCHES * PER_BATCH);
+    stop();
+}
+END_TEST
+
 START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
 {
     start("log.flush.interval.messages=1");
@@ -372,6 +456,8 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
+          but_not_of_the_only_replica, a_copy_is_not_cut_down_to_a_log_that_was_lost,
+          much_that_came_late_is_flushed_by_a_thread,
           the_copy_becomes_the_log_in_the_only_directory_that_is_left,
           it_does_not_end_by_metadata_that_are_older_than_the_last_word,
           the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
