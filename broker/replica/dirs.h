@@ -44,7 +44,7 @@ struct broker_dir {
     int64_t checkpoints_gone;
     int64_t checkpoints_gone_written;
     struct replicas_checkpoint_job *checkpoint_job;
-    bool checkpoint_lost;           /* the last writing failed: the next one writes everything */
+    bool checkpoint_lost;           /* a writing failed, or a log came: the next is of everything */
     struct net_timer failure_timer; /* set while the controller has to be told */
 };
 

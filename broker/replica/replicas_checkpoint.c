@@ -290,6 +290,7 @@ struct replicas_checkpoint_job {
     struct broker_dir *dir;
     pthread_mutex_t lock;
     bool cancelled;
+    bool again; /* another writing was asked for meanwhile, and in a hurry */
     bool wanted[COLUMNS];
     int64_t gone;      /* the logs that were gone by then */
     struct list waits; /* struct replicas_checkpoint_wait */
@@ -370,7 +371,8 @@ static void job_done(void *arg)
     struct broker_replicas *replicas = dir->broker->replicas;
     enum err e = job->result;
     bool written = e == ERR_NONE && !job->cancelled;
-    dir->checkpoint_lost = !written;
+    bool again = job->again;
+    dir->checkpoint_lost |= !written;
     dir->checkpoint_job = NULL;
     if (written) {
         note_written(dir, job->gone);
@@ -380,7 +382,7 @@ static void job_done(void *arg)
     }
     job_free(job);
     note_result(dir, e);
-    if (e == ERR_NONE && (are_stale(dir) || has_waits(dir)) &&
+    if (e == ERR_NONE && (again || are_stale(dir) || has_waits(dir)) &&
         net_timer_is_set(&replicas->checkpoint_timer)) {
         replicas_checkpoints_hurry(dir->broker); /* what came meanwhile */
     }
@@ -402,6 +404,7 @@ static void job_start(struct broker_dir *dir, const bool wanted[COLUMNS])
         }
     }
     dir->checkpoint_job = job;
+    dir->checkpoint_lost = false;
     net_work_on(dir->queue, job_work, job_done, job);
 }
 
@@ -475,8 +478,13 @@ static void on_timer(void *arg)
     struct broker *broker = arg;
     replicas_checkpoints_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
-        write_moved(broker->dirs->items[i]);
+        struct broker_dir *dir = broker->dirs->items[i];
+        if (dir->checkpoint_job != NULL) {
+            dir->checkpoint_job->again |= broker->replicas->checkpoints_hurried;
+        }
+        write_moved(dir);
     }
+    broker->replicas->checkpoints_hurried = false;
 }
 
 void replicas_checkpoints_start(struct broker *broker)
@@ -507,6 +515,7 @@ void replicas_checkpoint_wait(struct broker_dir *dir, struct replicas_checkpoint
 
 void replicas_checkpoints_hurry(struct broker *broker)
 {
+    broker->replicas->checkpoints_hurried = true;
     net_timer_set(&broker->replicas->checkpoint_timer, 0);
 }
 

@@ -203,6 +203,30 @@ START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
 }
 END_TEST
 
+/* The end of a move asks for that. The next turn of the timer is an hour away. */
+START_TEST(checkpoints_that_are_wanted_while_others_are_written_follow_at_once)
+{
+    static const char path[] = "/data/" STORE_LOG_START_FILE;
+    start("replica.high.watermark.checkpoint.interval.ms=3600000");
+    hold_disk(FIRST, &first_disk);
+    f.r->part.high_watermark = RECORDS;
+    replicas_checkpoints_hurry(&f.broker);
+    for (int turns = 0; turns < TURNS_MAX && dir(FIRST)->checkpoint_job == NULL; turns++) {
+        turn();
+    }
+    ck_assert_ptr_nonnull(dir(FIRST)->checkpoint_job);
+    ck_assert_int_eq(store_fs_unlink(f.broker.fs, path), ERR_NONE);
+    replicas_checkpoints_rewrite(dir(FIRST));
+    turn();
+    sem_post(&first_disk.released);
+    for (int turns = 0; turns < TURNS_MAX && !exists(path); turns++) {
+        turn();
+    }
+    ck_assert(exists(path));
+    stop();
+}
+END_TEST
+
 /* Lets the first disk do what it has to do now, and no more; the second does nothing at all. */
 static void retire_the_old_log(void (*before)(void), void (*after)(void))
 {
@@ -453,8 +477,9 @@ START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
 END_TEST
 
 UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
-          the_copy_does_not_inherit_the_checkpoints_of_the_old_log, the_old_log_leaves_a_full_disk,
-          a_power_cut_does_not_bring_the_old_log_back,
+          the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
+          checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
+          the_old_log_leaves_a_full_disk, a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
           but_not_of_the_only_replica, a_copy_is_not_cut_down_to_a_log_that_was_lost,
           much_that_came_late_is_flushed_by_a_thread,
