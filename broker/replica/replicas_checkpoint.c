@@ -384,7 +384,8 @@ static void job_done(void *arg)
     note_result(dir, e);
     if (e == ERR_NONE && (again || are_stale(dir) || has_waits(dir)) &&
         net_timer_is_set(&replicas->checkpoint_timer)) {
-        replicas_checkpoints_hurry(dir->broker); /* what came meanwhile */
+        /* What came meanwhile. That is no reason for other directories to write again. */
+        net_timer_set(&replicas->checkpoint_timer, 0);
     }
 }
 
@@ -478,13 +479,8 @@ static void on_timer(void *arg)
     struct broker *broker = arg;
     replicas_checkpoints_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
-        struct broker_dir *dir = broker->dirs->items[i];
-        if (dir->checkpoint_job != NULL) {
-            dir->checkpoint_job->again |= broker->replicas->checkpoints_hurried;
-        }
-        write_moved(dir);
+        write_moved(broker->dirs->items[i]);
     }
-    broker->replicas->checkpoints_hurried = false;
 }
 
 void replicas_checkpoints_start(struct broker *broker)
@@ -515,7 +511,12 @@ void replicas_checkpoint_wait(struct broker_dir *dir, struct replicas_checkpoint
 
 void replicas_checkpoints_hurry(struct broker *broker)
 {
-    broker->replicas->checkpoints_hurried = true;
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        struct replicas_checkpoint_job *job = broker->dirs->items[i]->checkpoint_job;
+        if (job != NULL) {
+            job->again = true;
+        }
+    }
     net_timer_set(&broker->replicas->checkpoint_timer, 0);
 }
 

@@ -80,7 +80,6 @@ struct broker_replicas {
     struct list jobs_left;       /* without a replica */
     struct list claims;          /* struct replica_claim */
     struct net_timer checkpoint_timer;
-    bool checkpoints_hurried;     /* it is due for that reason */
     struct list checkpoint_waits; /* struct replicas_checkpoint_wait */
     struct net_timer expiry_timer;
     struct net_timer retention_timer;

@@ -227,6 +227,44 @@ START_TEST(checkpoints_that_are_wanted_while_others_are_written_follow_at_once)
 }
 END_TEST
 
+static void turn_until_written(int i)
+{
+    for (int turns = 0; turns < TURNS_MAX && dir(i)->checkpoint_job != NULL; turns++) {
+        turn();
+    }
+    ck_assert_ptr_null(dir(i)->checkpoint_job);
+    for (int turns = 0; turns < IDLE_TURNS; turns++) {
+        turn();
+    }
+}
+
+static void begin_checkpoints(int i, struct hold *hold)
+{
+    hold_disk(i, hold);
+    replicas_checkpoints_rewrite(dir(i));
+    for (int turns = 0; turns < TURNS_MAX && dir(i)->checkpoint_job == NULL; turns++) {
+        turn();
+    }
+    ck_assert_ptr_nonnull(dir(i)->checkpoint_job);
+}
+
+/* Under load there is always something to write, and they would never rest. */
+START_TEST(two_directories_do_not_hurry_each_other_on)
+{
+    struct hold second_disk;
+    start("replica.high.watermark.checkpoint.interval.ms=3600000");
+    begin_checkpoints(FIRST, &first_disk);
+    begin_checkpoints(SECOND, &second_disk);
+    sem_post(&first_disk.released);
+    turn_until_written(FIRST);
+    f.r->part.high_watermark = RECORDS;
+    sem_post(&second_disk.released);
+    turn_until_written(SECOND);
+    ck_assert_int_eq(f.r->checkpointed_hw, 0);
+    stop();
+}
+END_TEST
+
 /* Lets the first disk do what it has to do now, and no more; the second does nothing at all. */
 static void retire_the_old_log(void (*before)(void), void (*after)(void))
 {
@@ -479,7 +517,8 @@ END_TEST
 UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
-          the_old_log_leaves_a_full_disk, a_power_cut_does_not_bring_the_old_log_back,
+          two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
+          a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
           but_not_of_the_only_replica, a_copy_is_not_cut_down_to_a_log_that_was_lost,
           much_that_came_late_is_flushed_by_a_thread,
