@@ -29,6 +29,23 @@ static void note_name(void *arg, const char *path, const struct store_dir_name *
     }
 }
 
+static enum err list_names(struct found *f)
+{
+    buf_reset(&f->logs);
+    buf_reset(&f->futures);
+    return store_dir_scan(f->dir->broker->fs, f->dir->path, note_name, f);
+}
+
+static enum err look_through(struct found *f, const struct metadata_image *image)
+{
+    TRY(list_names(f));
+    if (f->futures.len == 0) {
+        return ERR_NONE;
+    }
+    TRY(replica_moves_find(f->dir, image));
+    return list_names(f); /* a future log may have become the log */
+}
+
 static void work(void *arg)
 {
     struct replicas_scan *scan = arg;
@@ -42,13 +59,7 @@ static void work(void *arg)
     for (size_t i = 0; i < count; i++) {
         struct found *f = &scan->found[i];
         if (f->dir != NULL && f->result == ERR_NONE) {
-            f->result = replica_moves_find(f->dir, scan->image);
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        struct found *f = &scan->found[i];
-        if (f->dir != NULL && f->result == ERR_NONE) {
-            f->result = store_dir_scan(scan->broker->fs, f->dir->path, note_name, f);
+            f->result = look_through(f, scan->image);
         }
     }
 }
