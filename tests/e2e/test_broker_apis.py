@@ -473,13 +473,15 @@ def clients_over_their_quota_wait(cluster):
     throttled = []
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "client.id": client,
                          "throttle_cb": throttled.append})
+    other, errors = Producer({"bootstrap.servers": cluster.bootstrap}), []
 
-    def send(size):
+    def send(size, sender=producer):
         began = time.monotonic()
-        producer.produce(topic, b"x" * size, partition=0)
-        assert producer.flush(30) == 0
+        sender.produce(topic, b"x" * size, partition=0, on_delivery=lambda e, _: errors.append(e))
+        assert sender.flush(30) == 0 and not any(errors), errors
         return time.monotonic() - began
     send(10)
+    send(10, other)  # the first record of a producer may take librdkafka a second
     quota(cluster, "set", "client", client, "producer_byte_rate=10000")
     assert cluster.craft_json("quota", "list", "client", client, *address) == [
         {"user": None, "clientId": client, "ip": None, "quota": "producer_byte_rate",
@@ -487,7 +489,7 @@ def clients_over_their_quota_wait(cluster):
     send(115000)  # of ten seconds' 100,000: 1.5 s to wait
     wait_for(lambda: producer.poll(0.1) is not None and throttled, 10, "the client is told")
     assert 1 < throttled[-1].throttle_time < 3, throttled[-1].throttle_time
-    produce(cluster, topic, 1)  # another client does not wait
+    send(10, other)  # another client does not wait
     assert send(10) > 0.5
     quota(cluster, "unset", "client", client, "producer_byte_rate")
     assert send(10) < 1
