@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import base64
 import os
-import socket
-import struct
 import subprocess
 import sys
 from typing import Any
@@ -17,7 +15,7 @@ from typing import Any
 from nodes import APACHE, Node, Nodes
 
 from lib import BIN, create_topic  # isort: skip (nodes.py finds it)
-from recorded import Answers, serve, take_frame  # isort: skip
+from recorded import Answers, pass_on, serve  # isort: skip
 from recorded import save as save_answers  # isort: skip
 
 BEHIND = 4000  # from the port that is known to the one where the node listens
@@ -40,9 +38,7 @@ def record(node: Node, answers: Answers) -> None:
     found = answers.setdefault(str(node.port), {})
 
     def answer(request: bytes, key: str) -> bytes:
-        with socket.create_connection(("127.0.0.1", node.port + BEHIND)) as behind:
-            behind.sendall(struct.pack(">i", len(request)) + request)
-            body = take_frame(behind)[4:]
+        body = pass_on(node.port + BEHIND, request)
         found[key] = base64.b64encode(body).decode()
         return body
     serve(node.port, answer)

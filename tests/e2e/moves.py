@@ -29,5 +29,8 @@ def move(cluster: Cluster, topic: str, targets: dict[int, list[int]],
         assert set(codes.values()) == {0}, codes
         wait_for(lambda: not admin.list_reassignments(), deadline_s, f"{topic} has moved")
     wait_until_known(cluster, topic, targets, deadline_s)
-    wait_for(lambda: all(replicas(cluster, topic)[p][2] == set(r) for p, r in targets.items()),
-             deadline_s, f"all replicas of {topic} are in sync")
+
+    def in_sync() -> bool:
+        now = replicas(cluster, topic)
+        return all(now[p][2] == set(r) for p, r in targets.items())
+    wait_for(in_sync, deadline_s, f"all replicas of {topic} are in sync")

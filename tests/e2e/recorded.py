@@ -34,6 +34,13 @@ def take_frame(connection: socket.socket) -> bytes:
     return take(connection, struct.unpack(">i", take(connection, 4))[0])
 
 
+def pass_on(port: int, request: bytes) -> bytes:
+    """What the server on that port of loopback answers, behind the correlation id."""
+    with socket.create_connection(("127.0.0.1", port)) as behind:
+        behind.sendall(struct.pack(">i", len(request)) + request)
+        return take_frame(behind)[4:]
+
+
 def serve_one(connection: socket.socket, answer: Answer) -> None:
     with contextlib.suppress(OSError), connection:
         while True:

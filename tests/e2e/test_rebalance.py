@@ -15,7 +15,7 @@ from lib import (BIN, DIR, Cluster, admin, case, create_topic, main, produce_all
                  wait_for)
 from load import Load
 from moves import raw, wait_until_known
-from relay import Relay
+from relay import relay
 from wire import APIS
 
 RACKS = 2  # brokers 1 and 3 are in one, 2 and 4 in the other
@@ -192,9 +192,9 @@ def a_move_that_ends_while_a_plan_is_made_adds_no_replica(cluster: Cluster) -> N
             cluster.start("broker-3")
             wait_until_known(cluster, topic, {0: [1, 3]})
         return ask()
-    with Relay(cluster.port("broker-1"), ends_before_it_is_listed) as relay:
+    with relay(cluster.port("broker-1"), ends_before_it_is_listed) as address:
         out, _ = craft("rebalance", "plan", "--format", "json", "--timeout", "60",
-                       "--bootstrap-server", relay.address)
+                       "--bootstrap-server", address)
     assert sum(b["replicasThen"] for b in json.loads(out)["brokers"]) == \
         sum(shares(cluster)[0].values()), out
 
@@ -208,11 +208,11 @@ def a_broker_that_has_not_heard_of_its_end_adds_none(cluster: Cluster) -> None:
         if key == METADATA and not old:
             old.append(ask())
         return old[0] if key == METADATA else ask()
-    with Relay(cluster.port("broker-1"), as_it_was) as relay:
-        craft("topic", "list", "--bootstrap-server", relay.address)
+    with relay(cluster.port("broker-1"), as_it_was) as address:
+        craft("topic", "list", "--bootstrap-server", address)
         cluster.resume("broker-3")
         wait_until_known(cluster, topic, {0: [1, 3]})
-        _, err = craft("broker", "drain", "2", "--wait", "--bootstrap-server", relay.address,
+        _, err = craft("broker", "drain", "2", "--wait", "--bootstrap-server", address,
                        status=FAILED, timeout=120)
     assert f"{topic}-0: INVALID_REPLICATION_FACTOR" in err, err
     assert cluster.metadata(topic).partitions[0].replicas == [1, 3]

@@ -6,7 +6,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import Cluster, admin, case, main, new_topic, unique, wait_for
+from lib import Cluster, admin, case, main, new_topic, unique, views, wait_for
 from txn import producer_of, read_to_end, write
 from wire import Connection
 
@@ -178,14 +178,9 @@ class OpenTransaction:
         for created in client.create_topics(topics).values():
             created.result(30)
         self.who = begin_transactional(cluster, self.name)
-        for broker in cluster.brokers:  # the coordinator is one of them
-            wait_for(lambda: self.are_known_to(broker), 30, f"{broker} knows the topics")
+        wait_for(lambda: all(views(cluster, self.old) + views(cluster, self.new)), 30,
+                 "every broker knows the topics")  # the coordinator is one of them
         wait_for(lambda: self.errors([self.produce({self.old: 0})]) == [[0]], 30, "a first batch")
-
-    def are_known_to(self, broker: str) -> bool:
-        known = speak(self.cluster, broker, "Metadata", 12, AllowAutoTopicCreation=False,
-                      Topics=[{"Name": self.old}, {"Name": self.new}])
-        return not any(topic["ErrorCode"] for topic in known["Topics"])
 
     def batch(self, sequence: int) -> bytes:
         builder = DefaultRecordBatchBuilder(2, 0, True, self.who["ProducerId"],
