@@ -27,18 +27,23 @@ DEPS_clang := build/.deps-check
 DEPS_fuzz := build/.deps-test
 DEPS := build/.deps-build $(DEPS_$(V))
 
+# Only `make check` sets WERROR=-Werror: a newer compiler's warnings must not stop a release.
 WARN := -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow -Wstrict-prototypes -Wswitch-enum \
-        -Wmissing-prototypes -Wpointer-arith -Wvla -Werror
+        -Wmissing-prototypes -Wpointer-arith -Wvla -Wformat-security $(WERROR)
 SANITIZE := -g -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY
-FLAGS_opt := -O2 -g
+# Debian's hardening (dpkg-buildflags with hardening=+all), and stack clash protection.
+FORTIFY := $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+FLAGS_opt := -O2 -g -fPIE -fstack-protector-strong -fstack-clash-protection $(FORTIFY)
+LINK_opt := -pie -Wl,-z,relro,-z,now
 FLAGS_asan := -O1 $(SANITIZE) -fsanitize=address,undefined
 FLAGS_clang := -O0
 FLAGS_tsan := -O1 $(SANITIZE) -fsanitize=thread
 FLAGS_fuzz := -O1 $(SANITIZE) -fsanitize=address,undefined,fuzzer-no-link
-CFLAGS := -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen $(FLAGS_$(V)) -MMD -MP
+# CPPFLAGS, CFLAGS and LDFLAGS are the user's, and come last so that they win.
+ALL_CFLAGS := $(strip -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen $(FLAGS_$(V)) -MMD -MP $(CPPFLAGS) $(CFLAGS))
 # mold links in a quarter of the time; every test is a program.
 LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
-LDFLAGS := $(FLAGS_$(V)) -pthread -Wl,--as-needed $(LINKER)
+ALL_LDFLAGS := $(strip $(FLAGS_$(V)) $(LINK_$(V)) -pthread -Wl,--as-needed $(LINKER) $(CFLAGS) $(LDFLAGS))
 LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
           -lzookeeper_mt -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
 
@@ -105,21 +110,27 @@ libs_for = $(foreach f,$(sort $(links) $(system)),$(call lib_of,$(f)))
 # ---- objects ----
 build/.deps-%: scripts/deps.sh
 	@mkdir -p build; scripts/deps.sh $* && touch $@
-# Other flags, other objects.
+# Other flags, other objects and programs.
 $(O)/flags: FORCE
-	@$(call write_if_changed,$(CC) $(CFLAGS) $(WARN))
+	@$(call write_if_changed,$(CC) $(ALL_CFLAGS) $(filter-out $(WERROR),$(WARN)))
+$(O)/link-flags: FORCE
+	@$(call write_if_changed,$(ALL_LDFLAGS))
+# An object that was built with -Werror is good without it, but not the other way round: a
+# compilation without it removes this stamp, and the next `make check` compiles everything again.
+$(O)/werror:
+	@mkdir -p $(@D); touch $@
+FLAG_FILES := $(O)/flags $(if $(WERROR),$(O)/werror)
+compile = @mkdir -p $(@D); echo "  CC  $<"; $(if $(WERROR),,rm -f $(O)/werror;) \
+          $(CCACHE) $(CC) $(1) $(ALL_CFLAGS) -c $< -o $@
 
-$(O)/obj/build/gen/%.o: build/gen/%.c $(O)/flags | $(DEPS)
-	@mkdir -p $(@D)
-	@echo "  CC  $<"; $(CCACHE) $(CC) $(CFLAGS) -DNDEBUG -Wall -Wno-missing-braces -Werror -c $< -o $@
+$(O)/obj/build/gen/%.o: build/gen/%.c $(FLAG_FILES) | $(DEPS)
+	$(call compile,-DNDEBUG -Wall -Wno-missing-braces $(WERROR))
 # Unit tests run once: what an optimizer does with Check's macros takes longer than they do.
-$(O)/obj/tests/unit/%.o: private CFLAGS += -O0
-$(O)/obj/tests/%.o: tests/%.c $(O)/flags | build/.deps-test $(DEPS) $(GEN)
-	@mkdir -p $(@D)
-	@echo "  CC  $<"; $(CCACHE) $(CC) $(CFLAGS) $(WARN) -c $< -o $@
-$(O)/obj/%.o: %.c $(O)/flags | $(DEPS) $(GEN)
-	@mkdir -p $(@D)
-	@echo "  CC  $<"; $(CCACHE) $(CC) $(CFLAGS) $(WARN) -c $< -o $@
+$(O)/obj/tests/unit/%.o: private ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE
+$(O)/obj/tests/%.o: tests/%.c $(FLAG_FILES) | build/.deps-test $(DEPS) $(GEN)
+	$(call compile,$(WARN))
+$(O)/obj/%.o: %.c $(FLAG_FILES) | $(DEPS) $(GEN)
+	$(call compile,$(WARN))
 
 # The page of the console is compiled in; ccache does not see that it has changed.
 $(O)/obj/broker/console/files.o: $(wildcard broker/console/page/*)
@@ -139,14 +150,14 @@ $(GEN_wire) $(GEN_wire:.c=.h) &: wire/generate.py $(WIRE_SCHEMAS) | build/.deps-
 all_of = $(if $(1),-Wl$(comma)--whole-archive $(1) -Wl$(comma)--no-whole-archive)
 comma := ,
 link = @mkdir -p $(@D); echo "  LD  $@"; \
-       $(CC) $(LDFLAGS) $(filter %.o,$^) $(call all_of,$(filter %/sim-net.a,$^)) -Wl,--start-group $(filter-out %/sim-net.a,$(filter %.a,$^)) -Wl,--end-group $(1) $(LDLIBS) -o $@
+       $(CC) $(ALL_LDFLAGS) $(filter %.o,$^) $(call all_of,$(filter %/sim-net.a,$^)) -Wl,--start-group $(filter-out %/sim-net.a,$(filter %.a,$^)) -Wl,--end-group $(1) $(LDLIBS) -o $@
 
 PROGRAMS := $(O)/bin/craft $(O)/bin/craft-controller $(O)/bin/craft-broker $(O)/bin/craft-dev
 $(O)/bin/craft: $(O)/obj/cli/main.o $(call libs_for,cli)
 $(O)/bin/craft-controller: $(O)/obj/controller/main.o $(call libs_for,controller)
 $(O)/bin/craft-broker: $(O)/obj/combined/main.o $(call libs_for,combined)
 $(O)/bin/craft-dev: $(O)/obj/dev/main.o $(call libs_for,dev)
-$(PROGRAMS):
+$(PROGRAMS): $(O)/link-flags
 	$(call link,)
 
 # The names of Kafka's tools, with and without .sh: craft knows itself by them.
@@ -449,10 +460,10 @@ check: ## style, layers, purity, two compilers (under 3 minutes)
 	@$(PYTHON) tests/sim/mutants.py --fit
 	@$(PYTHON) scripts/links.py
 	@$(PYTHON) scripts/lint.py
-	@$(MAKE) --no-print-directory V=opt all test-programs
+	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
 	@$(PYTHON) scripts/purity.py
 	@$(PYTHON) scripts/circles.py
-	@$(MAKE) --no-print-directory V=clang objects
+	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
 	@echo "check: ok"
 
 format: ## format every C file

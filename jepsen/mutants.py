@@ -88,8 +88,9 @@ def plant(name: str) -> str:
         os.makedirs(os.path.dirname(os.path.join(folder, source)), exist_ok=True)
         shutil.copy(os.path.join(ROOT, source), os.path.join(folder, source))
     must("patch", "-d", folder, "-p1", "--fuzz=0", "-s", "-i", patch)
-    make = make_values("CC", "CFLAGS", "LDFLAGS", "LDLIBS", "LINKED_broker", "LINKED_controller")
-    cflags = [flag for flag in shlex.split(make["CFLAGS"]) if not flag.startswith("-M")]
+    make = make_values("CC", "ALL_CFLAGS", "ALL_LDFLAGS", "LDLIBS", "LINKED_broker",
+                       "LINKED_controller")
+    cflags = [flag for flag in shlex.split(make["ALL_CFLAGS"]) if not flag.startswith("-M")]
     objects = []
     for source in (source for source in sources if source.endswith(".c")):
         objects.append(os.path.join(folder, source)[:-2] + ".o")
@@ -103,7 +104,7 @@ def plant(name: str) -> str:
         # A controller has nothing of a broker's folders: it is built as it is.
         mine = [path for path in objects if daemon == "broker" or "/broker/" not in path]
         mine = [path for path in mine if daemon == "controller" or "/controller/" not in path]
-        must(make["CC"], *shlex.split(make["LDFLAGS"]), main, *mine, "-Wl,--start-group",
+        must(make["CC"], *shlex.split(make["ALL_LDFLAGS"]), main, *mine, "-Wl,--start-group",
              *libraries, "-Wl,--end-group", *shlex.split(make["LDLIBS"]),
              "-o", os.path.join(programs, "craft-" + daemon))
     return programs

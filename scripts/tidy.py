@@ -165,7 +165,7 @@ def lonely_headers(texts):
 
 def check_headers(report, headers, make):
     """Each header compiles alone, and somebody includes it."""
-    flags = shlex.split(make["CFLAGS"])
+    flags = shlex.split(make["ALL_CFLAGS"])
     command = [make["CC"], *[f for f in flags if f not in ("-MMD", "-MP")],
                "-Wall", "-Wextra", "-Wno-unused", "-fsyntax-only", "-x", "c"]
 
@@ -203,7 +203,7 @@ def main():
     code = {path: text for path, text in texts.items() if path.endswith((".c", ".h"))}
     for path, text in code.items():
         check_c(report, path, text)
-    make = make_values("CC", "CFLAGS", "SOURCES")
+    make = make_values("CC", "ALL_CFLAGS", "SOURCES")
     check_dead(report, code, make)
     check_headers(report, lonely_headers(code), make)
     report.finish(f"{len(texts)} files")

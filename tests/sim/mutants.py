@@ -41,10 +41,11 @@ class Builder:
     """Compiles and links sim_cluster with some files changed."""
 
     def __init__(self):
-        make = make_values("CC", "CFLAGS", "LDFLAGS", "LDLIBS", "O", "SIM_LINKED_cluster")
+        make = make_values("CC", "ALL_CFLAGS", "ALL_LDFLAGS", "LDLIBS", "O", "SIM_LINKED_cluster")
         self.cc = shlex.split(make["CC"])
-        self.cflags = [flag for flag in shlex.split(make["CFLAGS"]) if not flag.startswith("-M")]
-        self.ldflags = shlex.split(make["LDFLAGS"])
+        self.cflags = [flag for flag in shlex.split(make["ALL_CFLAGS"])
+                       if not flag.startswith("-M")]
+        self.ldflags = shlex.split(make["ALL_LDFLAGS"])
         self.ldlibs = shlex.split(make["LDLIBS"])
         self.linked = make["SIM_LINKED_cluster"].split()
 
