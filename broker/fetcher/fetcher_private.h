@@ -108,6 +108,9 @@ bool fetch_partition_maybe_pause(struct fetch_partition *p);
 bool fetch_request_build(struct fetch_source *source, struct arena *arena,
                          struct wire_fetch_request *out);
 
+/* The leader epoch of the follower's last record; -1: it has no record, or no epoch. */
+int32_t fetch_last_epoch(const struct replica *r);
+
 /* fetcher_response.c: uses what the leader answered to that request. `crcs_good`: that is known.
  * The response is needed for as long as the source is `writing`. */
 void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_response *response,

@@ -29,6 +29,12 @@ static void not_forgotten(struct fetch_source *source, const uint8_t key[REPLICA
     }
 }
 
+int32_t fetch_last_epoch(const struct replica *r)
+{
+    int64_t end = r->part.log_end_offset;
+    return end > r->part.log_start_offset ? store_log_epoch_at(r->log, end - 1) : -1;
+}
+
 static void fill_position(struct fetch_partition *p,
                           struct wire_fetch_request_topics_partitions *out)
 {
@@ -39,8 +45,7 @@ static void fill_position(struct fetch_partition *p,
     out->partition = r->index;
     out->current_leader_epoch = r->part.state.leader_epoch;
     out->fetch_offset = end;
-    out->last_fetched_epoch =
-        end > r->part.log_start_offset ? store_log_epoch_at(r->log, end - 1) : -1;
+    out->last_fetched_epoch = fetch_last_epoch(r);
     out->log_start_offset = r->part.log_start_offset;
     out->partition_max_bytes = p->source->limits.partition_bytes_max;
     p->sent_offset = end;

@@ -38,10 +38,15 @@ bool fetch_response_has_good_crcs(const void *decoded)
 
 /* Walks the whole batches in `records` (the last one may be cut off by the byte limit) and checks
  * what a broken leader or wire could have done outside of their CRCs. `*len` is where the whole
- * ones end. */
+ * ones end.
+ *
+ * Leader epochs never fall in a log. They can in a response: a leader that becomes a follower
+ * truncates and rewrites the file that it is still sending. Old message formats, and the batches
+ * that compaction makes of them, have no epoch. */
 static enum err check_batches(const struct replica *r, struct slice records, size_t *len)
 {
     int64_t next = r->part.log_end_offset;
+    int32_t epoch = fetch_last_epoch(r);
     struct wire_batches it = wire_batches_of(records);
     for (;;) {
         struct wire_batch batch;
@@ -51,9 +56,11 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
             *len = records.len - it.rest.len;
             return ERR_NONE;
         }
-        if (batch.base_offset < next || batch.leader_epoch > r->part.state.leader_epoch) {
+        bool falls = batch.leader_epoch >= 0 && batch.leader_epoch < epoch;
+        if (batch.base_offset < next || falls || batch.leader_epoch > r->part.state.leader_epoch) {
             return ERR_CORRUPT_MESSAGE;
         }
+        epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
         next = wire_batch_last_offset(&batch) + 1;
     }
 }

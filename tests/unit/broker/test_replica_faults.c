@@ -5,6 +5,7 @@
 #include "broker/replica/replica_cut.h"
 #include "broker/replica/replica_txn.h"
 #include "store/snapshot.h"
+#include "tests/lib/batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 
 #define EACH_IS_FLUSHED "log.flush.interval.messages=1"
@@ -243,6 +244,45 @@ START_TEST(a_follower_takes_no_damaged_batch)
 }
 END_TEST
 
+/* The leader sends a batch of one record for each epoch, from the follower's log end on. */
+static void replicate_epochs(struct replica_fixture *f, const int32_t *epochs, int count)
+{
+    struct buf bytes = {0};
+    struct wire_fetch_response_responses_partitions response;
+    for (int i = 0; i < count; i++) {
+        struct batch_spec spec = {f->r->part.log_end_offset + i, 1, epochs[i], 1000, 1};
+        batch_put(&bytes, &spec);
+    }
+    wire_init(&wire_msg_fetch_response_responses_partitions, &response);
+    response.records = buf_slice(&bytes);
+    fixture_answer(f, &response);
+    buf_fini(&bytes);
+}
+
+/* A leader that becomes a follower truncates and rewrites a file that it is still sending. -1 is
+ * the epoch of batches that were converted from an old message format. */
+static const struct {
+    int32_t in_log[2];
+    int32_t sent[3];
+    bool accepted;
+} EPOCHS[] = {
+    {{0, 0}, {2, 1, 1}, false},  {{0, 0}, {2, -1, 1}, false}, {{1, 2}, {1, 1, 1}, false},
+    {{2, -1}, {1, 2, 2}, false}, {{1, 2}, {2, 2, 3}, true},   {{-1, -1}, {-1, 0, 1}, true},
+    {{1, 2}, {-1, -1, 2}, true},
+};
+
+START_TEST(a_follower_refuses_leader_epochs_that_fall)
+{
+    struct replica_fixture f;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate_epochs(&f, EPOCHS[_i].in_log, 2);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2);
+    replicate_epochs(&f, EPOCHS[_i].sent, 3);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), EPOCHS[_i].accepted ? 5 : 2);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(a_follower_asks_for_a_marker_again_that_it_has_no_room_for)
 {
     struct replica_fixture f;
@@ -277,6 +317,7 @@ int main(void)
     tcase_add_test(tc, a_broker_begins_when_there_are_descriptors_to_look_at_its_disk);
     tcase_add_test(tc, a_marker_waits_for_room_to_tell_readers_of_it);
     tcase_add_test(tc, a_follower_takes_no_damaged_batch);
+    tcase_add_loop_test(tc, a_follower_refuses_leader_epochs_that_fall, 0, ARRAY_LEN(EPOCHS));
     tcase_add_test(tc, a_follower_asks_for_a_marker_again_that_it_has_no_room_for);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
