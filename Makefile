@@ -460,6 +460,7 @@ check: ## style, layers, purity, two compilers (under 3 minutes)
 	@$(PYTHON) tests/sim/mutants.py --fit
 	@$(PYTHON) scripts/links.py
 	@$(PYTHON) scripts/lint.py
+	@$(PYTHON) scripts/clang_tidy.py
 	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
 	@$(PYTHON) scripts/purity.py
 	@$(PYTHON) scripts/circles.py

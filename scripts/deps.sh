@@ -23,8 +23,8 @@ test=(check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-
       python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
       patch procps mold openssl python3-kazoo libzookeeper-java krb5-kdc krb5-admin-server krb5-user
       libsasl2-modules-gssapi-mit)
-# The second compiler, the formatter, readers of Python and shell. Tests are compiled, too: check.
-check=(git ccache clang clang-format check libsubunit-dev mold flake8 mypy shellcheck)
+# The second compiler, the formatter, the linters. Tests are compiled, too: check.
+check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck)
 # The network and the disks of partition tests, and their clients.
 jepsen=(nftables iproute2 e2fsprogs util-linux librdkafka-dev)
 # The package, the empty Debian of its test, the certificates in the container image.

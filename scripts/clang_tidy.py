@@ -1,0 +1,68 @@
+#!/usr/bin/python3
+"""Runs clang-tidy (.clang-tidy) on every C file that clang_tidy_exempt.txt does not list.
+
+    scripts/clang_tidy.py            all of them
+    scripts/clang_tidy.py FILE...    only these, unless they are exempt
+
+A file is skipped if it has passed with the same checks and the same preprocessed text.
+"""
+import concurrent.futures
+import hashlib
+import json
+import os
+import shlex
+import subprocess
+import sys
+
+from tree import ROOT, Report, make_values, read, tracked
+
+EXEMPT = "scripts/clang_tidy_exempt.txt"
+PASSED = os.path.join(ROOT, "build/.clang-tidy")
+
+
+def exempt_files() -> set[str]:
+    files = set()
+    folder = ""
+    for line in (read(EXEMPT) or "").splitlines():
+        for word in line.partition("#")[0].split():
+            if word.endswith("/"):
+                folder = word
+            else:
+                files.add(folder + word)
+    return files
+
+
+def findings(path: str, flags: list[str]) -> str:
+    """What clang-tidy reports in this file; empty if nothing. Headers are checked on their own."""
+    text = subprocess.run(["clang", "-E", "-C", *flags, path], cwd=ROOT, capture_output=True).stdout
+    stamp = os.path.join(PASSED,
+                         hashlib.sha256((read(".clang-tidy") or "").encode() + text).hexdigest())
+    if os.path.exists(stamp):
+        return ""
+    run = subprocess.run(["clang-tidy", "--quiet", "--line-filter", json.dumps([{"name": path}]),
+                          path, "--", *flags], cwd=ROOT, capture_output=True, text=True)
+    if run.returncode != 0:
+        return run.stdout.strip() or run.stderr.strip()
+    open(stamp, "w").close()
+    return ""
+
+
+def main() -> None:
+    report = Report("clang-tidy")
+    exempt = exempt_files()
+    everything = tracked(".c", ".h")
+    for path in sorted(exempt - set(everything)):
+        report.error(EXEMPT, f"remove {path}, which does not exist")
+    paths = [path for path in sys.argv[1:] or everything if path not in exempt]
+    flags = shlex.split(make_values("ALL_CFLAGS", V="clang")["ALL_CFLAGS"])
+    flags = [flag for flag in flags if not flag.startswith("-M")] + ["-DCRAFT_VERIFY", "-x", "c"]
+    os.makedirs(PASSED, exist_ok=True)
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        for path, found in zip(paths, pool.map(lambda path: findings(path, flags), paths)):
+            if found:
+                report.error(path, "\n" + found)
+    report.finish(f"{len(paths)} files")
+
+
+if __name__ == "__main__":
+    main()
