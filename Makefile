@@ -270,8 +270,10 @@ objects: $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
 # tests/bench/takeover.c: a coordinator reads its log.
 # tests/bench/idempotence.c: appends with and without a producer id.
 # tests/bench/metadata/: what a large metadata image costs.
+# tests/bench/growth/: what ten times the data costs the main loop.
 METADATA_SOURCES := $(wildcard tests/bench/metadata/*.c)
-BENCH_SOURCES := $(wildcard tests/bench/*.c) $(METADATA_SOURCES)
+GROWTH_SOURCES := $(wildcard tests/bench/growth/*.c)
+BENCH_SOURCES := $(wildcard tests/bench/*.c) $(METADATA_SOURCES) $(GROWTH_SOURCES)
 $(O)/tests/load: $(O)/obj/tests/bench/load.o
 	$(call link,-lrdkafka)
 bench: ## measure a cluster on this machine; with Java and Maven Central also beside Apache Kafka
@@ -306,6 +308,13 @@ $(O)/tests/idempotence: $(O)/obj/tests/bench/idempotence.o $(TESTLIB) $(call lib
 bench-idempotence: ## what idempotence costs a broker, in instructions (needs valgrind)
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/idempotence
 	@$(PYTHON) scripts/bench/idempotence.py
+$(O)/tests/growth: $(GROWTH_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,house)
+	$(call link,-lcheck -lsubunit -lrt)
+.PHONY: bench-growth
+bench-growth: ## what ten times the data costs the main loop, in instructions (needs valgrind; ONLY="words")
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/growth
+	@$(PYTHON) scripts/bench/growth.py $(ONLY)
 $(O)/tests/metadata: $(METADATA_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,daemon)
 	$(call link,)
 bench-metadata: ## measure an image of a million partitions: replay, deltas, commits beside snapshots
