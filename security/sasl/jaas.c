@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "security/sasl/secret.h"
+
 #define MODULES "org.apache.kafka.common.security."
 
 static const struct {
@@ -19,18 +21,28 @@ static const char *const flags[] = {"required", "requisite", "sufficient", "opti
 
 /* ---- tokens ---- */
 
-enum token_kind { TOKEN_WORD, TOKEN_EQUALS, TOKEN_SEMICOLON, TOKEN_END, TOKEN_OTHER };
+enum token_kind {
+    TOKEN_WORD,
+    TOKEN_EQUALS,
+    TOKEN_SEMICOLON,
+    TOKEN_OPEN,
+    TOKEN_CLOSE,
+    TOKEN_END,
+    TOKEN_OTHER,
+};
 
 struct tokens {
     const char *at;
     const char *end;
-    const char *begin; /* of the last token */
-    struct buf word;   /* of a TOKEN_WORD */
+    const char *begin;              /* of the last token */
+    struct buf word;                /* of a TOKEN_WORD */
+    const struct jaas_source *file; /* NULL: the text of a setting */
+    size_t expanded;                /* bytes that system properties have added */
 };
 
 static bool is_word_start(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$' ||
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$' || c == '*' ||
            (uint8_t)c >= 0x80;
 }
 
@@ -47,8 +59,9 @@ static void skip_blanks(struct tokens *t)
         if ((uint8_t)*t->at <= ' ') {
             t->at++;
         } else if (left > 1 && memcmp(t->at, "//", 2) == 0) {
-            const char *line = memchr(t->at, '\n', left);
-            t->at = line == NULL ? t->end : line;
+            while (t->at < t->end && *t->at != '\n' && *t->at != '\r') {
+                t->at++;
+            }
         } else if (left > 1 && memcmp(t->at, "/*", 2) == 0) {
             const char *close = memmem(t->at + 2, left - 2, "*/", 2);
             t->at = close == NULL ? t->end : close + 2;
@@ -115,21 +128,30 @@ static enum token_kind next(struct tokens *t)
         }
         return TOKEN_WORD;
     }
-    char c = *t->at++;
-    return c == '=' ? TOKEN_EQUALS : c == ';' ? TOKEN_SEMICOLON : TOKEN_OTHER;
+    switch (*t->at++) {
+    case '=':
+        return TOKEN_EQUALS;
+    case ';':
+        return TOKEN_SEMICOLON;
+    case '{':
+        return TOKEN_OPEN;
+    case '}':
+        return TOKEN_CLOSE;
+    default:
+        return TOKEN_OTHER;
+    }
 }
 
 /* ---- the entry ---- */
 
-static bool parse_module(struct slice name, enum jaas_module *out)
+static enum jaas_module module_of(struct slice name)
 {
     for (size_t i = 0; i < ARRAY_LEN(modules); i++) {
         if (slice_eq_str(name, modules[i].name)) {
-            *out = modules[i].module;
-            return true;
+            return modules[i].module;
         }
     }
-    return false;
+    return JAAS_OTHER;
 }
 
 static bool is_flag(struct slice word)
@@ -143,25 +165,69 @@ static bool is_flag(struct slice word)
     return false;
 }
 
-static void add_option(struct arena *arena, struct jaas_entry *entry, struct jaas_option option)
+/* An array of `count` items with space for one more. */
+static void *grow(struct arena *arena, void *items, size_t count, size_t size)
 {
-    if ((entry->count & (entry->count + 1)) == 0) { /* 0, 1, 3, 7 …: full */
-        struct jaas_option *larger = ARENA_ARRAY(arena, 2 * entry->count + 1, struct jaas_option);
-        if (entry->count > 0) {
-            memcpy(larger, entry->options, entry->count * sizeof *larger);
-        }
-        entry->options = larger;
+    if ((count & (count + 1)) != 0) { /* it is full at 0, 1, 3, 7 … */
+        return items;
     }
-    entry->options[entry->count++] = option;
+    void *larger = arena_array(arena, 2 * count + 1, size);
+    return count == 0 ? larger : memcpy(larger, items, count * size);
 }
 
-/* What is wrong with the text; NULL: nothing. */
-static const char *parse(struct tokens *t, struct arena *arena, struct jaas_entry *out)
+static const char *property_of(const struct jaas_source *file, const char *name)
 {
-    if (next(t) != TOKEN_WORD) {
-        return "begins with no login module";
+    if (strcmp(name, "/") == 0) {
+        return "/";
     }
-    if (!parse_module(buf_slice(&t->word), &out->module)) {
+    return file->property == NULL ? NULL : file->property(file->arg, name);
+}
+
+/* Appends the word with each ${NAME} replaced. ${{…}} and an open ${ are text, as in Java. */
+static const char *expand(struct tokens *t, struct arena *arena, struct buf *out)
+{
+    const char *at = (const char *)buf_slice(&t->word).data;
+    const char *end = at + t->word.len;
+    for (const char *open; (open = memmem(at, (size_t)(end - at), "${", 2)) != NULL;) {
+        bool is_text = open + 2 < end && open[2] == '{';
+        const char *close = memmem(open, (size_t)(end - open), "}}", is_text ? 2 : 1);
+        if (close == NULL) {
+            break;
+        }
+        buf_put(out, at, (size_t)((is_text ? close + 2 : open) - at));
+        at = close + (is_text ? 2 : 1);
+        if (!is_text) {
+            struct slice name = slice_of(open + 2, (size_t)(close - open - 2));
+            const char *value = property_of(t->file, arena_str(arena, name));
+            if (value == NULL) {
+                return "has a value with ${NAME}, and KAFKA_OPTS has no -DNAME=…";
+            }
+            t->expanded += strlen(value);
+            if (t->expanded > JAAS_FILE_BYTES_MAX) {
+                return "is larger than 16 MiB when its ${NAME} are replaced";
+            }
+            buf_put_str(out, value);
+        }
+    }
+    buf_put(out, at, (size_t)(end - at));
+    return NULL;
+}
+
+static const char *take_value(struct tokens *t, struct arena *arena, struct slice *out)
+{
+    struct buf expanded = {0};
+    const char *problem = t->file == NULL ? NULL : expand(t, arena, &expanded);
+    *out = arena_dup(arena, buf_slice(t->file == NULL ? &t->word : &expanded));
+    secret_buf_fini(&expanded);
+    return problem;
+}
+
+/* From the class, which is the present word, to the semicolon. Returns what is wrong, or NULL. */
+static const char *parse_entry(struct tokens *t, struct arena *arena, struct jaas_entry *out)
+{
+    out->class_name = arena_dup(arena, buf_slice(&t->word));
+    out->module = module_of(out->class_name);
+    if (out->module == JAAS_OTHER && t->file == NULL) {
         return "names a login module that is not allowed; the module of PLAIN is " MODULES
                "plain.PlainLoginModule, that of SCRAM " MODULES
                "scram.ScramLoginModule, that of OAUTHBEARER " MODULES
@@ -181,26 +247,36 @@ static const char *parse(struct tokens *t, struct arena *arena, struct jaas_entr
             return "has an option without a value; put values in quotes that do not begin with a "
                    "letter";
         }
-        option.value = arena_dup(arena, buf_slice(&t->word));
-        add_option(arena, out, option);
+        const char *problem = take_value(t, arena, &option.value);
+        if (problem != NULL) {
+            return problem;
+        }
+        out->options = grow(arena, out->options, out->count, sizeof option);
+        out->options[out->count++] = option;
     }
-    if (kind != TOKEN_SEMICOLON) {
-        return kind == TOKEN_END ? "does not end with a semicolon"
-                                 : "has a character that must be in quotes";
+    if (kind == TOKEN_END || (kind == TOKEN_CLOSE && t->file != NULL)) {
+        return "does not end with a semicolon";
     }
-    return next(t) == TOKEN_END ? NULL : "has more than one login module";
+    return kind == TOKEN_SEMICOLON ? NULL : "has a character that must be in quotes";
+}
+
+static struct tokens tokens_of(struct slice text)
+{
+    const char *begin = slice_is_null(text) ? "" : (const char *)text.data;
+    return (struct tokens){.at = begin, .end = begin + text.len, .begin = begin};
 }
 
 enum err jaas_parse(struct slice text, struct arena *arena, struct jaas_entry *out, struct buf *why)
 {
-    const char *begin = slice_is_null(text) ? "" : (const char *)text.data;
-    struct tokens t = {.at = begin, .end = begin + text.len, .begin = begin};
+    struct tokens t = tokens_of(text);
+    const char *begin = t.begin;
     *out = (struct jaas_entry){0};
-    const char *problem = parse(&t, arena, out);
-    if (t.word.data != NULL) {
-        memset(t.word.data, 0, t.word.cap); /* a password may have been there */
+    const char *problem =
+        next(&t) == TOKEN_WORD ? parse_entry(&t, arena, out) : "begins with no login module";
+    if (problem == NULL && next(&t) != TOKEN_END) {
+        problem = "has more than one login module";
     }
-    buf_fini(&t.word);
+    secret_buf_fini(&t.word);
     if (problem != NULL) {
         buf_printf(why, "%s (at character %td)", problem, t.begin - begin + 1);
         return ERR_CONFIG;
@@ -224,4 +300,100 @@ struct slice jaas_option_of(const struct jaas_entry *entry, const char *prefix, 
 struct slice jaas_option(const struct jaas_entry *entry, const char *name)
 {
     return jaas_option_of(entry, name, slice_str(""));
+}
+
+/* ---- files ---- */
+
+/* Lines that end in [from, to), by LF, CRLF or CR. */
+static int count_lines(const char *from, const char *to)
+{
+    int count = 0;
+    for (const char *c = from; c < to; c++) {
+        count += *c == '\n' || (*c == '\r' && (c + 1 == to || c[1] != '\n'));
+    }
+    return count;
+}
+
+static const struct jaas_section *find_section(const struct jaas_file *file, struct slice name)
+{
+    for (size_t i = 0; i < file->count; i++) {
+        if (slice_eq(file->sections[i].name, name)) {
+            return &file->sections[i];
+        }
+    }
+    return NULL;
+}
+
+/* From behind the name to the semicolon. Returns what is wrong, or NULL. */
+static const char *parse_section(struct tokens *t, struct arena *arena, struct jaas_section *out)
+{
+    if (next(t) != TOKEN_OPEN) {
+        return "has no `{` behind its name";
+    }
+    enum token_kind kind;
+    while ((kind = next(t)) == TOKEN_WORD) {
+        out->entries = grow(arena, out->entries, out->count, sizeof *out->entries);
+        const char *problem = parse_entry(t, arena, &out->entries[out->count++]);
+        if (problem != NULL) {
+            return problem;
+        }
+    }
+    if (kind == TOKEN_OTHER) {
+        return "has a character that begins no login module; comments are // and /* */";
+    }
+    return kind == TOKEN_CLOSE && next(t) == TOKEN_SEMICOLON ? NULL : "does not end with `};`";
+}
+
+static const char *parse_sections(struct tokens *t, struct arena *arena, struct jaas_file *out)
+{
+    const char *counted = t->begin;
+    int line = 1;
+    for (enum token_kind kind; (kind = next(t)) != TOKEN_END;) {
+        if (kind != TOKEN_WORD) {
+            return "must begin with its name, as `KafkaServer {`; comments are // and /* */";
+        }
+        if (find_section(out, buf_slice(&t->word)) != NULL) {
+            return "has the name of an earlier one";
+        }
+        if (out->count == JAAS_SECTIONS_MAX) {
+            return "is one too many: a file may have 1000";
+        }
+        line += count_lines(counted, t->begin);
+        counted = t->begin;
+        out->sections = grow(arena, out->sections, out->count, sizeof *out->sections);
+        struct jaas_section *section = &out->sections[out->count++];
+        *section = (struct jaas_section){arena_dup(arena, buf_slice(&t->word)), line, NULL, 0};
+        const char *problem = parse_section(t, arena, section);
+        if (problem != NULL) {
+            return problem;
+        }
+    }
+    return NULL;
+}
+
+enum err jaas_file_parse(const struct jaas_source *source, struct arena *arena,
+                         struct jaas_file *out, struct buf *why)
+{
+    *out = (struct jaas_file){0};
+    if (source->text.len > JAAS_FILE_BYTES_MAX) {
+        buf_printf(why, "%s: a JAAS file may have 16 MiB", source->name);
+        return ERR_CONFIG;
+    }
+    struct tokens t = tokens_of(source->text);
+    const char *begin = t.begin;
+    t.file = source;
+    const char *problem = parse_sections(&t, arena, out);
+    secret_buf_fini(&t.word);
+    if (problem != NULL) {
+        buf_printf(why, "%s:%d: a JAAS section %s", source->name, 1 + count_lines(begin, t.begin),
+                   problem);
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
+const struct jaas_section *jaas_file_section(const struct jaas_file *file, const char *name)
+{
+    const struct jaas_section *section = find_section(file, slice_str(name));
+    return section == NULL || section->count == 0 ? NULL : section;
 }

@@ -5,7 +5,15 @@
  *
  * One entry: a class, a flag, options, a semicolon. What is not a plain word stands in quotes. Only
  * the modules of the mechanisms that are here may be named: any other class would be code that
- * somebody else chose (CVE-2023-25194). */
+ * somebody else chose (CVE-2023-25194).
+ *
+ * A JAAS file has named sections, each with any number of such entries:
+ *
+ *     KafkaServer { ENTRY; ENTRY; };
+ *     Client { ENTRY; };
+ *
+ * Other programs may share the file, so it may name any class: the reader of a section decides.
+ * daemon/jvm_options.h finds and reads the file. */
 #ifndef SECURITY_JAAS_H
 #define SECURITY_JAAS_H
 
@@ -13,7 +21,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 
-enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS };
+enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS, JAAS_OTHER };
 
 struct jaas_option {
     struct slice name;
@@ -21,7 +29,8 @@ struct jaas_option {
 };
 
 struct jaas_entry {
-    enum jaas_module module;
+    enum jaas_module module;     /* JAAS_OTHER only in a file */
+    struct slice class_name;     /* as it was written */
     struct jaas_option *options; /* of equal names only the last one counts */
     size_t count;
 };
@@ -36,5 +45,41 @@ struct slice jaas_option(const struct jaas_entry *entry, const char *name);
 
 /* The value of `<prefix><name>`: user_alice. */
 struct slice jaas_option_of(const struct jaas_entry *entry, const char *prefix, struct slice name);
+
+/* ---- files ---- */
+
+enum {
+    JAAS_FILE_BYTES_MAX = 16 << 20, /* some 200,000 users of PLAIN; also after expansion */
+    JAAS_SECTIONS_MAX = 1000,       /* a node needs one for each listener */
+};
+
+struct jaas_section {
+    struct slice name;
+    int line; /* of the name, from 1 */
+    struct jaas_entry *entries;
+    size_t count;
+};
+
+struct jaas_file {
+    struct jaas_section *sections;
+    size_t count;
+};
+
+struct jaas_source {
+    const char *name; /* of the file, for messages */
+    struct slice text;
+    /* Java replaces ${NAME} in a value by the system property. Returns NULL for one that is not
+     * set, which is an error. May itself be NULL: none is set. */
+    const char *(*property)(void *arg, const char *name);
+    void *arg;
+};
+
+/* Parses a file into the arena. Errors: ERR_CONFIG; `why` has "FILE:LINE: " and the cause, without
+ * any value. */
+enum err jaas_file_parse(const struct jaas_source *source, struct arena *arena,
+                         struct jaas_file *out, struct buf *why) MUST_USE;
+
+/* The section of exactly that name. NULL if there is none or, as in Java, if it is empty. */
+const struct jaas_section *jaas_file_section(const struct jaas_file *file, const char *name);
 
 #endif

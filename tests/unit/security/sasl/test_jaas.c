@@ -98,5 +98,91 @@ START_TEST(only_known_modules_may_be_named)
 }
 END_TEST
 
+/* ---- files ---- */
+
+static const char *property(void *arg, const char *name)
+{
+    return strcmp(name, "secrets") == 0 ? arg : NULL;
+}
+
+static void expect_file_refused(const char *text, const char *why)
+{
+    struct arena arena = {0};
+    struct jaas_file file;
+    struct buf said = {0};
+    struct jaas_source source = {.name = "j.conf", .text = slice_str(text)};
+    ck_assert_int_eq(jaas_file_parse(&source, &arena, &file, &said), ERR_CONFIG);
+    unit_says(&said, why);
+    ck_assert_ptr_null(memmem(said.data, said.len, "hunter2", 7));
+    arena_fini(&arena);
+    buf_fini(&said);
+}
+
+START_TEST(a_wrong_file_is_refused_with_its_line)
+{
+    expect_file_refused("# users\nA {};", "j.conf:1: a JAAS section must begin with its name");
+    expect_file_refused("A {\n# users\n};", "j.conf:2: a JAAS section has a character that begins");
+    expect_file_refused(PLAIN " required;", "j.conf:1: a JAAS section has no `{`");
+    expect_file_refused("A {\r\n M required a=hunter2\r\n};",
+                        ":3: a JAAS section does not end with a");
+    expect_file_refused("A {\r M required;\r}\rB {};",
+                        "j.conf:4: a JAAS section does not end with `};`");
+    expect_file_refused("A { M required;", "does not end with `};`");
+    expect_file_refused("A {};\nA {};", "j.conf:2: a JAAS section has the name of an earlier one");
+    expect_file_refused("A { M required a=\"${hunter2}\"; };", "KAFKA_OPTS has no -DNAME");
+}
+END_TEST
+
+START_TEST(a_file_has_limits)
+{
+    struct buf text = {0};
+    for (int i = 0; i <= JAAS_SECTIONS_MAX; i++) {
+        buf_printf(&text, "S%d {};\n", i);
+    }
+    buf_put_u8(&text, 0);
+    expect_file_refused((const char *)text.data, "j.conf:1001: a JAAS section is one too many");
+    buf_reset(&text);
+    memset(buf_extend(&text, JAAS_FILE_BYTES_MAX + 1), ' ', JAAS_FILE_BYTES_MAX + 1);
+    buf_put_u8(&text, 0);
+    expect_file_refused((const char *)text.data, "may have 16 MiB");
+    buf_fini(&text);
+}
+END_TEST
+
+START_TEST(a_file_has_sections_of_several_modules)
+{
+    static const char text[] =
+        "/* nodes */\nKafkaServer {\n"
+        "  " PLAIN " required user_a=\"x\"; // first\r"
+        "  com.sun.security.auth.module.Krb5LoginModule optional useKeyTab=true principal=*\n"
+        "    keyTab=\"${secrets}${/}k\" a=\"${{b}} ${c\";\n"
+        "};\n"
+        "Empty {};\n"
+        "in-side.KafkaServer{org.apache.zookeeper.server.auth.DigestLoginModule required;};";
+    struct arena arena = {0};
+    struct jaas_file file;
+    struct buf why = {0};
+    struct jaas_source source = {"j.conf", slice_str(text), property, "/run"};
+    ck_assert_int_eq(jaas_file_parse(&source, &arena, &file, &why), ERR_NONE);
+    const struct jaas_section *server = jaas_file_section(&file, "KafkaServer");
+    ck_assert_uint_eq(server->count, 2);
+    ck_assert_int_eq(server->line, 2);
+    ck_assert_int_eq(server->entries[0].module, JAAS_PLAIN);
+    ck_assert(slice_eq_str(jaas_option(&server->entries[0], "user_a"), "x"));
+    ck_assert(slice_eq_str(jaas_option(&server->entries[1], "keyTab"), "/run/k"));
+    ck_assert(slice_eq_str(jaas_option(&server->entries[1], "a"), "${{b}} ${c"));
+    const struct jaas_section *other = jaas_file_section(&file, "in-side.KafkaServer");
+    ck_assert_int_eq(other->line, 8);
+    ck_assert_int_eq(other->entries[0].module, JAAS_OTHER);
+    ck_assert(slice_eq_str(other->entries[0].class_name,
+                           "org.apache.zookeeper.server.auth.DigestLoginModule"));
+    ck_assert_ptr_null(jaas_file_section(&file, "Empty"));
+    ck_assert_ptr_null(jaas_file_section(&file, "kafkaserver"));
+    arena_fini(&arena);
+}
+END_TEST
+
 UNIT_MAIN("jaas", words_quotes_and_comments_are_javas, many_options_are_kept,
-          what_is_wrong_is_said_without_values, only_known_modules_may_be_named)
+          what_is_wrong_is_said_without_values, only_known_modules_may_be_named,
+          a_wrong_file_is_refused_with_its_line, a_file_has_limits,
+          a_file_has_sections_of_several_modules)
