@@ -17,7 +17,9 @@
 enum log_level { LOG_TRACE, LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR };
 
 struct log {
-    enum log_level level; /* lines below it are dropped before they are formatted */
+    /* Lines below it are dropped before they are formatted. It may change while other threads log;
+     * above LOG_ERROR nothing is logged. */
+    _Atomic enum log_level level;
     /* Called with the whole line without time and newline, e.g. "INFO  raft: became leader …". */
     void (*write)(void *arg, enum log_level level, const char *line);
     void *arg;

@@ -71,7 +71,7 @@ static enum err read_config(const char *path, struct settings *settings, struct 
     return e;
 }
 
-static bool parse_level(const char *text, enum log_level *out)
+static bool parse_level(const char *text, _Atomic enum log_level *out)
 {
     static const char *const names[] = {[LOG_TRACE] = "trace",
                                         [LOG_DEBUG] = "debug",
