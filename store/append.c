@@ -179,6 +179,7 @@ static enum err make_ready(struct store_log *log, const struct incoming *in, int
         TRY(log_roll(log, is_near(log, in) ? log->end : in->first_offset, now_ms));
     }
     struct segment *seg = log_active(log);
+    seg->written_ms = now_ms;
     TRY(index_maybe_write(&seg->offsets, (uint32_t)log->config.index_bytes_max));
     return index_maybe_write(&seg->times, (uint32_t)log->config.index_bytes_max);
 }

@@ -18,7 +18,7 @@ static enum err describe(struct store_log *log, uint32_t i, const struct clean_w
                     log_segment_end(log, i) > wishes->cleaned_to;
     if (is_dirty && wishes->min_lag_ms > 0) {
         TRY(segment_load(log, seg));
-        out->newest_ms = seg->max_timestamp >= 0 ? seg->max_timestamp : seg->created_ms;
+        out->newest_ms = segment_newest_ms(seg);
     }
     if (is_dirty && wishes->max_lag_ms < INT64_MAX) {
         TRY(segment_first_timestamp(seg, &out->first_ms));
@@ -193,6 +193,7 @@ static struct segment new_segment(struct store_log *log, const struct clean_outp
     seg.size = out->seg.size;
     seg.file_size = out->seg.size;
     seg.created_ms = out->modified_ms;
+    seg.written_ms = out->modified_ms;
     seg.has_txn_index = out->aborted.len > 0;
     log->size += seg.size;
     return seg;

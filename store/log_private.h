@@ -29,13 +29,15 @@ struct segment {
     struct index times;
     int64_t first_timestamp; /* what segment.ms counts from; −1: none */
     int64_t created_ms;
+    int64_t written_ms; /* of the last append; the file's modification time after a start */
     /* Known when `loaded`; −1: no batch has a timestamp. */
     int64_t max_timestamp;
     int64_t max_timestamp_offset;
     int64_t last_time; /* of the time index */
     bool loaded;
     bool index_synced;
-    bool cut_synced; /* that room was taken away */
+    bool cut_synced;    /* that room was taken away */
+    bool future_logged; /* retention has warned of a timestamp in the future */
     bool has_txn_index;
     bool txn_index_synced;
 };
@@ -116,6 +118,12 @@ enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms) MUS
 static inline int64_t batch_newest(const struct store_batch *batch)
 {
     return batch->record_count == 0 ? -1 : batch->max_timestamp;
+}
+
+/* What the age of a loaded segment counts from: its largest timestamp, or else its last write. */
+static inline int64_t segment_newest_ms(const struct segment *seg)
+{
+    return seg->max_timestamp >= 0 ? seg->max_timestamp : seg->written_ms;
 }
 
 /* Enters a batch at `position` into the indexes, one at most every `interval_bytes`; the segment is

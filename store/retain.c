@@ -128,8 +128,15 @@ static enum err is_expired(struct store_log *log, struct segment *seg,
         return ERR_NONE;
     }
     TRY(segment_load(log, seg));
-    int64_t newest = seg->max_timestamp >= 0 ? seg->max_timestamp : seg->created_ms;
+    int64_t newest = segment_newest_ms(seg);
     *out = r->now_ms - newest > r->ms;
+    if (seg->max_timestamp > r->now_ms && !seg->future_logged) {
+        seg->future_logged = true;
+        log_warn(log->log, "store",
+                 "a timestamp in the future keeps this segment and all later ones from expiring",
+                 "dir=%s segment=%" PRId64 " offset=%" PRId64 " timestamp=%" PRId64, log->dir,
+                 seg->base, seg->max_timestamp_offset, seg->max_timestamp);
+    }
     return ERR_NONE;
 }
 

@@ -48,6 +48,7 @@ enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms)
     seg->loaded = true;
     seg->index_synced = false;
     seg->created_ms = now_ms;
+    seg->written_ms = now_ms;
     log->dir_version++;
     return ERR_NONE;
 }

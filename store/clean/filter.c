@@ -21,6 +21,15 @@ static bool is_over(const struct clean_filter *filter, const struct wire_batch *
     return has_horizon(batch) && filter->now_ms >= batch->base_timestamp;
 }
 
+/* A retention too long to be added gets no horizon, so a shorter one can still set it later. */
+static int64_t new_horizon(const struct clean_filter *filter)
+{
+    int64_t horizon_ms;
+    return __builtin_add_overflow(filter->now_ms, filter->delete_retention_ms, &horizon_ms)
+               ? -1
+               : horizon_ms;
+}
+
 /* ---- looking up keys, some at a time ---- */
 
 enum { WINDOW = 32 };
@@ -52,7 +61,7 @@ static void keep(const struct clean_filter *filter, struct verdict *v, const str
     v->keeps[record->index] = 1;
     v->kept++;
     if (record->deletes && is_clean && v->horizon_ms < 0) {
-        v->horizon_ms = filter->now_ms + filter->delete_retention_ms;
+        v->horizon_ms = new_horizon(filter);
     }
 }
 
@@ -110,7 +119,7 @@ static enum err judge_marker(const struct clean_filter *filter, const struct wir
     v->kept = goes ? 0 : batch->record_count;
     memset(v->keeps, !goes, (size_t)batch->record_count);
     if (!had_data && v->horizon_ms < 0) {
-        v->horizon_ms = filter->now_ms + filter->delete_retention_ms;
+        v->horizon_ms = new_horizon(filter);
     }
     return ERR_NONE;
 }

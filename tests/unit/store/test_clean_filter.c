@@ -25,6 +25,7 @@ struct world {
     int64_t now_ms;
     struct buf index; /* offsets of the markers that still need an entry in the .txnindex */
     size_t map_bytes;
+    bool keeps_for_ever;
 };
 
 struct batch {
@@ -132,7 +133,8 @@ static int64_t clean(struct world *w, int64_t from, int64_t to)
                                   .producers_count = w->producers_count,
                                   .high_watermark = w->high_watermark,
                                   .now_ms = w->now_ms,
-                                  .delete_retention_ms = RETENTION_MS};
+                                  .delete_retention_ms =
+                                      w->keeps_for_ever ? INT64_MAX : RETENTION_MS};
     struct wire_batches it = wire_batches_of(buf_slice(&w->log));
     struct buf log = {0};
     struct arena arena = {0};
@@ -504,9 +506,26 @@ START_TEST(records_that_are_none_are_an_error)
 }
 END_TEST
 
+START_TEST(the_longest_retention_keeps_tombstones_and_markers)
+{
+    struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99, .keeps_for_ever = true};
+    struct buf before = {0};
+    put(&w, (struct batch){0, 0, 0, 0, "a="});
+    put_marker(&w, 1, WIRE_CONTROL_COMMIT);
+    buf_put_slice(&before, buf_slice(&w.log));
+    clean(&w, 0, 2);
+    w.now_ms += RETENTION_MS;
+    clean(&w, 2, 2);
+    ck_assert(slice_eq(buf_slice(&w.log), buf_slice(&before)));
+    buf_fini(&before);
+    finish(&w);
+}
+END_TEST
+
 UNIT_MAIN("clean_filter", the_example_of_apache_kafka, the_bytes_of_apache_kafka,
           records_without_key_go, compressed_batches_stay_compressed,
           the_last_batch_of_a_producer_stays_empty, the_marker_with_a_producers_epoch_stays,
           the_end_of_what_is_replicated_stays, one_producer_aborts_and_commits,
           a_markers_key_is_no_key, a_round_ends_where_the_map_is_full,
-          a_deletion_counts_from_when_what_it_deletes_is_gone, records_that_are_none_are_an_error)
+          a_deletion_counts_from_when_what_it_deletes_is_gone, records_that_are_none_are_an_error,
+          the_longest_retention_keeps_tombstones_and_markers)
