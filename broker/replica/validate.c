@@ -63,8 +63,6 @@ static enum err check_header(const struct wire_batch *batch, struct replica_refu
 /* ---- records ---- */
 
 static const char no_key[] = "a compacted topic takes no record without key";
-static const char no_time[] =
-    "a timestamp is not within message.timestamp.before.max.ms and message.timestamp.after.max.ms";
 
 /* A record that does not say when it was made has -1, and may. */
 static bool is_out_of_range(const struct replica_config *config, int64_t timestamp, int64_t now_ms)
@@ -74,15 +72,15 @@ static bool is_out_of_range(const struct replica_config *config, int64_t timesta
             (timestamp > now_ms && timestamp - now_ms > config->timestamp_after_max_ms));
 }
 
-/* What is wrong with the record, or NULL. */
-static const char *fault_of(const struct replica_config *config, const struct wire_record *record,
-                            int64_t now_ms)
+/* ERR_NONE, or what is wrong with the record. */
+static enum err fault_of(const struct replica_config *config, const struct wire_record *record,
+                         int64_t now_ms)
 {
     if (config->compact && slice_is_null(record->key)) {
-        return no_key;
+        return ERR_INVALID_RECORD;
     }
     bool bad_time = !config->log_append_time && is_out_of_range(config, record->timestamp, now_ms);
-    return bad_time ? no_time : NULL;
+    return bad_time ? ERR_INVALID_TIMESTAMP : ERR_NONE;
 }
 
 /* A look at the records of one batch. */
@@ -95,29 +93,50 @@ struct look {
     int64_t newest; /* result: the largest timestamp */
 };
 
-/* Names the records that the topic does not take (KIP-467). ERR_NONE: there are none. */
+/* The value beside the range shows at once when a producer sends seconds or microseconds. */
+static const char *describe_time(const struct look *look, int64_t timestamp)
+{
+    const struct replica_config *config = &look->r->config;
+    int64_t after_ms = min_i64(config->timestamp_after_max_ms, INT64_MAX - look->now_ms);
+    return arena_printf(look->why->arena,
+                        "timestamp %" PRId64 " is out of the range [%" PRId64 ", %" PRId64
+                        "] that message.timestamp.before.max.ms and "
+                        "message.timestamp.after.max.ms allow",
+                        timestamp, look->now_ms - config->timestamp_before_max_ms,
+                        look->now_ms + after_ms);
+}
+
+static const char *describe_fault(const struct look *look, enum err fault,
+                                  const struct wire_record *record)
+{
+    return fault == ERR_INVALID_TIMESTAMP ? describe_time(look, record->timestamp) : no_key;
+}
+
+/* Names the records that the topic does not take (KIP-467). ERR_NONE: there are none. The error of
+ * the batch is that of its first bad timestamp, if it has one. */
 static enum err find_faults(const struct look *look, struct slice plain)
 {
     struct replica_refusal *why = look->why;
     size_t count = (size_t)look->batch->record_count;
     struct wire_records records = wire_records_of(look->batch, plain);
     struct wire_record record;
+    enum err result = ERR_NONE;
     why->records = ARENA_ARRAY(why->arena, count, struct replica_bad_record);
     for (size_t i = 0; i < count; i++) {
         bool got;
         TRY(wire_record_next(&records, &record, &got));
-        const char *fault = fault_of(&look->r->config, &record, look->now_ms);
-        if (fault != NULL) {
-            bool told = why->records_count >= SENTENCES_MAX;
-            why->records[why->records_count++] =
-                (struct replica_bad_record){.index = (int32_t)i, .why = told ? NULL : fault};
-            why->message = why->message == no_time ? no_time : fault;
+        enum err fault = fault_of(&look->r->config, &record, look->now_ms);
+        if (fault == ERR_NONE) {
+            continue;
+        }
+        bool told = why->records_count >= SENTENCES_MAX;
+        why->records[why->records_count++] = (struct replica_bad_record){
+            .index = (int32_t)i, .why = told ? NULL : describe_fault(look, fault, &record)};
+        if (fault != result && result != ERR_INVALID_TIMESTAMP) {
+            result = fail(why, fault, describe_fault(look, fault, &record));
         }
     }
-    if (why->records_count == 0) {
-        return ERR_NONE;
-    }
-    return why->message == no_time ? ERR_INVALID_TIMESTAMP : ERR_INVALID_RECORD;
+    return result;
 }
 
 /* Few batches get here, so these are decompressed once more. */
@@ -169,10 +188,13 @@ static enum err look_at_records(struct look *look)
     if (wire_batch_compression(batch) == WIRE_COMPRESSION_NONE || must_open(look->r, batch)) {
         return judge_records(look);
     }
-    bool good =
-        config->log_append_time || (!is_out_of_range(config, batch->base_timestamp, look->now_ms) &&
-                                    !is_out_of_range(config, batch->max_timestamp, look->now_ms));
-    return good ? ERR_NONE : fail(look->why, ERR_INVALID_TIMESTAMP, no_time);
+    int64_t timestamp = is_out_of_range(config, batch->base_timestamp, look->now_ms)
+                            ? batch->base_timestamp
+                            : batch->max_timestamp;
+    if (!config->log_append_time && is_out_of_range(config, timestamp, look->now_ms)) {
+        return fail(look->why, ERR_INVALID_TIMESTAMP, describe_time(look, timestamp));
+    }
+    return ERR_NONE;
 }
 
 enum err broker_validate_client_batch(const struct replica *r, struct replica_append *append,

@@ -63,7 +63,7 @@ static enum err check(const struct replica *r, struct slice records, int64_t now
         .batches = buf_slice(&copy), .facts = &facts, .refusal.arena = &arena};
     enum err e = broker_validate_client_batch(r, &append, now_ms, batch);
     ck_assert_int_eq(broker_validate_client_batch(r, &informed, now_ms, &other), e);
-    ck_assert_ptr_eq(informed.refusal.message, append.refusal.message);
+    ck_assert_pstr_eq(informed.refusal.message, append.refusal.message);
     ck_assert_int_eq(informed.refusal.records_count, append.refusal.records_count);
     ck_assert(records.len == 0 || memcmp(copy.data, records.data, records.len) == 0);
     *why = append.refusal;
@@ -599,6 +599,33 @@ START_TEST(refused_records_are_named)
 }
 END_TEST
 
+START_TEST(a_refused_timestamp_is_named_with_the_range)
+{
+    for (int opened = 0; opened < 2; opened++) {
+        struct replica r = replica_with(plain);
+        r.config.timestamp_before_max_ms = 5000;
+        r.config.check_compressed = opened;
+        struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+        options.compression = WIRE_COMPRESSION_LZ4;
+        struct buf bytes = batch_with(options, NOW_MS * INT64_C(1000));
+        struct arena arena = {0};
+        struct wire_batch batch;
+        struct replica_refusal why = {.arena = &arena};
+        ck_assert_int_eq(check(&r, buf_slice(&bytes), NOW_MS, &batch, &why), ERR_INVALID_TIMESTAMP);
+        ck_assert_ptr_nonnull(strstr(why.message, "1700000000000"));
+        ck_assert_ptr_nonnull(strstr(why.message, "[1699995000, 1700001000]"));
+        ck_assert_int_eq(why.records_count, opened ? 3 : 0);
+        ck_assert(!opened || strcmp(why.records[2].why, why.message) == 0);
+        r.config.timestamp_after_max_ms = INT64_MAX;
+        ck_assert_int_eq(check(&r, buf_slice(&bytes), NOW_MS * INT64_C(2000), &batch, &why),
+                         ERR_INVALID_TIMESTAMP);
+        ck_assert_ptr_nonnull(strstr(why.message, ", 9223372036854775807]"));
+        arena_fini(&arena);
+        buf_fini(&bytes);
+    }
+}
+END_TEST
+
 UNIT_MAIN("validate", a_plain_batch_is_taken, no_records_are_refused, damaged_bytes_are_refused,
           old_formats_are_refused, two_batches_are_one_too_many, size_is_limited,
           what_only_brokers_write_is_refused, transactions_need_a_producer, counts_must_agree,
@@ -609,4 +636,5 @@ UNIT_MAIN("validate", a_plain_batch_is_taken, no_records_are_refused, damaged_by
           the_producer_s_codec_is_kept, what_unfolds_too_large_is_refused,
           records_that_nobody_can_read_are_refused, a_broken_block_is_not_written_anew,
           linked_blocks_of_lz4_are_refused, the_header_gets_the_largest_timestamp,
-          a_header_without_timestamp_is_not_trusted, refused_records_are_named)
+          a_header_without_timestamp_is_not_trusted, refused_records_are_named,
+          a_refused_timestamp_is_named_with_the_range)
