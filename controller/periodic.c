@@ -171,7 +171,8 @@ void controller_periodic_fence(struct periodic *p, int32_t broker_id, enum metad
 void controller_periodic_init(struct periodic *p, const struct settings *settings)
 {
     bool balances = settings_bool(settings, "auto.leader.rebalance.enable");
-    int64_t balance_s = settings_long(settings, "leader.imbalance.check.interval.seconds");
+    int64_t balance_s = min_i64(settings_long(settings, "leader.imbalance.check.interval.seconds"),
+                                INT64_MAX / 1000);
     task_init(p, &p->balance,
               (struct periodic_task){.interval_ms = balances ? balance_s * 1000 : 0,
                                      .event = METADATA_EVENT_LEADER_BALANCE,

@@ -34,11 +34,12 @@ static enum err check(const struct token_request *r, const struct decide_input *
                                                                    : ERR_UNSUPPORTED_VERSION;
 }
 
-/* A period asked for, within what the settings allow. */
-static int64_t period(const struct decide_input *in, int64_t wanted_ms, const char *setting)
+/* The end of a period that was asked for, within what the settings allow. */
+static int64_t period_end(const struct decide_input *in, int64_t now_ms, int64_t wanted_ms,
+                          const char *setting)
 {
-    int64_t allowed_ms = settings_long(in->settings, setting);
-    return wanted_ms > 0 ? min_i64(wanted_ms, allowed_ms) : allowed_ms;
+    int64_t allowed_ms = min_i64(settings_long(in->settings, setting), INT64_MAX - now_ms);
+    return now_ms + (wanted_ms > 0 ? min_i64(wanted_ms, allowed_ms) : allowed_ms);
 }
 
 /* ---- a new one ---- */
@@ -101,9 +102,9 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
     }
     token.issue_timestamp_ms = r.now_ms;
     token.max_timestamp_ms =
-        r.now_ms + period(in, request->max_lifetime_ms, "delegation.token.max.lifetime.ms");
+        period_end(in, r.now_ms, request->max_lifetime_ms, "delegation.token.max.lifetime.ms");
     token.expiration_timestamp_ms = min_i64(
-        token.max_timestamp_ms, r.now_ms + period(in, 0, "delegation.token.expiry.time.ms"));
+        token.max_timestamp_ms, period_end(in, r.now_ms, 0, "delegation.token.expiry.time.ms"));
     token.token_id = decide_text(in->arena, "%s", uuid_text(decide_new_id(in->prng)).text);
     decision_add(out, METADATA_RECORD_DELEGATION_TOKEN)->delegation_token = token;
     answer_created(in, &token, r.secret, response);
@@ -170,8 +171,9 @@ void controller_decide_renew_token(struct rpc *rpc, const struct decide_input *i
         e = ERR_DELEGATION_TOKEN_EXPIRED;
     }
     if (e == ERR_NONE) {
-        int64_t more_ms = period(in, request->renew_period_ms, "delegation.token.expiry.time.ms");
-        response->expiry_timestamp_ms = min_i64(token->max_ms, r.now_ms + more_ms);
+        int64_t end_ms =
+            period_end(in, r.now_ms, request->renew_period_ms, "delegation.token.expiry.time.ms");
+        response->expiry_timestamp_ms = min_i64(token->max_ms, end_ms);
         add_with_expiry(token, response->expiry_timestamp_ms, out);
     }
     response->error_code = err_wire(e);

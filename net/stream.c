@@ -144,8 +144,8 @@ void streams_close_all(struct net_loop *loop)
  * when it fires, so that traffic costs no timer operation. */
 static void watch(struct stream *s, int64_t timeout_ms)
 {
-    int64_t due_ms = net_now_ms(s->loop) + timeout_ms;
-    if (timeout_ms > 0 && (!net_timer_is_set(&s->timer) || net_timer_due_ms(&s->timer) > due_ms)) {
+    if (timeout_ms > 0 && (!net_timer_is_set(&s->timer) ||
+                           net_timer_due_ms(&s->timer) - net_now_ms(s->loop) > timeout_ms)) {
         net_timer_set(&s->timer, timeout_ms);
     }
 }
@@ -207,7 +207,7 @@ static void on_timer(void *arg)
         return;
     }
     if (limits->idle_ms > 0) {
-        watch(s, s->active_ms + limits->idle_ms - now_ms);
+        watch(s, limits->idle_ms - (now_ms - s->active_ms));
     }
     if (stalled) {
         watch(s, s->stall_ms + limits->stall_timeout_ms - now_ms);

@@ -142,7 +142,7 @@ void broker_cleaner_configure(struct broker *broker)
                                  rate >= (double)INT64_MAX ? INT64_MAX : max_i64(1, (int64_t)rate));
         int64_t backoff_ms = settings_long(broker->settings, "log.cleaner.backoff.ms");
         if (!net_timer_is_set(&cleaner->timer) ||
-            net_timer_due_ms(&cleaner->timer) > net_now_ms(broker->loop) + backoff_ms) {
+            net_timer_due_ms(&cleaner->timer) - net_now_ms(broker->loop) > backoff_ms) {
             look_later(cleaner);
         }
     }

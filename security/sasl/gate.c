@@ -117,7 +117,7 @@ static int64_t begin_session(struct sasl_gate *gate, const struct sasl_identity 
     }
     gate->ends = left_ms != INT64_MAX;
     gate->begun_ms = now.now_ms;
-    gate->ends_ms = gate->ends ? now.now_ms + left_ms : 0;
+    gate->ends_ms = gate->ends ? now.now_ms + min_i64(left_ms, INT64_MAX - now.now_ms) : 0;
     return gate->ends ? left_ms : 0;
 }
 

@@ -1,6 +1,7 @@
 /* What retention.ms and retention.bytes delete of a hosted partition, and what they leave. */
 #include <stdio.h>
 
+#include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_trim.h"
 #include "broker/replica/retention.h"
 #include "tests/unit/broker/test_replica_fixture.h"
@@ -123,5 +124,18 @@ START_TEST(the_broker_looks_again_and_again)
 }
 END_TEST
 
+START_TEST(a_very_long_flush_interval_does_not_postpone_an_earlier_flush)
+{
+    struct replica_fixture f;
+    follow(&f, NULL);
+    replica_flush_soon(f.r, 0);
+    int64_t due_ms = net_timer_due_ms(&f.r->flush_timer);
+    replica_flush_soon(f.r, INT64_MAX - 1);
+    ck_assert_int_eq(net_timer_due_ms(&f.r->flush_timer), due_ms);
+    fixture_stop(&f);
+}
+END_TEST
+
 UNIT_MAIN("retention", what_is_too_old_goes, what_is_too_much_goes, what_is_not_committed_stays,
-          compacted_topics_keep_their_keys, the_broker_looks_again_and_again)
+          compacted_topics_keep_their_keys, the_broker_looks_again_and_again,
+          a_very_long_flush_interval_does_not_postpone_an_earlier_flush)

@@ -262,6 +262,29 @@ START_TEST(who_has_no_name_has_no_token)
 }
 END_TEST
 
+START_TEST(tokens_with_the_longest_lifetime_have_not_expired)
+{
+    struct fixture f;
+    int16_t code;
+    set_up(&f);
+    set(&f, "delegation.token.secret.key=" SECRET);
+    set(&f, "delegation.token.max.lifetime.ms=9223372036854775807");
+    set(&f, "delegation.token.expiry.time.ms=9223372036854775807");
+    set(&f, "leader.imbalance.check.interval.seconds=9223372036854775807");
+    start(&f);
+    WAIT_FOR(&f, controller_server_is_active(f.server));
+    struct wire_create_delegation_token_request request = {.max_lifetime_ms = -1};
+    const struct wire_create_delegation_token_response *token =
+        ask_as(&f, "alice", WIRE_API_CREATE_DELEGATION_TOKEN, &request);
+    ck_assert_int_eq(token->error_code, 0);
+    ck_assert_int_eq(token->max_timestamp_ms, INT64_MAX);
+    ck_assert_int_eq(token->expiry_timestamp_ms, INT64_MAX);
+    ck_assert_int_gt(renew(&f, "alice", token->hmac, &code), token->issue_timestamp_ms);
+    ck_assert_int_eq(code, 0);
+    tear_down(&f);
+}
+END_TEST
+
 UNIT_MAIN("users", what_is_no_credential_is_refused, users_are_described_and_survive_a_restart,
           they_log_in_at_controllers, tokens_are_made_renewed_and_ended,
-          who_has_no_name_has_no_token)
+          who_has_no_name_has_no_token, tokens_with_the_longest_lifetime_have_not_expired)

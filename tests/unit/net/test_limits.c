@@ -147,7 +147,9 @@ START_TEST(frame_not_finished_in_time_closes)
 {
     struct fix f;
     struct net_server_options so = {.frame_timeout_ms = 50};
-    fix_init(&f, &so, NULL);
+    /* The longest idle time must not displace an earlier limit. */
+    struct net_listener_options lo = {.idle_ms = INT64_MAX};
+    fix_init(&f, &so, &lo);
     int fd = fix_connect(&f);
     struct buf out = {0};
     fix_put_find(&out, 1, "k");

@@ -255,8 +255,19 @@ START_TEST(a_session_is_no_longer_than_what_proved_it)
 }
 END_TEST
 
+START_TEST(a_session_of_nearly_the_longest_time_has_not_ended)
+{
+    struct fixture f;
+    begin(&f, INT64_MAX - 1);
+    ck_assert_int_eq(log_in(&f).lifetime_ms, INT64_MAX - 1);
+    ck_assert_int_eq(ask(&f, WIRE_API_PRODUCE), SASL_WAY_ON);
+    end(&f);
+}
+END_TEST
+
 UNIT_MAIN("gate", versions_may_be_asked_for_once, nothing_else_is_served_before_the_login,
           other_mechanisms_are_refused, before_the_users_are_known_nobody_is_judged,
           a_wrong_password_shuts_the_gate, old_clients_send_bare_tokens,
           a_login_for_ever_is_not_repeated, a_session_ends_unless_it_is_renewed,
-          a_new_login_keeps_principal_and_mechanism, a_session_is_no_longer_than_what_proved_it)
+          a_new_login_keeps_principal_and_mechanism, a_session_is_no_longer_than_what_proved_it,
+          a_session_of_nearly_the_longest_time_has_not_ended)
