@@ -11,10 +11,14 @@
 # The jars come from Maven Central (by mvn, once for each release) and stay in
 # $KAFKA_TOOL_CACHE (~/.cache/craft-kafka). Exit status 77: Java or Maven is not there, or the jars
 # cannot be had. Debian: apt-get install default-jre-headless maven
+#
+# Releases 2.x run on Java 8: that of $JAVA8_HOME, of the system, or conda-forge's, which micromamba
+# installs beside the jars.
 set -euo pipefail
 release=${KAFKA_RELEASE:-4.4.0}
 cache=${KAFKA_TOOL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/craft-kafka}
 home=$cache/$release${KAFKA_ARTIFACT:+-$KAFKA_ARTIFACT}
+java=java
 
 # Name, then the classes that it has been in one release or another.
 tools="
@@ -42,7 +46,7 @@ kafka-producer-perf-test     org.apache.kafka.tools.ProducerPerformance
 kafka-reassign-partitions    org.apache.kafka.tools.reassign.ReassignPartitionsCommand
 kafka-replica-verification   org.apache.kafka.tools.ReplicaVerificationTool
 kafka-storage                org.apache.kafka.tools.StorageTool kafka.tools.StorageTool
-kafka-topics                 org.apache.kafka.tools.TopicCommand
+kafka-topics                 org.apache.kafka.tools.TopicCommand kafka.admin.TopicCommand
 kafka-transactions           org.apache.kafka.tools.TransactionsCommand
 kafka-verifiable-consumer    org.apache.kafka.tools.VerifiableConsumer
 kafka-verifiable-producer    org.apache.kafka.tools.VerifiableProducer
@@ -53,8 +57,31 @@ fail() {
     exit "$1"
 }
 
+# ZooKeeper's client 3.4 cannot connect on Java 14 and later.
+find_java8() {
+    local dir
+    for dir in "${JAVA8_HOME:-}" /usr/lib/jvm/java-8-* "$cache/java8"; do
+        java=$dir/bin/java
+        [ -n "$dir" ] && [ -x "$java" ] && return
+    done
+    command -v micromamba > /dev/null ||
+        fail 77 "Apache Kafka $release needs Java 8: set JAVA8_HOME, or install micromamba"
+    mkdir -p "$cache"
+    micromamba create -q -y -p "$cache/java8" -c conda-forge openjdk=8 > "$cache/java8.log" 2>&1 ||
+        fail 77 "conda-forge did not give Java 8; see $cache/java8.log"
+}
+
+artifacts() {
+    case $release in
+        2.[0-3].*) echo kafka_2.12 kafka-tools kafka-streams ;;
+        2.[4-7].*) echo kafka_2.13 kafka-tools kafka-streams ;;
+        *) echo kafka_2.13 kafka-tools kafka-shell kafka-streams ;;
+    esac
+}
+
 # The list of jars is complete when "whole" is there.
 fetch() {
+    [[ $release != 2.* ]] || find_java8
     [ -e "$home/whole" ] && return
     command -v java > /dev/null || fail 77 "there is no java; apt-get install default-jre-headless"
     command -v mvn > /dev/null || fail 77 "there is no mvn; apt-get install maven"
@@ -67,10 +94,11 @@ fetch() {
         echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
         echo "<groupId>craft</groupId><artifactId>kafka-tools</artifactId><version>1</version>"
         echo "<dependencies>"
-        for artifact in ${KAFKA_ARTIFACT:-kafka_2.13 kafka-tools kafka-shell kafka-streams}; do
+        for artifact in ${KAFKA_ARTIFACT:-$(artifacts)}; do
             dependency org.apache.kafka "$artifact" "$release"
         done
         case $release in
+            2.*) dependency org.slf4j slf4j-log4j12 1.7.30 ;;
             3.*) dependency org.slf4j slf4j-reload4j 1.7.36 ;;
             *) dependency org.apache.logging.log4j log4j-slf4j-impl 2.24.3 ;;
         esac
@@ -114,8 +142,9 @@ class_of() {
 }
 
 run() {
-    command -v java > /dev/null || fail 77 "there is no java; apt-get install default-jre-headless"
-    exec java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.awt.headless=true \
+    command -v "$java" > /dev/null ||
+        fail 77 "there is no java; apt-get install default-jre-headless"
+    exec "$java" -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.awt.headless=true \
         "-Dlog4j.configuration=file:$home/log4j.properties" \
         "-Dlog4j2.configurationFile=$home/log4j2.properties" -cp "$home/jars/*" "$@"
 }
