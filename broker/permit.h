@@ -6,19 +6,27 @@
 #include "broker/broker.h"
 #include "security/acl/guard.h"
 
-static inline bool broker_permits(const struct broker *broker, const struct net_request *req,
-                                  const struct acl_question *question, bool told)
+/* For that principal, at the address of the request's client. */
+static inline bool broker_permits_as(const struct broker *broker, const struct net_request *req,
+                                     struct slice principal, const struct acl_question *question,
+                                     bool told)
 {
     if (broker->guard == NULL || broker->guard->authorizer == NULL) {
         return true;
     }
     struct acl_request asks = {
         .api = req->header.api_key,
-        .client = {slice_str(net_conn_principal(req->conn)),
-                   slice_str(net_conn_peer_host(req->conn))},
+        .client = {principal, slice_str(net_conn_peer_host(req->conn))},
         .image = broker->image,
     };
     return acl_guard_may(broker->guard, &asks, question, told);
+}
+
+static inline bool broker_permits(const struct broker *broker, const struct net_request *req,
+                                  const struct acl_question *question, bool told)
+{
+    return broker->guard == NULL || broker->guard->authorizer == NULL ||
+           broker_permits_as(broker, req, slice_str(net_conn_principal(req->conn)), question, told);
 }
 
 static inline bool broker_permits_topic(const struct broker *broker, const struct net_request *req,

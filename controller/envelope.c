@@ -85,6 +85,7 @@ static bool may_enter(struct rpc *inner)
     asks.body = (void *)(uintptr_t)inner->body;
     asks.client.principal = metadata_principal_name(inner->origin.principal);
     asks.client.host = slice_is_null(inner->origin.host) ? slice_str("") : inner->origin.host;
+    asks.by_token = inner->by_token;
     enum acl_verdict verdict = acl_guard_enter(&inner->door->guard, &asks, &inner->pass, &answer);
     if (verdict == ACL_HANDLE) {
         return true;

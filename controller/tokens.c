@@ -18,7 +18,7 @@ static struct token_request read_request(const struct rpc *rpc)
     const struct settings *settings = rpc->server->options.settings;
     return (struct token_request){.requester = rpc->origin.principal,
                                   .by_token = rpc->by_token,
-                                  .secret = settings_str(settings, "delegation.token.secret.key"),
+                                  .secret = token_secret(settings),
                                   .now_ms = net_wall_ms(rpc->server->options.loop)};
 }
 
@@ -34,7 +34,7 @@ static enum err check(const struct token_request *r, const struct decide_input *
                                                                    : ERR_UNSUPPORTED_VERSION;
 }
 
-/* The end of a period that was asked for, within what the settings allow. */
+/* The end of a requested period, within what the setting allows, which may be INT64_MAX. */
 static int64_t period_end(const struct decide_input *in, int64_t now_ms, int64_t wanted_ms,
                           const char *setting)
 {
@@ -44,15 +44,31 @@ static int64_t period_end(const struct decide_input *in, int64_t now_ms, int64_t
 
 /* ---- a new one ---- */
 
+/* With "User:" in front, a name must fit into a string of a metadata record. */
+enum { USER_NAME_MAX = INT16_MAX - (sizeof "User:" - 1) };
+
+/* Only users own and renew tokens. A broker of Apache Kafka ignores the owner's type when a client
+ * authenticates, so a token of Group:admin would stand for User:admin there. */
+static enum err read_user(struct slice type, struct slice name, struct arena *arena,
+                          struct slice *out)
+{
+    if (!slice_eq_str(type, "User")) {
+        return ERR_INVALID_PRINCIPAL_TYPE;
+    }
+    if (name.len > USER_NAME_MAX || (name.len > 0 && memchr(name.data, '\0', name.len) != NULL)) {
+        return ERR_INVALID_REQUEST;
+    }
+    *out = decide_text(arena, "User:%.*s", SLICE_ARG(name));
+    return ERR_NONE;
+}
+
 static enum err read_renewers(const struct wire_create_delegation_token_request *request,
                               struct arena *arena, struct metadata_texts *out)
 {
     struct slice *items = ARENA_ARRAY(arena, (size_t)request->renewers_count, struct slice);
     for (int32_t i = 0; i < request->renewers_count; i++) {
-        if (!slice_eq_str(request->renewers[i].principal_type, "User")) {
-            return ERR_INVALID_PRINCIPAL_TYPE;
-        }
-        items[i] = decide_text(arena, "User:%.*s", SLICE_ARG(request->renewers[i].principal_name));
+        TRY(read_user(request->renewers[i].principal_type, request->renewers[i].principal_name,
+                      arena, &items[i]));
     }
     *out = (struct metadata_texts){items, (size_t)request->renewers_count};
     return ERR_NONE;
@@ -88,6 +104,10 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
     struct wire_create_delegation_token_response *response =
         wire_new(wire_response(WIRE_API_CREATE_DELEGATION_TOKEN), in->arena);
     enum err e = check(&r, in);
+    if (e == ERR_NONE && request->owner_principal_name.len > 0) { /* needs.c has authorized it */
+        e = read_user(request->owner_principal_type, request->owner_principal_name, in->arena,
+                      &token.owner);
+    }
     if (e == ERR_NONE) {
         e = read_renewers(request, in->arena, &token.renewers);
     }
@@ -95,10 +115,6 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
     response->error_code = err_wire(e);
     if (e != ERR_NONE) {
         return;
-    }
-    if (request->owner_principal_name.len > 0) {
-        token.owner = decide_text(in->arena, "%.*s:%.*s", SLICE_ARG(request->owner_principal_type),
-                                  SLICE_ARG(request->owner_principal_name));
     }
     token.issue_timestamp_ms = r.now_ms;
     token.max_timestamp_ms =

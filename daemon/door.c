@@ -92,6 +92,7 @@ static void add_names(struct acl_request *asks, const struct net_request *req)
 {
     asks->client = (struct acl_client){slice_str(net_conn_principal(req->conn)),
                                        slice_str(net_conn_peer_host(req->conn))};
+    asks->by_token = net_conn_by_token(req->conn);
 }
 
 struct acl_request daemon_door_asks(const struct daemon_door *door, const struct net_request *req)

@@ -99,7 +99,7 @@ static bool token(void *arg, enum sasl_mechanism mechanism, struct slice id, str
     struct daemon_logins *logins = l->all;
     const struct metadata_image *image = image_of(l);
     const struct metadata_token *found = image == NULL ? NULL : metadata_token(image, id);
-    const char *secret = settings_str(logins->options.settings, "delegation.token.secret.key");
+    const char *secret = token_secret(logins->options.settings);
     if (found == NULL || secret == NULL) {
         return false;
     }

@@ -120,8 +120,8 @@ const struct setting settings_server_rows[] = {
     ACTS("delegation.token.max.lifetime.ms", LONG, "604800000", "1..", READ_ONLY, NULL,
          "How long a delegation token can be renewed."),
     ACTS("delegation.token.secret.key", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-         "Makes delegation tokens, the same on all nodes; not set: there are none. Another one "
-         "ends all that were made."),
+         "Makes delegation tokens, the same on all nodes; unset or empty: there are none. Another "
+         "one ends all that were made."),
     KNOWN("delete.records.purgatory.purge.interval.requests", INT, "1", NULL, READ_ONLY, NULL),
     ACTS("delete.topic.enable", BOOLEAN, "true", NULL, READ_ONLY, NULL, "Topics may be deleted."),
     KNOWN("early.start.listeners", STRING, NULL, NULL, READ_ONLY, NULL),

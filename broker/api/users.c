@@ -1,6 +1,7 @@
 /* Users of SCRAM and delegation tokens: read here, changed by the controller. */
 #include "broker/api/api.h"
 #include "broker/link/forward.h"
+#include "broker/permit.h"
 #include "metadata/describe_users.h"
 #include "security/security.h"
 #include "security/sasl/token.h"
@@ -66,6 +67,29 @@ static bool is_wanted(const struct wire_describe_delegation_token_request *reque
     return request->owners_count < 0;
 }
 
+/* The response has each token's password. The requester and the renewers of a token for another
+ * owner see it only while the requester may create such a token: the metadata may hold tokens that
+ * nobody authorized, and their authors must not learn the passwords that a new secret gives them.
+ */
+static bool may_describe(const struct broker *broker, const struct net_request *req,
+                         const struct metadata_token *token)
+{
+    struct slice client = slice_str(net_conn_principal(req->conn));
+    struct acl_question create = {METADATA_OPERATION_CREATE_TOKENS, METADATA_RESOURCE_USER,
+                                  token->owner};
+    struct acl_question by_id = {METADATA_OPERATION_DESCRIBE, METADATA_RESOURCE_DELEGATION_TOKEN,
+                                 token->id};
+    struct acl_question by_owner = {METADATA_OPERATION_DESCRIBE_TOKENS, METADATA_RESOURCE_USER,
+                                    token->owner};
+    if (is_of(token, client) &&
+        (slice_eq(token->owner, client) || slice_eq(token->owner, token->requester) ||
+         broker_permits_as(broker, req, token->requester, &create, false))) {
+        return true;
+    }
+    return broker_permits(broker, req, &by_id, false) ||
+           broker_permits(broker, req, &by_owner, false);
+}
+
 /* From version 3 on answers tell who asked for a token that is somebody else's (KIP-373). */
 enum { REQUESTER_VERSION = 3 };
 
@@ -97,10 +121,10 @@ static void describe(struct net_request *req, const struct metadata_token *token
 void broker_api_describe_delegation_token(void *arg, struct net_request *req)
 {
     const struct broker *broker = arg;
-    const char *secret = settings_str(broker->settings, "delegation.token.secret.key");
+    const char *secret = token_secret(broker->settings);
     if (!may_have_tokens(req->conn) || secret == NULL) {
-        refuse(req, secret == NULL ? ERR_DELEGATION_TOKEN_AUTH_DISABLED
-                                   : ERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+        refuse(req, may_have_tokens(req->conn) ? ERR_DELEGATION_TOKEN_AUTH_DISABLED
+                                               : ERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
         return;
     }
     struct wire_describe_delegation_token_response response;
@@ -110,7 +134,7 @@ void broker_api_describe_delegation_token(void *arg, struct net_request *req)
     struct metadata_iter it = metadata_tokens(broker->image);
     const struct metadata_token *token;
     while ((token = metadata_token_next(&it)) != NULL) {
-        if (is_wanted(req->body, token, &req->arena)) {
+        if (is_wanted(req->body, token, &req->arena) && may_describe(broker, req, token)) {
             describe(req, token, secret, &response.tokens[response.tokens_count++]);
         }
     }

@@ -1,6 +1,7 @@
 /* When a row of the table counts; see cases.h. */
 #include "security/acl/cases.h"
 
+#include "security/security.h"
 #include "wire/messages.h"
 
 /* Not every case looks at both. */
@@ -155,9 +156,22 @@ CASE(all_topics, "for all topics")
 
 /* ---- delegation tokens ---- */
 
+struct slice acl_token_owner(const struct acl_request *r)
+{
+    const struct wire_create_delegation_token_request *request = r->body;
+    if (request->owner_principal_name.len == 0) {
+        return r->client.principal;
+    }
+    return slice_str(arena_printf(r->arena, "%.*s:%.*s", SLICE_ARG(request->owner_principal_type),
+                                  SLICE_ARG(request->owner_principal_name)));
+}
+
+/* A client that can have no token at all gets DELEGATION_TOKEN_REQUEST_NOT_ALLOWED from the
+ * handler, whatever the ACLs say. */
 CASE(for_another, "for another owner")
 {
-    return true;
+    return !r->by_token && !slice_eq_str(r->client.principal, SECURITY_ANONYMOUS) &&
+           !slice_eq(acl_token_owner(r), r->client.principal);
 }
 
 CASE(tokens_of_others,

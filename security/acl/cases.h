@@ -26,4 +26,7 @@ extern const struct acl_case acl_case_found_by_expression;
 extern const struct acl_case acl_case_members_have_topics;
 extern const struct acl_case acl_case_all_topics;
 
+/* The owner of the token that a CreateDelegationToken requests, as ACLs name it: "User:alice". */
+struct slice acl_token_owner(const struct acl_request *r);
+
 #endif

@@ -219,6 +219,9 @@ static bool is_whole_met(struct entering *e)
     if (need->names == NULL) {
         return acl_is_met(e->guard, e->r, need, SLICE_NULL);
     }
+    if (need->type == METADATA_RESOURCE_USER) {
+        return acl_is_met(e->guard, e->r, need, acl_token_owner(e->r));
+    }
     int32_t count = 1;
     const struct slice *names = wire_field_at(request, e->r->body, need->names);
     if (wire_field_is_list(request, need->names)) {

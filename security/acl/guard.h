@@ -41,6 +41,7 @@ struct acl_request {
     void *body;          /* decoded; what is denied is taken out of it */
     struct arena *arena; /* lives until the answer */
     struct acl_client client;
+    bool by_token; /* the client authenticated with a delegation token */
     const struct metadata_image *image;
 };
 

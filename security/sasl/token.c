@@ -3,7 +3,19 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "metadata/settings.h"
 #include "security/sasl/secret.h"
+
+const char *token_secret(const struct settings *settings)
+{
+    const char *secret = settings_str(settings, "delegation.token.secret.key");
+    for (const char *at = secret; at != NULL && *at != '\0'; at++) {
+        if ((unsigned char)*at > ' ') { /* Kafka trims spaces and control characters */
+            return secret;
+        }
+    }
+    return NULL;
+}
 
 void token_hmac(struct slice secret, struct slice id, struct scram_key *out)
 {

@@ -5,6 +5,11 @@
 
 #include "security/sasl/scram.h"
 
+struct settings;
+
+/* `delegation.token.secret.key`. NULL if it is unset or blank: tokens are disabled. */
+const char *token_secret(const struct settings *settings);
+
 /* HMAC-SHA512 of the id. */
 void token_hmac(struct slice secret, struct slice id, struct scram_key *out);
 

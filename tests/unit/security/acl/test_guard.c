@@ -180,6 +180,9 @@ static bool ask(struct fixture *f, int16_t version)
     if (need->when == &acl_case_replica_fetches) {
         ((struct wire_fetch_request *)f->r.body)->replica_id = 1;
     }
+    if (need->when == &acl_case_for_another) {
+        *(struct slice *)wire_field_at(m, f->r.body, "OwnerPrincipalType") = slice_str("User");
+    }
     if (need->api == WIRE_API_PRODUCE) {
         ((struct wire_produce_request *)f->r.body)->acks = 1;
     }
@@ -362,7 +365,9 @@ static void check_allowed(struct fixture *f)
     struct acl_pass *pass;
     const void *answer;
     int8_t type = f->need->type == ACL_OF_SETTINGS ? METADATA_RESOURCE_TOPIC : f->need->type;
-    const char *name = type == METADATA_RESOURCE_CLUSTER ? METADATA_CLUSTER_NAME : HIDDEN;
+    const char *name = type == METADATA_RESOURCE_CLUSTER ? METADATA_CLUSTER_NAME
+                       : type == METADATA_RESOURCE_USER  ? "User:" HIDDEN
+                                                         : HIDDEN;
     size_t count;
     const struct acl_need *needs = acl_needs_of(f->need->api, &count);
     allow_operation(f, f->need->operation, type, name);

@@ -1,0 +1,270 @@
+"""One node, broker and controller, with an authorizer and with SASL on all of its listeners.
+
+    with Guarded("name", users=["alice"]) as node:
+        node.allow("alice", ("READ", "TOPIC", "t"))
+        node.broker("alice").call("Metadata", 12, Topics=None)
+
+`admin` and `node` are super users; every other user starts without any right. The settings are
+ones that Apache Kafka reads too, so a subclass can run that instead.
+"""
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import os
+import shutil
+import socket
+import subprocess
+from collections.abc import Iterable
+from typing import Any
+
+from lib import BIN, DIR, FATAL_LINES, free_port_base, wait_for
+from wire import APIS, Connection, Reader, decode_struct, request
+
+CLUSTER_ID = "Z3VhcmRlZC1vbmUtbm9kZQ"
+MODULES = "org.apache.kafka.common.security"
+SECRET = "delegation.token.secret.key"
+ALLOW, DENY = 3, 2
+LITERAL = 3
+OPERATIONS = {name: code for code, name in enumerate(
+    "ALL READ WRITE CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS "
+    "IDEMPOTENT_WRITE CREATE_TOKENS DESCRIBE_TOKENS".split(), 2)}
+RESOURCES = {name: code for code, name in enumerate(
+    "TOPIC GROUP CLUSTER TRANSACTIONAL_ID DELEGATION_TOKEN USER".split(), 2)}
+
+Acl = tuple[str, str, str]  # operation, resource type, resource name
+Body = dict[str, Any]
+
+
+def password_of(user: str) -> str:
+    return f"{user}-password"
+
+
+class Session(Connection):
+    """A connection that has authenticated with PLAIN."""
+
+    def __init__(self, port: int, user: str) -> None:
+        super().__init__("127.0.0.1", port, 60)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        assert self.call("SaslHandshake", 1, Mechanism="PLAIN")["ErrorCode"] == 0
+        response = self.call("SaslAuthenticate", 2,
+                             AuthBytes=f"\0{user}\0{password_of(user)}".encode())
+        assert response["ErrorCode"] == 0, response
+
+
+class Forwarded:
+    """Sends a user's requests to the controller as a broker does: inside an Envelope."""
+
+    def __init__(self, broker: Session, user: str, by_token: bool = False) -> None:
+        self.broker = broker
+        name = user.encode()
+        self.principal = b"\0\0\5User" + bytes([len(name) + 1]) + name + bytes([by_token, 0])
+
+    def call(self, api: str, version: int, **fields: Any) -> Body:
+        envelope = self.broker.call(
+            "Envelope", 0, RequestData=request(api, version, **fields)[4:],
+            RequestPrincipal=self.principal, ClientHostAddress=socket.inet_aton("127.0.0.1"))
+        if envelope["ErrorCode"] != 0:
+            return {"EnvelopeErrorCode": envelope["ErrorCode"]}
+        response = APIS[api].response
+        reader = Reader(envelope["ResponseData"])
+        reader.take(5 if version >= response.flexible else 4)
+        body: Body = decode_struct(reader, response, version)
+        return body
+
+
+class Guarded:
+    """Runs inside a `with` block. `settings` replace the defaults; None removes one."""
+
+    def __init__(self, name: str, users: Iterable[str] = (),
+                 settings: dict[str, Any] | None = None) -> None:
+        self.dir = os.path.join(DIR, name)
+        self.data = os.path.join(self.dir, "data")
+        self.properties = os.path.join(self.dir, "node.properties")
+        self.log = os.path.join(self.dir, "node.log")
+        base = free_port_base(1, 1)
+        self.port, self.controller_port = base + 1, base + 1001
+        self.nodes_port, self.http_port = base + 2001, base + 3001
+        self.process: subprocess.Popen[bytes] | None = None
+        self.sessions: dict[tuple[int, str], Session] = {}
+        self.settings = {**self.default_settings(["admin", *users]), **(settings or {})}
+
+    def default_settings(self, users: list[str]) -> dict[str, Any]:
+        def plain(names: list[str]) -> str:
+            known = " ".join(f'user_{name}="{password_of(name)}"' for name in names)
+            return (f'{MODULES}.plain.PlainLoginModule required username="node" '
+                    f'password="{password_of("node")}" {known};')
+        return {
+            "process.roles": "broker,controller", "node.id": 1, "log.dirs": self.data,
+            "controller.quorum.voters": f"1@127.0.0.1:{self.controller_port}",
+            "listeners": f"CLIENT://127.0.0.1:{self.port},NODES://127.0.0.1:{self.nodes_port},"
+                         f"CONTROLLER://127.0.0.1:{self.controller_port}",
+            "listener.security.protocol.map":
+                "CLIENT:SASL_PLAINTEXT,NODES:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "NODES",
+            "sasl.enabled.mechanisms": "PLAIN",
+            "sasl.mechanism.controller.protocol": "PLAIN",
+            "sasl.mechanism.inter.broker.protocol": "PLAIN",
+            "listener.name.client.sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
+            "listener.name.client.scram-sha-256.sasl.jaas.config":
+                f"{MODULES}.scram.ScramLoginModule required;",
+            "listener.name.client.plain.sasl.jaas.config": plain(users),
+            "listener.name.nodes.plain.sasl.jaas.config": plain(["node", *users]),
+            "listener.name.controller.plain.sasl.jaas.config": plain(["node", *users]),
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:admin;User:node", SECRET: "only-nodes-know-it",
+            "group.initial.rebalance.delay.ms": 0,
+            "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1,
+            "transaction.state.log.num.partitions": 1,
+            "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+        }
+
+    # ---- the process ----
+
+    def format_command(self) -> list[str]:
+        return [f"{BIN}/craft", "format", "--config", self.properties, "--cluster-id", CLUSTER_ID]
+
+    def start_command(self) -> list[str]:
+        return [f"{BIN}/craft-broker", "--config", self.properties]
+
+    def write_properties(self) -> None:
+        with open(self.properties, "w", encoding="utf-8") as file:
+            file.writelines(f"{name}={value}\n" for name, value in self.settings.items()
+                            if value is not None)
+
+    def log_text(self) -> str:
+        with open(self.log, encoding="utf-8", errors="replace") as log:
+            return log.read()
+
+    def start(self) -> None:
+        self.write_properties()
+        with open(self.log, "ab") as log:
+            process = subprocess.Popen(self.start_command(), stdout=log, stderr=log,
+                                       stdin=subprocess.DEVNULL)
+        self.process = process
+
+        def serves() -> bool:
+            assert process.poll() is None, self.log_text()[-2000:]
+            self.disconnect()
+            return bool(self.broker("admin").call("Metadata", 12, Topics=[])["Brokers"])
+        wait_for(serves, 240, "the node serves")
+
+    def disconnect(self) -> None:
+        for session in self.sessions.values():
+            session.socket.close()
+        self.sessions.clear()
+
+    def stop(self) -> None:
+        self.disconnect()
+        process, self.process = self.process, None
+        if process is not None:
+            process.terminate()
+            try:
+                process.wait(90)
+            finally:
+                process.kill()
+
+    def restart(self, settings: dict[str, Any]) -> None:
+        self.stop()
+        self.settings.update(settings)
+        self.start()
+
+    def __enter__(self) -> Guarded:
+        shutil.rmtree(self.dir, ignore_errors=True)
+        os.makedirs(self.dir)
+        self.write_properties()
+        run = subprocess.run(self.format_command(), capture_output=True, text=True, timeout=240)
+        assert run.returncode == 0, run.stdout + run.stderr
+        try:
+            self.start()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+        fatal = [line for line in self.log_text().splitlines() if FATAL_LINES.search(line)]
+        assert not fatal, f"{self.log}: {fatal[0]}"
+
+    # ---- its clients ----
+
+    def session(self, port: int, user: str) -> Session:
+        if (port, user) not in self.sessions:
+            self.sessions[port, user] = Session(port, user)
+        return self.sessions[port, user]
+
+    def broker(self, user: str) -> Session:
+        return self.session(self.port, user)
+
+    def controller(self, user: str) -> Session:
+        return self.session(self.controller_port, user)
+
+    def forwarded(self, user: str, by_token: bool = False) -> Forwarded:
+        return Forwarded(self.controller("node"), user, by_token)
+
+    def scram(self, user: str, password: str, is_token: bool = False) -> Connection | None:
+        """A connection that has authenticated with SCRAM-SHA-256; None if that is refused."""
+        connection = Connection("127.0.0.1", self.port, 60)
+        connection.call("SaslHandshake", 1, Mechanism="SCRAM-SHA-256")
+        first = f"n={user},r=nonce" + (",tokenauth=true" if is_token else "")
+        response = connection.call("SaslAuthenticate", 2, AuthBytes=f"n,,{first}".encode())
+        if response["ErrorCode"] == 0:
+            challenge = response["AuthBytes"].decode()
+            fields = dict(field.split("=", 1) for field in challenge.split(","))
+            salted = hashlib.pbkdf2_hmac("sha256", password.encode(),
+                                         base64.b64decode(fields["s"]), int(fields["i"]))
+            key = hmac.digest(salted, b"Client Key", "sha256")
+            final = f"c=biws,r={fields['r']}"
+            signature = hmac.digest(hashlib.sha256(key).digest(),
+                                    f"{first},{challenge},{final}".encode(), "sha256")
+            proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
+            response = connection.call("SaslAuthenticate", 2,
+                                       AuthBytes=f"{final},p={proof}".encode())
+        if response["ErrorCode"] == 0:
+            return connection
+        connection.socket.close()
+        return None
+
+    # ---- what the super user sets up ----
+
+    def add_acls(self, acls: list[tuple[str, Acl]], permission: int = ALLOW) -> None:
+        """Returns when the broker knows all of them."""
+        def count() -> int:
+            found = self.broker("admin").call(
+                "DescribeAcls", 3, ResourceTypeFilter=1, ResourceNameFilter=None,
+                PatternTypeFilter=1, PrincipalFilter=None, HostFilter=None, Operation=1,
+                PermissionType=1)
+            return sum(len(resource["Acls"]) for resource in found["Resources"])
+        before = count()
+        response = self.broker("admin").call("CreateAcls", 3, Creations=[
+            {"ResourceType": RESOURCES[kind], "ResourceName": name, "ResourcePatternType": LITERAL,
+             "Principal": f"User:{user}", "Host": "*", "Operation": OPERATIONS[operation],
+             "PermissionType": permission} for user, (operation, kind, name) in acls])
+        assert all(result["ErrorCode"] == 0 for result in response["Results"]), response
+        wait_for(lambda: count() == before + len(acls), 60, "the broker knows the ACLs")
+
+    def allow(self, user: str, *acls: Acl) -> None:
+        self.add_acls([(user, acl) for acl in acls])
+
+    def deny(self, user: str, *acls: Acl) -> None:
+        self.add_acls([(user, acl) for acl in acls], DENY)
+
+    def topics(self) -> dict[str, Body]:
+        found = self.broker("admin").call("Metadata", 12, Topics=None)["Topics"]
+        return {topic["Name"]: topic for topic in found}
+
+    def create_topic(self, name: str) -> bytes:
+        """Returns its id, when its one partition is served."""
+        topic = self.broker("admin").call("CreateTopics", 7, timeoutMs=60000, Topics=[
+            {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1}])["Topics"][0]
+        assert topic["ErrorCode"] == 0, topic
+        wait_for(lambda: self.end_offset(name) >= 0, 60, f"{name} is served")
+        return bytes(topic["TopicId"])
+
+    def end_offset(self, topic: str) -> int:
+        """Of partition 0; -1 while it is not served."""
+        response = self.broker("admin").call("ListOffsets", 7, ReplicaId=-1, Topics=[
+            {"Name": topic, "Partitions": [{"PartitionIndex": 0, "Timestamp": -1}]}])
+        return int(response["Topics"][0]["Partitions"][0]["Offset"])
