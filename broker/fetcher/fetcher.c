@@ -134,6 +134,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
         /* What is wrong with it is wrong with the next one, too. */
         if (e == ERR_NONE) {
             apply(source, response, source->requests - 1, raw);
+            want_source(source); /* for partitions that joined while it could not be hurried */
         }
         return;
     }
