@@ -187,6 +187,11 @@ class Load:
         try:
             wait_for(lambda: acked.keys() <= self.reader.seen.keys(), READ_DEADLINE_S,
                      "the group has read every acknowledged record")
+        except AssertionError as error:
+            unread = {place: n for place, n in acked.items() if place not in self.reader.seen}
+            elsewhere = {place: n for place, n in dict(self.reader.seen).items()
+                         if n in unread.values()}
+            raise AssertionError(f"{error}; acknowledged as {unread}, read as {elsewhere}")
         finally:
             self.reader.stopping.set()
             self.reader.join(30)
