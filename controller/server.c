@@ -256,6 +256,8 @@ static void make_controller(struct controller_server *s)
         .dispatch = controller_dispatch,
         /* Who is silent for so long is fenced, too. */
         .unclean.wait_ms = settings_int(s->options.settings, "broker.session.timeout.ms"),
+        .unclean.fenced_wait_ms =
+            settings_int(s->options.settings, "craft.unclean.recovery.wait.ms"),
     };
     controller_survivors_init(&s->survivors);
 }

@@ -96,7 +96,7 @@ void controller_survivors_obey(struct survivors *s, const struct decision *decis
     for (size_t i = 0; i < decision->wanted_count; i++) {
         decide_unclean_want(&s->unclean, &decision->wanted[i], net_now_ms(s->loop));
     }
-    if (decision->wanted_count > 0 && !net_timer_is_set(&s->timer)) {
+    if (decision->wanted_count > 0) {
         look_when_due(s);
     }
 }
@@ -111,8 +111,11 @@ void controller_survivors_hear(struct survivors *s,
         const struct wire_broker_heartbeat_request_replica_logs *log = &request->replica_logs[i];
         some |= decide_unclean_told(
             &s->unclean,
-            &(struct decide_unclean_wanted){log->topic_id, log->partition_index, log->leader_epoch,
-                                            request->broker_id, request->broker_epoch},
+            &(struct decide_unclean_wanted){.topic_id = log->topic_id,
+                                            .index = log->partition_index,
+                                            .leader_epoch = log->leader_epoch,
+                                            .broker_id = request->broker_id,
+                                            .broker_epoch = request->broker_epoch},
             &(struct decide_unclean_log){log->last_epoch, log->log_end_offset,
                                          log->high_watermark});
     }

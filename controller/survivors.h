@@ -21,7 +21,7 @@ struct survivors {
     const struct log *log;
     struct periodic *periodic;
     void (*dispatch)(struct rpc *rpc); /* decides a request again */
-    struct decide_unclean unclean;     /* what decisions read; `wait_ms` is given */
+    struct decide_unclean unclean;     /* what decisions read; its waits are given */
 
     /* Private. */
     struct net_timer timer;

@@ -110,6 +110,9 @@ const struct setting settings_server_rows[] = {
     ACTS("craft.sasl.oauthbearer.unsecured", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "OAUTHBEARER takes tokens that nobody has signed, and no others: anybody can be anybody. "
          "For development only."),
+    ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
+         "When every eligible replica of a partition has crashed, the controller waits this long "
+         "for replicas that are still down before it elects the longest log."),
     KNOWN("create.topic.policy.class.name", CLASS, NULL, NULL, READ_ONLY, NULL),
     ACTS("default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
          "Replicas of a topic that is created without a number."),

@@ -7,8 +7,8 @@
 struct election {
     int32_t leader;
     bool unclean;
-    struct metadata_ids alive; /* whom an unclean election is among; none: it is not held */
-    const struct decide_unclean_log *log; /* the leader's, of such an election; NULL: not known */
+    struct decide_unclean_candidates among; /* of an unclean election; none alive: it is not held */
+    const struct decide_unclean_log *log;   /* the leader's, of such an election; NULL: not known */
 };
 
 /* What a change comes to. */
@@ -146,31 +146,60 @@ static struct decide_unclean_wanted in_epoch(const struct decide_change *change,
         .topic_id = change->topic->id, .index = change->index, .leader_epoch = epoch};
 }
 
-/* The one with the most, among all that are there. */
+/* Fenced, but with a log as far as is known. */
+static bool may_come_back(const struct decide_input *in, const struct decide_change *change,
+                          int32_t broker_id)
+{
+    const struct metadata_broker *broker = metadata_broker(in->image, broker_id);
+    return broker != NULL && broker->fenced &&
+           metadata_broker_dir_online(broker, directory_of(in, change, broker_id));
+}
+
+static struct decide_unclean_candidates candidates_of(const struct decide_input *in,
+                                                      const struct decide_change *change)
+{
+    int32_t *alive = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
+    int32_t *fenced = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
+    struct decide_unclean_candidates found = {
+        .alive = {alive, 0},
+        .fenced = {fenced, 0},
+        .recovery = change->election != DECIDE_ELECT_UNCLEAN,
+    };
+    for (size_t i = 0; i < change->replicas.count; i++) {
+        int32_t id = change->replicas.items[i];
+        if (is_acceptable(in, change, id)) {
+            alive[found.alive.count++] = id;
+        } else if (found.recovery && may_come_back(in, change, id)) {
+            fenced[found.fenced.count++] = id;
+        }
+    }
+    return found;
+}
+
+/* The one with the most. Where no unclean election is allowed, only once the last leader is there.
+ */
 static struct election elect_unclean(const struct decide_input *in, const struct target *t)
 {
     const struct decide_change *change = &t->change;
     struct election none = {.leader = METADATA_NO_LEADER};
     int32_t last = last_known_leader(in, t);
-    int32_t *alive = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
-    struct election found = {.unclean = true, .alive = {alive, 0}};
-    for (size_t i = 0; i < change->replicas.count; i++) {
-        if (is_acceptable(in, change, change->replicas.items[i])) {
-            alive[found.alive.count++] = change->replicas.items[i];
-        }
-    }
-    if (found.alive.count == 0) {
+    if (change->election != DECIDE_ELECT_UNCLEAN && last == METADATA_NO_LEADER) {
         return none;
     }
-    if (last != METADATA_NO_LEADER && found.alive.count == 1) {
-        return (struct election){.leader = last, .unclean = true};
+    struct election found = {.unclean = true, .among = candidates_of(in, change)};
+    if (found.among.alive.count == 0) {
+        return none;
+    }
+    if (last != METADATA_NO_LEADER && found.among.alive.count + found.among.fenced.count == 1) {
+        found.leader = last;
+        return found;
     }
     /* While somebody leads, logs grow. */
     bool unled = change->partition->leader == METADATA_NO_LEADER;
     struct decide_unclean_wanted partition =
         in_epoch(change, unled ? change->partition->leader_epoch : -1);
-    struct decide_unclean_choice choice = decide_unclean_choose(
-        in, &partition, found.alive, last == METADATA_NO_LEADER ? alive[0] : last);
+    found.among.otherwise = last == METADATA_NO_LEADER ? found.among.alive.items[0] : last;
+    struct decide_unclean_choice choice = decide_unclean_choose(in, &partition, &found.among);
     found.leader = choice.leader;
     found.log = choice.log;
     return found;
@@ -193,11 +222,7 @@ static struct election elect(const struct decide_input *in, const struct target 
             return (struct election){.leader = replicas.items[i]};
         }
     }
-    if (change->election == DECIDE_ELECT_UNCLEAN) {
-        return elect_unclean(in, t);
-    }
-    int32_t last = last_known_leader(in, t);
-    return (struct election){.leader = last, .unclean = last != METADATA_NO_LEADER};
+    return elect_unclean(in, t);
 }
 
 /* What must be in sync before the removed replicas can go (KIP-455): whoever takes their places. A
@@ -396,13 +421,13 @@ static void note_unclean(const struct decide_input *in, const struct target *t,
 {
     const struct election *winner = &t->winner;
     const struct metadata_partition *p = t->change.partition;
-    if (winner->alive.count == 0) {
+    if (winner->among.alive.count == 0) {
         return;
     }
     if (winner->leader == METADATA_NO_LEADER) {
         struct decide_unclean_wanted partition =
             in_epoch(&t->change, decide_state_after(p, record).leader_epoch);
-        decide_unclean_ask(in, &partition, winner->alive, out);
+        decide_unclean_ask(in, &partition, &winner->among, out);
         return;
     }
     struct decide_unclean_loss loss = {

@@ -23,7 +23,12 @@ struct partition {
     int32_t leader_epoch;
     struct asked *asked;
     size_t count;
+    /* Fenced replicas are waited for until then, however often they register. 0: none was missed
+     * yet; WAIT_OVER: not any more. */
+    int64_t fenced_due_ms;
 };
+
+enum { WAIT_OVER = -1 };
 
 struct heard {
     int32_t id;
@@ -80,7 +85,7 @@ void decide_unclean_clear(struct decide_unclean *u)
     }
     map_fini(&u->partitions);
     map_fini(&u->brokers);
-    *u = (struct decide_unclean){.wait_ms = u->wait_ms};
+    *u = (struct decide_unclean){.wait_ms = u->wait_ms, .fenced_wait_ms = u->fenced_wait_ms};
 }
 
 /* ---- events ---- */
@@ -97,6 +102,7 @@ static struct partition *begin(struct decide_unclean *u, const struct decide_unc
     if (p->leader_epoch != w->leader_epoch) {
         p->leader_epoch = w->leader_epoch;
         p->count = 0;
+        p->fenced_due_ms = 0;
     }
     return p;
 }
@@ -105,6 +111,10 @@ void decide_unclean_want(struct decide_unclean *u, const struct decide_unclean_w
                          int64_t now_ms)
 {
     struct partition *p = begin(u, wanted);
+    if (wanted->fenced) {
+        p->fenced_due_ms = p->fenced_due_ms == 0 ? now_ms + u->fenced_wait_ms : p->fenced_due_ms;
+        return;
+    }
     struct asked asked = {.broker_id = wanted->broker_id,
                           .broker_epoch = wanted->broker_epoch,
                           .due_ms = now_ms + u->wait_ms};
@@ -152,6 +162,10 @@ bool decide_unclean_expire(struct decide_unclean *u, int64_t now_ms)
     size_t at = 0;
     struct partition *p;
     while ((p = map_next(&u->partitions, &at)) != NULL) {
+        if (p->fenced_due_ms > 0 && p->fenced_due_ms <= now_ms) {
+            p->fenced_due_ms = WAIT_OVER;
+            some = true;
+        }
         for (size_t i = 0; i < p->count; i++) {
             if (p->asked[i].due_ms != 0 && p->asked[i].due_ms <= now_ms) {
                 p->asked[i].due_ms = 0;
@@ -170,6 +184,7 @@ int64_t decide_unclean_due_ms(const struct decide_unclean *u)
     size_t at = 0;
     const struct partition *p;
     while ((p = map_next(&u->partitions, &at)) != NULL) {
+        due_ms = p->fenced_due_ms > 0 ? min_i64(due_ms, p->fenced_due_ms) : due_ms;
         for (size_t i = 0; i < p->count; i++) {
             due_ms = p->asked[i].due_ms == 0 ? due_ms : min_i64(due_ms, p->asked[i].due_ms);
         }
@@ -201,9 +216,12 @@ size_t decide_unclean_of_broker(struct decide_unclean *u, const struct metadata_
             /* Also one that was waited for too long: its answer may still be the best. */
             if (p->asked[i].broker_id == broker_id && !p->asked[i].answered && broker != NULL &&
                 p->asked[i].broker_epoch == broker->epoch) {
-                out[count++] = (struct decide_unclean_wanted){
-                    p->key.topic_id, (int32_t)p->key.index, p->leader_epoch, broker_id,
-                    p->asked[i].broker_epoch};
+                out[count++] =
+                    (struct decide_unclean_wanted){.topic_id = p->key.topic_id,
+                                                   .index = (int32_t)p->key.index,
+                                                   .leader_epoch = p->leader_epoch,
+                                                   .broker_id = broker_id,
+                                                   .broker_epoch = p->asked[i].broker_epoch};
             }
         }
     }
@@ -239,36 +257,65 @@ static struct decide_unclean_wanted of_replica(const struct decide_input *in,
     return wanted;
 }
 
+static bool waits_for_fenced(const struct decide_unclean *u,
+                             const struct decide_unclean_wanted *partition)
+{
+    const struct partition *p = find(u, partition->topic_id, partition->index);
+    return u->fenced_wait_ms > 0 && (p == NULL || p->leader_epoch != partition->leader_epoch ||
+                                     p->fenced_due_ms != WAIT_OVER);
+}
+
 struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in,
                                                    const struct decide_unclean_wanted *partition,
-                                                   struct metadata_ids alive, int32_t otherwise)
+                                                   const struct decide_unclean_candidates *among)
 {
-    struct decide_unclean_choice best = {otherwise, NULL};
-    for (size_t i = 0; in->unclean != NULL && i < alive.count; i++) {
-        struct decide_unclean_wanted wanted = of_replica(in, partition, alive.items[i]);
+    const struct decide_unclean_choice not_yet = {METADATA_NO_LEADER, NULL};
+    struct decide_unclean_choice best = {among->otherwise, NULL};
+    if (in->unclean == NULL) {
+        return best;
+    }
+    int64_t otherwise_epoch = metadata_broker(in->image, among->otherwise)->epoch;
+    if (among->recovery && !may_answer(in->unclean, among->otherwise, otherwise_epoch)) {
+        return best;
+    }
+    if (among->fenced.count > 0 && waits_for_fenced(in->unclean, partition)) {
+        return not_yet;
+    }
+    for (size_t i = 0; i < among->alive.count; i++) {
+        struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         const struct asked *asked = find_asked(in->unclean, &wanted);
         if (asked != NULL && asked->answered) {
             if (best.log == NULL || has_more(&asked->log, best.log)) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }
-        } else if ((asked == NULL || asked->due_ms != 0) &&
+        } else if ((among->recovery || asked == NULL || asked->due_ms != 0) &&
                    may_answer(in->unclean, wanted.broker_id, wanted.broker_epoch)) {
-            return (struct decide_unclean_choice){METADATA_NO_LEADER, NULL};
+            return not_yet;
         }
     }
     return best;
 }
 
-void decide_unclean_ask(const struct decide_input *in,
-                        const struct decide_unclean_wanted *partition, struct metadata_ids alive,
-                        struct decision *out)
+static void add_wanted(const struct decide_unclean_wanted *wanted, struct decision *out)
 {
-    for (size_t i = 0; i < alive.count; i++) {
-        struct decide_unclean_wanted wanted = of_replica(in, partition, alive.items[i]);
+    out->wanted = grow(out->arena, out->wanted, out->wanted_count, sizeof *wanted);
+    out->wanted[out->wanted_count++] = *wanted;
+}
+
+void decide_unclean_ask(const struct decide_input *in,
+                        const struct decide_unclean_wanted *partition,
+                        const struct decide_unclean_candidates *among, struct decision *out)
+{
+    for (size_t i = 0; i < among->alive.count; i++) {
+        struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         if (may_answer(in->unclean, wanted.broker_id, wanted.broker_epoch)) {
-            out->wanted = grow(out->arena, out->wanted, out->wanted_count, sizeof wanted);
-            out->wanted[out->wanted_count++] = wanted;
+            add_wanted(&wanted, out);
         }
+    }
+    for (size_t i = 0; i < among->fenced.count; i++) {
+        struct decide_unclean_wanted wanted = of_replica(in, partition, among->fenced.items[i]);
+        wanted.fenced = true;
+        add_wanted(&wanted, out);
     }
 }
 

@@ -27,6 +27,12 @@
  * it must not leave the partition without a leader, and the first live replica leads.
  * - Answers are soft state of the active controller. The next one sees a partition without a leader
  *   and asks anew; until it has heard a broker's first heartbeat it takes it for one that answers.
+ * - A *recovery* is the election that a topic gets although it allows no unclean one: every
+ *   eligible replica has crashed, as in a power cut, and the last leader is back. The topic prefers
+ *   records to availability, so more is waited for: a live replica without a limit, as it may
+ *   be checking a large log, and a fenced one for `fenced_wait_ms`, as its machine may be starting.
+ *   An operator's ElectLeaders ends the wait. A last leader that does not know the question leads
+ *   at once, as it does in Apache Kafka: no other log can be compared with its own.
  * - What may be lost (struct decide_unclean_loss) is told from where on it may be: behind the end
  * of the winner's log if that has records of the last epoch that was led, as it is a part of its
  *   leader's log then. Else later leaders may have written other records in place of its last
@@ -44,6 +50,7 @@ struct decide_unclean_wanted {
     int32_t leader_epoch; /* in which nobody leads */
     int32_t broker_id;
     int64_t broker_epoch;
+    bool fenced; /* it is waited for until it can be asked */
 };
 
 /* What it told. */
@@ -66,6 +73,7 @@ struct decide_unclean_loss {
 /* What the brokers said. Zeroed at first. */
 struct decide_unclean {
     int64_t wait_ms;
+    int64_t fenced_wait_ms;
     struct map partitions; /* private */
     struct map brokers;    /* private */
 };
@@ -106,16 +114,23 @@ struct decide_unclean_choice {
     const struct decide_unclean_log *log; /* the winner's; NULL: nobody answered */
 };
 
-/* `alive`: the replicas that could lead, in their order; at least one. `otherwise` leads if nobody
- * answers. */
+/* Whom an election is among. */
+struct decide_unclean_candidates {
+    struct metadata_ids alive;  /* the replicas that could lead, in their order */
+    struct metadata_ids fenced; /* in a recovery: those that could once they are unfenced */
+    int32_t otherwise;          /* leads if nobody answers; in a recovery the last leader */
+    bool recovery;
+};
+
+/* At least one candidate is alive. */
 struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in,
                                                    const struct decide_unclean_wanted *partition,
-                                                   struct metadata_ids alive, int32_t otherwise);
+                                                   const struct decide_unclean_candidates *among);
 
-/* Adds questions for all of `alive` that may answer, as an effect of the decision. */
+/* Adds questions for all candidates that may answer, as an effect of the decision. */
 void decide_unclean_ask(const struct decide_input *in,
-                        const struct decide_unclean_wanted *partition, struct metadata_ids alive,
-                        struct decision *out);
+                        const struct decide_unclean_wanted *partition,
+                        const struct decide_unclean_candidates *among, struct decision *out);
 
 /* Adds what the election may have cost. */
 void decide_unclean_lose(const struct decide_unclean_loss *loss, struct decision *out);

@@ -1,5 +1,8 @@
 """Eligible leader replicas (KIP-966) on a real cluster: who left an ISR that got too small is
 waited for when the last one of it has crashed."""
+import glob
+import os
+import struct
 from typing import Any
 
 from lib import Cluster, case, main, new_topic, produce_all, read_all, wait_for
@@ -63,6 +66,33 @@ def who_has_everything_is_waited_for(cluster: Cluster) -> None:
     wait_for(lambda: is_so(cluster, topic, isr=sorted(first["replicas"]), lastKnownElr=[],
                            eligibleLeaderReplicas=[]), 30, "all are in sync again")
     assert len(read_all(cluster, topic)[0]) == 100
+
+
+def keep_batches(path: str, count: int) -> None:
+    with open(path, "r+b") as segment:
+        for _ in range(count):
+            segment.seek(struct.unpack(">qi", segment.read(12))[1], os.SEEK_CUR)
+        segment.truncate()
+
+
+@case
+def after_a_power_cut_the_longest_log_leads(cluster: Cluster) -> None:
+    """Whichever broker led last, and however late the one with the records starts."""
+    topic = new_topic(cluster, "power", partitions=3, min_insync_replicas=2)
+    produce_all(cluster, topic, [{"value": b"%d" % i, "partition": i % 3} for i in range(30)],
+                **{"batch.num.messages": 1})
+    cluster.kill()
+    for node in cluster.brokers[1:]:
+        segments = glob.glob(f"{cluster.dir}/{node}*/**/{topic}-*/*.log", recursive=True)
+        assert len(segments) == 3, segments
+        for segment in segments:
+            keep_batches(segment, 4)
+    for node in [*cluster.controllers, *reversed(cluster.brokers)]:
+        cluster.start(node)
+    cluster.wait_until_whole()
+    assert [len(records) for records in read_all(cluster, topic).values()] == [10, 10, 10]
+    logs = "".join(cluster.log_text(node) for node in cluster.controllers)
+    assert logs.count(f"unclean election topic={topic} ") == 3, logs
 
 
 main(needs_nodes=True, overrides=["min.insync.replicas=2"])

@@ -3,7 +3,7 @@
 #include "controller/decide/leaders.h"
 #include "tests/unit/controller/world.h"
 
-enum { WAIT_MS = 9000 };
+enum { WAIT_MS = 9000, FENCED_WAIT_MS = 30000 };
 
 struct asking {
     struct world w;
@@ -28,7 +28,8 @@ static void heard(struct asking *a, int32_t id, bool answers)
 
 static void set_up_with(struct asking *a, bool elr)
 {
-    *a = (struct asking){.unclean.wait_ms = WAIT_MS, .now_ms = 1000};
+    *a = (struct asking){
+        .unclean.wait_ms = WAIT_MS, .unclean.fenced_wait_ms = FENCED_WAIT_MS, .now_ms = 1000};
     world_init_with(&a->w, 1, elr);
     a->w.unclean = &a->unclean;
     for (int32_t id = 1; id <= 3; id++) {
@@ -58,8 +59,8 @@ static bool told_by(struct asking *a, int32_t id, int64_t broker_epoch,
 {
     const struct metadata_partition *p = partition_of(a->w.image, a->t, 0);
     return decide_unclean_told(
-        &a->unclean, &(struct decide_unclean_wanted){a->t, 0, p->leader_epoch, id, broker_epoch},
-        &log);
+        &a->unclean,
+        &(struct decide_unclean_wanted){a->t, 0, p->leader_epoch, id, broker_epoch, false}, &log);
 }
 
 static bool told(struct asking *a, int32_t id, int32_t last_epoch, int64_t end, int64_t hw)
@@ -193,7 +194,8 @@ START_TEST(old_answers_do_not_count)
     ck_assert_uint_eq(ask(&a), 1);
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
     ck_assert(!told_by(&a, 2, before, (struct decide_unclean_log){0, 100, 5}));
-    struct decide_unclean_wanted other = {a.t, 0, 0, 2, metadata_broker(a.w.image, 2)->epoch};
+    struct decide_unclean_wanted other = {a.t,  0, 0, 2, metadata_broker(a.w.image, 2)->epoch,
+                                          false};
     ck_assert(!decide_unclean_told(&a.unclean, &other, &(struct decide_unclean_log){0, 100, 5}));
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
     ck_assert(told(&a, 2, 0, 3, 3));
@@ -359,7 +361,111 @@ START_TEST(the_last_leader_leads_if_it_has_the_most)
 }
 END_TEST
 
-UNIT_MAIN("unclean", the_longest_log_of_the_newest_epoch_leads,
+/* ---- recoveries: the topic allows no unclean election ---- */
+
+/* A new process that cannot vouch for its log; it stays fenced. */
+static void restart_crashed(struct asking *a, int32_t id)
+{
+    struct uuid incarnation = {(uint64_t)id, (uint64_t)++a->now_ms};
+    ck_assert_int_eq(world_register(&a->w, id, NULL, incarnation, false), 0);
+    ask(a);
+}
+
+static void unfence(struct asking *a, int32_t id)
+{
+    world_beat(&a->w, id, (struct beat){0});
+    ask(a);
+}
+
+/* All brokers have lost their power; 3 led last, and is back. */
+static void cut_power(struct asking *a)
+{
+    set_up_with(a, true);
+    world_config(&a->w, "t", "unclean.leader.election.enable", "false");
+    for (int32_t id = 1; id <= 3; id++) {
+        world_fence(&a->w, id);
+    }
+    restart_crashed(a, 3);
+    unfence(a, 3);
+}
+
+static int32_t leader_now(struct asking *a)
+{
+    elect_again(a);
+    return partition_of(a->w.image, a->t, 0)->leader;
+}
+
+START_TEST(after_a_power_cut_the_longest_log_leads)
+{
+    for (int32_t longest = 1; longest <= 3; longest++) {
+        struct asking a;
+        cut_power(&a);
+        for (int32_t id = 3; id >= 1; id--) {
+            ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+            if (id != 3) {
+                restart_crashed(&a, id);
+                ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+                unfence(&a, id);
+            }
+            ck_assert(told(&a, id, 0, id == longest ? 10 : 4, 4));
+        }
+        ck_assert_int_eq(leader_now(&a), longest);
+        ck_assert_uint_eq(a.w.decision.losses_count, 1);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(a_recovery_waits_a_limited_time_for_fenced_replicas)
+{
+    struct asking a;
+    cut_power(&a);
+    int64_t due_ms = a.now_ms + FENCED_WAIT_MS;
+    ck_assert(told(&a, 3, 0, 4, 4));
+    ck_assert_int_eq(decide_unclean_due_ms(&a.unclean), due_ms);
+    restart_crashed(&a, 1); /* a crash loop does not prolong the wait */
+    ck_assert(!decide_unclean_expire(&a.unclean, due_ms - 1));
+    ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+    ck_assert(decide_unclean_expire(&a.unclean, due_ms));
+    ck_assert_int_eq(leader_now(&a), 3);
+    ck_assert_uint_eq(a.w.decision.losses_count, 1);
+    tear_down(&a);
+}
+END_TEST
+
+START_TEST(a_recovery_waits_for_a_live_replica_until_an_operator_ends_it)
+{
+    struct asking a;
+    cut_power(&a);
+    restart_crashed(&a, 1);
+    unfence(&a, 1); /* it checks its log, and does not answer */
+    ck_assert(told(&a, 3, 0, 4, 4));
+    ck_assert(decide_unclean_expire(&a.unclean, a.now_ms + 100 * FENCED_WAIT_MS));
+    ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+    ck_assert_ptr_nonnull(elect_by_hand(&a));
+    ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, 3);
+    tear_down(&a);
+}
+END_TEST
+
+START_TEST(a_last_leader_that_cannot_be_asked_leads)
+{
+    struct asking a;
+    cut_power(&a);
+    restart_crashed(&a, 1);
+    unfence(&a, 1);
+    ck_assert(told(&a, 1, 0, 1, 1));
+    heard(&a, 3, false);
+    ck_assert_int_eq(leader_now(&a), 3);
+    lost(&a, "records may be lost, the new leader did not say how many it has");
+    tear_down(&a);
+}
+END_TEST
+
+UNIT_MAIN("unclean", after_a_power_cut_the_longest_log_leads,
+          a_recovery_waits_a_limited_time_for_fenced_replicas,
+          a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
+          a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,
           a_newer_epoch_counts_more_than_a_longer_log, the_first_of_equals_leads,
           who_is_silent_is_waited_for_until_the_time_is_up,
           if_nobody_answers_the_first_live_one_leads, who_dies_is_not_waited_for,
