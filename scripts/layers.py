@@ -46,8 +46,8 @@ ROOMS = {
     "broker/throttle": 0,
     "broker/broker": 1,  # what all share
     "broker/permit": 2, "broker/replica": 2,
-    "broker/link": 3, "broker/fetcher": 3, "broker/cleaner": 3,
-    "broker/coordinator": 4,
+    "broker/link": 3, "broker/fetcher": 3,
+    "broker/cleaner": 4, "broker/coordinator": 4,
     "broker/clients": 5,
     "broker/api": 6,
     "broker/metrics": 7, "broker/console": 7,

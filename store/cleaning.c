@@ -51,7 +51,8 @@ static enum err begin(struct store_cleaning *c)
                                       .producers_count = o->producers_count,
                                       .high_watermark = o->high_watermark,
                                       .now_ms = o->now_ms,
-                                      .delete_retention_ms = o->delete_retention_ms};
+                                      .delete_retention_ms = o->delete_retention_ms,
+                                      .replicas_lag = o->replicas_lag};
     clean_reader_init(&c->reader, o->buffer_bytes / 2);
     c->map_end = o->range.from;
     while (c->next + 1 < c->count && c->segments[c->next + 1].base <= o->range.from) {

@@ -44,6 +44,7 @@ struct store_clean_options {
     int64_t high_watermark;
     int64_t now_ms;
     int64_t delete_retention_ms;           /* delete.retention.ms */
+    bool replicas_lag;                     /* tombstones and markers stay, however old they are */
     struct clean_producer *take_producers; /* in any order; taken over (mem_free()) */
     size_t producers_count;
     uint64_t map_bytes;    /* log.cleaner.dedupe.buffer.size of one thread */

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "broker/link/lifecycle.h"
 #include "broker/replica/dirs.h"
 
 enum {
@@ -189,6 +190,20 @@ static void slice_done(void *arg)
 
 /* ---- beginning ---- */
 
+/* A follower continues from its own log end. If a tombstone or a transaction marker went before it
+ * had fetched it, it would keep the deleted key, or the aborted records, for good. Members of the
+ * ISR have all that is compacted; but a broker that has lost the controller may know an old ISR. */
+static bool may_replicas_lag(const struct replica *r)
+{
+    const struct partition_state *state = &r->part.state;
+    const struct broker_lifecycle *lifecycle = r->broker->lifecycle;
+    if (!r->part.known || state->isr_count < state->replicas_count) {
+        return true;
+    }
+    return state->replicas_count > 1 &&
+           (lifecycle == NULL || !broker_lifecycle_is_unfenced(lifecycle));
+}
+
 static void fill_options(struct replica *r, struct store_clean_options *options)
 {
     const struct settings *s = r->broker->settings;
@@ -196,6 +211,7 @@ static void fill_options(struct replica *r, struct store_clean_options *options)
     int64_t map_bytes = settings_long(s, "log.cleaner.dedupe.buffer.size") / threads;
     int64_t buffer_bytes = settings_int(s, "log.cleaner.io.buffer.size") / threads;
     replica_compact_options(r, options);
+    options->replicas_lag = may_replicas_lag(r);
     options->map_bytes = (uint64_t)max_i64(map_bytes, MAP_BYTES_MIN);
     /* Once any number was taken. */
     double load = settings_double(s, "log.cleaner.io.buffer.load.factor");

@@ -32,6 +32,9 @@
 
 enum { REPLICA_KEY_LEN = 20 };
 
+/* The log is as this process found it; it has reached a leader's high watermark since. */
+enum { REPLICA_COPY_UNKNOWN = -1, REPLICA_COPY_DONE = -2 };
+
 /* Topic settings that the hot path needs, resolved once per change. */
 struct replica_config {
     int32_t max_message_bytes;
@@ -93,6 +96,7 @@ struct replica {
     bool never_opened;     /* there was no log yet */
     bool no_room;          /* for want of space or descriptors: to be tried again */
     int64_t compacted_to;  /* everything below was compacted; −1: the log never was */
+    int32_t copied_from;   /* the leader that a new log is copied from, or REPLICA_COPY_… */
     bool compacting;       /* a thread reads it for that */
     bool uncleanable;      /* it has bytes that are no records */
     int64_t checkpointed_recovery_point;

@@ -87,6 +87,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     replica_log_configure(r);
     r->never_opened = true;
     r->compacted_to = -1;
+    r->copied_from = REPLICA_COPY_UNKNOWN;
     r->checkpointed_compacted = -1;
     if (broker->replicas->scanned) {
         replica_open(r);

@@ -18,7 +18,7 @@ static bool has_horizon(const struct wire_batch *batch)
 
 static bool is_over(const struct clean_filter *filter, const struct wire_batch *batch)
 {
-    return has_horizon(batch) && filter->now_ms >= batch->base_timestamp;
+    return !filter->replicas_lag && has_horizon(batch) && filter->now_ms >= batch->base_timestamp;
 }
 
 /* A retention too long to be added gets no horizon, so a shorter one can still set it later. */

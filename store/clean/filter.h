@@ -27,6 +27,7 @@ struct clean_filter {
     int64_t high_watermark;
     int64_t now_ms;
     int64_t delete_retention_ms;
+    bool replicas_lag; /* another replica may not have them yet: no tombstone or marker goes */
 };
 
 /* The next batch of the walk, whose CRC is right. `*kept` is what takes its place: the same bytes,

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """cleanup.policy=compact on a real cluster: what is left of keyed records, on leaders and
 followers, and what coordinators find in their logs afterwards."""
+import glob
+import os
 import time
 from typing import Any
 
@@ -8,6 +10,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 
 from lib import Cluster, admin, case, main, new_topic, produce_all, read_all, unique, wait_for
+from moves import move, raw
+from txn import producer_of, read_to_end
 
 KEYS = 40
 QUICK: dict[str, Any] = {"segment_ms": 50, "min_cleanable_dirty_ratio": 0.01}
@@ -88,6 +92,83 @@ def a_policy_takes_effect_at_once(cluster: Cluster) -> None:
     set_config(cluster, topic, cleanup_policy="compact,delete", **QUICK)
     newest.update(write(cluster, topic, 1, first=6))
     assert wait_until_compact(cluster, topic, 2 * KEYS) == newest
+
+
+def must(cluster: Cluster, *words: str) -> None:
+    status, _, err = cluster.craft(*words, "--bootstrap-server", cluster.bootstrap)
+    assert status == 0, err
+
+
+def committed_keys(cluster: Cluster, topic: str) -> set[str]:
+    """Of records whose value is their key; the filler is left out."""
+    return set(read_to_end(cluster, topic)) - {"filler"}
+
+
+def compact_on(cluster: Cluster, topic: str, nodes: list[str], rounds: int) -> None:
+    """Writes until each of these brokers has compacted the topic so many more times."""
+    def done_by(node: str) -> int:
+        return cluster.log_text(node).count(COMPACTED + topic)
+    before = {node: done_by(node) for node in nodes}
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+
+    def done() -> bool:
+        producer.produce(topic, key=b"filler", value=b"filler")
+        producer.flush(30)
+        return all(done_by(node) >= before[node] + rounds for node in nodes)
+    wait_for(done, 60, f"{rounds} rounds of compaction")
+
+
+@case
+def a_follower_that_was_away_gets_tombstones_and_markers(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "away", cleanup_policy="compact", delete_retention_ms=1, **QUICK)
+    away = cluster.leader_of(topic, 0)
+    others = [node for node in cluster.brokers if node != away]
+    produce_all(cluster, topic, [{"key": b"deleted", "value": b"deleted"}])
+    producer = producer_of(cluster, unique("away"))
+    producer.begin_transaction()
+    producer.produce(topic, key=b"aborted", value=b"aborted")
+    producer.flush(30)
+    cluster.stop(away)
+    producer.abort_transaction(60)
+    produce_all(cluster, topic, [{"key": b"deleted", "value": None}])
+    producer.begin_transaction()
+    producer.produce(topic, key=b"committed", value=b"committed")
+    producer.commit_transaction(60)
+    compact_on(cluster, topic, others, 6)
+    cluster.start(away)
+    cluster.wait_until_whole()
+    must(cluster, "partition", "elect", topic)
+    wait_for(lambda: cluster.leader_of(topic, 0) == away, 30, f"{away} leads again")
+    compact_on(cluster, topic, cluster.brokers, 4)
+    assert committed_keys(cluster, topic) == {"committed"}
+
+
+@case
+def a_new_replica_is_copied_from_one_leader(cluster: Cluster) -> None:
+    """Broker 1 still has a record whose tombstone broker 2 has removed."""
+    topic = new_topic(cluster, "copied", cleanup_policy="compact", delete_retention_ms=1,
+                      follower_replication_throttled_replicas="0:3", segment_ms=50,
+                      min_cleanable_dirty_ratio=0)
+    move(cluster, topic, {0: [1, 2]})
+    cluster.craft("partition", "elect", topic, "--bootstrap-server", cluster.bootstrap)
+    wait_for(lambda: cluster.leader_of(topic, 0) == "broker-1", 30, "broker 1 leads")
+    must(cluster, "config", "set", "broker", "1", "log.cleaner.threads=0")
+    must(cluster, "config", "set", "broker", "3", "follower.replication.throttled.rate=1")
+    produce_all(cluster, topic, [{"key": b"deleted", "value": b"deleted"}])
+    produce_all(cluster, topic, [{"key": b"%d" % n + 200000 * b".", "value": b"filler"}
+                                 for n in range(10)])
+    produce_all(cluster, topic, [{"key": b"deleted", "value": None}])
+    compact_on(cluster, topic, ["broker-2"], 6)
+    with raw(cluster) as client:
+        assert set(client.alter_reassignments({(topic, 0): [3, 1, 2]}).values()) == {0}
+    wait_for(lambda: any(os.path.getsize(path) > 0 for path in glob.glob(
+        f"{cluster.dir}/broker-3*/**/{topic}-0/*.log", recursive=True)), 30, "the copy has begun")
+    cluster.stop("broker-1")
+    must(cluster, "config", "set", "broker", "3", "follower.replication.throttled.rate=1000000000")
+    cluster.start("broker-1")
+    must(cluster, "config", "set", "broker", "1", "log.cleaner.threads=1")
+    move(cluster, topic, {0: [3]})
+    assert committed_keys(cluster, topic) == set()
 
 
 def commit(cluster: Cluster, group: str, topic: str, offsets: range) -> None:
