@@ -8,6 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/cgroup.h"
+
 void system_random(void *out, size_t len)
 {
     for (size_t done = 0; done < len;) {
@@ -40,7 +42,8 @@ int system_process_id(void)
 int system_cores(void)
 {
     cpu_set_t cores;
-    return sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) : 1;
+    int allowed = sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) : 1;
+    return (int)min_i64(allowed, cgroup_cores(""));
 }
 
 void system_host_name(char out[SYSTEM_HOST_BYTES])

@@ -17,7 +17,7 @@ int64_t system_now_ms(void);
 /* The number of this process, for people. */
 int system_process_id(void);
 
-/* How many threads can run at the same time: of the machine's cores the process may have fewer. */
+/* How many cores the process can keep busy: by its affinity mask and its cgroup's CPU quota. */
 int system_cores(void);
 
 /* What others in its network call this machine, as far as it knows. May ask a name server. */

@@ -6,24 +6,31 @@
 #include "metadata/metadata.h"
 #include "net/net.h"
 
-/* Recycled buffers that all loops together keep, and that one of them may have in any case. */
-enum { POOLS_BYTES = 64 << 20, POOL_BYTES_MIN = 8 << 20 };
-
 struct node {
     struct net_crew *crew; /* for the sockets of clients */
     struct combined_server *server;
 };
 
-static struct net_crew *new_crew(const struct daemon_context *context)
+static enum err start_crew(const struct daemon_context *context, struct net_crew **out,
+                           struct buf *why)
 {
-    int count = settings_int_or(context->settings, "num.network.threads", system_cores());
-    struct net_loop_options options = {
-        .log = context->log,
-        .pool_bytes_max =
-            max_size(POOLS_BYTES / (size_t)(net_crew_size(count) + 1), POOL_BYTES_MIN)};
-    struct net_crew *crew = net_crew_new(&options, count);
-    net_crew_start(crew);
-    return crew;
+    int cores = system_cores();
+    int count =
+        settings_int_or(context->settings, "num.network.threads", net_crew_default_count(cores));
+    struct net_crew *crew = net_crew_new(&(struct net_loop_options){.log = context->log}, count);
+    crew->bulk.cores = (int)min_i64(count, cores);
+    log_info(context->log, "net", "network threads", "count=%d cores=%d", count, cores);
+    int refused = net_crew_start(crew);
+    if (refused != 0) {
+        buf_printf(why,
+                   "cannot start %d network threads: %s; lower num.network.threads or raise the "
+                   "limit of processes (ulimit -u, pids.max)",
+                   count, strerror(refused));
+        net_crew_free(crew);
+        return ERR_CONFIG;
+    }
+    *out = crew;
+    return ERR_NONE;
 }
 
 static void free_server(void *arg)
@@ -36,8 +43,11 @@ static void free_server(void *arg)
 
 static enum err new_server(const struct daemon_context *context, void **server, struct buf *why)
 {
+    struct net_crew *crew = NULL;
+    *server = NULL;
+    TRY(start_crew(context, &crew, why));
     struct node *node = MEM_NEW(struct node);
-    node->crew = new_crew(context);
+    node->crew = crew;
     struct broker_server_options options = {.loop = context->loop,
                                             .socket_loops = node->crew->loops,
                                             .socket_loop_count = node->crew->count,

@@ -369,7 +369,8 @@ const struct setting settings_server_rows[] = {
          "start on, and only in the file."),
     ACTS("num.network.threads", INT, NULL, "1..", CLUSTER_WIDE, NULL,
          "Threads for the sockets of clients; 1: the one that decides has them, too. Not set: one "
-         "for each core. It counts from the next start on, and only in the file."),
+         "for each core within the CPU quota, at most 8. It counts from the next start on, and "
+         "only in the file."),
     ACTS("num.partitions", INT, "1", "1..", READ_ONLY, NULL,
          "Partitions of a topic that is created without a number."),
     LATER("num.recovery.threads.per.data.dir", INT, "2", "1..", CLUSTER_WIDE, NULL,

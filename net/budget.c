@@ -11,6 +11,7 @@ struct net_budget {
     int64_t parts_max; /* of unfinished frames */
     _Atomic int64_t used;
     _Atomic int64_t parts;    /* of `used`, or a little more for a moment */
+    _Atomic bool passed;      /* a stream has the pass */
     _Atomic bool has_waiting; /* so that a release need not take the lock */
     pthread_mutex_t lock;     /* protects what follows */
     struct list waiting;      /* seats */
@@ -97,12 +98,8 @@ void budget_charge(struct net_budget *budget, size_t bytes)
     }
 }
 
-/* Something was given back: those who wait look again. */
-static void wake(struct net_budget *budget)
+static void wake_all(struct net_budget *budget)
 {
-    if (!budget->has_waiting || !budget_has_room(budget)) {
-        return;
-    }
     pthread_mutex_lock(&budget->lock);
     budget->has_waiting = false;
     LIST_EACH(node, &budget->waiting)
@@ -112,6 +109,14 @@ static void wake(struct net_budget *budget)
         mailbox_post(seat->mailbox, (struct task){.fn = seat->feed, .arg = seat});
     }
     pthread_mutex_unlock(&budget->lock);
+}
+
+/* Something was given back: those who wait look again. */
+static void wake(struct net_budget *budget)
+{
+    if (budget->has_waiting && budget_has_room(budget)) {
+        wake_all(budget);
+    }
 }
 
 void budget_release(struct net_budget *budget, size_t bytes)
@@ -144,22 +149,19 @@ void budget_end_part(struct net_budget *budget, size_t bytes)
 
 bool budget_offers_pass(const struct budget_seat *seat)
 {
-    return !seat->passed && seat->budget->parts >= seat->budget->parts_max;
+    return !seat->budget->passed && seat->budget->parts >= seat->budget->parts_max;
 }
 
-void budget_take_pass(struct budget_seat *seat)
+bool budget_take_pass(struct budget_seat *seat)
 {
-    ASSERT(!seat->passed);
-    seat->passed = true;
+    return !atomic_exchange(&seat->budget->passed, true);
 }
 
 void budget_return_pass(struct budget_seat *seat)
 {
-    ASSERT(seat->passed);
-    seat->passed = false;
-    if (!list_empty(&seat->unfinished)) {
-        mailbox_post(seat->mailbox, (struct task){.fn = seat->feed, .arg = seat});
-    }
+    ASSERT(seat->budget->passed);
+    seat->budget->passed = false;
+    wake_all(seat->budget);
 }
 
 bool budget_wait(struct budget_seat *seat, bool inside)

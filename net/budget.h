@@ -2,9 +2,9 @@
  *
  * A frame takes room as its bytes come: announcing much takes none. So several large ones may come
  * to a stop half-way, with no room left for any of them to end. Against that, large frames that are
- * not whole may have three quarters of the budget together, and when they do one of them for each
- * loop has a pass: it goes on, and what it still reads is counted when it is whole. The rest of the
- * budget is for small frames, which always go on, and for what is whole. */
+ * not whole may have three quarters of the budget together, and when they do one of them, on
+ * whichever loop, has the pass: it goes on, and what it still reads is counted when it is whole.
+ * The rest of the budget is for small frames, which always go on, and for what is whole. */
 #ifndef NET_BUDGET_H
 #define NET_BUDGET_H
 
@@ -16,7 +16,6 @@ struct budget_seat {
     struct list waiting;     /* in the budget's list, under its lock; alone when not waiting */
     struct list unfinished;  /* the loop's streams that wait inside a large frame; fed first */
     struct list hungry;      /* those that wait between two frames */
-    bool passed;             /* a stream of the loop has the pass */
     struct mailbox *mailbox; /* of the loop */
     struct net_budget *budget;
     net_fn *feed; /* called with the seat, on the loop, when there is room again */
@@ -44,11 +43,12 @@ bool budget_has_room(const struct net_budget *budget);
 /* True if a large frame that is not whole may take more. */
 bool budget_has_room_inside(const struct net_budget *budget);
 
-/* True if the seat's pass is there to be taken, and needed. */
+/* True if the pass is there to be taken, and needed. */
 bool budget_offers_pass(const struct budget_seat *seat);
 
-/* Takes the pass, or gives it back: then those who wait are fed. */
-void budget_take_pass(struct budget_seat *seat);
+/* Takes the pass (false: another loop was quicker), or gives it back: then those who wait are fed.
+ */
+bool budget_take_pass(struct budget_seat *seat);
 void budget_return_pass(struct budget_seat *seat);
 
 /* Asks for a call of `feed` when there may be room; `inside` a large frame, else for a

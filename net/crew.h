@@ -20,18 +20,21 @@ struct net_crew {
     struct net_bulk bulk;       /* half as many more */
     struct os_threads *threads; /* NULL: none */
     struct os_job *jobs;
+    struct os_threads *cold_readers; /* of net/warm.h, for all loops */
 };
 
+/* How many threads a process with so many cores has unless it is told otherwise: at most 8. */
+int net_crew_default_count(int cores);
+
 /* For `count` threads. A single one, or none, has no loop here: the loop of the server has the
- * sockets, too. `options` may be NULL. */
+ * sockets, too. `options` may be NULL. The loops share its pool_bytes_max, the bound on TLS
+ * handshakes and the threads for cold reads, so that none of these grows with `count`. */
 struct net_crew *net_crew_new(const struct net_loop_options *options, int count);
 
-/* How many loops that makes, those for bulk included. */
-int net_crew_size(int count);
-
 /* Starts the threads. Without it whoever drives the loop of the server drives these, too, as
- * simulations do. */
-void net_crew_start(struct net_crew *crew);
+ * simulations do. Returns 0, or the errno with which the system refused a thread; then the crew
+ * can only be freed. */
+int net_crew_start(struct net_crew *crew);
 
 /* After the servers that use it. NULL is allowed. */
 void net_crew_free(struct net_crew *crew);

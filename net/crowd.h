@@ -15,7 +15,7 @@ struct crowd {
     struct places places;
     struct list listeners; /* net_listener.link */
     struct list waiting;   /* net_listener.waiting: for the end of some connection */
-    int far;               /* connections whose socket is on another loop than `home` */
+    int far;               /* connections and tasks on other loops than `home` */
     bool news;             /* one of them has ended, or is gone */
     pthread_cond_t told;   /* of it */
 

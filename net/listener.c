@@ -16,9 +16,9 @@ int net_listener_port(const struct net_listener *listener)
 
 struct net_listener_stats net_listener_stats(struct net_listener *listener)
 {
-    pthread_mutex_lock(&listener->lock);
+    pthread_mutex_lock(&listener->crowd->lock);
     struct net_listener_stats stats = {listener->places.open, listener->places.opened};
-    pthread_mutex_unlock(&listener->lock);
+    pthread_mutex_unlock(&listener->crowd->lock);
     return stats;
 }
 

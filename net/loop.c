@@ -10,7 +10,7 @@
 #include "net/stream.h"
 #include "net/tls.h"
 
-enum { WORK_THREADS = 2, POOL_BYTES_MAX = 64 << 20, POOL_IDLE_MS = 5000 };
+enum { WORK_THREADS = 2, POOL_IDLE_MS = 5000 };
 
 /* Of the clients' line in one iteration: so long do other nodes, disks and timers wait for it, and
  * for one request more. */
@@ -42,6 +42,7 @@ struct net_loop *net_loop_new(const struct net_loop_options *options)
     list_init(&loop->signals);
     list_init(&loop->streams);
     list_init(&loop->shaking);
+    loop->shaking_max = TLS_SHAKING_MAX;
     list_init(&loop->lingering);
     list_init(&loop->service);
     list_init(&loop->seats);

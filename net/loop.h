@@ -138,7 +138,7 @@ void net_signal(struct net_loop *loop, int signo, net_fn *fn, void *arg);
  * (queued.max.request.bytes). Bytes count when they have come, whatever a peer announces. When it
  * is used up nothing is read until there is room, but the rest of small frames. Large frames that
  * came in part have at most three quarters of it; so that they do not wait for one another for
- * ever, one of them at a time is read to its end: the bound may be passed by one frame per loop,
+ * ever, one of them at a time is read to its end: the bound may be passed by one frame,
  * and by what a loop reads at once. */
 struct net_budget;
 struct net_budget *net_budget_new(int64_t bytes_max);

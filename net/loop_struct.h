@@ -12,6 +12,7 @@
 enum {
     SCRATCH_IN_BYTES = 128 << 10,  /* one read from a socket */
     SCRATCH_OUT_BYTES = 256 << 10, /* file bytes on their way to a socket */
+    POOL_BYTES_MAX = 64 << 20,     /* recycled frame buffers, by default */
     OUT_IOV_MAX = 128              /* pieces of one write */
 };
 
@@ -64,6 +65,7 @@ struct net_loop {
     struct bio_method_st *tls_method; /* OpenSSL's way to the streams; NULL until used */
     struct list shaking;              /* stream_tls: servers' handshakes under way, oldest first */
     int shaking_count;
+    int shaking_max; /* its share of TLS_SHAKING_MAX */
 };
 
 /* At the beginning of a callback from the poll: time has passed. */
@@ -102,6 +104,10 @@ static inline void loop_post_duty(struct net_loop *loop, net_fn *fn, void *arg)
 /* Like net_work() and net_work_on(), with a `done` that runs even when the loop is freed. */
 void loop_work_duty(struct net_loop *loop, net_fn *work, net_fn *done, void *arg);
 void work_on_duty(struct net_work_queue *queue, net_fn *work, net_fn *done, void *arg);
+
+/* A queue on threads that several loops share. Their owner frees them before the queue ends. */
+struct net_work_queue *work_queue_sharing(struct net_loop *loop, const char *name,
+                                          struct os_threads *threads);
 
 /* Like net_work_queue_free() for a queue of the loop's own, when the loop is freed: what is no duty
  * is dropped, duties run with the mailbox's. */

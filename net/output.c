@@ -18,7 +18,8 @@ struct pieces {
     int count;
     size_t bytes;
     size_t scratch_used;
-    bool more; /* a large range of a file follows at once */
+    bool has_copy; /* bytes that a thread has read */
+    bool more;     /* a large range of a file follows at once */
 };
 
 void output_queue_init(struct output_queue *queue)
@@ -43,6 +44,7 @@ static void release_files(void *arg)
         if (file->release != NULL) {
             file->release(file->arg);
         }
+        mem_free(files->each[i].copy);
     }
     mem_free(files);
 }
@@ -75,31 +77,43 @@ static void add_piece(struct pieces *p, uint8_t *data, size_t len)
     }
 }
 
-/* Reads up to `want` bytes of the range from `sent` on; returns how many, less if they are not in
- * memory (then `s->warming` is set if there are none) or cannot be read (the stream has failed). */
-static size_t read_file(struct stream *s, const struct net_file *file, size_t sent, uint8_t *to,
-                        size_t want)
+/* Adds the bytes of the range from `sent` on, as many as fit and can be had without waiting, and
+ * returns how many. If the first file bytes of a write are cold, `s->warming` is set; if they
+ * cannot be read, the stream has failed. */
+static size_t add_file(struct stream *s, struct pieces *p, struct output_file *file, size_t sent)
 {
-    size_t got = 0;
-    while (got < want) {
-        int64_t pos = file->pos + (int64_t)(sent + got);
-        ssize_t n = s->warmed ? os_pread(file->fd, to + got, want - got, pos)
-                              : os_pread_nowait(file->fd, to + got, want - got, pos);
-        if (n > 0) {
-            got += (size_t)n;
-        } else if (n < 0 && errno == EAGAIN) {
-            if (got > 0 || warm_start(s, file, sent)) {
-                break;
-            }
-            s->warmed = true; /* without a descriptor to spare it has to wait here */
-        } else {
-            stream_fail(s, STREAM_END_FILE,
-                        n == 0 ? "file ends before its promised end" : strerror(errno));
+    struct slice copy = warm_copy(file, sent);
+    if (copy.len > 0) {
+        add_piece(p, (uint8_t *)(uintptr_t)copy.data, copy.len);
+        p->has_copy = true;
+        return copy.len;
+    }
+    size_t want = min_size(file->file.len - sent, s->out.quantum - p->scratch_used);
+    if (want == 0) {
+        return 0;
+    }
+    uint8_t *to = scratch_out(s->loop) + p->scratch_used;
+    int64_t pos = file->file.pos + (int64_t)sent;
+    ssize_t n = os_pread_nowait(file->file.fd, to, want, pos);
+    if (n < 0 && errno == EAGAIN) {
+        if (p->scratch_used > 0 || p->has_copy || warm_start(s, file, sent)) {
             return 0;
         }
+        n = os_pread(file->file.fd, to, want, pos); /* no descriptor to spare: it waits here */
     }
-    s->warmed = false;
-    return got;
+    if (n <= 0) {
+        stream_fail(s, STREAM_END_FILE, n == 0 ? STREAM_SHORT_FILE : strerror(errno));
+        return 0;
+    }
+    add_piece(p, to, (size_t)n);
+    p->scratch_used += (size_t)n;
+    return (size_t)n;
+}
+
+/* Is the rest of the range one for sendfile? */
+static bool is_large(const struct stream *s, const struct output_file *file, size_t sent)
+{
+    return file->file.len - sent > WRITE_COPY_MAX && s->tls == NULL && file->copy == NULL;
 }
 
 /* The unsent pieces of `out`. True if all of them fitted. */
@@ -118,24 +132,12 @@ static bool gather_message(struct stream *s, struct pieces *p, struct output *ou
         if (i == files) {
             return true;
         }
-        const struct net_file *file = &out->files->each[i].file;
-        size_t left = file->len - sent;
-        if (left > WRITE_COPY_MAX && s->tls == NULL) {
+        struct output_file *file = &out->files->each[i];
+        if (is_large(s, file, sent)) {
             p->more = true;
             return false;
         }
-        size_t want = min_size(left, s->out.quantum - p->scratch_used);
-        if (p->count == OUT_IOV_MAX || (want == 0 && left > 0)) {
-            return false;
-        }
-        uint8_t *to = scratch_out(s->loop) + p->scratch_used;
-        size_t got = read_file(s, file, sent, to, want);
-        if (stream_is_over(s)) {
-            return false;
-        }
-        add_piece(p, to, got);
-        p->scratch_used += got;
-        if (got < left) {
+        if (p->count == OUT_IOV_MAX || add_file(s, p, file, sent) < file->file.len - sent) {
             return false;
         }
         sent = 0;
@@ -155,11 +157,15 @@ static size_t advance_message(struct output *out, size_t n)
         if (out->bytes_sent < end || !has_file) {
             return n;
         }
-        const struct net_file *file = &out->files->each[out->file_next].file;
-        step = min_size(n, file->len - out->file_sent);
+        struct output_file *file = &out->files->each[out->file_next];
+        step = min_size(n, file->file.len - out->file_sent);
         out->file_sent += step;
         n -= step;
-        if (out->file_sent < file->len) {
+        if (file->copy != NULL && out->file_sent >= file->copy_to) {
+            mem_free(file->copy);
+            file->copy = NULL;
+        }
+        if (out->file_sent < file->file.len) {
             return n;
         }
         out->file_next++;
@@ -192,14 +198,29 @@ static void advance(struct stream *s, size_t n)
     ASSERT(n == 0);
 }
 
+/* sendfile() reports the errors of both its descriptors. */
+static bool is_of_socket(int error)
+{
+    static const int errors[] = {EPIPE,        ECONNRESET, ECONNABORTED, ECONNREFUSED,
+                                 ENOTCONN,     ETIMEDOUT,  ENETRESET,    ENETDOWN,
+                                 EHOSTUNREACH, EHOSTDOWN,  ENETUNREACH};
+    for (size_t i = 0; i < ARRAY_LEN(errors); i++) {
+        if (errors[i] == error) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* What a call that sends has returned: > 0 sent, 0 the socket is full, < 0 it has failed. */
-static ssize_t after_write(struct stream *s, ssize_t n)
+static ssize_t after_write(struct stream *s, ssize_t n, bool from_file)
 {
     if (n < 0 && errno == EAGAIN) {
         return 0;
     }
     if (n < 0) {
-        stream_fail(s, errno == EIO ? STREAM_END_FILE : STREAM_END_PEER, strerror(errno));
+        stream_fail(s, from_file && !is_of_socket(errno) ? STREAM_END_FILE : STREAM_END_PEER,
+                    strerror(errno));
     }
     return n;
 }
@@ -207,7 +228,7 @@ static ssize_t after_write(struct stream *s, ssize_t n)
 /* Bytes go out here and in stream_write_file(), nowhere else. Both return as after_write(). */
 static ssize_t stream_write(struct stream *s, const struct pieces *p)
 {
-    return s->tls == NULL ? after_write(s, os_send(s->fd, p->iov, p->count, p->more))
+    return s->tls == NULL ? after_write(s, os_send(s->fd, p->iov, p->count, p->more), false)
                           : stream_tls_write(s, p->iov, p->count);
 }
 
@@ -215,10 +236,10 @@ static ssize_t stream_write_file(struct stream *s, const struct os_range *range)
 {
     ssize_t n = os_send_file(s->fd, range);
     if (n == 0) {
-        stream_fail(s, STREAM_END_FILE, "file ends before its promised end");
+        stream_fail(s, STREAM_END_FILE, STREAM_SHORT_FILE);
         return -1;
     }
-    return after_write(s, n);
+    return after_write(s, n, true);
 }
 
 /* How much is read from files follows what the peer takes, as the rest is read in vain. */
@@ -249,24 +270,23 @@ static enum output_status status_after(struct stream *s, size_t asked, size_t n)
 }
 
 /* Does a large range of a file come next? */
-static bool is_at_range(const struct output *out)
+static bool is_at_range(const struct stream *s, const struct output *out)
 {
     return out->file_next < output_file_count(out) &&
            out->bytes_sent == out->files->each[out->file_next].at &&
-           out->files->each[out->file_next].file.len - out->file_sent > WRITE_COPY_MAX;
+           is_large(s, &out->files->each[out->file_next], out->file_sent);
 }
 
 /* Whether the range is in memory is told by its ends: were there a gap between them, the loop would
  * wait for the disk once. */
 static enum output_status write_range(struct stream *s, const struct output *out, size_t *sent)
 {
-    const struct net_file *file = &out->files->each[out->file_next].file;
-    struct os_range range = {file->fd, file->pos + (int64_t)out->file_sent,
-                             min_size(file->len - out->file_sent, WRITE_RANGE_MAX)};
-    if (!s->warmed && !os_file_is_warm(&range) && warm_start(s, file, out->file_sent)) {
+    struct output_file *file = &out->files->each[out->file_next];
+    struct os_range range = {file->file.fd, file->file.pos + (int64_t)out->file_sent,
+                             min_size(file->file.len - out->file_sent, WRITE_RANGE_MAX)};
+    if (!os_file_is_warm(&range) && warm_start(s, file, out->file_sent)) {
         return OUTPUT_COLD;
     }
-    s->warmed = false;
     ssize_t n = stream_write_file(s, &range);
     if (n < 0) {
         return OUTPUT_CLOSED;
@@ -282,6 +302,7 @@ static enum output_status write_pieces(struct stream *s, size_t *sent)
     p.count = 0;
     p.bytes = 0;
     p.scratch_used = 0;
+    p.has_copy = false;
     p.more = false;
     LIST_EACH(node, &s->out.list)
     {
@@ -310,7 +331,7 @@ static enum output_status write_pieces(struct stream *s, size_t *sent)
 static enum output_status write_once(struct stream *s, size_t *sent)
 {
     const struct output *out = LIST_ENTRY(s->out.list.next, struct output, link);
-    return s->tls == NULL && is_at_range(out) ? write_range(s, out, sent) : write_pieces(s, sent);
+    return is_at_range(s, out) ? write_range(s, out, sent) : write_pieces(s, sent);
 }
 
 /* What was encrypted goes first; before the end of the handshake nothing else does, and the one
@@ -328,6 +349,9 @@ static enum output_status write_sealed(struct stream *s)
 
 enum output_status output_write(struct stream *s)
 {
+    if (stream_is_over(s)) {
+        return OUTPUT_CLOSED;
+    }
     if (s->tls != NULL) {
         enum output_status status = write_sealed(s);
         if (status != OUTPUT_EMPTY) {

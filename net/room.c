@@ -105,7 +105,9 @@ static struct net_conn *longest_silent(struct crowd *crowd, const struct net_loo
 
 static bool has_too_many(const struct net_server *server)
 {
+    pthread_mutex_lock(&server->crowd->lock);
     int limit = server->crowd->places.limits.connections_max;
+    pthread_mutex_unlock(&server->crowd->lock);
     return limit != 0 && server->connections > max_i64(limit, 0);
 }
 
@@ -121,7 +123,7 @@ static bool close_longest(struct net_server *server, const struct net_loop *loop
 }
 
 /* With sockets on several loops it goes round them to find who was silent for longest, and then to
- * where that is; again, until there are few enough. */
+ * where that is; again, until there are few enough. net_server_free() waits for it. */
 struct search {
     struct net_listener *listener; /* a reference */
     int at;                        /* of its branches */
@@ -131,6 +133,7 @@ struct search {
 
 static void end_search(struct search *search)
 {
+    crowd_tell(search->listener->crowd, true);
     listener_unref(search->listener);
     mem_free(search);
 }
@@ -185,6 +188,7 @@ void room_keep_to_limit(struct net_listener *listener)
         if (search != NULL) {
             search->listener = listener;
             listener_ref(listener);
+            crowd_send_far(listener->crowd);
             begin_search(search);
         }
         return;

@@ -332,9 +332,8 @@ static struct budget_seat *seat_of(struct stream *s)
     return seat;
 }
 
-static void take_pass(struct stream *s, struct budget_seat *seat)
+static void note_pass(struct stream *s, struct budget_seat *seat)
 {
-    budget_take_pass(seat);
     s->in.pass = seat;
     s->frame_ms = net_now_ms(s->loop); /* what came before earns no time at the others' expense */
     s->frame_from = s->in.have;
@@ -351,8 +350,8 @@ static bool has_room(struct stream *s)
         return true;
     }
     struct budget_seat *seat = seat_of(s);
-    if (budget_offers_pass(seat)) {
-        take_pass(s, seat);
+    if (budget_offers_pass(seat) && budget_take_pass(seat)) {
+        note_pass(s, seat);
     }
     return s->in.pass != NULL;
 }

@@ -38,6 +38,8 @@ enum stream_end {
     STREAM_END_FILE       /* a file could not be read */
 };
 
+#define STREAM_SHORT_FILE "file ends before its promised end"
+
 struct stream_ops {
     /* A complete frame, without its size. It lies in `buf`; who wants it longer than the call takes
      * a reference. May close the stream. */
@@ -82,6 +84,9 @@ struct input {
 struct output_file {
     size_t at;
     struct net_file file;
+    uint8_t *copy; /* of its bytes [copy_from, copy_to), read by a thread (warm.h); NULL: none */
+    size_t copy_from;
+    size_t copy_to;
 };
 
 /* Those of a message. `at` never falls. */
@@ -130,7 +135,6 @@ struct stream {
     struct input in;
     struct output_queue out;
     struct warming *warming; /* not NULL: output waits for a cold file */
-    bool warmed;             /* the next read of a file may wait, as it should not have to */
     int64_t active_ms;       /* last byte in or out */
     int64_t frame_ms;        /* the frame in progress began, or was let go on */
     size_t frame_from;       /* bytes of it that were there then */

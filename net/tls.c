@@ -152,7 +152,7 @@ static void shaking_begins(struct stream_tls *t)
 {
     struct net_loop *loop = t->stream->loop;
     list_add_tail(&loop->shaking, &t->shaking);
-    if (++loop->shaking_count > TLS_SHAKING_MAX) {
+    if (++loop->shaking_count > loop->shaking_max) {
         struct stream_tls *oldest = LIST_ENTRY(loop->shaking.next, struct stream_tls, shaking);
         shaking_ends(oldest);
         stream_fail(oldest->stream, STREAM_END_SLOW, "TLS handshake made room for others");

@@ -9,7 +9,8 @@
  *
  * A server's session begins with the first bytes of the peer: who only connects costs nothing more
  * than on a listener without TLS. A handshake takes some 40 KB, and there are at most
- * TLS_SHAKING_MAX: when another one begins, the oldest makes room. */
+ * TLS_SHAKING_MAX, of which each network thread has its share: when another one begins, the oldest
+ * makes room. */
 #ifndef NET_TLS_H
 #define NET_TLS_H
 

@@ -1,61 +1,75 @@
 /* Reads of cold files, on threads of their own. */
 #include "net/warm.h"
 
+#include <errno.h>
+
 #include "base/mem.h"
 
-enum {
-    WARM_THREADS = 4,
-    WARM_BYTES_MAX = 1 << 20, /* at once; the kernel reads ahead of it */
-    WARM_STEP_BYTES = 64 << 10
-};
+/* A stream holds at most one copy, of one write's size. */
+enum { COPY_BYTES_MAX = SCRATCH_OUT_BYTES, PREFETCH_BYTES_MAX = 1 << 20 };
 
 struct warming {
-    struct stream *s; /* NULL: gone; touched on the loop only */
-    int fd;           /* of its own, as the file may be released meanwhile */
-    int64_t pos;
-    size_t len;
+    struct stream *s;         /* NULL: gone; touched on the loop only */
+    struct output_file *file; /* the same */
+    size_t sent;
+    struct os_range range; /* its own descriptor, as the file may be released meanwhile */
+    uint8_t *bytes;
+    ssize_t got;
+    int error;
 };
 
-/* On a thread. What goes wrong is found again by the loop's own read. */
+/* On a thread. */
 static void read_range(void *arg)
 {
     struct warming *w = arg;
-    uint8_t *step = mem_alloc(WARM_STEP_BYTES);
-    while (w->len > 0) {
-        ssize_t n = os_pread(w->fd, step, min_size(w->len, WARM_STEP_BYTES), w->pos);
-        if (n <= 0) {
-            break;
-        }
-        w->pos += n;
-        w->len -= (size_t)n;
+    size_t len = min_size(w->range.len, COPY_BYTES_MAX);
+    if (w->range.len > len) {
+        os_file_prefetch(&w->range);
     }
-    mem_free(step);
+    w->bytes = mem_alloc(len);
+    w->got = os_pread(w->range.fd, w->bytes, len, w->range.pos);
+    w->error = errno;
+}
+
+static void deliver(struct warming *w)
+{
+    w->s->warming = NULL;
+    if (w->got > 0) {
+        w->file->copy = w->bytes;
+        w->file->copy_from = w->sent;
+        w->file->copy_to = w->sent + (size_t)w->got;
+        w->bytes = NULL;
+    } else {
+        stream_fail(w->s, STREAM_END_FILE, w->got == 0 ? STREAM_SHORT_FILE : strerror(w->error));
+    }
+    stream_touch(w->s);
 }
 
 static void warmed(void *arg)
 {
     struct warming *w = arg;
     if (w->s != NULL) {
-        w->s->warming = NULL;
-        w->s->warmed = true;
-        stream_touch(w->s);
+        deliver(w);
     }
-    os_file_close(w->fd);
+    os_file_close(w->range.fd);
+    mem_free(w->bytes);
     mem_free(w);
 }
 
-bool warm_start(struct stream *s, const struct net_file *file, size_t sent)
+bool warm_start(struct stream *s, struct output_file *file, size_t sent)
 {
     struct net_loop *loop = s->loop;
-    int fd = os_file_dup(file->fd);
+    ASSERT(file->copy == NULL);
+    int fd = os_file_dup(file->file.fd);
     if (fd < 0) {
         return false;
     }
     struct warming *w = MEM_NEW(struct warming);
     w->s = s;
-    w->fd = fd;
-    w->pos = file->pos + (int64_t)sent;
-    w->len = min_size(file->len - sent, WARM_BYTES_MAX);
+    w->file = file;
+    w->sent = sent;
+    w->range = (struct os_range){fd, file->file.pos + (int64_t)sent,
+                                 min_size(file->file.len - sent, PREFETCH_BYTES_MAX)};
     s->warming = w;
     if (loop->warm_queue == NULL) {
         loop->warm_queue = net_work_queue_new(loop, "cold-read", WARM_THREADS);

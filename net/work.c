@@ -25,6 +25,8 @@ struct net_work_queue {
     char name[QUEUE_NAME_MAX];
     struct os_threads *threads; /* NULL: the loop runs the jobs */
     struct net_timer turn;      /* then */
+    bool shares_threads;        /* they belong to somebody else */
+    atomic_bool was_refused;    /* a thread could not be started; logged once */
     struct job_list inlined;
     bool ended;      /* its owner has freed it: it stays until nothing refers to it */
     bool drops;      /* then: completions that are no duties are dropped */
@@ -61,9 +63,8 @@ static struct os_job *list_take(struct job_list *list)
     return job;
 }
 
-struct net_work_queue *net_work_queue_new(struct net_loop *loop, const char *name, int threads)
+static struct net_work_queue *new_queue(struct net_loop *loop, const char *name)
 {
-    ASSERT(threads > 0);
     struct net_work_queue *queue = MEM_NEW(struct net_work_queue);
     queue->loop = loop;
     snprintf(queue->name, sizeof queue->name, "%s", name);
@@ -71,9 +72,25 @@ struct net_work_queue *net_work_queue_new(struct net_loop *loop, const char *nam
     list_start(&queue->done);
     pthread_mutex_init(&queue->lock, NULL);
     net_timer_init(&queue->turn, loop, run_inline, queue);
+    return queue;
+}
+
+struct net_work_queue *net_work_queue_new(struct net_loop *loop, const char *name, int threads)
+{
+    ASSERT(threads > 0);
+    struct net_work_queue *queue = new_queue(loop, name);
     if (!loop->options.work_inline) {
         queue->threads = os_threads_new(loop->poll, name, threads);
     }
+    return queue;
+}
+
+struct net_work_queue *work_queue_sharing(struct net_loop *loop, const char *name,
+                                          struct os_threads *threads)
+{
+    struct net_work_queue *queue = new_queue(loop, name);
+    queue->threads = threads;
+    queue->shares_threads = true;
     return queue;
 }
 
@@ -178,10 +195,16 @@ static void queue_job(struct net_work_queue *queue, struct job job)
         net_timer_set(&queue->turn, 0);
         return;
     }
-    int error = os_threads_run(queue->threads, &copy->os);
-    if (error != 0) {
-        log_error(queue->loop->log, "net", "thread refused", "queue=%s reason=\"%s\"", queue->name,
-                  strerror(error));
+    int refused = 0;
+    bool taken = os_threads_run(queue->threads, &copy->os, &refused);
+    if (refused != 0 && !atomic_exchange(&queue->was_refused, true)) {
+        log_error(queue->loop->log, "net", "thread refused",
+                  "queue=%s reason=\"%s\" hint=\"raise the limit of processes (ulimit -u, "
+                  "pids.max)\"",
+                  queue->name, strerror(refused));
+    }
+    if (!taken) {
+        run_job(copy); /* slow, but better than ending the process */
     }
 }
 
@@ -221,7 +244,9 @@ void loop_work_duty(struct net_loop *loop, net_fn *work, net_fn *done, void *arg
 
 static void finish_work(struct net_work_queue *queue)
 {
-    os_threads_free(queue->threads);
+    if (!queue->shares_threads) {
+        os_threads_free(queue->threads);
+    }
     queue->threads = NULL;
     run_inline(queue);
 }

@@ -45,7 +45,8 @@ SIMULATED = {
 
 # What base/ has for the others.
 IMPURE_BASE = {"uuid_random", "log_to_stderr",
-               "system_random", "system_wall_ms", "system_process_id"}
+               "system_random", "system_wall_ms", "system_process_id", "cgroup_cores",
+               "page_cache_read", "page_cache_has", "page_cache_method"}
 
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {

@@ -1,8 +1,10 @@
 /* Files that are sent. */
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
 
+#include "base/page_cache.h"
 #include "net/os/socket.h"
 
 ssize_t os_pread(int fd, void *to, size_t len, int64_t pos)
@@ -16,15 +18,7 @@ ssize_t os_pread(int fd, void *to, size_t len, int64_t pos)
 
 ssize_t os_pread_nowait(int fd, void *to, size_t len, int64_t pos)
 {
-    struct iovec iov = {to, len};
-    ssize_t n;
-    do {
-        n = preadv2(fd, &iov, 1, pos, RWF_NOWAIT);
-    } while (n < 0 && errno == EINTR);
-    if (n < 0 && (errno == EOPNOTSUPP || errno == ENOSYS)) {
-        n = os_pread(fd, to, len, pos);
-    }
-    return n;
+    return page_cache_read(fd, to, len, pos);
 }
 
 ssize_t os_send_file(int fd, const struct os_range *range)
@@ -37,16 +31,14 @@ ssize_t os_send_file(int fd, const struct os_range *range)
     return n;
 }
 
-static bool is_warm(int fd, int64_t pos)
-{
-    uint8_t byte;
-    return os_pread_nowait(fd, &byte, 1, pos) >= 0 || errno != EAGAIN;
-}
-
 bool os_file_is_warm(const struct os_range *range)
 {
-    return is_warm(range->fd, range->pos) &&
-           is_warm(range->fd, range->pos + (int64_t)range->len - 1);
+    return page_cache_has(range->fd, range->pos, range->len);
+}
+
+void os_file_prefetch(const struct os_range *range)
+{
+    (void)posix_fadvise(range->fd, range->pos, (off_t)range->len, POSIX_FADV_WILLNEED);
 }
 
 int os_file_dup(int fd)

@@ -62,7 +62,7 @@ int64_t os_wall_ms(const struct os_poll *poll);
 enum os_ready {
     OS_READ,  /* there is something to read, a connection to accept, or an end */
     OS_WRITE, /* there is room, a connection is made, or it failed */
-    OS_HANGUP /* the peer is gone, read or not */
+    OS_HANGUP /* the peer has closed or reset it, read or not */
 };
 
 /* Embedded in its owner; the fields belong to the system. A watch that was not stopped fires again
@@ -98,9 +98,10 @@ struct os_job {
     void *arg;
 };
 
-/* Any thread: runs job->fn(job->arg) on one of the threads. Returns 0, or the errno of a thread
- * that was refused by the system while others do the work. */
-int os_threads_run(struct os_threads *threads, struct os_job *job);
+/* Any thread: runs job->fn(job->arg) on one of the threads. `*refused` is 0, or the errno with
+ * which the system refused a further thread. False: there is no thread at all, and the job was not
+ * taken. */
+bool os_threads_run(struct os_threads *threads, struct os_job *job, int *refused);
 
 /* Waits until all jobs are done. NULL is allowed. */
 void os_threads_free(struct os_threads *threads);

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -19,8 +20,14 @@ struct os_poll {
     int alarm_fd;     /* armed for `alarm_ms` */
     int64_t alarm_ms; /* INT64_MAX: not armed */
     struct event alarm_event;
+    /* An epoll set of the OS_HANGUP watches. libevent's EV_CLOSED cannot serve: it does not report
+     * EPOLLERR, so that after a reset the loop would spin without ever calling the watch. */
+    int hangup_fd;
+    struct event hangup_event;
     struct list signals;
 };
+
+enum { HANGUPS_AT_ONCE = 64 };
 
 struct poll_signal {
     struct list link;
@@ -52,6 +59,18 @@ static void on_alarm(evutil_socket_t fd, short what, void *arg)
     (void)what;
     struct os_poll *poll = arg;
     poll->alarm_ms = INT64_MAX;
+}
+
+/* One at a time, as a callback may stop and free other watches. */
+static void on_hangups(evutil_socket_t fd, short what, void *arg)
+{
+    (void)what;
+    (void)arg;
+    struct epoll_event event;
+    for (int i = 0; i < HANGUPS_AT_ONCE && epoll_wait(fd, &event, 1, 0) == 1; i++) {
+        struct os_watch *watch = event.data.ptr;
+        watch->fn(watch->arg);
+    }
 }
 
 static struct event_base *new_base(void)
@@ -87,6 +106,11 @@ struct os_poll *os_poll_new(bool (*turn)(void *arg), void *arg)
     must_have(poll->alarm_fd >= 0, "timerfd");
     poll->alarm_ms = INT64_MAX;
     add_edge_event(poll, &poll->alarm_event, poll->alarm_fd, on_alarm);
+    poll->hangup_fd = epoll_create1(EPOLL_CLOEXEC);
+    must_have(poll->hangup_fd >= 0, "epoll");
+    event_assign(&poll->hangup_event, poll->base, poll->hangup_fd, EV_READ | EV_PERSIST, on_hangups,
+                 NULL);
+    event_add(&poll->hangup_event, NULL);
     list_init(&poll->signals);
     /* Sockets are told not to raise it; the pipe that a log goes into cannot be. */
     sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
@@ -103,6 +127,8 @@ void os_poll_free(struct os_poll *poll)
     }
     event_del(&poll->wake_event);
     event_del(&poll->alarm_event);
+    event_del(&poll->hangup_event);
+    close(poll->hangup_fd);
     close(poll->wake_fd);
     close(poll->alarm_fd);
     event_base_free(poll->base);
@@ -190,19 +216,6 @@ int64_t os_wall_ms(const struct os_poll *poll)
 
 /* ---- watches ---- */
 
-static short event_of(enum os_ready ready)
-{
-    switch (ready) {
-    case OS_READ:
-        return EV_READ;
-    case OS_WRITE:
-        return EV_WRITE;
-    case OS_HANGUP:
-        return EV_CLOSED;
-    }
-    UNREACHABLE();
-}
-
 static void on_ready(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd;
@@ -222,15 +235,23 @@ void os_watch_start(struct os_watch *watch, int fd, enum os_ready ready)
     watch->on = true;
     watch->fd = fd;
     watch->ready = ready;
-    event_assign(&watch->event, watch->poll->base, fd, (short)(event_of(ready) | EV_PERSIST),
-                 on_ready, watch);
+    if (ready == OS_HANGUP) {
+        struct epoll_event event = {.events = EPOLLRDHUP, .data.ptr = watch};
+        /* Without memory for it, the next read or write finds the hangup. */
+        (void)epoll_ctl(watch->poll->hangup_fd, EPOLL_CTL_ADD, fd, &event);
+        return;
+    }
+    short what = (short)((ready == OS_READ ? EV_READ : EV_WRITE) | EV_PERSIST);
+    event_assign(&watch->event, watch->poll->base, fd, what, on_ready, watch);
     event_add(&watch->event, NULL);
 }
 
 void os_watch_stop(struct os_watch *watch)
 {
-    if (watch->on) {
-        watch->on = false;
+    if (watch->on && watch->ready == OS_HANGUP) {
+        (void)epoll_ctl(watch->poll->hangup_fd, EPOLL_CTL_DEL, watch->fd, NULL);
+    } else if (watch->on) {
         event_del(&watch->event);
     }
+    watch->on = false;
 }

@@ -71,8 +71,8 @@ ssize_t os_send(int fd, const struct iovec *iov, int count, bool more);
 
 /* ---- files ---- */
 
-/* Of a file that is sent. EAGAIN of the one that does not wait: it would have to wait for the disk;
- * file systems that cannot say so do wait. */
+/* Of a file that is sent. The one that does not wait fails with EAGAIN instead, also at the end of
+ * the file (base/page_cache.h). */
 ssize_t os_pread(int fd, void *to, size_t len, int64_t pos);
 ssize_t os_pread_nowait(int fd, void *to, size_t len, int64_t pos);
 
@@ -86,8 +86,11 @@ struct os_range {
  * no such bytes. Waits for the disk if they are not in memory, never for the socket. */
 ssize_t os_send_file(int fd, const struct os_range *range);
 
-/* Are the first and the last byte in memory? File systems that cannot say so: true. */
+/* Can the first and the last byte be read without waiting? */
 bool os_file_is_warm(const struct os_range *range);
+
+/* A hint that the range will be read soon. May wait. */
+void os_file_prefetch(const struct os_range *range);
 
 /* Another descriptor of the file, so that the first can be closed. */
 int os_file_dup(int fd);

@@ -86,30 +86,28 @@ static int start_thread(struct os_threads *threads)
         pthread_setname_np(*thread, threads->name);
         threads->started++;
     }
-    /* Without a single thread the work would never be done. */
-    ASSERT(threads->started > 0);
     return error;
 }
 
-int os_threads_run(struct os_threads *threads, struct os_job *job)
+bool os_threads_run(struct os_threads *threads, struct os_job *job, int *refused)
 {
-    int error = 0;
     job->next = NULL;
     pthread_mutex_lock(&threads->lock);
     ASSERT(!threads->closing);
-    *threads->last = job;
-    threads->last = &job->next;
-    threads->queued++;
     bool starts =
-        threads->queued > (size_t)threads->idle && threads->started < threads->threads_max;
-    if (starts) {
-        error = start_thread(threads);
+        threads->queued >= (size_t)threads->idle && threads->started < threads->threads_max;
+    *refused = starts ? start_thread(threads) : 0;
+    bool taken = threads->started > 0;
+    if (taken) {
+        *threads->last = job;
+        threads->last = &job->next;
+        threads->queued++;
     }
     pthread_mutex_unlock(&threads->lock);
     if (!starts) {
         pthread_cond_signal(&threads->wake); /* who wakes finds the lock free */
     }
-    return error;
+    return taken;
 }
 
 void os_threads_free(struct os_threads *threads)

@@ -25,11 +25,12 @@ static bool is_cold(void)
 
 ssize_t os_pread_nowait(int fd, void *to, size_t len, int64_t pos)
 {
-    if (is_cold()) {
+    ssize_t n = is_cold() ? 0 : os_pread(fd, to, len, pos);
+    if (n == 0) {
         errno = EAGAIN;
         return -1;
     }
-    return os_pread(fd, to, len, pos);
+    return n;
 }
 
 ssize_t os_send_file(int fd, const struct os_range *range)
@@ -49,8 +50,13 @@ bool os_file_is_warm(const struct os_range *range)
     return !is_cold();
 }
 
-/* What is read by it is thrown away (net/warm.h), so that it does no harm when the file is closed
- * meanwhile: it need not be held. */
+void os_file_prefetch(const struct os_range *range)
+{
+    (void)range;
+}
+
+/* If the file is closed meanwhile, what is read by it is thrown away (net/warm.c): it need not be
+ * held. */
 int os_file_dup(int fd)
 {
     return fd;

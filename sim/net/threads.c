@@ -87,13 +87,14 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     return threads;
 }
 
-int os_threads_run(struct os_threads *threads, struct os_job *job)
+bool os_threads_run(struct os_threads *threads, struct os_job *job, int *refused)
 {
+    *refused = 0;
     job->next = NULL;
     *threads->last = job;
     threads->last = &job->next;
     hand_out(threads);
-    return 0;
+    return true;
 }
 
 void os_threads_free(struct os_threads *threads)

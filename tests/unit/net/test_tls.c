@@ -304,13 +304,11 @@ END_TEST
 /* They cost memory: the oldest go. */
 START_TEST(unfinished_handshakes_are_bounded)
 {
-    enum { MORE = 5, LOOPS_MAX = 2 };
+    enum { MORE = 5 };
     struct pair p;
     pair_init(&p, MAKE(TLS_SERVER, KEY), MAKE(TLS_CLIENT, TRUST));
-    int loops = p.f.crew->count > 0 ? p.f.crew->count : 1;
-    ck_assert_int_le(loops, LOOPS_MAX);
-    int all = loops * TLS_SHAKING_MAX + MORE;
-    static int fds[LOOPS_MAX * TLS_SHAKING_MAX + MORE];
+    int all = TLS_SHAKING_MAX + MORE; /* however many loops share them */
+    static int fds[TLS_SHAKING_MAX + MORE];
     for (int i = 0; i < all; i++) {
         fds[i] = fix_connect(&p.f);
         fix_send(&p.f, fds[i], slice_str("\x16\x03\x01"));

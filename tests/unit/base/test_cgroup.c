@@ -1,0 +1,95 @@
+/* CPU quotas as container runtimes and systemd lay them out. */
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "base/cgroup.h"
+#include "tests/unit/unit.h"
+
+#define SELF "/proc/self/cgroup"
+#define FS(name) ("/sys/fs/cgroup" name)
+#define CORES_WITH(...) cores_with((const char *const[]){__VA_ARGS__, NULL})
+
+static void put_file(const char *root, const char *name, const char *text)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s%s", root, name);
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        (void)mkdir(path, 0700);
+        *slash = '/';
+    }
+    FILE *file = fopen(path, "w");
+    ck_assert_ptr_nonnull(file);
+    ck_assert_int_ge(fputs(text, file), 0);
+    ck_assert_int_eq(fclose(file), 0);
+}
+
+static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
+{
+    (void)st;
+    (void)kind;
+    (void)where;
+    return remove(path);
+}
+
+/* `files`: name, text, name, text, …, NULL. */
+static int cores_with(const char *const *files)
+{
+    char root[] = "/tmp/craft-cgroup-XXXXXX";
+    ck_assert_ptr_nonnull(mkdtemp(root));
+    for (size_t i = 0; files[i] != NULL; i += 2) {
+        put_file(root, files[i], files[i + 1]);
+    }
+    int cores = cgroup_cores(root);
+    ck_assert_int_eq(nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    return cores;
+}
+
+START_TEST(what_cannot_be_read_is_no_limit)
+{
+    ck_assert_int_eq(CORES_WITH("/other", ""), INT_MAX);
+    ck_assert_int_eq(CORES_WITH(SELF, "nonsense\n\n0:\n"), INT_MAX);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), ""), INT_MAX);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "100000 0\n"), INT_MAX);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "99999999999999999999 1"), INT_MAX);
+}
+END_TEST
+
+START_TEST(version_2)
+{
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "max 100000\n"), INT_MAX);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "200000 100000\n"), 2);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "250000 100000\n"), 3);
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/\n", FS("/cpu.max"), "10000 100000\n"), 1);
+}
+END_TEST
+
+START_TEST(the_smallest_quota_of_the_ancestors_counts)
+{
+    ck_assert_int_eq(CORES_WITH(SELF, "0::/a.slice/b:c/craft.service\n",
+                                FS("/a.slice/b:c/craft.service/cpu.max"), "600000 100000\n",
+                                FS("/a.slice/b:c/cpu.max"), "max 100000\n", FS("/a.slice/cpu.max"),
+                                "400000 100000\n", FS("/other.slice/cpu.max"), "100000 100000\n"),
+                     4);
+}
+END_TEST
+
+START_TEST(version_1_with_the_container_mounted_at_the_top)
+{
+    const char *self = "5:cpuset:/small\n4:cpu,cpuacct:/docker/abc\n0::/\n";
+    ck_assert_int_eq(CORES_WITH(SELF, self, FS("/cpu/cpu.cfs_quota_us"), "150000\n",
+                                FS("/cpu/cpu.cfs_period_us"), "50000\n",
+                                FS("/cpu/small/cpu.cfs_quota_us"), "1000\n",
+                                FS("/cpu/small/cpu.cfs_period_us"), "1000\n"),
+                     3);
+    ck_assert_int_eq(CORES_WITH(SELF, self, FS("/cpu/cpu.cfs_quota_us"), "-1\n",
+                                FS("/cpu/cpu.cfs_period_us"), "100000\n"),
+                     INT_MAX);
+}
+END_TEST
+
+UNIT_MAIN("cgroup", what_cannot_be_read_is_no_limit, version_2,
+          the_smallest_quota_of_the_ancestors_counts,
+          version_1_with_the_container_mounted_at_the_top)
