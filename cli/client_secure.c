@@ -95,9 +95,15 @@ static const struct sasl_login *read_login(struct cli *cli,
     if (jaas_parse(slice_str(text), &cli->arena, &entry, &why) != ERR_NONE) {
         cli_fail(cli, "sasl.jaas.config %.*s", SLICE_ARG(buf_slice(&why)));
     }
+    void *file = properties->arg;
     struct sasl_login_from from = {
-        mechanism, &entry, properties->get(properties->arg, "sasl.oauthbearer.token.endpoint.url"),
-        properties->get(properties->arg, "sasl.kerberos.service.name")};
+        .mechanism = mechanism,
+        .entry = &entry,
+        .endpoint = properties->get(file, "sasl.oauthbearer.token.endpoint.url"),
+        .service = properties->get(file, "sasl.kerberos.service.name"),
+        .client_id = properties->get(file, "sasl.oauthbearer.client.credentials.client.id"),
+        .client_secret = properties->get(file, "sasl.oauthbearer.client.credentials.client.secret"),
+        .scope = properties->get(file, "sasl.oauthbearer.scope")};
     if (sasl_login_read(&from, &login, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }

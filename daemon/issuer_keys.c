@@ -5,6 +5,7 @@
 #include "net/net.h"
 #include "net/url.h"
 #include "security/sasl/bearer.h"
+#include "security/sasl/issuer_tls.h"
 
 enum {
     BYTES_MAX = 1 << 20,
@@ -24,6 +25,7 @@ struct missed {
 struct reading {
     struct issuer_keys *keys; /* NULL: they are freed */
     char *url;
+    char **tls;
     struct bearer_keys *found; /* NULL: none */
     struct buf why;
 };
@@ -31,6 +33,7 @@ struct reading {
 struct issuer_keys {
     struct issuer_keys_options options;
     char *url;
+    char **tls;
     struct bearer_keys *now;
     struct reading *reading; /* under way, or NULL */
     int failures;            /* in a row */
@@ -45,7 +48,7 @@ static void read_keys(void *arg)
 {
     struct reading *r = arg;
     struct buf text = {0};
-    enum err e = net_url_get(r->url, BYTES_MAX, TIMEOUT_S, &text, &r->why);
+    enum err e = net_url_get(&(struct net_url){r->url, r->tls, BYTES_MAX, TIMEOUT_S}, &text, &r->why);
     if (e == ERR_NONE) {
         struct buf problem = {0};
         r->found = bearer_keys_parse(buf_slice(&text), &problem);
@@ -62,6 +65,7 @@ static struct reading *reading_new(struct issuer_keys *keys)
     struct reading *r = MEM_NEW(struct reading);
     r->keys = keys;
     r->url = mem_strdup(keys->url);
+    r->tls = issuer_tls_dup(keys->tls);
     return r;
 }
 
@@ -70,6 +74,7 @@ static void reading_free(struct reading *r)
     bearer_keys_free(r->found);
     buf_fini(&r->why);
     mem_free(r->url);
+    issuer_tls_free(r->tls);
     mem_free(r);
 }
 
@@ -146,6 +151,12 @@ void issuer_keys_miss(struct issuer_keys *keys, struct slice id)
     renew(keys);
 }
 
+void issuer_keys_set_tls(struct issuer_keys *keys, char *const *tls)
+{
+    issuer_tls_free(keys->tls);
+    keys->tls = issuer_tls_dup(tls);
+}
+
 const struct bearer_keys *issuer_keys_now(const struct issuer_keys *keys)
 {
     return keys->now;
@@ -176,7 +187,9 @@ enum err issuer_keys_new(const struct issuer_keys_options *options, struct issue
     enum err e = ERR_NONE;
     keys->options = *options;
     keys->url = mem_strdup(options->url);
+    keys->tls = issuer_tls_dup(options->tls);
     keys->options.url = NULL;
+    keys->options.tls = NULL;
     net_timer_init(&keys->next, options->loop, renew, keys);
     if (options->may_wait) {
         e = read_now(keys, why);
@@ -202,5 +215,6 @@ void issuer_keys_free(struct issuer_keys *keys)
     }
     bearer_keys_free(keys->now);
     mem_free(keys->url);
+    issuer_tls_free(keys->tls);
     mem_free(keys);
 }

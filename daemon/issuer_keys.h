@@ -20,6 +20,7 @@ struct issuer_keys_options {
     struct net_loop *loop;
     const struct log *log;
     const char *url;      /* file:, http: or https:; copied */
+    char *const *tls;     /* security/sasl/issuer_tls.h; copied */
     bool may_wait;        /* the loop does not turn yet: the keys must be there at the end */
     int64_t refresh_ms;   /* sasl.oauthbearer.jwks.endpoint.refresh.ms */
     int64_t retry_ms;     /* ….retry.backoff.ms, doubled with each failure in a row, */
@@ -32,6 +33,9 @@ enum err issuer_keys_new(const struct issuer_keys_options *options, struct issue
 
 /* NULL is allowed. */
 void issuer_keys_free(struct issuer_keys *keys);
+
+/* Replaces options->tls for the requests to come. */
+void issuer_keys_set_tls(struct issuer_keys *keys, char *const *tls);
 
 /* Borrowed until the loop turns. NULL: they are not there yet. */
 const struct bearer_keys *issuer_keys_now(const struct issuer_keys *keys);

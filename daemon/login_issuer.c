@@ -3,6 +3,8 @@
 
 #include "base/log.h"
 #include "daemon/issuer_keys.h"
+#include "security/sasl/issuer_tls.h"
+#include "security/tls/tls.h"
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
 
@@ -46,6 +48,49 @@ static void read_rules(const struct login_place *at, struct arena *arena,
         .scope_claim = text_of(at, arena, "sasl.oauthbearer.scope.claim.name")};
 }
 
+/* The listener needs no login module. If it has one, its ssl. options must be usable. */
+static enum err read_tls(const struct login_place *at, struct arena *arena, char ***out,
+                         struct buf *why)
+{
+    struct jaas_entry entry;
+    struct buf problem = {0};
+    enum err e = login_jaas(at, arena, &entry, &problem);
+    *out = e == ERR_NONE ? issuer_tls_read(&entry) : NULL;
+    if (*out != NULL) {
+        struct tls *tls;
+        buf_printf(&problem, "listener.name.%s.oauthbearer.sasl.jaas.config: ", at->listener);
+        e = tls_new(&(struct tls_from){issuer_tls_setting, *out, TLS_CLIENT, false}, &tls, &problem);
+        tls_free(tls);
+    } else if (!settings_listener_is_set(at->settings, at->listener,
+                                         "oauthbearer.sasl.jaas.config")) {
+        e = ERR_NONE;
+    }
+    if (e != ERR_NONE) {
+        buf_put_slice(why, buf_slice(&problem));
+    }
+    buf_fini(&problem);
+    return e;
+}
+
+static enum err open_keys(struct login_issuer *issuer, const struct login_issuer_options *options,
+                          const struct login_place *at, char *const *tls, struct buf *why)
+{
+    if (issuer->keys != NULL) {
+        issuer_keys_set_tls(issuer->keys, tls);
+        return ERR_NONE;
+    }
+    struct issuer_keys_options keys = {
+        .loop = options->loop,
+        .log = options->log,
+        .url = login_value(at, "sasl.oauthbearer.jwks.endpoint.url"),
+        .tls = tls,
+        .may_wait = options->may_wait,
+        .refresh_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.refresh.ms"),
+        .retry_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
+        .retry_max_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")};
+    return issuer_keys_new(&keys, &issuer->keys, why);
+}
+
 enum err login_issuer_read(struct login_issuer *issuer, const struct login_issuer_options *options,
                            const struct login_place *at, struct arena *arena, struct buf *why)
 {
@@ -60,18 +105,13 @@ enum err login_issuer_read(struct login_issuer *issuer, const struct login_issue
         return ERR_NONE;
     }
     TRY(check_rules(rules, at->listener, url, why));
-    if (issuer->keys != NULL) {
-        return ERR_NONE;
+    char **tls;
+    enum err e = read_tls(at, arena, &tls, why);
+    if (e == ERR_NONE && options->loop != NULL) {
+        e = open_keys(issuer, options, at, tls, why);
     }
-    struct issuer_keys_options keys = {
-        .loop = options->loop,
-        .log = options->log,
-        .url = url,
-        .may_wait = options->may_wait,
-        .refresh_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.refresh.ms"),
-        .retry_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
-        .retry_max_ms = login_long(at, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")};
-    return issuer_keys_new(&keys, &issuer->keys, why);
+    issuer_tls_free(tls);
+    return e;
 }
 
 void login_issuer_fini(struct login_issuer *issuer)

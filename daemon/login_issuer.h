@@ -16,7 +16,7 @@ struct login_issuer {
 };
 
 struct login_issuer_options {
-    struct net_loop *loop;
+    struct net_loop *loop; /* NULL: the settings are only checked, and no keys are fetched */
     const struct log *log;
     bool may_wait; /* for the keys: they must be there. Else nobody can log in before they are. */
 };

@@ -53,9 +53,14 @@ enum err daemon_node_login(const struct settings *settings, const char *listener
         e = login_jaas(&at, &arena, &entry, why);
     }
     if (e == ERR_NONE) {
-        struct sasl_login_from from = {at.mechanism, &entry,
-                                       login_value(&at, "sasl.oauthbearer.token.endpoint.url"),
-                                       login_value(&at, "sasl.kerberos.service.name")};
+        struct sasl_login_from from = {
+            .mechanism = at.mechanism,
+            .entry = &entry,
+            .endpoint = login_value(&at, "sasl.oauthbearer.token.endpoint.url"),
+            .service = login_value(&at, "sasl.kerberos.service.name"),
+            .client_id = login_value(&at, "sasl.oauthbearer.client.credentials.client.id"),
+            .client_secret = login_value(&at, "sasl.oauthbearer.client.credentials.client.secret"),
+            .scope = login_value(&at, "sasl.oauthbearer.scope")};
         e = sasl_login_read(&from, out, why);
     }
     arena_fini(&arena);

@@ -6,17 +6,19 @@
 #include <openssl/ssl.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 
 struct http_target {
-    SSL_CTX *ctx; /* NULL: without TLS */
+    struct tls *tls; /* NULL: without TLS */
     const char *host;
 };
 
 /* For OpenSSL, with the target as its argument: puts TLS on the connection, and takes it off. */
 BIO *http_secure(BIO *bio, void *target, int connecting, int detail);
 
-/* Trusts whom this system trusts. */
-SSL_CTX *http_ctx(void);
+/* By `options` (security/sasl/issuer_tls.h); without a truststore it trusts whom this system trusts.
+ * Errors: ERR_IO with a sentence in `why`. */
+enum err http_tls_new(char *const *options, struct tls **out, struct buf *why) MUST_USE;
 
 /* Appends what comes, and waits for it. False: it takes longer, or is more. */
 bool http_read(BIO *from, size_t bytes_max, int timeout_s, struct buf *out);

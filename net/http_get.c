@@ -4,6 +4,8 @@
 #include <openssl/err.h>
 
 #include "net/http_client.h"
+#include "security/sasl/issuer_tls.h"
+#include "security/tls/tls.h"
 
 enum { NAP_MS = 100 }; /* where OpenSSL cannot wait for a socket */
 
@@ -11,7 +13,7 @@ BIO *http_secure(BIO *bio, void *arg, int connecting, int detail)
 {
     (void)detail;
     const struct http_target *target = arg;
-    if (target->ctx == NULL) {
+    if (target->tls == NULL) {
         return bio;
     }
     if (!connecting) {
@@ -20,24 +22,15 @@ BIO *http_secure(BIO *bio, void *arg, int connecting, int detail)
         BIO_free(tls);
         return bio;
     }
-    BIO *tls = BIO_new_ssl(target->ctx, 1);
-    SSL *ssl = NULL;
-    BIO_get_ssl(tls, &ssl);
-    if (ssl == NULL || SSL_set1_host(ssl, target->host) != 1 ||
-        SSL_set_tlsext_host_name(ssl, target->host) != 1) {
-        BIO_free(tls);
-        return NULL;
-    }
+    BIO *tls = BIO_new(BIO_f_ssl());
+    BIO_set_ssl(tls, tls_session(target->tls, target->host), BIO_CLOSE);
     return BIO_push(tls, bio);
 }
 
-SSL_CTX *http_ctx(void)
+enum err http_tls_new(char *const *options, struct tls **out, struct buf *why)
 {
-    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
-    SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
-    SSL_CTX_set_default_verify_paths(ctx);
-    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
-    return ctx;
+    struct tls_from from = {issuer_tls_setting, (void *)(uintptr_t)options, TLS_CLIENT, false};
+    return tls_new(&from, out, why) == ERR_NONE ? ERR_NONE : ERR_IO;
 }
 
 bool http_read(BIO *from, size_t bytes_max, int timeout_s, struct buf *out)
@@ -70,25 +63,27 @@ void http_tell(struct buf *why, const char *url)
     ERR_clear_error();
 }
 
-enum err net_http_get(const char *url, size_t bytes_max, int timeout_s, struct buf *out,
-                      struct buf *why)
+enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why)
 {
     int tls = 0;
     char *host = NULL;
     ERR_clear_error();
-    if (OSSL_HTTP_parse_url(url, &tls, NULL, &host, NULL, NULL, NULL, NULL, NULL) != 1) {
-        http_tell(why, url);
+    if (OSSL_HTTP_parse_url(from->url, &tls, NULL, &host, NULL, NULL, NULL, NULL, NULL) != 1) {
+        http_tell(why, from->url);
         return ERR_IO;
     }
-    struct http_target target = {.ctx = tls ? http_ctx() : NULL, .host = host};
-    BIO *answer = OSSL_HTTP_get(url, NULL, NULL, NULL, NULL, http_secure, &target, 0, NULL, NULL, 0,
-                                bytes_max, timeout_s);
-    bool whole = answer != NULL && http_read(answer, bytes_max, timeout_s, out);
-    if (!whole) {
-        http_tell(why, url);
+    struct http_target target = {.host = host};
+    enum err e = tls ? http_tls_new(from->tls, &target.tls, why) : ERR_NONE;
+    if (e == ERR_NONE) {
+        BIO *answer = OSSL_HTTP_get(from->url, NULL, NULL, NULL, NULL, http_secure, &target, 0, NULL,
+                                    NULL, 0, from->bytes_max, from->timeout_s);
+        if (answer == NULL || !http_read(answer, from->bytes_max, from->timeout_s, out)) {
+            http_tell(why, from->url);
+            e = ERR_IO;
+        }
+        BIO_free_all(answer);
     }
-    BIO_free_all(answer);
-    SSL_CTX_free(target.ctx);
+    tls_free(target.tls);
     OPENSSL_free(host);
-    return whole ? ERR_NONE : ERR_IO;
+    return e;
 }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "net/http_client.h"
+#include "security/tls/tls.h"
 
 /* What an address is made of. */
 struct place {
@@ -65,16 +66,19 @@ enum err net_http_post(const struct net_http_form *form, struct buf *out, struct
         http_tell(why, form->url);
         return ERR_IO;
     }
-    struct http_target target = {.ctx = place.tls ? http_ctx() : NULL, .host = place.host};
-    BIO *answer = post(form, &target, &place);
-    bool whole = answer != NULL && http_read(answer, form->bytes_max, form->timeout_s, out);
-    if (!whole) {
-        http_tell(why, form->url);
+    struct http_target target = {.host = place.host};
+    enum err e = place.tls ? http_tls_new(form->tls, &target.tls, why) : ERR_NONE;
+    if (e == ERR_NONE) {
+        BIO *answer = post(form, &target, &place);
+        if (answer == NULL || !http_read(answer, form->bytes_max, form->timeout_s, out)) {
+            http_tell(why, form->url);
+            e = ERR_IO;
+        }
+        BIO_free_all(answer);
     }
-    BIO_free_all(answer);
-    SSL_CTX_free(target.ctx);
+    tls_free(target.tls);
     OPENSSL_free(place.host);
     OPENSSL_free(place.port);
     OPENSSL_free(place.path);
-    return whole ? ERR_NONE : ERR_IO;
+    return e;
 }

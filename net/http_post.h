@@ -8,6 +8,7 @@
 
 struct net_http_form {
     const char *url;
+    char *const *tls; /* as in struct net_url */
     const char *user;
     const char *password;
     struct slice fields; /* "a=1&b=2" */

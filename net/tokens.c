@@ -61,6 +61,7 @@ static enum err ask_issuer(struct asking *a)
         put_encoded(&form, a->login->scope);
     }
     struct net_http_form post = {.url = a->login->endpoint,
+                                 .tls = a->login->issuer_tls,
                                  .user = a->login->user,
                                  .password = a->login->password,
                                  .fields = buf_slice(&form),
@@ -79,7 +80,8 @@ static enum err ask_issuer(struct asking *a)
 static enum err read_file(struct asking *a)
 {
     struct buf text = {0};
-    enum err e = net_url_get(a->login->endpoint, BYTES_MAX, TIMEOUT_S, &text, &a->why);
+    struct net_url from = {a->login->endpoint, NULL, BYTES_MAX, TIMEOUT_S};
+    enum err e = net_url_get(&from, &text, &a->why);
     if (e == ERR_NONE) {
         buf_printf(&a->why, "%s: ", a->login->endpoint);
         e = bearer_file_read(buf_slice(&text), &a->arena, &a->grant, &a->why);

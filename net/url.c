@@ -31,9 +31,8 @@ static enum err read_file(const char *url, size_t bytes_max, struct buf *out, st
     return whole ? ERR_NONE : ERR_IO;
 }
 
-enum err net_url_get(const char *url, size_t bytes_max, int timeout_s, struct buf *out,
-                     struct buf *why)
+enum err net_url_get(const struct net_url *from, struct buf *out, struct buf *why)
 {
-    return net_url_is_file(url) ? read_file(url, bytes_max, out, why)
-                                : net_http_get(url, bytes_max, timeout_s, out, why);
+    return net_url_is_file(from->url) ? read_file(from->url, from->bytes_max, out, why)
+                                      : net_http_get(from, out, why);
 }

@@ -199,8 +199,11 @@ static const char *check_signature(const struct bearer_parts *parts, const struc
 {
     struct slice id = text_of(parts->header, "kid");
     struct slice algorithm = text_of(parts->header, "alg");
-    if (slice_is_null(id) || slice_is_null(algorithm)) {
-        return "the token names no key or no algorithm";
+    if (slice_is_null(algorithm)) {
+        return "the token names no algorithm";
+    }
+    if (slice_is_null(id) && json_object_get(parts->header, "kid") != NULL) {
+        return "the token's key id is not a string";
     }
     if (json_object_get(parts->header, "crit") != NULL) {
         return "the token demands what is not known here";

@@ -1,6 +1,7 @@
 /* The tokens of OAUTHBEARER: signed JSON (RFC 7519, 7515), and the keys of who signs them (7517).
  *
- * A token is good if the key that it names has signed it by that key's algorithm, if it is of the
+ * A token is good if the key that it names (any key of the set, if it names none) has signed it by
+ * that key's algorithm, if it is of the
  * issuer that is expected and for us, and if its time is now. Issuer and audience are demanded
  * unless the rules say in so many words that they do not matter (CVE-2026-110952). A key is never
  * taken for another kind of algorithm, and `none` is none. */

@@ -19,7 +19,7 @@ enum {
 enum key_kind { KEY_RSA, KEY_EC };
 
 struct bearer_key {
-    char *id;
+    char *id;        /* NULL: only tokens without a key id can be signed by it */
     char *algorithm; /* the only one that it signs with; NULL: any of its kind */
     enum key_kind kind;
     int ec_bytes; /* of a coordinate */
@@ -147,14 +147,14 @@ static EVP_PKEY *read_ec(const json_t *jwk, const struct curve *curve)
     return key;
 }
 
-/* False: it signs no tokens, or has no id by which they could name it. */
+/* False: it signs no tokens. */
 static bool read_key(const json_t *jwk, struct bearer_key *out)
 {
     const char *type = json_string_value(json_object_get(jwk, "kty"));
     const char *id = json_string_value(json_object_get(jwk, "kid"));
     const char *use = json_string_value(json_object_get(jwk, "use"));
     const struct curve *curve = find_curve(jwk);
-    if (type == NULL || id == NULL || (use != NULL && strcmp(use, "sig") != 0)) {
+    if (type == NULL || (use != NULL && strcmp(use, "sig") != 0)) {
         return false;
     }
     *out = (struct bearer_key){0};
@@ -285,7 +285,7 @@ enum bearer_signed bearer_keys_verify(const struct bearer_keys *keys, struct sli
     enum bearer_signed result = BEARER_NO_KEY;
     for (size_t i = 0; keys != NULL && i < keys->count; i++) {
         const struct bearer_key *key = &keys->items[i];
-        if (!slice_eq_str(id, key->id)) {
+        if (!slice_is_null(id) && (key->id == NULL || !slice_eq_str(id, key->id))) {
             continue;
         }
         bool fits = key->kind == wanted->kind &&

@@ -9,7 +9,7 @@ bool bearer_take_base64(struct slice text, struct buf *out) MUST_USE;
 
 enum bearer_signed { BEARER_SIGNED, BEARER_FORGED, BEARER_NO_KEY, BEARER_NO_ALGORITHM };
 
-/* Has the key `id` signed `text` by `algorithm` ("RS256")? */
+/* Has the key `id` signed `text` by `algorithm` ("RS256")? With a null `id`: has any key? */
 enum bearer_signed bearer_keys_verify(const struct bearer_keys *keys, struct slice id,
                                       struct slice algorithm, struct slice text,
                                       struct slice signature);

@@ -27,6 +27,7 @@ struct sasl_login {
     char *endpoint;            /* file:, http: or https: */
     char *scope;               /* to ask for; NULL: none */
     char *extensions;          /* "\1name=value" for each; NULL: none */
+    char **issuer_tls;         /* see issuer_tls.h */
     struct net_tokens *tokens; /* borrowed; NULL: the password is a token */
 
     /* GSSAPI: the user is a principal, or NULL with tickets that are there; no password. */
@@ -45,9 +46,13 @@ void sasl_login_free(struct sasl_login *login);
 struct sasl_login_from {
     enum sasl_mechanism mechanism;
     const struct jaas_entry *entry; /* of sasl.jaas.config: username, password, tokenauth; clientId,
-                                       clientSecret, scope, extension_… */
+                                       clientSecret, scope, extension_…, ssl.… */
     const char *endpoint;           /* sasl.oauthbearer.token.endpoint.url, or NULL */
     const char *service;            /* sasl.kerberos.service.name, or NULL */
+    /* These count before the options of the entry (KIP-1139); NULL: not set. */
+    const char *client_id;     /* sasl.oauthbearer.client.credentials.client.id */
+    const char *client_secret; /* sasl.oauthbearer.client.credentials.client.secret */
+    const char *scope;         /* sasl.oauthbearer.scope */
 };
 
 /* Free it with sasl_login_free(). Errors: ERR_CONFIG with a sentence in `why`, without values. */

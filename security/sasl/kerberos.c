@@ -58,14 +58,39 @@ static enum err read_keys(const struct kerberos_from *from, gss_cred_id_t *out, 
     return ERR_NONE;
 }
 
+/* default_realm of krb5.conf, which the library appends to a name that has no realm; "" if there is
+ * none. To be freed. */
+static char *default_realm(void)
+{
+    static const char probe[] = "x";
+    OM_uint32 minor;
+    gss_name_t name = GSS_C_NO_NAME;
+    gss_name_t full = GSS_C_NO_NAME;
+    gss_buffer_desc given = {strlen(probe), (void *)(uintptr_t)probe};
+    gss_buffer_desc text = GSS_C_EMPTY_BUFFER;
+    gss_OID type = (gss_OID)(uintptr_t)GSS_KRB5_NT_PRINCIPAL_NAME;
+    bool known =
+        !GSS_ERROR(gss_import_name(&minor, &given, type, &name)) &&
+        !GSS_ERROR(gss_canonicalize_name(&minor, name, (gss_OID)(uintptr_t)gss_mech_krb5, &full)) &&
+        !GSS_ERROR(gss_display_name(&minor, full, &text, NULL));
+    size_t skip = strlen("x@");
+    char *realm = known && text.length > skip
+                      ? slice_dup_str(slice_of((char *)text.value + skip, text.length - skip))
+                      : mem_strdup("");
+    gss_release_buffer(&minor, &text);
+    gss_release_name(&minor, &full);
+    gss_release_name(&minor, &name);
+    return realm;
+}
+
 enum err kerberos_new(const struct kerberos_from *from, struct kerberos **out, struct buf *why)
 {
-    const char *realm = strchr(from->principal, '@');
+    char *realm = default_realm();
     struct kerberos *kerberos = MEM_NEW(struct kerberos);
     kerberos->refs = 1;
     kerberos->keys = GSS_C_NO_CREDENTIAL;
-    enum err e =
-        kerberos_rules_new(from->rules, realm == NULL ? "" : realm + 1, &kerberos->rules, why);
+    enum err e = kerberos_rules_new(from->rules, realm, &kerberos->rules, why);
+    mem_free(realm);
     if (e == ERR_NONE) {
         e = read_keys(from, &kerberos->keys, why);
     }

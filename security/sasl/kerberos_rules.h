@@ -1,7 +1,7 @@
 /* sasl.kerberos.principal.to.local.rules: from Kerberos' names to those of principals, as Kafka has
  * them.
  *
- *     DEFAULT                                the first part of a name of our realm
+ *     DEFAULT                                the first part of a name of the default realm
  *     RULE:[n:format](match)s/from/to/g/L    for names of n parts: $0 is the realm, $1 and $2 the
  *                                            parts; what matches is changed, L and U set its case
  *
@@ -14,7 +14,7 @@
 
 struct kerberos_rules;
 
-/* `items` ends with NULL, `realm` is ours. Errors: ERR_CONFIG with a sentence in `why`. */
+/* `items` ends with NULL, `realm` is the default one. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err kerberos_rules_new(const char *const *items, const char *realm,
                             struct kerberos_rules **out, struct buf *why) MUST_USE;
 

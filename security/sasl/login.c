@@ -1,6 +1,7 @@
 /* Who logs in, as settings say it; see client.h. */
 #include "base/mem.h"
 #include "security/sasl/client.h"
+#include "security/sasl/issuer_tls.h"
 #include "security/sasl/secret.h"
 
 struct sasl_login *sasl_login_dup(const struct sasl_login *login)
@@ -15,6 +16,7 @@ struct sasl_login *sasl_login_dup(const struct sasl_login *login)
     copy->endpoint = mem_strdup(login->endpoint);
     copy->scope = mem_strdup(login->scope);
     copy->extensions = mem_strdup(login->extensions);
+    copy->issuer_tls = issuer_tls_dup(login->issuer_tls);
     copy->service = mem_strdup(login->service);
     copy->keytab = mem_strdup(login->keytab);
     copy->cache = mem_strdup(login->cache);
@@ -29,6 +31,7 @@ void sasl_login_free(struct sasl_login *login)
         mem_free(login->endpoint);
         mem_free(login->scope);
         mem_free(login->extensions);
+        issuer_tls_free(login->issuer_tls);
         mem_free(login->service);
         mem_free(login->keytab);
         mem_free(login->cache);
@@ -74,11 +77,17 @@ static enum err read_extensions(const struct jaas_entry *entry, struct buf *out,
     return ERR_NONE;
 }
 
+static struct slice setting_or_option(const char *setting, const struct jaas_entry *entry,
+                                      const char *option)
+{
+    return setting != NULL && setting[0] != '\0' ? slice_str(setting) : jaas_option(entry, option);
+}
+
 static enum err read_bearer(const struct sasl_login_from *from, struct sasl_login *login,
                             struct buf *why)
 {
-    struct slice id = jaas_option(from->entry, "clientId");
-    struct slice secret = jaas_option(from->entry, "clientSecret");
+    struct slice id = setting_or_option(from->client_id, from->entry, "clientId");
+    struct slice secret = setting_or_option(from->client_secret, from->entry, "clientSecret");
     struct buf extensions = {0};
     if (from->endpoint == NULL) {
         return REFUSE(why, "sasl.oauthbearer.token.endpoint.url is not set: it says where the "
@@ -86,13 +95,15 @@ static enum err read_bearer(const struct sasl_login_from *from, struct sasl_logi
     }
     if (strncasecmp(from->endpoint, "file:", 5) != 0 && (id.len == 0 || secret.len == 0)) {
         return REFUSE(why, "sasl.jaas.config has no clientId or no clientSecret for who issues the "
-                           "tokens");
+                           "tokens; set them there, or sasl.oauthbearer.client.credentials.client.id "
+                           "and sasl.oauthbearer.client.credentials.client.secret");
     }
     enum err e = read_extensions(from->entry, &extensions, why);
     login->endpoint = mem_strdup(from->endpoint);
     login->user = slice_dup_str(id);
     login->password = slice_dup_str(secret);
-    login->scope = slice_dup_str(jaas_option(from->entry, "scope"));
+    login->scope = slice_dup_str(setting_or_option(from->scope, from->entry, "scope"));
+    login->issuer_tls = issuer_tls_read(from->entry);
     login->extensions = extensions.len == 0 ? NULL : slice_dup_str(buf_slice(&extensions));
     buf_fini(&extensions);
     return e;

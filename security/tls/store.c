@@ -3,6 +3,7 @@
 
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <openssl/x509v3.h>
 
 #include "security/tls/pem.h"
@@ -34,12 +35,24 @@ static EVP_PKEY *read_key(struct slice der)
     return d2i_AutoPrivateKey(NULL, &at, (long)der.len);
 }
 
+/* Java reads keys that are encrypted with DES or RC2, which are in OpenSSL's legacy provider. */
+static PKCS8_PRIV_KEY_INFO *decrypt(const X509_SIG *sealed, const char *password)
+{
+    int len = (int)strlen(password);
+    PKCS8_PRIV_KEY_INFO *info = PKCS8_decrypt(sealed, password, len);
+    OSSL_PROVIDER *legacy = info == NULL ? OSSL_PROVIDER_try_load(NULL, "legacy", 1) : NULL;
+    if (legacy != NULL) {
+        info = PKCS8_decrypt(sealed, password, len);
+        OSSL_PROVIDER_unload(legacy);
+    }
+    return info;
+}
+
 static EVP_PKEY *decrypt_key(struct slice der, const char *password)
 {
     const uint8_t *at = der.data;
     X509_SIG *sealed = d2i_X509_SIG(NULL, &at, (long)der.len);
-    PKCS8_PRIV_KEY_INFO *info =
-        sealed == NULL ? NULL : PKCS8_decrypt(sealed, password, (int)strlen(password));
+    PKCS8_PRIV_KEY_INFO *info = sealed == NULL ? NULL : decrypt(sealed, password);
     EVP_PKEY *key = info == NULL ? NULL : EVP_PKCS82PKEY(info);
     PKCS8_PRIV_KEY_INFO_free(info);
     X509_SIG_free(sealed);

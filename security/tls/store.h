@@ -25,7 +25,8 @@ struct tls_passwords {
 enum err MUST_USE tls_identity_read(struct slice bytes, const struct tls_passwords *passwords,
                                     struct tls_identity *out, struct buf *why);
 
-/* Adds the certificates to `out`; without a password the store's integrity is not checked. */
+/* Adds the certificates to `out`; of a key's chain in PKCS12 or JKS only the first. Without a
+ * password the store's integrity is not checked. */
 enum err MUST_USE tls_trusted_read(struct slice bytes, const char *password, STACK_OF(X509) * out,
                                    struct buf *why);
 
@@ -36,6 +37,7 @@ X509 *tls_certificate_read(struct slice der, struct buf *why);
 
 /* ---- the forms ---- */
 
+/* `key` may be NULL: then only trusted certificates are read. */
 enum err MUST_USE pkcs12_read(struct slice bytes, const char *password, EVP_PKEY **key,
                               STACK_OF(X509) * certificates, struct buf *why);
 

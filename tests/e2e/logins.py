@@ -4,6 +4,7 @@ import base64
 import http.server
 import json
 import os
+import ssl
 import subprocess
 import threading
 import time
@@ -187,6 +188,48 @@ def tools_get_tokens_from_their_issuer(cluster: Cluster) -> None:
             assert (done.returncode == 0) == good, done.stderr
             assert good or "no token for the login" in done.stderr, done.stderr
             assert secret not in done.stderr
+        server.shutdown()
+
+
+class PrivateIssuer(TokenEndpoint):
+    def do_GET(self) -> None:  # noqa: N802
+        self.send_response(200)
+        self.end_headers()
+        with open(KEYS, "rb") as keys:
+            self.wfile.write(keys.read())
+
+
+@case
+def an_issuer_may_have_a_private_authority(secured: Cluster) -> None:
+    """The options of the login module name its truststore; id and secret are settings."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(f"{secured.secure}/node.pem")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), PrivateIssuer) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        url = f"https://127.0.0.1:{server.server_port}"
+        trust = f'ssl.truststore.location="{secured.secure}/ca.pem"'
+        client = {"sasl.oauthbearer.token.endpoint.url": url + "/token",
+                  "sasl.oauthbearer.client.credentials.client.id": "app",
+                  "sasl.oauthbearer.client.credentials.client.secret": "app-secret",
+                  "sasl.oauthbearer.scope": "read write"}
+        cluster = Cluster("private-issuer", controllers=1, brokers=1, overrides=[
+            *OVERRIDES[1:], f"sasl.oauthbearer.jwks.endpoint.url={url}/keys",
+            *(f"{name}={value}" for name, value in client.items()),
+            "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT",
+            "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
+            "listener.name.controller.oauthbearer.sasl.jaas.config="
+            f"{MODULES}.oauthbearer.OAuthBearerLoginModule required {trust};"])
+        cluster.start()
+        for options, status in (("", 1), (trust, 0)):
+            login = write_properties(cluster, "bearer", "oauthbearer.OAuthBearerLoginModule",
+                                     options, sasl_mechanism="OAUTHBEARER", **client)
+            done = cluster.craft("quorum", "status", "--bootstrap-controller",
+                                 cluster.address("controller-1"), "--command-config", login,
+                                 "--timeout", "2" if status else "20", timeout=30)
+            assert done[0] == status, done
+        cluster.end()
+        assert all("app-secret" not in cluster.log_text(node) for node in cluster.nodes)
         server.shutdown()
 
 

@@ -158,7 +158,11 @@ void issuer_sign(const struct issuer *issuer, const char *algorithm, const char 
     struct buf header = {0};
     uint8_t signature[512];
     size_t len = 0;
-    buf_printf(&header, "{\"alg\":\"%s\",\"kid\":\"%s\"}", algorithm, id);
+    if (id == NULL) {
+        buf_printf(&header, "{\"alg\":\"%s\"}", algorithm);
+    } else {
+        buf_printf(&header, "{\"alg\":\"%s\",\"kid\":\"%s\"}", algorithm, id);
+    }
     buf_reset(out);
     put_url_base64(out, buf_slice(&header));
     buf_put_u8(out, '.');

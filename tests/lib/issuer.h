@@ -14,7 +14,7 @@ void issuer_free(struct issuer *issuer);
 void issuer_keys(const struct issuer *issuer, struct buf *out);
 
 /* A token with these claims (JSON), by `algorithm` ("RS256", "PS256", "ES256", "none" or, with the
- * public key as the secret, "HS256") of the key `id`. */
+ * public key as the secret, "HS256") of the key `id`; with NULL the token names none. */
 void issuer_sign(const struct issuer *issuer, const char *algorithm, const char *id,
                  const char *claims, struct buf *out);
 

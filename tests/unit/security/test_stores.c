@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "security/tls/store.h"
 #include "security/tls/tls.h"
 #include "tests/unit/unit.h"
 
@@ -111,6 +112,56 @@ START_TEST(truststores_of_every_form_are_read)
     tls_free(
         expect_good((struct given){{{"ssl.truststore.location", STORES "trust.jks"}}}, TLS_CLIENT));
     tls_free(expect_good((struct given){{{"ssl.key.password", NULL}}}, TLS_CLIENT));
+}
+END_TEST
+
+START_TEST(keys_with_old_ciphers_are_read)
+{
+    const char *const stores[] = {STORES "md5-des.pem", STORES "sha1-rc2.pem"};
+    for (size_t i = 0; i < ARRAY_LEN(stores); i++) {
+        expect_alice((struct given){
+            {{"ssl.keystore.location", stores[i]}, {"ssl.key.password", "secret1"}}});
+    }
+    expect_refused((struct given){{{"ssl.keystore.location", STORES "md5-des.pem"},
+                                   {"ssl.key.password", "wrong"}}},
+                   TLS_SERVER,
+                   "ssl.keystore.location " STORES
+                   "md5-des.pem: ssl.key.password does not open the private key");
+}
+END_TEST
+
+/* The common names of those that a truststore trusts, each followed by a space. */
+static void expect_trusted(const char *path, const char *password, const char *names)
+{
+    static uint8_t bytes[16384];
+    FILE *file = fopen(path, "rb");
+    ck_assert_ptr_nonnull(file);
+    size_t len = fread(bytes, 1, sizeof bytes, file);
+    fclose(file);
+    STACK_OF(X509) *trusted = sk_X509_new_null();
+    struct buf text = {0};
+    enum err e = tls_trusted_read(slice_of(bytes, len), password, trusted, &text);
+    for (int i = 0; i < sk_X509_num(trusted); i++) {
+        char name[64];
+        X509_NAME_get_text_by_NID(X509_get_subject_name(sk_X509_value(trusted, i)), NID_commonName,
+                                  name, sizeof name);
+        buf_printf(&text, "%s ", name);
+    }
+    ck_assert_msg(e == ERR_NONE && slice_eq_str(buf_slice(&text), names), "%s: %.*s", path,
+                  SLICE_ARG(buf_slice(&text)));
+    sk_X509_pop_free(trusted, X509_free);
+    buf_fini(&text);
+}
+
+/* The key of "leaf" with the chain leaf, ca. chain.p12 and chain-open.p12 (certificates not
+ * encrypted) are openssl's; in keytool's chain-more.p12 "other" is a trusted entry beside it. */
+START_TEST(the_chain_of_a_key_is_not_trusted)
+{
+    expect_trusted(STORES "chain.p12", "secret1", "leaf ");
+    expect_trusted(STORES "chain-open.p12", NULL, "leaf ");
+    expect_trusted(STORES "chain-more.p12", "secret1", "leaf other ");
+    expect_trusted(STORES "chain-no-key.p12", "secret1", "leaf ca ");
+    expect_trusted(STORES "old.p12", "secret1", "Alice Smith ");
 }
 END_TEST
 
@@ -263,5 +314,5 @@ END_TEST
 
 UNIT_MAIN("stores", missing_stores_are_no_obstacle, keystores_of_every_form_are_read,
           text_on_one_line_is_read, truststores_of_every_form_are_read,
-          what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,
+          keys_with_old_ciphers_are_read, the_chain_of_a_key_is_not_trusted, what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,
           nodes_renew_only_what_other_nodes_accept)

@@ -99,6 +99,43 @@ START_TEST(forged_tokens_are_not)
 }
 END_TEST
 
+static void expect_any_key_to_count(struct fixture *f)
+{
+    struct issuer *other = issuer_new();
+    issuer_sign(f->issuer, "RS256", NULL, GOOD, &f->token);
+    IS_GOOD(check(f, &strict));
+    issuer_sign(f->issuer, "ES256", NULL, GOOD, &f->token);
+    IS_GOOD(check(f, &strict));
+    issuer_sign(other, "ES256", NULL, GOOD, &f->token);
+    ck_assert_str_eq(check(f, &strict), "the token's signature is wrong");
+    issuer_sign(f->issuer, "HS256", NULL, GOOD, &f->token);
+    ck_assert_str_eq(check(f, &strict), "the token is signed by an algorithm that is not taken");
+    issuer_free(other);
+}
+
+/* RFC 7515, 4.1.4 and RFC 7517, 4.5. */
+START_TEST(key_ids_are_optional)
+{
+    struct fixture f;
+    struct buf json = {0};
+    struct buf why = {0};
+    begin(&f);
+    expect_any_key_to_count(&f);
+    issuer_keys(f.issuer, &json);
+    for (uint8_t *at; (at = memmem(json.data, json.len, "\"kid\"", 5)) != NULL;) {
+        at[1] = 'x';
+    }
+    bearer_keys_free(f.keys);
+    f.keys = bearer_keys_parse(buf_slice(&json), &why);
+    ck_assert_ptr_nonnull(f.keys);
+    expect_any_key_to_count(&f);
+    issuer_sign(f.issuer, "RS256", "rsa", GOOD, &f.token);
+    ck_assert_str_eq(check(&f, &strict), "the token is signed with an unknown key");
+    buf_fini(&json);
+    end(&f);
+}
+END_TEST
+
 START_TEST(an_unknown_key_is_named)
 {
     struct fixture f;
@@ -273,7 +310,7 @@ START_TEST(unsigned_tokens_are_taken_only_where_that_is_asked_for)
 }
 END_TEST
 
-UNIT_MAIN("bearer", signed_tokens_are_good, forged_tokens_are_not, an_unknown_key_is_named,
+UNIT_MAIN("bearer", signed_tokens_are_good, forged_tokens_are_not, key_ids_are_optional, an_unknown_key_is_named,
           times_issuer_audience_and_name_are_checked, names_have_a_limit,
           the_configured_claims_count, what_is_not_configured_is_refused,
           key_sets_without_a_key_are_refused,

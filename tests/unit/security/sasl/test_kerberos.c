@@ -1,5 +1,8 @@
 /* Names in tickets to names of users, as sasl.kerberos.principal.to.local.rules say it. */
-#include "security/sasl/kerberos_rules.h"
+#include <stdio.h>
+#include <unistd.h>
+
+#include "security/sasl/kerberos_private.h"
 #include "tests/unit/unit.h"
 
 static struct kerberos_rules *rules_of(const char *a, const char *b)
@@ -64,4 +67,46 @@ START_TEST(what_is_no_rule_is_said)
 }
 END_TEST
 
-UNIT_MAIN("kerberos", the_first_rule_that_fits_counts, what_is_no_rule_is_said)
+static void write_temporary(char *path, struct slice bytes)
+{
+    int fd = mkstemp(path);
+    ck_assert_int_ge(fd, 0);
+    ck_assert_int_eq(write(fd, bytes.data, bytes.len), (ssize_t)bytes.len);
+    close(fd);
+}
+
+/* The user that DEFAULT makes of `name` on a listener of kafka@SERVICES; "" if none. */
+static void expect_by_default(const char *krb5_conf, const char *name, const char *user)
+{
+    /* Version 2, and one entry: the principal, its type, time and version, and a key of AES-128. */
+    static const char keytab[] = "\5\2\0\0\0\60\0\1\0\10SERVICES\0\5kafka\0\0\0\1\0\0\0\0\1"
+                                 "\0\21\0\20sixteen bytes!!!";
+    static const char *const rules[] = {"DEFAULT", NULL};
+    char keys[] = "/tmp/craft-keytab-XXXXXX";
+    char conf[] = "/tmp/craft-krb5-XXXXXX";
+    write_temporary(keys, slice_of(keytab, sizeof keytab - 1));
+    write_temporary(conf, slice_str(krb5_conf));
+    setenv("KRB5_CONFIG", conf, 1);
+    struct kerberos *kerberos;
+    struct buf text = {0};
+    enum err e = kerberos_new(&(struct kerberos_from){keys, "kafka@SERVICES", rules}, &kerberos, &text);
+    unlink(keys);
+    unlink(conf);
+    ck_assert_msg(e == ERR_NONE, "%.*s", SLICE_ARG(buf_slice(&text)));
+    ck_assert(kerberos_rules_apply(kerberos->rules, slice_str(name), &text) == (user[0] != '\0'));
+    ck_assert(slice_eq_str(buf_slice(&text), user));
+    buf_fini(&text);
+    kerberos_unref(kerberos);
+}
+
+START_TEST(default_goes_by_the_realm_of_krb5_conf)
+{
+    static const char people[] = "[libdefaults]\ndefault_realm = PEOPLE\n";
+    expect_by_default(people, "admin@SERVICES", "");
+    expect_by_default(people, "alice@PEOPLE", "alice");
+    expect_by_default("[libdefaults]\ndns_lookup_realm = false\n", "admin@SERVICES", "");
+}
+END_TEST
+
+UNIT_MAIN("kerberos", the_first_rule_that_fits_counts, what_is_no_rule_is_said,
+          default_goes_by_the_realm_of_krb5_conf)
