@@ -108,6 +108,7 @@ static enum err make_node(struct broker_observer *observer,
         .node_id = broker->id,
         .directory_id = broker->metadata_directory_id,
         .cluster_id = broker->dirs->cluster_id,
+        .listener_name = settings_list(settings, "controller.listener.names", arena)[0],
         .security = broker->to_controllers,
         .timers = {.fetch_timeout_ms = settings_int(settings, "controller.quorum.fetch.timeout.ms"),
                    .request_timeout_ms =

@@ -281,6 +281,23 @@ enum err metadata_listeners_read(const struct settings *settings, struct arena *
     return ERR_NONE;
 }
 
+/* Moves the listener that nodes dial to the front: the first of controller.listener.names. */
+static void put_dialled_first(const struct settings *settings, struct arena *arena,
+                              struct metadata_listener *all, int count)
+{
+    for (char **name = settings_list(settings, "controller.listener.names", arena); *name != NULL;
+         name++) {
+        for (int i = 0; i < count; i++) {
+            if (strcasecmp(all[i].name, *name) == 0) {
+                struct metadata_listener dialled = all[i];
+                memmove(all + 1, all, (size_t)i * sizeof *all);
+                all[0] = dialled;
+                return;
+            }
+        }
+    }
+}
+
 enum err metadata_controller_listeners_read(const struct settings *settings, struct arena *arena,
                                             struct metadata_listener **out, int *count,
                                             struct buf *why)
@@ -298,6 +315,7 @@ enum err metadata_controller_listeners_read(const struct settings *settings, str
             a->host = arena_str(arena, slice_str(""));
         }
     }
+    put_dialled_first(settings, arena, *out, *count);
     return ERR_NONE;
 }
 

@@ -56,7 +56,8 @@ enum err MUST_USE metadata_listeners_read(const struct settings *settings, struc
                                           struct buf *why);
 
 /* The same for a controller: what would advertise every address advertises the host "", as the
- * quorum knows where it is reached (KAFKA-20380). */
+ * quorum knows where it is reached (KAFKA-20380). The first one is the first of
+ * controller.listener.names, by which this node dials the others. */
 enum err MUST_USE metadata_controller_listeners_read(const struct settings *settings,
                                                      struct arena *arena,
                                                      struct metadata_listener **out, int *count,

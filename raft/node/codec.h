@@ -26,16 +26,27 @@
         } \
     } while (0)
 
-/* Takes note of where the leader that sends a request is: at its listener of our name, or at its
- * only one. */
+/* Takes note of where the leader that sends a request is. */
 #define CODEC_LEARN_LEADER(node, wire, leader_id) \
     do { \
         for (int32_t i_ = 0; i_ < (wire)->leader_endpoints_count; i_++) { \
-            if ((wire)->leader_endpoints_count == 1 || \
-                slice_eq_str((wire)->leader_endpoints[i_].name, (node)->options.listener_name)) { \
-                node_learn_address(node, leader_id, (wire)->leader_endpoints[i_].host, \
-                                   (wire)->leader_endpoints[i_].port); \
-            } \
+            node_learn_listener(node, leader_id, (wire)->leader_endpoints[i_].name, \
+                                (wire)->leader_endpoints[i_].host, \
+                                (wire)->leader_endpoints[i_].port); \
+        } \
+    } while (0)
+
+/* Puts all listeners of the leader into a request: voters may dial different ones. */
+#define CODEC_PUT_LEADER(node, wire, leader_id, arena) \
+    do { \
+        struct wire_voters_record_voters all_ = codec_listeners(node, leader_id, arena); \
+        (wire)->leader_endpoints_count = all_.endpoints_count; \
+        (wire)->leader_endpoints = \
+            ARENA_ARRAY(arena, (size_t)all_.endpoints_count, __typeof__(*(wire)->leader_endpoints)); \
+        for (int32_t i_ = 0; i_ < all_.endpoints_count; i_++) { \
+            (wire)->leader_endpoints[i_].name = all_.endpoints[i_].name; \
+            (wire)->leader_endpoints[i_].host = all_.endpoints[i_].host; \
+            (wire)->leader_endpoints[i_].port = all_.endpoints[i_].port; \
         } \
     } while (0)
 
@@ -50,12 +61,14 @@ struct node_endpoint {
     uint16_t port;
 };
 
-/* False: not known. */
-bool codec_endpoint(const struct node *node, int32_t leader_id, struct node_endpoint *out);
+/* The listeners of a member, as far as they are known; only `endpoints` is to be used. */
+struct wire_voters_record_voters codec_listeners(const struct node *node, int32_t id,
+                                                 struct arena *arena);
 
-/* The same for the response to `request`. False also when its version has no place for it. */
-bool codec_reply_endpoint(const struct node *node, const struct net_request *request,
-                          int32_t leader_id, struct node_endpoint *out);
+/* Where the leader has the listener that `request` came in on: the sender will dial it with the
+ * same protocol. False: not known, or the version of the response has no field for it. */
+bool codec_reply_endpoint(const struct node *node, struct net_request *request, int32_t leader_id,
+                          struct node_endpoint *out);
 struct slice codec_cluster_id(const struct node *node);
 
 /* ---- Vote ---- */

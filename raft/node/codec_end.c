@@ -52,14 +52,7 @@ const void *codec_end_request(struct node *node, const struct raft_request *requ
     partition->leader_id = request->leader_id;
     partition->leader_epoch = request->epoch;
     encode_successors(&request->u.end, partition, arena);
-    struct node_endpoint endpoint;
-    if (codec_endpoint(node, request->leader_id, &endpoint)) {
-        wire->leader_endpoints =
-            wire_new_array(&wire_msg_end_quorum_epoch_request_leader_endpoints, arena, 1);
-        wire->leader_endpoints_count = 1;
-        *wire->leader_endpoints = (struct wire_end_quorum_epoch_request_leader_endpoints){
-            slice_str(node->options.listener_name), endpoint.host, endpoint.port};
-    }
+    CODEC_PUT_LEADER(node, wire, request->leader_id, arena);
     return wire;
 }
 

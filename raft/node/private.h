@@ -688,6 +688,11 @@ void node_peer_try_other_address(struct node_peer *peer);
 
 /* Learns an address, for calls and for the owner. */
 void node_learn_address(struct node *node, int32_t id, struct slice host, int32_t port);
+
+/* The same for one of the member's listeners. One of another name than ours may speak another
+ * protocol: its address is better than none, but replaces nothing. */
+void node_learn_listener(struct node *node, int32_t id, struct slice name, struct slice host,
+                         int32_t port);
 void node_peers_fini(struct node *node);
 
 /* ---- calls.c ---- */

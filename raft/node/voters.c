@@ -180,7 +180,7 @@ void node_voters_take(struct node *node, int64_t offset, struct slice value)
             if (id == node->options.node_id && node->own_entry == NULL) {
                 node_address_learn(&node->addresses, id, endpoint->host, endpoint->port);
             }
-            node_learn_address(node, id, endpoint->host, endpoint->port);
+            node_learn_listener(node, id, endpoint->name, endpoint->host, endpoint->port);
         }
     }
     arena_fini(&arena);
