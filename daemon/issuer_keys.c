@@ -48,7 +48,8 @@ static void read_keys(void *arg)
 {
     struct reading *r = arg;
     struct buf text = {0};
-    enum err e = net_url_get(&(struct net_url){r->url, r->tls, BYTES_MAX, TIMEOUT_S}, &text, &r->why);
+    enum err e =
+        net_url_get(&(struct net_url){r->url, r->tls, BYTES_MAX, TIMEOUT_S}, &text, &r->why);
     if (e == ERR_NONE) {
         struct buf problem = {0};
         r->found = bearer_keys_parse(buf_slice(&text), &problem);

@@ -59,7 +59,8 @@ static enum err read_tls(const struct login_place *at, struct arena *arena, char
     if (*out != NULL) {
         struct tls *tls;
         buf_printf(&problem, "listener.name.%s.oauthbearer.sasl.jaas.config: ", at->listener);
-        e = tls_new(&(struct tls_from){issuer_tls_setting, *out, TLS_CLIENT, false}, &tls, &problem);
+        e = tls_new(&(struct tls_from){issuer_tls_setting, *out, TLS_CLIENT, false}, &tls,
+                    &problem);
         tls_free(tls);
     } else if (!settings_listener_is_set(at->settings, at->listener,
                                          "oauthbearer.sasl.jaas.config")) {

@@ -513,7 +513,8 @@ const struct setting settings_server_rows[] = {
          "Takes tokens of anybody whose keys are known where sasl.oauthbearer.expected.issuer is "
          "not set."),
     ACTS("sasl.oauthbearer.client.credentials.client.id", STRING, NULL, NULL, READ_ONLY, NULL,
-         "The client id by which this server requests its tokens; else clientId of sasl.jaas.config."),
+         "The client id by which this server requests its tokens; else clientId of "
+         "sasl.jaas.config."),
     ACTS("sasl.oauthbearer.client.credentials.client.secret", PASSWORD, NULL, NULL, READ_ONLY, NULL,
          "The secret of that client id; else clientSecret of sasl.jaas.config."),
     ACTS("sasl.oauthbearer.clock.skew.seconds", INT, "30", NULL, READ_ONLY, NULL,

@@ -16,8 +16,8 @@ struct http_target {
 /* For OpenSSL, with the target as its argument: puts TLS on the connection, and takes it off. */
 BIO *http_secure(BIO *bio, void *target, int connecting, int detail);
 
-/* By `options` (security/sasl/issuer_tls.h); without a truststore it trusts whom this system trusts.
- * Errors: ERR_IO with a sentence in `why`. */
+/* By `options` (security/sasl/issuer_tls.h); without a truststore it trusts whom this system
+ * trusts. Errors: ERR_IO with a sentence in `why`. */
 enum err http_tls_new(char *const *options, struct tls **out, struct buf *why) MUST_USE;
 
 /* Appends what comes, and waits for it. False: it takes longer, or is more. */

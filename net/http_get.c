@@ -75,8 +75,8 @@ enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *w
     struct http_target target = {.host = host};
     enum err e = tls ? http_tls_new(from->tls, &target.tls, why) : ERR_NONE;
     if (e == ERR_NONE) {
-        BIO *answer = OSSL_HTTP_get(from->url, NULL, NULL, NULL, NULL, http_secure, &target, 0, NULL,
-                                    NULL, 0, from->bytes_max, from->timeout_s);
+        BIO *answer = OSSL_HTTP_get(from->url, NULL, NULL, NULL, NULL, http_secure, &target, 0,
+                                    NULL, NULL, 0, from->bytes_max, from->timeout_s);
         if (answer == NULL || !http_read(answer, from->bytes_max, from->timeout_s, out)) {
             http_tell(why, from->url);
             e = ERR_IO;

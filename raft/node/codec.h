@@ -41,8 +41,8 @@
     do { \
         struct wire_voters_record_voters all_ = codec_listeners(node, leader_id, arena); \
         (wire)->leader_endpoints_count = all_.endpoints_count; \
-        (wire)->leader_endpoints = \
-            ARENA_ARRAY(arena, (size_t)all_.endpoints_count, __typeof__(*(wire)->leader_endpoints)); \
+        (wire)->leader_endpoints = ARENA_ARRAY(arena, (size_t)all_.endpoints_count, \
+                                               __typeof__(*(wire)->leader_endpoints)); \
         for (int32_t i_ = 0; i_ < all_.endpoints_count; i_++) { \
             (wire)->leader_endpoints[i_].name = all_.endpoints[i_].name; \
             (wire)->leader_endpoints[i_].host = all_.endpoints[i_].host; \

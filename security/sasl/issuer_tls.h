@@ -1,5 +1,5 @@
-/* TLS settings for HTTPS requests to an OAuth issuer. As in Kafka they are the `ssl.` options of the
- * OAUTHBEARER login module, and independent of those of the Kafka listeners:
+/* TLS settings for HTTPS requests to an OAuth issuer. As in Kafka they are the `ssl.` options of
+ * the OAUTHBEARER login module, and independent of those of the Kafka listeners:
  *
  *     ….OAuthBearerLoginModule required ssl.truststore.location="/etc/craft/issuer-ca.pem";
  *

@@ -15,8 +15,8 @@ struct kerberos_from {
     const char *const *rules; /* of kerberos_rules.h, NULL at the end */
 };
 
-/* As in Kafka, the rule DEFAULT takes the names of default_realm of krb5.conf, whatever the realm of
- * `principal` is. Errors: ERR_CONFIG with a sentence in `why`. */
+/* As in Kafka, the rule DEFAULT takes the names of default_realm of krb5.conf, whatever the realm
+ * of `principal` is. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err kerberos_new(const struct kerberos_from *from, struct kerberos **out,
                       struct buf *why) MUST_USE;
 

@@ -14,7 +14,8 @@
 
 struct kerberos_rules;
 
-/* `items` ends with NULL, `realm` is the default one. Errors: ERR_CONFIG with a sentence in `why`. */
+/* `items` ends with NULL, `realm` is the default one. Errors: ERR_CONFIG with a sentence in `why`.
+ */
 enum err kerberos_rules_new(const char *const *items, const char *realm,
                             struct kerberos_rules **out, struct buf *why) MUST_USE;
 

@@ -94,9 +94,10 @@ static enum err read_bearer(const struct sasl_login_from *from, struct sasl_logi
                            "tokens of OAUTHBEARER come from");
     }
     if (strncasecmp(from->endpoint, "file:", 5) != 0 && (id.len == 0 || secret.len == 0)) {
-        return REFUSE(why, "sasl.jaas.config has no clientId or no clientSecret for who issues the "
-                           "tokens; set them there, or sasl.oauthbearer.client.credentials.client.id "
-                           "and sasl.oauthbearer.client.credentials.client.secret");
+        return REFUSE(why,
+                      "sasl.jaas.config has no clientId or no clientSecret for who issues the "
+                      "tokens; set them there, or sasl.oauthbearer.client.credentials.client.id "
+                      "and sasl.oauthbearer.client.credentials.client.secret");
     }
     enum err e = read_extensions(from->entry, &extensions, why);
     login->endpoint = mem_strdup(from->endpoint);

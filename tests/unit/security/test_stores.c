@@ -314,5 +314,6 @@ END_TEST
 
 UNIT_MAIN("stores", missing_stores_are_no_obstacle, keystores_of_every_form_are_read,
           text_on_one_line_is_read, truststores_of_every_form_are_read,
-          keys_with_old_ciphers_are_read, the_chain_of_a_key_is_not_trusted, what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,
+          keys_with_old_ciphers_are_read, the_chain_of_a_key_is_not_trusted,
+          what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,
           nodes_renew_only_what_other_nodes_accept)

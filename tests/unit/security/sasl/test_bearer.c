@@ -310,8 +310,8 @@ START_TEST(unsigned_tokens_are_taken_only_where_that_is_asked_for)
 }
 END_TEST
 
-UNIT_MAIN("bearer", signed_tokens_are_good, forged_tokens_are_not, key_ids_are_optional, an_unknown_key_is_named,
-          times_issuer_audience_and_name_are_checked, names_have_a_limit,
+UNIT_MAIN("bearer", signed_tokens_are_good, forged_tokens_are_not, key_ids_are_optional,
+          an_unknown_key_is_named, times_issuer_audience_and_name_are_checked, names_have_a_limit,
           the_configured_claims_count, what_is_not_configured_is_refused,
           key_sets_without_a_key_are_refused,
           unsigned_tokens_are_taken_only_where_that_is_asked_for)

@@ -89,7 +89,8 @@ static void expect_by_default(const char *krb5_conf, const char *name, const cha
     setenv("KRB5_CONFIG", conf, 1);
     struct kerberos *kerberos;
     struct buf text = {0};
-    enum err e = kerberos_new(&(struct kerberos_from){keys, "kafka@SERVICES", rules}, &kerberos, &text);
+    enum err e =
+        kerberos_new(&(struct kerberos_from){keys, "kafka@SERVICES", rules}, &kerberos, &text);
     unlink(keys);
     unlink(conf);
     ck_assert_msg(e == ERR_NONE, "%.*s", SLICE_ARG(buf_slice(&text)));
