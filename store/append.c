@@ -290,6 +290,13 @@ void store_write_drop(struct store_write *write)
     store_file_unpin(write->file);
 }
 
+void store_log_write_cancel(struct store_log *log, struct store_write *write)
+{
+    ASSERT(log->writing);
+    log->writing = false;
+    store_write_drop(write);
+}
+
 enum err store_log_write_done(struct store_log *log, struct store_write *write)
 {
     struct segment *seg = log_active(log);

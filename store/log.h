@@ -172,6 +172,9 @@ enum err store_log_write_begin(struct store_log *log, struct slice batches, int6
 void store_write_run(struct store_write *write);
 enum err store_log_write_done(struct store_log *log, struct store_write *write) MUST_USE;
 
+/* In place of run and done: the log is as it was. */
+void store_log_write_cancel(struct store_log *log, struct store_write *write);
+
 /* In place of done, when the log is going to be abandoned. */
 void store_write_drop(struct store_write *write);
 

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
+#include "broker/replica/replica_submit.h"
 #include "broker/replica/replica_txn.h"
 
 enum { TRANSACTION_V2 = 2 };
@@ -13,12 +14,12 @@ enum { TRANSACTION_V2 = 2 };
 struct marking;
 
 struct marked {
+    struct replica_submission turn;
     struct replica_ack ack;
     struct marking *marking;
     ANSWER *answer;
     int32_t offsets_partition; /* of __consumer_offsets; −1: of another topic */
-    int64_t producer_id;
-    bool commit;
+    struct replica_marker marker;
 };
 
 struct marking {
@@ -42,7 +43,7 @@ static void replicated(struct marked *m, enum err e)
         broker_groups_shard_of(m->marking->broker->groups, m->offsets_partition);
     m->answer->error_code = err_wire(e);
     if (e == ERR_NONE && shard != NULL) {
-        group_shard_end_transaction(shard, m->producer_id, m->commit);
+        group_shard_end_transaction(shard, m->marker.producer_id, m->marker.commit);
     }
 }
 
@@ -63,25 +64,32 @@ static enum err check_group(const struct marked *m)
                : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
+/* All batches that came before the marker are written. */
+static void on_turn(struct replica_submission *turn, struct replica *r, enum err e)
+{
+    struct marked *m = container_of(turn, struct marked, turn);
+    int64_t required = 0;
+    e = e == ERR_NONE ? replica_append_marker(r, &m->marker, &required) : e;
+    enum err acked;
+    if (e != ERR_NONE || replica_wait_acked(r, &m->ack, required, &acked)) {
+        replicated(m, e);
+        answered(m->marking);
+    }
+}
+
 static enum err mark(struct marked *m, const REQUEST_MARKER *marker, struct slice topic)
 {
     struct replica *r;
-    struct replica_marker wanted = {.producer_id = marker->producer_id,
-                                    .producer_epoch = marker->producer_epoch,
-                                    .v2 = marker->transaction_version >= TRANSACTION_V2,
-                                    .commit = marker->transaction_result,
-                                    .coordinator_epoch = marker->coordinator_epoch};
-    int64_t required;
+    m->marker = (struct replica_marker){.producer_id = marker->producer_id,
+                                        .producer_epoch = marker->producer_epoch,
+                                        .v2 = marker->transaction_version >= TRANSACTION_V2,
+                                        .commit = marker->transaction_result,
+                                        .coordinator_epoch = marker->coordinator_epoch};
     TRY(broker_replica_find(m->marking->broker, topic, m->answer->partition_index, &r));
     m->offsets_partition = slice_eq_str(topic, OFFSETS_TOPIC) ? r->index : -1;
     TRY(check_group(m));
-    TRY(replica_append_marker(r, &wanted, &required));
-    enum err e;
-    if (replica_wait_acked(r, &m->ack, required, &e)) {
-        replicated(m, ERR_NONE);
-    } else {
-        m->marking->waiting++;
-    }
+    m->marking->waiting++;
+    replica_submit(r, &m->turn);
     return ERR_NONE;
 }
 
@@ -97,12 +105,11 @@ static void mark_topic(struct marking *marking, const REQUEST_MARKER *marker,
     out->partitions_count = count;
     struct marked *marked = ARENA_ARRAY(arena, (size_t)count, struct marked);
     for (int32_t i = 0; i < count; i++) {
-        marked[i] = (struct marked){.ack.done = on_acked,
+        marked[i] = (struct marked){.turn = {.turn_only = true, .done = on_turn},
+                                    .ack.done = on_acked,
                                     .marking = marking,
                                     .answer = &out->partitions[i],
-                                    .offsets_partition = -1,
-                                    .producer_id = marker->producer_id,
-                                    .commit = marker->transaction_result};
+                                    .offsets_partition = -1};
         out->partitions[i].partition_index = topic->partition_indexes[i];
         enum err e = mark(&marked[i], marker, topic->name);
         if (e != ERR_NONE) {

@@ -42,8 +42,8 @@ static enum err roll_coordinator(struct replica *r)
     if (!broker_topic_is_internal(slice_str(r->topic)) || records < COORDINATOR_ACTIVE_RECORDS) {
         return ERR_NONE;
     }
-    replica_write_finish(r);
-    return store_log_roll(r->log, net_wall_ms(r->broker->loop));
+    /* A follower may be writing: then it is rolled at a later check. */
+    return replica_is_writing(r) ? ERR_NONE : store_log_roll(r->log, net_wall_ms(r->broker->loop));
 }
 
 /* Who is compacted loses old segments here, as those are left alone during a round. */

@@ -214,6 +214,10 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
         count_throttled(p, (int64_t)answer->records.len);
         return;
     }
+    if (replica_write_was_refused(e)) {
+        fetch_partition_back_off(p);
+        return;
+    }
     log_warn(r->broker->log, "fetcher", "answer not used",
              "partition=%s-%d leader=%d offset=%" PRId64 " error=%s", r->topic, r->index,
              p->source->lane.leader_id, p->sent_offset, err_name(e));
@@ -269,8 +273,8 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
                             const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
 {
     struct replica *r = broker_replica(source->broker, topic_id, answer->partition_index);
-    if (r != NULL) {
-        replica_write_finish(r); /* of the answer before, if this one was hurried along */
+    if (r != NULL && replica_is_writing(r)) {
+        return; /* this request was hurried along, and asked for what the one before has brought */
     }
     struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
     if (!is_current(source, p, request)) {

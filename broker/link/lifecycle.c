@@ -5,6 +5,7 @@
 #include "broker/link/channel.h"
 #include "broker/link/replica_logs.h"
 #include "broker/replica/dirs.h"
+#include "broker/replica/replica_write.h"
 #include "broker/replica/replicas.h"
 #include "wire/wire.h"
 
@@ -304,6 +305,12 @@ static void send_heartbeat(struct broker_lifecycle *l)
     arena_fini(&arena);
 }
 
+/* A broker whose disk hangs stays silent, so that others lead if that lasts for a session. */
+static bool holds_back(const struct broker_lifecycle *l)
+{
+    return l->state == LIFECYCLE_RUNNING && replica_writes_are_stalled(l->broker);
+}
+
 static void next_step(void *arg)
 {
     struct broker_lifecycle *l = arg;
@@ -311,7 +318,9 @@ static void next_step(void *arg)
         return;
     }
     l->again = false;
-    if (l->registered) {
+    if (holds_back(l)) {
+        schedule(l, heartbeat_interval(l));
+    } else if (l->registered) {
         send_heartbeat(l);
     } else {
         register_broker(l);

@@ -3,7 +3,8 @@
  *     STARTING → (registered, metadata caught up) → RECOVERY → (ready) → RUNNING
  *     RUNNING → broker_lifecycle_shutdown() → PENDING_CONTROLLED_SHUTDOWN → SHUTTING_DOWN
  *
- * (KIP-631). Heartbeats have their own connection and depend on nothing but the loop. */
+ * (KIP-631). Heartbeats have their own connection and depend on nothing but the loop; they are held
+ * back while a disk hangs (replica_write.h). */
 #ifndef BROKER_LIFECYCLE_H
 #define BROKER_LIFECYCLE_H
 

@@ -16,6 +16,7 @@
 
 enum { BROKER_DIRS_MAX = 64 };
 
+struct replica_writes;
 struct replicas_checkpoint_job;
 
 struct broker_dir {
@@ -36,6 +37,7 @@ struct broker_dir {
     /* Of replica_write.h, for leaders and for followers; NULL: the loop writes. */
     struct net_work_queue *write_queue;
     struct net_work_queue *follow_queue;
+    struct replica_writes *writes;
     size_t logs; /* that are in it, those that are being moved here too */
     /* Of broker/replica/replicas_checkpoint.c: what the files said at the start (struct
      * replicas_checkpoint, by name), how many logs have gone since, how many of those the files do

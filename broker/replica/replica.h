@@ -75,6 +75,7 @@ struct replica {
     int isr_counted;               /* size of the ISR that the last change was counted from */
 
     struct replica_write *write;    /* a thread has it, or NULL: replica_write.h */
+    bool change_waits;              /* for its end: what the metadata say by then is applied */
     struct list appends_waiting;    /* for its end: struct replica_submission */
     bool appends_go_on;             /* that is deferred */
     struct list acks_waiting;       /* struct replica_ack, by required offset */
@@ -172,7 +173,8 @@ struct replica_append {
  * idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
  * (NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE,
  * INVALID_TIMESTAMP, INVALID_RECORD, OUT_OF_ORDER_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, …); nothing
- * is appended then. */
+ * is appended then. No write of this leader may be under way: where clients write, too, the caller
+ * waits for its turn (replica_submit.h). */
 enum err replica_append(struct replica *r, struct replica_append *append) MUST_USE;
 
 /* Does the log have records that do not count yet? With flush.messages they do when they are

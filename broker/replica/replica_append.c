@@ -63,6 +63,9 @@ static void stamp(struct replica *r, struct replica_append *append, struct slice
 /* Told once per stretch of failures: a full disk refuses every request. */
 static enum err append_failed(struct replica *r, enum err e)
 {
+    if (replica_write_was_refused(e)) {
+        return e;
+    }
     if (!r->append_fails) {
         log_error(r->broker->log, "replica", "append failed", "partition=%s-%d dir=%s error=%s",
                   r->topic, r->index, store_log_dir(r->log), err_name(e));
@@ -149,7 +152,6 @@ enum err replica_append_note(struct replica *r, const struct replica_append *app
 enum err replica_append(struct replica *r, struct replica_append *append)
 {
     struct replica_stamped stamped;
-    replica_write_finish(r);
     TRY(replica_append_stamp(r, append, &stamped));
     if (stamped.batches.len == 0) {
         return ERR_NONE;

@@ -375,8 +375,8 @@ static void end_now(struct replica_move *move)
     bool exchanged = false;
     struct store_dir_text name =
         store_dir_format(slice_str(move->replica->topic), move->replica->index);
-    if (replicas_is_claimed(move->view.to, name.text)) {
-        net_timer_set(&move->timer, NAME_TAKEN_MS); /* by a compaction that ends */
+    if (replicas_is_claimed(move->view.to, name.text) || replica_is_writing(move->replica)) {
+        net_timer_set(&move->timer, NAME_TAKEN_MS); /* until a compaction or the write has ended */
         return;
     }
     move->read_failed = false;

@@ -6,6 +6,17 @@ enum { TURNS_MAX = 32 };
 
 static void go_on(void *arg);
 
+/* The metadata name another leader, which will not have what was written here since. */
+static bool is_deposed(const struct replica *r)
+{
+    if (!r->change_waits) {
+        return false;
+    }
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p == NULL || p->leader != r->broker->id;
+}
+
 static void on_written(struct replica_writer *writer, struct replica *r, enum err e)
 {
     struct replica_submission *s = container_of(writer, struct replica_submission, writer);
@@ -14,11 +25,16 @@ static void on_written(struct replica_writer *writer, struct replica *r, enum er
         r->appends_go_on = true;
         net_defer(r->broker->loop, go_on, r);
     }
-    s->done(s, r, replica_append_note(r, &s->append, &s->stamped, e));
+    e = replica_append_note(r, &s->append, &s->stamped, e);
+    s->done(s, r, e == ERR_NONE && is_deposed(r) ? ERR_NOT_LEADER_OR_FOLLOWER : e);
 }
 
 static void take_turn(struct replica *r, struct replica_submission *s)
 {
+    if (s->turn_only) {
+        s->done(s, r, ERR_NONE);
+        return;
+    }
     enum err e = replica_append_stamp(r, &s->append, &s->stamped);
     if (e != ERR_NONE || s->stamped.batches.len == 0) {
         s->done(s, r, e);
@@ -52,7 +68,9 @@ void replica_submit(struct replica *r, struct replica_submission *submission)
 {
     /* Others refuse at once, whatever is being written for them. */
     bool leads = r->part.role == PARTITION_ROLE_LEADER;
-    if (leads && (replica_is_writing(r) || !list_empty(&r->appends_waiting))) {
+    if (is_deposed(r)) {
+        submission->done(submission, r, ERR_NOT_LEADER_OR_FOLLOWER);
+    } else if (leads && (replica_is_writing(r) || !list_empty(&r->appends_waiting))) {
         list_add_tail(&r->appends_waiting, &submission->node);
     } else {
         take_turn(r, submission);

@@ -11,6 +11,8 @@
 
 struct replica_submission {
     struct replica_append append;
+    /* There is no `append`: `done` is called when its turn has come, and may append by itself. */
+    bool turn_only;
     /* With what replica_append() would return, and its results in `append`. */
     void (*done)(struct replica_submission *submission, struct replica *r, enum err e);
     /* private */

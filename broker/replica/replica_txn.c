@@ -2,7 +2,6 @@
 #include "broker/replica/replica_txn.h"
 
 #include "base/mem.h"
-#include "broker/replica/replica_write.h"
 
 static void build(const struct replica_marker *marker, int64_t now_ms, struct buf *out)
 {
@@ -32,7 +31,6 @@ enum err replica_append_marker(struct replica *r, const struct replica_marker *m
                                      .v2 = marker->v2,
                                      .coordinator_epoch = marker->coordinator_epoch};
     struct buf bytes = {0};
-    replica_write_finish(r);
     TRY(replica_check_leader(r, -1));
     TRY(producer_check_marker(&r->producers, &wanted));
     build(marker, net_wall_ms(r->broker->loop), &bytes);

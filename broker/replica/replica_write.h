@@ -6,11 +6,18 @@
  * the log, the producers and the partition are as they were until the loop hears that the bytes are
  * written.
  *
- * A replica has one such write at a time. It is read, flushed and trimmed meanwhile; who wants to
- * append to it, or to change its role, calls replica_write_finish() first.
+ * While a directory is slow, all its writes go to threads, whatever their size and however many
+ * loops there are.
  *
- * So does the loop when a write has taken two seconds. A broker whose disk hangs then falls silent
- * and is fenced, where it would go on leading partitions to which nothing can be appended. */
+ * A replica has one such write at a time. It is read, flushed and trimmed meanwhile, and its ISR
+ * may change. The main loop never waits for the write: further appends are queued
+ * (replica_submit.h), and a new leader epoch, a deletion or a failed directory cancels the write or
+ * is applied when it has ended (`change_waits`).
+ *
+ * A watchdog for each directory tells a disk that hangs from one that is slow. When writes are
+ * pending and none has ended for 2 s, or a single one has run for 30 s, the broker holds its
+ * heartbeats back. It is then fenced, where it would go on leading partitions to which nothing can
+ * be appended. */
 #ifndef BROKER_REPLICA_WRITE_H
 #define BROKER_REPLICA_WRITE_H
 
@@ -20,6 +27,13 @@ struct replica_writer {
     /* `e` is what store_log_append() would have returned, or what the write was given up with. */
     void (*written)(struct replica_writer *writer, struct replica *r, enum err e);
 };
+
+/* Is it one of the errors that writes are cancelled with? Those never reached the disk. */
+static inline bool replica_write_was_refused(enum err e)
+{
+    return e == ERR_NOT_LEADER_OR_FOLLOWER || e == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
+           e == ERR_KAFKA_STORAGE_ERROR;
+}
 
 /* Appends as store_log_append() does, and tells the writer once: before it returns, or later on the
  * loop. The bytes stay until then. No write is under way (asserted). */
@@ -31,15 +45,22 @@ static inline bool replica_is_writing(const struct replica *r)
     return r->write != NULL;
 }
 
-/* A write under way is over when this returns, and its writer told. The loop makes it itself unless
- * a thread has begun; then it waits as long as its own write would take. */
-void replica_write_finish(struct replica *r);
+/* Takes back a write that no thread has begun: the log is as it was, the writer is told `e`.
+ * False: a thread is writing, and nothing has changed. Never waits. */
+bool replica_write_cancel(struct replica *r, enum err e);
 
-/* The same for a log that is about to be abandoned: nothing is noted, the writer is told `e`. */
+/* For the end of the broker, when the log is about to be abandoned: waits for a thread that is
+ * writing. Nothing is noted, the writer is told `e`. */
 void replica_write_give_up(struct replica *r, enum err e);
 
-/* The threads of a directory, if the broker has several loops. When they are stopped, their writes
- * are finished and all further ones are made on the loop. */
+/* The replica is deleted when its write has ended. No other log of its name is opened before. */
+void replica_write_claim_name(struct replica *r);
+
+/* Does the watchdog of any directory say that its disk hangs? */
+bool replica_writes_are_stalled(const struct broker *broker);
+
+/* The threads of a directory, if the broker has `bulk`. When they are stopped, their writes are
+ * finished and all further ones are made on the loop. */
 void replica_writes_start(struct broker_dir *dir);
 void replica_writes_stop(struct broker_dir *dir);
 

@@ -98,10 +98,23 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
 /* Nobody serves or fetches through `r` any more under what was so until now. */
 static void stop_serving(struct replica *r, enum err e)
 {
-    replica_write_finish(r);
+    ASSERT(!replica_is_writing(r));
     replica_submissions_fail(r, e);
     replica_end_waits(r, e);
     replica_tell(r, BROKER_NEWS_STOPS);
+}
+
+/* Before the replica stops being what it is. False: a thread is writing to its log, and the change
+ * waits for write_ended(). Clients that wait are told at once. */
+static bool end_write(struct replica *r, enum err e)
+{
+    if (replica_write_cancel(r, e)) {
+        return true;
+    }
+    r->change_waits = true;
+    replica_submissions_fail(r, e);
+    replica_end_waits(r, e);
+    return false;
 }
 
 static void free_replica(struct replica *r)
@@ -120,15 +133,16 @@ static void free_replica(struct replica *r)
     mem_free(r);
 }
 
-static void delete_replica(struct broker *broker, const struct metadata_local_change *c)
+static void delete_replica(struct replica *r, bool topic_deleted)
 {
-    struct replica *r = broker_replica(broker, c->topic_id, c->index);
-    if (r == NULL) {
+    enum err e = topic_deleted ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER;
+    if (!end_write(r, e)) {
+        replica_write_claim_name(r);
         return;
     }
-    log_info(broker->log, "replicas", "partition deleted", "partition=%s-%d topic_deleted=%d",
-             r->topic, r->index, c->topic_deleted);
-    stop_serving(r, c->topic_deleted ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER);
+    log_info(r->broker->log, "replicas", "partition deleted", "partition=%s-%d topic_deleted=%d",
+             r->topic, r->index, topic_deleted);
+    stop_serving(r, e);
     replica_move_give_up(r, false);
     replica_log_delete(r);
     free_replica(r);
@@ -190,15 +204,29 @@ static void after_change(struct replica *r)
     replica_move_changed(r);
 }
 
+/* A write belongs to the leader epoch in which it began. Another ISR is no concern of it. */
+static bool waits_for_write(struct replica *r, const struct metadata_partition *after)
+{
+    if (!replica_is_writing(r) || after->leader_epoch == r->part.state.leader_epoch) {
+        return false;
+    }
+    if (r->part.role == PARTITION_ROLE_LEADER && after->leader == r->broker->id) {
+        r->change_waits = true; /* it leads on, so nobody is refused */
+        return true;
+    }
+    return !end_write(r, ERR_NOT_LEADER_OR_FOLLOWER);
+}
+
 static void apply_change(struct broker *broker, const struct metadata_local_change *c)
 {
     struct replica *r = broker_replica(broker, c->topic_id, c->index);
     if (r == NULL) {
         r = add_replica(broker, c);
     }
-    if (c->after->partition_epoch != r->part.state.partition_epoch) {
-        replica_write_finish(r);
+    if (waits_for_write(r, c->after)) {
+        return;
     }
+    r->change_waits = r->change_waits && replica_is_writing(r);
     if (!replica_is_online(r)) {
         replica_tell(r, BROKER_NEWS_PLACE);
         return; /* every request says so */
@@ -232,19 +260,27 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
     after_change(r);
 }
 
-static void log_ready(struct replica *r)
+/* Applies what the newest image says of the replica. False: it is not hosted here. */
+static bool apply_newest(struct replica *r)
 {
     struct broker *broker = r->broker;
     const struct metadata_topic *topic = metadata_topic_by_id(broker->image, r->topic_id);
-    if (topic != NULL && r->index < topic->partition_count) {
-        struct metadata_local_change change = {.topic_id = r->topic_id,
-                                               .topic = topic->name,
-                                               .index = r->index,
-                                               .after = metadata_partition(topic, r->index)};
-        apply_change(broker, &change);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    if (p == NULL || !metadata_ids_contain(metadata_replicas(p), broker->id)) {
+        return false;
+    }
+    struct metadata_local_change change = {
+        .topic_id = r->topic_id, .topic = topic->name, .index = r->index, .after = p};
+    apply_change(broker, &change);
+    return true;
+}
+
+static void log_ready(struct replica *r)
+{
+    if (apply_newest(r)) {
         replica_tell(r, BROKER_NEWS_READY);
     }
-    maybe_all_open(broker);
+    maybe_all_open(r->broker);
 }
 
 static void open_all(struct broker *broker, bool again);
@@ -340,7 +376,11 @@ void broker_replicas_apply(struct broker *broker, const struct metadata_image *b
     struct metadata_local_changes changes =
         metadata_local_changes(before, after, broker->id, &arena);
     for (size_t i = 0; i < changes.delete_count; i++) {
-        delete_replica(broker, &changes.deletes[i]);
+        const struct metadata_local_change *c = &changes.deletes[i];
+        struct replica *r = broker_replica(broker, c->topic_id, c->index);
+        if (r != NULL) {
+            delete_replica(r, c->topic_deleted);
+        }
     }
     for (size_t i = 0; i < changes.leader_count; i++) {
         apply_change(broker, &changes.leaders[i]);
@@ -355,10 +395,26 @@ void broker_replicas_apply(struct broker *broker, const struct metadata_image *b
 
 static void take_offline(struct replica *r)
 {
+    if (!end_write(r, ERR_KAFKA_STORAGE_ERROR)) {
+        return;
+    }
     stop_serving(r, ERR_KAFKA_STORAGE_ERROR);
     replica_move_give_up(r, true); /* what was copied may be all that is left */
     replica_log_give_up(r);
     replica_tell(r, BROKER_NEWS_PLACE);
+}
+
+static void write_ended(struct replica *r)
+{
+    struct broker *broker = r->broker;
+    r->change_waits = false;
+    if (!r->dir->online) {
+        take_offline(r);
+    }
+    if (!apply_newest(r)) {
+        delete_replica(r, metadata_topic_by_id(broker->image, r->topic_id) == NULL);
+    }
+    replica_jobs_look(broker); /* a log of the same name may have waited */
 }
 
 void broker_replicas_dirs_failed(struct broker *broker)
@@ -470,6 +526,7 @@ void broker_replicas_start(struct broker *broker)
     replicas->broker = broker;
     replicas->log_ready = log_ready;
     replicas->log_refused = log_refused;
+    replicas->write_ended = write_ended;
     list_init(&replicas->flushes);
     list_init(&replicas->removals);
     list_init(&replicas->moves);

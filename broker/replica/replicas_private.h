@@ -72,6 +72,8 @@ struct broker_replicas {
      * counts; or it could not be opened. */
     void (*log_ready)(struct replica *r);
     void (*log_refused)(struct replica *r, enum err e);
+    /* The write that a change waited for has ended. The replica may be freed. */
+    void (*write_ended)(struct replica *r);
     struct net_timer open_timer; /* … or now, as this takes too long */
     struct list making;          /* struct replicas_making */
     int64_t before_offset;       /* of the image before the newest */

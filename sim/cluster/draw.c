@@ -336,6 +336,11 @@ static void fill_disk(struct draw *d)
 static void slow_disk(struct draw *d)
 {
     struct name name = victim(d);
+    if (strncmp(name.text, "broker", strlen("broker")) == 0 && chance(d, 50)) {
+        AT(d, 0, "disk %s rate %" PRId64, name.text, some(d, 1000, 100000));
+        AT(d, some(d, 500, 10000), "disk %s rate 0", name.text);
+        return;
+    }
     int64_t low_us = some(d, 100, 100000);
     AT(d, 0, "disk %s slow %" PRId64 "us..%" PRId64 "us", name.text, low_us,
        low_us + some(d, 100, 500000));

@@ -16,6 +16,7 @@
  *     clock M jump MS · clock M drift PPM
  *     disk M fail OPS ERROR TIMES [after N] [path TEXT]     OPS: write+sync+…; ERROR: io, full,
  *                                       busy (no descriptor is left)
+ *     disk M rate BYTES                                     a second, of each write; 0: any
  *     disk M full BYTES · disk M slow TIMES · disk M heal · disk M writeback
  *     disk M rot TEXT [at BYTE]         a bit of a file whose path holds TEXT flips; without BYTE,
  *                                       only where it can be noticed

@@ -181,6 +181,8 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         sim_disk_set_free(m->disk, strtoull(value, NULL, 10));
     } else if (strcmp(what, "slow") == 0 && sim_parse_times(value, &low, &high)) {
         sim_disk_set_speed(m->disk, low, high);
+    } else if (strcmp(what, "rate") == 0) {
+        sim_disk_set_write_rate(m->disk, strtoll(value, NULL, 10));
     } else if (strcmp(what, "rot") == 0 || strcmp(what, "spoil") == 0) {
         damage(world, m, order);
     } else if (strcmp(what, "writeback") == 0) {

@@ -184,6 +184,15 @@ static void write_some(struct sim_disk *disk, struct sim_inode *file, const stru
     }
 }
 
+static void throttle(struct sim_disk *disk, size_t bytes)
+{
+    const struct sim_fs_options *o = &disk->fs->options;
+    if (disk->write_bytes_per_s > 0 && !disk->observed && o->spend != NULL) {
+        o->spend(o->arg, (int64_t)bytes * 1000000 / disk->write_bytes_per_s, false);
+        sim_fault(disk, SIM_FAULT_SLOW);
+    }
+}
+
 static enum err call_pwritev(void *state, int fd, const struct slice *parts, size_t count,
                              uint64_t offset)
 {
@@ -202,6 +211,7 @@ static enum err call_pwritev(void *state, int fd, const struct slice *parts, siz
         return sim_disk_error(e);
     }
     for (size_t i = 0; i < count; i++) {
+        throttle(disk, parts[i].len);
         if (sim_file_write(slot->inode, offset, parts[i]) < parts[i].len) {
             sim_fault(disk, SIM_FAULT_NO_SPACE);
             return sim_disk_error(ERR_NO_SPACE);

@@ -126,11 +126,17 @@ void sim_disk_heal(struct sim_disk *disk)
     disk->us_min = 0;
     disk->us_max = 0;
     disk->sync_us = 0;
+    disk->write_bytes_per_s = 0;
 }
 
 void sim_disk_set_free(struct sim_disk *disk, uint64_t bytes)
 {
     disk->pages_max = disk->used_pages + bytes / SIM_PAGE;
+}
+
+void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s)
+{
+    disk->write_bytes_per_s = bytes_per_s;
 }
 
 void sim_disk_observe(struct sim_disk *disk, bool observed)

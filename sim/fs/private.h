@@ -40,7 +40,8 @@ struct sim_disk {
     uint64_t struck;
     int64_t us_min;
     int64_t us_max;
-    int64_t sync_us; /* of syncs alone */
+    int64_t sync_us;           /* of syncs alone */
+    int64_t write_bytes_per_s; /* 0: writes take no time */
     uint32_t halt_after;
     bool observed;
     bool halts; /* `halt_after` counts */

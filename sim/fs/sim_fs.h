@@ -162,6 +162,9 @@ void sim_disk_set_speed(struct sim_disk *disk, int64_t us_min, int64_t us_max);
  */
 void sim_disk_set_sync_time(struct sim_disk *disk, int64_t us);
 
+/* Each write takes its time at this rate, as when the kernel throttles a writer; 0: none. */
+void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s);
+
 /* Calls meet no fault and take no time: somebody looks who is not part of the simulation. */
 void sim_disk_observe(struct sim_disk *disk, bool observed);
 

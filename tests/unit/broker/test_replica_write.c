@@ -2,6 +2,7 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 
+#include "broker/replica/replica_job.h"
 #include "broker/replica/replica_submit.h"
 #include "broker/replica/replica_txn.h"
 #include "store/snapshot.h"
@@ -94,18 +95,52 @@ static void expect(const struct sent *s, enum err e, int64_t base_offset)
     ck_assert(e != ERR_NONE || s->submission.append.base_offset == base_offset);
 }
 
-static void change_leader(int32_t leader)
+static void publish(const struct metadata_record *records, int count)
 {
-    struct metadata_delta *delta = metadata_delta_begin(f.broker.image);
-    struct metadata_record change = {.type = METADATA_RECORD_PARTITION_CHANGE,
-                                     .partition_change =
-                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
-    change.partition_change.leader = leader;
-    ck_assert_int_eq(metadata_delta_replay(delta, 2, &change), ERR_NONE);
     const struct metadata_image *before = f.broker.image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    for (int i = 0; i < count; i++) {
+        int64_t offset = metadata_image_offset(before) + 2 + i;
+        ck_assert_int_eq(metadata_delta_replay(delta, offset, &records[i]), ERR_NONE);
+    }
     f.broker.image = metadata_delta_finish(delta);
     broker_replicas_apply(&f.broker, before, f.broker.image);
     metadata_image_unref(before);
+}
+
+static struct metadata_record no_change(void)
+{
+    return (struct metadata_record){.type = METADATA_RECORD_PARTITION_CHANGE,
+                                    .partition_change =
+                                        METADATA_PARTITION_CHANGE(fixture_topic, 0)};
+}
+
+static void change_leader(int32_t leader)
+{
+    struct metadata_record change = no_change();
+    change.partition_change.leader = leader;
+    publish(&change, 1);
+}
+
+static void stand_still(void *arg)
+{
+    (void)arg;
+    sem_wait(&gate.released);
+}
+
+/* All threads of the queue are busy until release_threads(). */
+static void occupy_threads(struct net_work_queue *queue)
+{
+    for (int i = 0; i < settings_int(f.settings, "num.io.threads"); i++) {
+        net_work_on(queue, stand_still, NULL, NULL);
+    }
+}
+
+static void release_threads(void)
+{
+    for (int i = 0; i < settings_int(f.settings, "num.io.threads"); i++) {
+        sem_post(&gate.released);
+    }
 }
 
 /* ---- the leader ---- */
@@ -128,29 +163,32 @@ START_TEST(the_loop_goes_on_while_the_disk_stands_still)
 }
 END_TEST
 
-/* The warning is the last thing that the loop does before it waits. */
-static void release_on_warning(void *arg, enum log_level level, const char *line)
-{
-    (void)level;
-    if (strstr(line, "stands still") != NULL) {
-        *(bool *)arg = true;
-        sem_post(&gate.released);
+/* Turns the loop until the condition holds. */
+#define UNTIL(condition) \
+    for (int turns_ = 0; !(condition); turns_++) { \
+        ck_assert_int_lt(turns_, TURNS_MAX); \
+        net_loop_step(f.broker.loop, 100); \
     }
+
+/* A thread is in the middle of it until the gate is released. */
+static struct sent *submit_held(int32_t sequence)
+{
+    gate.holds = true;
+    struct sent *s = submit(sequence);
+    sem_wait(&gate.entered);
+    return s;
 }
 
-START_TEST(the_loop_does_not_go_on_for_ever)
+START_TEST(a_write_that_hangs_is_found_and_not_waited_for)
 {
-    bool warned = false;
-    struct log log = {.level = LOG_WARN, .write = release_on_warning, .arg = &warned};
     start(FIXTURE_ME);
-    f.broker.log = &log;
-    gate.holds = true;
-    struct sent *s = submit(0);
-    sem_wait(&gate.entered);
-    for (int turns = 0; turns < TURNS_MAX && !warned; turns++) {
-        net_loop_step(f.broker.loop, 100);
-    }
-    ck_assert_int_eq(s->told, 1); /* in that very turn */
+    struct sent *s = submit_held(0);
+    ck_assert(!replica_writes_are_stalled(&f.broker));
+    UNTIL(replica_writes_are_stalled(&f.broker));
+    ck_assert_int_eq(s->told, 0);
+    sem_post(&gate.released);
+    expect(s, ERR_NONE, 0);
+    UNTIL(!replica_writes_are_stalled(&f.broker));
     stop();
 }
 END_TEST
@@ -175,10 +213,10 @@ START_TEST(a_long_line_is_taken_bit_by_bit_and_in_order)
 {
     start(FIXTURE_ME);
     submit(0);
-    f.broker.bulk = NULL; /* the others are the loop's */
     for (int i = 1; i < SENT_MAX - 1; i++) {
         submit(i * RECORDS);
     }
+    replica_writes_stop(f.r->dir); /* the others are the loop's */
     expect(&sent[1], ERR_NONE, RECORDS);
     ck_assert_int_eq(sent[SENT_MAX - 2].told, 0);
     submit((SENT_MAX - 1) * RECORDS);
@@ -203,31 +241,122 @@ START_TEST(a_full_disk_leaves_no_hole_in_a_producer_s_sequence)
 }
 END_TEST
 
-START_TEST(a_marker_is_judged_by_the_write_before_it)
+static void on_marker_turn(struct replica_submission *submission, struct replica *r, enum err e)
+{
+    struct replica_marker fence = {.producer_id = FIXTURE_PRODUCER, .producer_epoch = 1};
+    int64_t end = 0;
+    ck_assert_int_eq(e, ERR_NONE);
+    on_done(submission, r, replica_append_marker(r, &fence, &end));
+    submission->append.base_offset = end - 1;
+}
+
+START_TEST(a_marker_waits_for_its_turn_and_the_loop_does_not)
 {
     start(FIXTURE_ME);
-    struct sent *written = submit(0);
-    struct sent *overtaken = submit(RECORDS);
-    int64_t end;
-    struct replica_marker fence = {.producer_id = FIXTURE_PRODUCER, .producer_epoch = 1};
-    ck_assert_int_eq(replica_append_marker(f.r, &fence, &end), ERR_NONE);
-    ck_assert_int_eq(end, RECORDS + 1);
+    struct sent *written = submit_held(0);
+    struct sent *marker = &sent[sent_count++];
+    *marker = (struct sent){.submission = {.turn_only = true, .done = on_marker_turn}};
+    replica_submit(f.r, &marker->submission);
+    struct sent *fenced = submit(RECORDS);
+    ck_assert_int_eq(marker->told, 0);
+    sem_post(&gate.released);
     expect(written, ERR_NONE, 0);
-    expect(overtaken, ERR_INVALID_PRODUCER_EPOCH, -1);
+    expect(marker, ERR_NONE, RECORDS);
+    expect(fenced, ERR_INVALID_PRODUCER_EPOCH, -1);
     stop();
 }
 END_TEST
 
-START_TEST(a_leader_ends_its_write_before_it_follows)
+START_TEST(another_isr_does_not_wait_for_a_write)
+{
+    static const int32_t alone[] = {FIXTURE_ME};
+    start(FIXTURE_ME);
+    struct sent *written = submit_held(0);
+    struct metadata_record change = no_change();
+    change.partition_change.has_isr = true;
+    change.partition_change.isr = (struct metadata_ids){alone, 1};
+    publish(&change, 1);
+    ck_assert_int_eq(f.r->part.state.isr_count, 1);
+    sem_post(&gate.released);
+    expect(written, ERR_NONE, 0);
+    stop();
+}
+END_TEST
+
+START_TEST(a_leader_follows_when_its_write_has_ended_and_acknowledges_nothing)
 {
     start(FIXTURE_ME);
-    struct sent *written = submit(0);
+    struct sent *written = submit_held(0);
     struct sent *in_line = submit(RECORDS);
     change_leader(FIXTURE_OTHER);
-    ck_assert_int_eq(written->told + in_line->told, 2);
-    expect(in_line, ERR_NOT_LEADER_OR_FOLLOWER, -1);
+    ck_assert_int_eq(in_line->e, ERR_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(submit(RECORDS)->e, ERR_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(written->told, 0);
+    sem_post(&gate.released);
+    expect(written, ERR_NOT_LEADER_OR_FOLLOWER, -1);
+    ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
     ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
     ck_assert_int_eq(store_log_latest_epoch(f.r->log), FIXTURE_EPOCH);
+    stop();
+}
+END_TEST
+
+START_TEST(a_new_leader_does_not_wait_for_the_backlog)
+{
+    start(FIXTURE_ME);
+    occupy_threads(f.r->dir->write_queue);
+    struct sent *queued = submit(0);
+    change_leader(FIXTURE_OTHER);
+    ck_assert_int_eq(queued->e, ERR_NOT_LEADER_OR_FOLLOWER);
+    ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
+    release_threads();
+    replica_writes_stop(f.r->dir);
+    struct store_stat segment;
+    ck_assert_int_eq(store_fs_stat(f.broker.fs, "/data/t-0/00000000000000000000.log", &segment),
+                     ERR_NONE);
+    ck_assert_uint_eq(segment.size, 0);
+    stop();
+}
+END_TEST
+
+START_TEST(a_leader_that_leads_on_refuses_nobody)
+{
+    start(FIXTURE_ME);
+    struct sent *written = submit_held(0);
+    struct sent *in_line = submit(RECORDS);
+    change_leader(FIXTURE_ME);
+    sem_post(&gate.released);
+    expect(written, ERR_NONE, 0);
+    expect(in_line, ERR_NONE, RECORDS);
+    ck_assert_int_eq(store_log_epoch_at(f.r->log, RECORDS - 1), FIXTURE_EPOCH);
+    ck_assert_int_eq(store_log_epoch_at(f.r->log, RECORDS), FIXTURE_EPOCH + 1);
+    stop();
+}
+END_TEST
+
+START_TEST(a_topic_is_deleted_and_created_again_during_a_write)
+{
+    static const int32_t me[] = {FIXTURE_ME};
+    const struct uuid id = {7, 7001};
+    const struct metadata_record records[] = {
+        {.type = METADATA_RECORD_REMOVE_TOPIC, .remove_topic = {fixture_topic}},
+        {.type = METADATA_RECORD_TOPIC, .topic = {slice_str("t"), id}},
+        {.type = METADATA_RECORD_PARTITION,
+         .partition = {.topic_id = id,
+                       .replicas = {me, 1},
+                       .isr = {me, 1},
+                       .leader = FIXTURE_ME,
+                       .directories = {&fixture_dir, 1}}}};
+    start(FIXTURE_ME);
+    struct sent *written = submit_held(0);
+    publish(records, ARRAY_LEN(records));
+    f.r = broker_replica(&f.broker, id, 0);
+    ck_assert(!f.r->job->running);
+    sem_post(&gate.released);
+    expect(written, ERR_NOT_LEADER_OR_FOLLOWER, -1);
+    ck_assert_ptr_null(broker_replica(&f.broker, fixture_topic, 0));
+    UNTIL(replica_is_online(f.r));
+    expect(submit(0), ERR_NONE, 0);
     stop();
 }
 END_TEST
@@ -265,6 +394,22 @@ START_TEST(a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot)
 }
 END_TEST
 
+START_TEST(a_directory_fails_during_a_write)
+{
+    start(FIXTURE_ME);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
+    broker_dirs_add(&f.broker, "/other", (struct uuid){8, 8001});
+    struct sent *written = submit_held(0);
+    struct sent *in_line = submit(RECORDS);
+    broker_dir_fail(f.r->dir, "the test says so");
+    expect(in_line, ERR_KAFKA_STORAGE_ERROR, -1);
+    sem_post(&gate.released);
+    expect(written, ERR_KAFKA_STORAGE_ERROR, -1);
+    ck_assert_ptr_null(f.r->log);
+    stop();
+}
+END_TEST
+
 /* ---- a follower ---- */
 
 static struct wire_fetch_response_responses_partitions answer;
@@ -289,7 +434,7 @@ START_TEST(a_follower_has_what_is_written_and_no_more)
     ck_assert_int_eq(f.r->part.log_end_offset, 0);
     ck_assert_int_eq(f.r->part.high_watermark, 0);
     fixture_answer(&f, &answer); /* a request that was hurried along brings the same again */
-    ck_assert_int_eq(source->writing, 0);
+    UNTIL(source->writing == 0);
     ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
     ck_assert_int_eq(f.r->part.high_watermark, RECORDS);
     ck_assert_uint_eq(store_log_size(f.r->log), fetched.len);
@@ -298,25 +443,15 @@ START_TEST(a_follower_has_what_is_written_and_no_more)
 }
 END_TEST
 
-static void stand_still(void *arg)
-{
-    (void)arg;
-    sem_wait(&gate.released);
-}
-
 START_TEST(a_follower_does_not_wait_behind_clients)
 {
     start(FIXTURE_OTHER);
-    int threads = settings_int(f.settings, "num.io.threads");
-    for (int i = 0; i < threads; i++) {
-        net_work_on(f.r->dir->write_queue, stand_still, NULL, NULL);
-    }
+    occupy_threads(f.r->dir->write_queue);
     gate.holds = true;
     fetch_first_batch();
     sem_wait(&gate.entered); /* by a thread, as the loop does not turn */
-    for (int i = 0; i <= threads; i++) {
-        sem_post(&gate.released);
-    }
+    release_threads();
+    sem_post(&gate.released);
     stop();
     buf_fini(&fetched);
 }
@@ -337,8 +472,13 @@ END_TEST
 START_TEST(a_follower_leads_from_the_end_of_its_write)
 {
     start(FIXTURE_OTHER);
+    gate.holds = true;
     fetch_first_batch();
+    sem_wait(&gate.entered);
     change_leader(FIXTURE_ME);
+    ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
+    sem_post(&gate.released);
+    UNTIL(f.r->part.role == PARTITION_ROLE_LEADER);
     ck_assert_int_eq(store_log_epoch_end(f.r->log, FIXTURE_EPOCH).end_offset, RECORDS);
     expect(submit(0), ERR_NONE, 0); /* the producer's retry is known */
     expect(submit(RECORDS), ERR_NONE, RECORDS);
@@ -348,10 +488,13 @@ START_TEST(a_follower_leads_from_the_end_of_its_write)
 END_TEST
 
 UNIT_MAIN("replica_write", the_loop_goes_on_while_the_disk_stands_still,
-          the_loop_does_not_go_on_for_ever, each_is_checked_against_all_before_it,
+          a_write_that_hangs_is_found_and_not_waited_for, each_is_checked_against_all_before_it,
           a_long_line_is_taken_bit_by_bit_and_in_order,
           a_full_disk_leaves_no_hole_in_a_producer_s_sequence,
-          a_marker_is_judged_by_the_write_before_it, a_leader_ends_its_write_before_it_follows,
+          a_marker_waits_for_its_turn_and_the_loop_does_not, another_isr_does_not_wait_for_a_write,
+          a_leader_follows_when_its_write_has_ended_and_acknowledges_nothing,
+          a_new_leader_does_not_wait_for_the_backlog, a_leader_that_leads_on_refuses_nobody,
+          a_topic_is_deleted_and_created_again_during_a_write, a_directory_fails_during_a_write,
           a_broker_that_is_freed_tells_everybody,
           a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
           a_follower_has_what_is_written_and_no_more, a_follower_does_not_wait_behind_clients,

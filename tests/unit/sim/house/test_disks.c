@@ -203,6 +203,93 @@ START_TEST(a_disk_that_hangs_silences_nobody)
 }
 END_TEST
 
+/* ---- writes that take their time ---- */
+
+/* Eight threads write 4 MB/s together. */
+enum { WIDE = 200, BATCH_BYTES = 100 << 10, THREAD_BYTES_PER_S = 500 * 1000 };
+
+static void on_wide_produced(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    const struct wire_produce_response *r = response;
+    struct house *w = arg;
+    ck_assert_int_eq(e, ERR_NONE);
+    w->answer_code = 0;
+    for (int i = 0; i < r->responses[0].partition_responses_count && w->answer_code == 0; i++) {
+        w->answer_code = r->responses[0].partition_responses[i].error_code;
+    }
+    w->answered = true;
+}
+
+/* One request with a batch for each of the first `count` partitions, acks=1. */
+static void produce_wide(struct house *w, int count)
+{
+    static const uint8_t value[BATCH_BYTES];
+    struct wire_produce_request_topic_data_partition_data all[WIDE];
+    struct buf bytes = {0};
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+    struct wire_record record = {.timestamp = 1767225600000,
+                                 .value = slice_of(value, sizeof value)};
+    wire_builder_init(&builder, &options, &bytes);
+    wire_builder_add(&builder, &record);
+    wire_builder_finish(&builder);
+    for (int i = 0; i < count; i++) {
+        all[i] = (struct wire_produce_request_topic_data_partition_data){i, buf_slice(&bytes)};
+    }
+    struct wire_produce_request_topic_data topic = {
+        .name = slice_str("wide"), .partition_data = all, .partition_data_count = count};
+    struct wire_produce_request request;
+    wire_init(wire_request(WIRE_API_PRODUCE), &request);
+    request.acks = 1;
+    request.timeout_ms = 60000;
+    request.topic_data = &topic;
+    request.topic_data_count = 1;
+    w->answered = false;
+    sim_host_enter(w->client_host);
+    net_call(w->client, &(struct net_call_args){.api = WIRE_API_PRODUCE,
+                                                .version = 9,
+                                                .request = &request,
+                                                .timeout_ms = request.timeout_ms,
+                                                .done = on_wide_produced,
+                                                .arg = w});
+    sim_host_leave();
+    buf_fini(&bytes);
+}
+
+static bool is_fenced(struct house *w)
+{
+    return metadata_broker(controller_server_image(house_active(w)->controller), 1)->fenced;
+}
+
+START_TEST(a_slow_disk_fences_nobody_and_one_that_hangs_does)
+{
+    struct house w;
+    struct prober prober;
+    house_init(&w, 24, 1, 1);
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    house_create_topic(&w, "wide", WIDE, 1);
+    HOUSE_UNTIL(&w, 30, logs_that_end_at(&w, 1, "wide", 0) == WIDE);
+    sim_disk_set_write_rate(broker_of(&w, 1)->disk, THREAD_BYTES_PER_S);
+    prober_start(&prober, &w, "b1");
+    produce_wide(&w, WIDE);
+    HOUSE_UNTIL(&w, 60, w.answered || is_fenced(&w));
+    ck_assert(!is_fenced(&w));
+    ck_assert_int_eq(w.answer_code, ERR_NONE);
+    ck_assert_int_lt(prober.slowest_us, HOUSE_SECOND_US);
+
+    int64_t hang_us = 20 * HOUSE_SECOND_US;
+    sim_host_set_work(broker_of(&w, 1)->host,
+                      (struct sim_delay){.min_us = hang_us, .max_us = hang_us});
+    produce_wide(&w, 1);
+    HOUSE_UNTIL(&w, 15, is_fenced(&w));
+    HOUSE_UNTIL(&w, 15, w.answered && !is_fenced(&w));
+    ck_assert_int_lt(prober.slowest_us, HOUSE_SECOND_US);
+    prober_end(&prober);
+    house_fini(&w);
+}
+END_TEST
+
 /* ---- load while a disk hangs ---- */
 
 enum { RECORDS_MAX = 8192 };
@@ -437,6 +524,7 @@ int main(void)
     TCase *tc = tcase_create("disks");
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, a_follower_that_cuts_its_logs_stays_there);
+    tcase_add_test(tc, a_slow_disk_fences_nobody_and_one_that_hangs_does);
     tcase_add_test(tc, a_disk_that_hangs_silences_nobody);
     tcase_add_test(tc, a_cluster_goes_on_while_a_disk_hangs);
     return unit_run(suite_create("disks"), tc);
