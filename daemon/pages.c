@@ -7,6 +7,7 @@
 #include "daemon/secure.h"
 #include "metadata/addresses.h"
 #include "net/http_status.h"
+#include "security/sasl/secret.h"
 
 enum {
     SCRAPES_MAX = 4 /* at once: each holds the numbers of all partitions */
@@ -16,6 +17,7 @@ struct daemon_pages {
     struct daemon_pages_options options;
     struct net_http *http;
     int scrapes; /* under way */
+    char *token; /* that /metrics requires; NULL: none */
 };
 
 static const char plain[] = "text/plain; charset=utf-8";
@@ -61,9 +63,49 @@ static void done(void *arg)
     mem_free(scrape);
 }
 
+static bool has_token(const struct net_http_request *req, const char *token)
+{
+    static const char scheme[] = "Bearer ";
+    const char *header = net_http_header(req, "Authorization");
+    if (header == NULL || strncasecmp(header, scheme, strlen(scheme)) != 0) {
+        return false;
+    }
+    header += strlen(scheme);
+    return secret_eq(slice_str(header + strspn(header, " ")), slice_str(token));
+}
+
+/* Visible ASCII without spaces, so that it survives in a header. An empty one, as a template leaves
+ * it, must not leave the metrics open. */
+static enum err read_token(struct daemon_pages *pages, struct buf *why)
+{
+    static const char name[] = "craft.http.metrics.token";
+    const char *token = settings_str(pages->options.settings, name);
+    if (token == NULL) {
+        return ERR_NONE;
+    }
+    size_t len = 0;
+    while (token[len] > ' ' && token[len] <= '~') {
+        len++;
+    }
+    if (len == 0 || token[len + strspn(token + len, " \t\r\n")] != '\0') {
+        buf_printf(why,
+                   "%s must be one word of ASCII characters, and not empty; remove the setting to "
+                   "serve /metrics to everybody",
+                   name);
+        return ERR_CONFIG;
+    }
+    pages->token = slice_dup_str(slice_of(token, len));
+    return ERR_NONE;
+}
+
 static void say_metrics(void *arg, struct net_http_request *req)
 {
     struct daemon_pages *pages = arg;
+    if (pages->token != NULL && !has_token(req, pages->token)) {
+        net_http_add_header(req, "WWW-Authenticate", "Bearer");
+        net_http_reply(req, NET_HTTP_UNAUTHORIZED, plain, slice_str("A bearer token is needed.\n"));
+        return;
+    }
     if (pages->scrapes == SCRAPES_MAX) {
         net_http_reply(req, NET_HTTP_UNAVAILABLE, plain, slice_str("Too many ask at once.\n"));
         return;
@@ -165,9 +207,11 @@ enum err daemon_pages_new(const struct daemon_pages_options *options, struct dae
     struct daemon_pages *pages = MEM_NEW(struct daemon_pages);
     pages->options = *options;
     enum err e = find_place(options, &arena, &place, why);
+    e = e != ERR_NONE ? e : read_token(pages, why);
     e = e != ERR_NONE ? e : listen_at(pages, &place, why);
     arena_fini(&arena);
     if (e != ERR_NONE) {
+        secret_free(pages->token);
         mem_free(pages);
         pages = NULL;
     }
@@ -179,6 +223,7 @@ void daemon_pages_free(struct daemon_pages *pages)
 {
     if (pages != NULL) {
         net_http_free(pages->http);
+        secret_free(pages->token);
         mem_free(pages);
     }
 }

@@ -1,6 +1,7 @@
 /* The pages of a node: /metrics for Prometheus, /health/live and /health/ready for whoever starts
  * and stops it. On a listener of their own, craft.http.listener, which is off unless it is set:
- * "HOST:PORT" or "http://HOST:PORT", and with TLS "https://HOST:PORT". */
+ * "HOST:PORT" or "http://HOST:PORT", and with TLS "https://HOST:PORT". With
+ * craft.http.metrics.token, /metrics requires that bearer token. */
 #ifndef DAEMON_PAGES_H
 #define DAEMON_PAGES_H
 

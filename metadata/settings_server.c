@@ -101,7 +101,10 @@ const struct setting settings_server_rows[] = {
          "Where this node serves /metrics, /health/live, /health/ready and, as a broker, the "
          "console at / over HTTP, e.g. 127.0.0.1:9404; :9404 is every address. With TLS "
          "https://:9404, by the settings ssl.… or listener.name.https.ssl.…. Not set: nowhere. "
-         "Whoever reaches it may read the names of topics and groups."),
+         "Its /metrics name all topics and groups; see craft.http.metrics.token."),
+    ACTS("craft.http.metrics.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The bearer token that /metrics requires. Not set: whoever reaches craft.http.listener "
+         "may read them."),
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics tells of every partition; false: sums by topic, for nodes with many thousands."),
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,

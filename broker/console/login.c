@@ -5,14 +5,15 @@
  *     POST /console/login   {"user": …, "password": …}, answered with a cookie
  *     POST /console/logout
  *
- * Where the page has no TLS passwords are taken from this machine alone. */
+ * ways.h says which listeners count. Where the page has no TLS passwords are taken from this
+ * machine alone. */
 #include <jansson.h>
 
 #include "net/http_request.h"
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/console/private.h"
-#include "daemon/logins.h"
+#include "broker/console/ways.h"
 #include "security/sasl/client.h"
 #include "security/sasl/gate.h"
 #include "security/sasl/secret.h"
@@ -26,6 +27,7 @@ enum {
 struct way {
     enum sasl_mechanism mechanism;
     const struct sasl_rules *rules;
+    struct console_proof proof; /* taken first: a credential that changes meanwhile ends it */
 };
 
 struct login {
@@ -59,6 +61,9 @@ static void end_login(struct login *login)
 {
     end_exchange(login);
     net_timer_stop(&login->delay);
+    for (int i = 0; i < login->way_count; i++) {
+        console_proof_fini(&login->ways[i].proof);
+    }
     secret_free(login->who.user);
     secret_free(login->who.password);
     list_remove(&login->node);
@@ -68,7 +73,7 @@ static void end_login(struct login *login)
 
 /* ---- ways to log in ---- */
 
-static void add_way(struct login *login, enum sasl_mechanism mechanism,
+static void add_way(struct login *login, const char *listener, enum sasl_mechanism mechanism,
                     const struct sasl_rules *rules)
 {
     bool known = login->way_count == WAYS_MAX ||
@@ -77,7 +82,9 @@ static void add_way(struct login *login, enum sasl_mechanism mechanism,
         known = sasl_mechanism_is_scram(mechanism) && login->ways[i].mechanism == mechanism;
     }
     if (!known) {
-        login->ways[login->way_count++] = (struct way){mechanism, rules};
+        struct way *way = &login->ways[login->way_count++];
+        *way = (struct way){.mechanism = mechanism, .rules = rules};
+        console_proof_init(&way->proof, listener, rules, mechanism, login->who.user);
     }
 }
 
@@ -85,16 +92,14 @@ static void find_ways(struct login *login)
 {
     const struct broker *broker = login->console->broker;
     for (int i = 0; i < broker->listeners_count; i++) {
-        const struct net_login *at = NULL;
-        struct buf why = {0};
-        enum err e = daemon_logins_listener(broker->logins, broker->listeners[i].name, &at, &why);
-        buf_fini(&why);
-        if (e != ERR_NONE || at == NULL) {
+        const char *listener = broker->listeners[i].name;
+        const struct net_login *at = console_way_listener(broker, listener, login->req);
+        if (at == NULL) {
             continue;
         }
         login->delay_ms = max_i64(login->delay_ms, at->delay_ms);
         for (int k = 0; k < at->rules->count; k++) {
-            add_way(login, at->rules->mechanisms[k], at->rules);
+            add_way(login, listener, at->rules->mechanisms[k], at->rules);
         }
     }
 }
@@ -128,7 +133,7 @@ static void welcome(struct login *login)
     struct slice principal = sasl_server_identity(login->server)->principal;
     log_info(login->console->broker->log, "console", "logged in", "principal=%.*s host=%s",
              SLICE_ARG(principal), net_http_peer(login->req));
-    viewers_add(&login->console->viewers, login->req, principal);
+    viewers_add(&login->console->viewers, login->req, principal, &login->ways[login->way].proof);
     net_http_reply(login->req, NET_HTTP_OK, CONSOLE_JSON, slice_str("{}\n"));
     end_login(login);
 }
@@ -205,13 +210,16 @@ static bool is_json(const struct net_http_request *req)
 
 static void begin(struct login *login)
 {
-    find_ways(login);
     if (!read_who(login)) {
         console_refuse(login->req, NET_HTTP_BAD_REQUEST, "Name and password are expected.");
         end_login(login);
-    } else if (login->way_count == 0) {
+        return;
+    }
+    find_ways(login);
+    if (login->way_count == 0) {
         console_refuse(login->req, NET_HTTP_FORBIDDEN,
-                       "This broker has no listener with PLAIN or SCRAM: nobody can log in here.");
+                       "This broker has no client listener that takes a password alone, by PLAIN "
+                       "or SCRAM: nobody can log in here without a certificate.");
         end_login(login);
     } else {
         try_way(login);

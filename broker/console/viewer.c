@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/console/private.h"
+#include "broker/console/ways.h"
 #include "metadata/acls.h"
 #include "metadata/network.h"
 #include "net/http_request.h"
@@ -21,6 +22,7 @@ enum {
 struct viewer_session {
     char token[2 * TOKEN_BYTES + 1];
     char *principal;
+    struct console_proof proof;
     int64_t begun_ms;
     int64_t seen_ms;
 };
@@ -31,6 +33,7 @@ static void end_session(struct viewers *viewers, struct viewer_session *session)
 {
     map_remove(&viewers->sessions, slice_str(session->token));
     mem_free(session->principal);
+    console_proof_fini(&session->proof);
     secret_wipe(session, sizeof *session);
     mem_free(session);
 }
@@ -70,7 +73,8 @@ static void set_cookie(const struct viewers *viewers, struct net_http_request *r
     secret_wipe(text, sizeof text);
 }
 
-void viewers_add(struct viewers *viewers, struct net_http_request *req, struct slice principal)
+void viewers_add(struct viewers *viewers, struct net_http_request *req, struct slice principal,
+                 struct console_proof *proof)
 {
     uint8_t random[TOKEN_BYTES];
     struct viewer_session *session = MEM_NEW(struct viewer_session);
@@ -80,6 +84,8 @@ void viewers_add(struct viewers *viewers, struct net_http_request *req, struct s
         snprintf(session->token + 2 * i, 3, "%02x", random[i]);
     }
     session->principal = slice_dup_str(principal);
+    session->proof = *proof;
+    *proof = (struct console_proof){0};
     session->begun_ms = net_now_ms(viewers->broker->loop);
     session->seen_ms = session->begun_ms;
     map_put(&viewers->sessions, slice_str(session->token), session);
@@ -101,7 +107,12 @@ static struct viewer_session *find_session(struct viewers *viewers,
     }
     at += strlen(name);
     struct viewer_session *session = map_get(&viewers->sessions, slice_of(at, strcspn(at, "; ")));
-    if (session != NULL && is_over(viewers, session)) {
+    if (session == NULL) {
+        return NULL;
+    }
+    int64_t age_ms = net_now_ms(viewers->broker->loop) - session->begun_ms;
+    if (is_over(viewers, session) ||
+        !console_proof_holds(&session->proof, viewers->broker, req, age_ms)) {
         end_session(viewers, session);
         return NULL;
     }

@@ -10,6 +10,8 @@
 #include "broker/console/console.h"
 #include "security/acl/guard.h"
 
+struct console_proof;
+
 enum { VIEWERS_MAX = 1000 };
 
 struct viewers {
@@ -21,8 +23,10 @@ struct viewers {
 void viewers_init(struct viewers *viewers, const struct broker *broker);
 void viewers_fini(struct viewers *viewers);
 
-/* Begins a session and hands the browser its cookie, in the answer to `req`. */
-void viewers_add(struct viewers *viewers, struct net_http_request *req, struct slice principal);
+/* Begins a session and hands the browser its cookie, in the answer to `req`. The session takes over
+ * `proof` (ways.h), which is left zeroed, and ends when that no longer holds. */
+void viewers_add(struct viewers *viewers, struct net_http_request *req, struct slice principal,
+                 struct console_proof *proof);
 
 /* Ends it; the cookie goes. */
 void viewers_remove(struct viewers *viewers, struct net_http_request *req);

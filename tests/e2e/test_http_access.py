@@ -1,0 +1,172 @@
+#!/usr/bin/python3
+"""Who gets in at craft.http.listener: the console admits nobody whom the listeners would refuse,
+and /metrics can be closed."""
+import http.client
+import json
+import os
+import shutil
+import ssl
+import subprocess
+
+from guarded import Guarded, password_of
+from lib import BIN, DIR, case, main, wait_for
+
+OK, UNAUTHORIZED, FORBIDDEN = 200, 401, 403
+BROKER = 4
+
+
+class Browser:
+    def __init__(self, node: Guarded, context: ssl.SSLContext | None = None) -> None:
+        self.port = node.http_port
+        self.context = context
+        self.cookie = ""
+
+    def send(self, path: str, body: str | None = None, **headers: str) -> int:
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        if self.context:
+            connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60,
+                                                     context=self.context)
+        try:
+            connection.request("GET" if body is None else "POST", path, body, {
+                "Content-Type": "application/json", "Cookie": self.cookie, **headers})
+            response = connection.getresponse()
+            self.text = response.read().decode()
+            self.cookie = response.getheader("Set-Cookie", self.cookie).split(";")[0]
+            return response.status
+        finally:
+            connection.close()
+
+    def log_in(self, user: str, password: str | None = None) -> int:
+        return self.send("/console/login",
+                         json.dumps({"user": user, "password": password or password_of(user)}))
+
+    def is_in(self) -> bool:
+        return self.send("/console/topics") == OK
+
+
+def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
+    node = Guarded(name, ["alice", "bob"], {k.replace("_", "."): v for k, v in settings.items()})
+    node.settings["craft.http.listener"] = f"{scheme}://127.0.0.1:{node.http_port}"
+    return node
+
+
+def craft(node: Guarded, *words: str, typed: str = "") -> None:
+    config = os.path.join(node.dir, "admin.properties")
+    with open(config, "w", encoding="utf-8") as file:
+        file.write("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
+                   "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                   f'username="admin" password="{password_of("admin")}";\n')
+    subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", f"127.0.0.1:{node.port}",
+                    "--command-config", config], input=typed, text=True, check=True,
+                   stdout=subprocess.DEVNULL, timeout=60)
+
+
+@case
+def passwords_of_the_inter_broker_listener_count_only_if_it_is_the_only_one() -> None:
+    with with_pages("nodes") as node:
+        assert Browser(node).log_in("alice") == OK
+        assert Browser(node).log_in("node") == UNAUTHORIZED
+    node = with_pages("only")
+    node.port = node.nodes_port
+    node.settings["listeners"] = node.settings["listeners"].split(",", 1)[1]
+    with node:
+        assert Browser(node).log_in("node") == OK
+
+
+@case
+def a_session_ends_with_its_credential() -> None:
+    with with_pages("credential") as node:
+        alice, bob, carol = Browser(node), Browser(node), Browser(node)
+        assert alice.log_in("alice") == bob.log_in("bob") == OK
+        craft(node, "user", "add", "carol", typed="first\n")
+        for password, change in ("first", "add"), ("second", "remove"):
+            wait_for(lambda: carol.log_in("carol", password) == OK, 60, "carol logs in")
+            assert carol.is_in()
+            craft(node, "user", change, "carol", typed="second\n")
+            wait_for(lambda: not carol.is_in(), 30, f"the session ends with `user {change}`")
+        name = "listener.name.client.plain.sasl.jaas.config"
+        changed = node.settings[name].replace(password_of("alice"), "another")
+        response = node.broker("admin").call("IncrementalAlterConfigs", 1, Resources=[
+            {"ResourceType": BROKER, "ResourceName": "1",
+             "Configs": [{"Name": name, "Value": changed}]}])
+        assert response["Responses"][0]["ErrorCode"] == 0, response
+        wait_for(lambda: not alice.is_in(), 30, "the session ends with the password of PLAIN")
+        assert bob.is_in()
+
+
+@case
+def a_session_lasts_no_longer_than_one_at_its_listener() -> None:
+    node = with_pages("reauth")
+    node.settings["listener.name.client.scram-sha-256.connections.max.reauth.ms"] = 200
+    with node:
+        craft(node, "user", "add", "carol", typed="secret\n")
+        alice, carol = Browser(node), Browser(node)
+        assert alice.log_in("alice") == OK
+        wait_for(lambda: carol.log_in("carol", "secret") == OK, 60, "carol logs in")
+        wait_for(lambda: not carol.is_in(), 30, "the session ends")
+        assert alice.is_in()
+
+
+def authority(name: str) -> str:
+    place = os.path.join(DIR, name)
+    shutil.rmtree(place, ignore_errors=True)
+    subprocess.run([f"{BIN}/craft", "secure", "init", place, "--node", "broker=127.0.0.1"],
+                   check=True, stdout=subprocess.DEVNULL, timeout=60)
+    return place
+
+
+@case
+def a_listener_that_requires_a_certificate_does_so_at_the_console() -> None:
+    ours, other = authority("ours"), authority("other")
+
+    def browser(node: Guarded, issuer: str | None) -> Browser:
+        context = ssl.create_default_context(cafile=f"{ours}/ca.pem")
+        if issuer:
+            context.load_cert_chain(f"{issuer}/admin.pem")
+        return Browser(node, context)
+    node = with_pages("certificate", "https", ssl_keystore_type="PEM", ssl_truststore_type="PEM",
+                      ssl_keystore_location=f"{ours}/broker.pem",
+                      ssl_truststore_location=f"{ours}/ca.pem",
+                      listener_name_client_ssl_client_auth="required",
+                      listener_name_https_ssl_client_auth="requested")
+    protocols = "listener.security.protocol.map"
+    node.settings[protocols] = node.settings[protocols].replace("CLIENT:SASL_PLAINTEXT",
+                                                                "CLIENT:SASL_SSL")
+    node.port = node.nodes_port  # where the test itself asks
+    with node:
+        without, holder = browser(node, None), browser(node, ours)
+        assert without.log_in("alice") == FORBIDDEN and not without.is_in()
+        assert holder.log_in("alice") == OK
+        assert holder.send("/console/cluster") == OK and '"User:alice"' in holder.text
+        without.cookie = holder.cookie
+        assert not without.is_in()
+        node.restart({"listener.name.https.ssl.truststore.location": f"{other}/ca.pem"})
+        assert browser(node, other).log_in("alice") == FORBIDDEN
+
+
+@case
+def a_token_closes_the_metrics_and_nothing_else() -> None:
+    with with_pages("metrics") as node:
+        scraper = Browser(node)
+        node.create_topic("hidden")
+        assert scraper.send("/metrics") == OK and "hidden" in scraper.text
+        node.restart({"craft.http.metrics.token": "s3cret"})
+        assert scraper.send("/metrics") == UNAUTHORIZED and "hidden" not in scraper.text
+        for wrong in "", "s3cret", "Bearer", "Bearer s3cre", "Bearer s3crets", "Basic s3cret":
+            assert scraper.send("/metrics", Authorization=wrong) == UNAUTHORIZED, wrong
+        assert scraper.send("/metrics?x=1") == UNAUTHORIZED
+        for right in "Bearer s3cret", "bearer  s3cret":
+            assert scraper.send("/metrics", Authorization=right) == OK and "hidden" in scraper.text
+        assert scraper.send("/health/live") == OK
+        assert "s3cret" not in node.log_text()
+        node.stop()
+        for unusable in "", "two words":
+            node.settings["craft.http.metrics.token"] = unusable
+            node.write_properties()
+            run = subprocess.run(node.start_command(), capture_output=True, text=True, timeout=60)
+            said = run.stdout + run.stderr
+            assert run.returncode != 0 and "craft.http.metrics.token must" in said, said
+            assert "two words" not in said
+
+
+main(own_clusters=True)
