@@ -3,7 +3,8 @@
 
 bool broker_topic_is_internal(struct slice name)
 {
-    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state");
+    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
+           slice_eq_str(name, "__share_group_state"); /* of Apache Kafka's brokers */
 }
 
 struct settings_view broker_settings_view(const struct broker *broker)

@@ -242,7 +242,27 @@ void daemon_door_reply_raw(struct daemon_door *door, struct net_request *req, st
 
 /* ---- in and out ---- */
 
-/* Handles a request of somebody who may have a quota. */
+static void handle_if_allowed(struct daemon_door *door, const struct net_api *api, void *arg,
+                              struct net_request *req)
+{
+    if (!daemon_door_is_guarded(door) || may_enter(door, req)) {
+        api->handle(arg, req);
+    }
+}
+
+/* Any client can send what nodes send; only one that may act as a node is exempt from quotas. */
+static bool is_exempt(struct daemon_door *door, const struct net_request *req)
+{
+    if (!daemon_throttle_spares(req)) {
+        return false;
+    }
+    struct acl_request asks = daemon_door_asks(door, req);
+    struct acl_question as_node = {METADATA_OPERATION_CLUSTER_ACTION, METADATA_RESOURCE_CLUSTER,
+                                   slice_str(METADATA_CLUSTER_NAME)};
+    return acl_guard_may(&door->guard, &asks, &as_node, false);
+}
+
+/* Handles a request of somebody who may have a quota; a denied one counts, too. */
 static void handle_counted(struct daemon_door *door, const struct net_api *api, void *arg,
                            struct net_request *req)
 {
@@ -262,7 +282,7 @@ static void handle_counted(struct daemon_door *door, const struct net_api *api, 
     }
     bool is_silent = wire_is_one_way(api->key, req->body);
     int64_t since_us = net_now_us(door->loop);
-    api->handle(arg, req);
+    handle_if_allowed(door, api, arg, req);
     const struct metadata_image *image = quotas_of(door);
     if (image == NULL) {
         return;
@@ -280,13 +300,10 @@ static void handle_counted(struct daemon_door *door, const struct net_api *api, 
 static void handle(struct daemon_door *door, const struct net_api *api, void *arg,
                    struct net_request *req)
 {
-    if (daemon_door_is_guarded(door) && !may_enter(door, req)) {
-        return;
-    }
-    if (quotas_of(door) != NULL && !daemon_throttle_spares(req)) {
+    if (quotas_of(door) != NULL && !is_exempt(door, req)) {
         handle_counted(door, api, arg, req);
     } else {
-        api->handle(arg, req);
+        handle_if_allowed(door, api, arg, req);
     }
 }
 

@@ -53,7 +53,7 @@ void daemon_throttle_count(struct daemon_throttle *throttle, const struct metada
                            const struct net_request *req, enum metadata_quota_key key,
                            double amount);
 
-/* Is it what nodes ask of each other? */
+/* Is it what nodes ask of each other? The caller checks that its sender may act as one. */
 bool daemon_throttle_spares(const struct net_request *req);
 
 /* How long its client has to wait by now. Bytes hold up only requests of their kind: who produces

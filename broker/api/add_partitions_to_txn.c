@@ -57,16 +57,21 @@ static void reply(struct txn_token *token, const struct txn_reply *reply)
     answered(added->adding);
 }
 
-/* All or none: one that there is not keeps the others out. */
-static bool all_exist(struct added *added)
+/* All or none: one that there is not keeps the others out. So does an internal topic that a client
+ * names, whatever its ACLs: the transaction's markers would be written there. */
+static bool all_can_be_added(struct added *added)
 {
     bool all = true;
+    bool of_client = added->adding->req->header.api_version < ADD_VERSION_BATCHED;
     set_all(added, ERR_OPERATION_NOT_ATTEMPTED);
     for (size_t i = 0; i < added->count; i++) {
         const struct metadata_topic *topic =
             metadata_topic_by_name(added->adding->broker->image, added->partitions[i].topic);
         int32_t index = added->partitions[i].index;
-        if (topic == NULL || index < 0 || index >= topic->partition_count) {
+        if (of_client && broker_topic_is_internal(added->partitions[i].topic)) {
+            added->errors[i] = ERR_TOPIC_AUTHORIZATION_FAILED;
+            all = false;
+        } else if (topic == NULL || index < 0 || index >= topic->partition_count) {
             added->errors[i] = ERR_UNKNOWN_TOPIC_OR_PARTITION;
             all = false;
         }
@@ -81,7 +86,7 @@ static void add(struct added *added, struct txn_request *request)
     request->token = &added->token;
     request->partitions = added->partitions;
     request->partitions_count = added->count;
-    if (all_exist(added)) {
+    if (all_can_be_added(added)) {
         added->adding->waiting++;
         broker_txns_submit(txns, txn_shard_add, request);
     } else {

@@ -18,7 +18,7 @@ static enum err find_leader(struct broker *broker, const struct net_request *req
     struct slice name = slice_str(topics[request->key_type]);
     const struct metadata_topic *topic = metadata_topic_by_name(broker->image, name);
     if (topic == NULL) {
-        broker_forward_create_topic(broker->forward, name);
+        broker_forward_create_topic(broker->forward, name, NULL);
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }
     const struct metadata_partition *p =

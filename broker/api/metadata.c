@@ -107,7 +107,7 @@ static enum err missing_topic(struct answering *a, struct slice name)
     if (!may_create(a)) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    broker_forward_create_topic(a->broker->forward, name);
+    broker_forward_create_topic(a->broker->forward, name, a->req);
     return ERR_LEADER_NOT_AVAILABLE; /* ask again in a moment */
 }
 

@@ -80,7 +80,7 @@ void broker_api_add_offsets_to_txn(void *arg, struct net_request *req)
         return;
     }
     if (topic == NULL) {
-        broker_forward_create_topic(broker->forward, slice_str(OFFSETS_TOPIC));
+        broker_forward_create_topic(broker->forward, slice_str(OFFSETS_TOPIC), NULL);
         answer_offsets(req, ERR_COORDINATOR_NOT_AVAILABLE);
         return;
     }

@@ -48,12 +48,13 @@ static bool not_controller(const void *response)
 
 /* The inner response begins with its own header; the answer to the client gets a header of its own
  * with the client's correlation id. */
-static enum err unwrap(const struct net_request *req, struct slice data, struct slice *body)
+static enum err unwrap(const struct wire_envelope_response *envelope, int16_t api, int16_t version,
+                       struct slice *body)
 {
-    struct reader r = reader_of(data);
+    struct reader r = reader_of(envelope->response_data);
     int32_t correlation_id;
-    TRY(wire_response_header_decode(&r, req->header.api_key, req->header.api_version,
-                                    &correlation_id));
+    TRY((enum err)envelope->error_code);
+    TRY(wire_response_header_decode(&r, api, version, &correlation_id));
     *body = slice_of(r.p, reader_left(&r));
     return ERR_NONE;
 }
@@ -62,13 +63,9 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
 {
     (void)raw;
     struct forwarded *f = arg;
-    const struct wire_envelope_response *envelope = response;
     struct slice body;
     if (e == ERR_NONE) {
-        e = (enum err)envelope->error_code;
-    }
-    if (e == ERR_NONE) {
-        e = unwrap(f->req, envelope->response_data, &body);
+        e = unwrap(response, f->req->header.api_key, f->req->header.api_version, &body);
     }
     if (e == ERR_NONE) {
         daemon_door_reply_raw(f->forward->broker->door, f->req, body);
@@ -105,41 +102,52 @@ static size_t put_address(const char *host, uint8_t out[16])
     return 4;
 }
 
-void broker_forward(struct broker_forward *forward, struct net_request *req)
+/* Sends a request, header included, in the name of the connection's client. `call` brings the
+ * timeout and the completion. False: nothing was sent, and the log says why. */
+static bool send_enveloped(struct broker *broker, const struct net_conn *client,
+                           struct slice request, struct broker_channel_call call)
 {
     struct wire_envelope_request envelope;
     struct buf principal = {0};
     uint8_t address[16];
-    if (put_principal(req->conn, &principal) != ERR_NONE) {
-        log_warn(forward->broker->log, "forward", "the client's name is too long", "client=%s",
-                 net_conn_peer(req->conn));
+    if (put_principal(client, &principal) != ERR_NONE) {
+        log_warn(broker->log, "forward", "the client's name is too long", "client=%s",
+                 net_conn_peer(client));
         buf_fini(&principal);
-        net_request_close(req);
-        return;
+        return false;
     }
+    wire_init(wire_request(WIRE_API_ENVELOPE), &envelope);
+    envelope.request_data = request;
+    envelope.request_principal = buf_slice(&principal);
+    envelope.client_host_address =
+        slice_of(address, put_address(net_conn_peer_host(client), address));
+    call.line = BROKER_CHANNEL_FORWARDED;
+    call.api = WIRE_API_ENVELOPE;
+    call.version = ENVELOPE_VERSION;
+    call.request = &envelope;
+    call.not_controller = not_controller;
+    broker_channel_send(broker->channel, &call);
+    buf_fini(&principal);
+    return true;
+}
+
+void broker_forward(struct broker_forward *forward, struct net_request *req)
+{
     struct forwarded *f = MEM_NEW(struct forwarded);
     f->forward = forward;
     f->req = req;
     list_add_tail(&forward->requests, &f->node);
-    wire_init(wire_request(WIRE_API_ENVELOPE), &envelope);
-    envelope.request_data = req->frame;
-    envelope.request_principal = buf_slice(&principal);
-    envelope.client_host_address =
-        slice_of(address, put_address(net_conn_peer_host(req->conn), address));
     struct broker_channel_call call = {
-        .line = BROKER_CHANNEL_FORWARDED,
-        .api = WIRE_API_ENVELOPE,
-        .version = ENVELOPE_VERSION,
-        .request = &envelope,
         .timeout_ms = settings_int(forward->broker->settings, "request.timeout.ms"),
-        .not_controller = not_controller,
         .done = on_answer,
         .arg = f};
-    broker_channel_send(forward->broker->channel, &call);
-    buf_fini(&principal);
+    if (!send_enveloped(forward->broker, req->conn, req->frame, call)) {
+        net_request_close(req);
+        forwarded_free(f);
+    }
 }
 
-/* ---- topics on our own account ---- */
+/* ---- topics that are created automatically ---- */
 
 static void creation_free(struct creation *creation)
 {
@@ -172,6 +180,23 @@ static void on_created(void *arg, enum err e, const void *response, struct net_r
                  "topic=%s error=%s reason=\"%.*s\"", creation->name, err_name(e), SLICE_ARG(why));
     }
     creation_free(creation);
+}
+
+static void on_created_for_client(void *arg, enum err e, const void *response,
+                                  struct net_response *raw)
+{
+    struct arena arena = {0};
+    struct wire_create_topics_response answer;
+    struct slice body;
+    if (e == ERR_NONE) {
+        e = unwrap(response, WIRE_API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &body);
+    }
+    if (e == ERR_NONE) {
+        e = wire_decode(wire_response(WIRE_API_CREATE_TOPICS), CREATE_TOPICS_VERSION, body, &arena,
+                        &answer);
+    }
+    on_created(arg, e, &answer, raw);
+    arena_fini(&arena);
 }
 
 /* A setting of an internal topic: a value, or the name of the broker's setting that has it. */
@@ -240,7 +265,42 @@ static void fill_internal_topic(const struct broker *broker, struct arena *arena
     }
 }
 
-void broker_forward_create_topic(struct broker_forward *forward, struct slice name)
+static void create_as_broker(struct creation *creation,
+                             const struct wire_create_topics_request *request)
+{
+    struct broker_channel_call call = {.line = BROKER_CHANNEL_REQUESTS,
+                                       .api = WIRE_API_CREATE_TOPICS,
+                                       .version = CREATE_TOPICS_VERSION,
+                                       .request = request,
+                                       .timeout_ms = CREATE_TIMEOUT_MS,
+                                       .not_controller = creation_not_controller,
+                                       .done = on_created,
+                                       .arg = creation};
+    broker_channel_send(creation->forward->broker->channel, &call);
+}
+
+/* With the client's id, too: quotas may be set for that. */
+static void create_as_client(struct creation *creation,
+                             const struct wire_create_topics_request *request,
+                             const struct net_request *client)
+{
+    struct wire_header header = {.api_key = WIRE_API_CREATE_TOPICS,
+                                 .api_version = CREATE_TOPICS_VERSION,
+                                 .correlation_id = client->header.correlation_id,
+                                 .client_id = client->header.client_id};
+    struct broker_channel_call call = {
+        .timeout_ms = CREATE_TIMEOUT_MS, .done = on_created_for_client, .arg = creation};
+    struct buf data = {0};
+    if (wire_header_encode(&header, &data) != ERR_NONE ||
+        wire_encode(wire_request(header.api_key), header.api_version, request, &data) != ERR_NONE ||
+        !send_enveloped(creation->forward->broker, client->conn, buf_slice(&data), call)) {
+        creation_free(creation);
+    }
+    buf_fini(&data);
+}
+
+void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
+                                 const struct net_request *client)
 {
     LIST_EACH(node, &forward->creations)
     {
@@ -265,15 +325,11 @@ void broker_forward_create_topic(struct broker_forward *forward, struct slice na
     request.topics_count = 1;
     /* Whoever needs it waits for the metadata; but with 0 a controller of Apache Kafka is late. */
     request.timeout_ms = CREATE_TIMEOUT_MS / 2;
-    struct broker_channel_call call = {.line = BROKER_CHANNEL_REQUESTS,
-                                       .api = WIRE_API_CREATE_TOPICS,
-                                       .version = CREATE_TOPICS_VERSION,
-                                       .request = &request,
-                                       .timeout_ms = CREATE_TIMEOUT_MS,
-                                       .not_controller = creation_not_controller,
-                                       .done = on_created,
-                                       .arg = creation};
-    broker_channel_send(forward->broker->channel, &call);
+    if (client == NULL) {
+        create_as_broker(creation, &request);
+    } else {
+        create_as_client(creation, &request, client);
+    }
     arena_fini(&arena);
 }
 

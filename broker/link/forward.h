@@ -14,9 +14,11 @@ void broker_forward_free(struct broker_forward *forward);
  * closed, which it takes as a reason to try again. */
 void broker_forward(struct broker_forward *forward, struct net_request *req);
 
-/* Creates topics on this broker's own account (auto.create.topics.enable, __consumer_offsets).
+/* Creates a topic in the name of the sender of `client` (auto.create.topics.enable), so that its
+ * ACLs and quotas apply; with NULL in this broker's own name (the coordinators' topics).
  * Requests for a name that is being created already are dropped. Nobody is told the outcome: it
  * shows in the metadata. */
-void broker_forward_create_topic(struct broker_forward *forward, struct slice name);
+void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
+                                 const struct net_request *client);
 
 #endif

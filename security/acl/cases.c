@@ -134,6 +134,11 @@ CASE(topic_would_be_created, "it does not exist, and would be created")
            (r->version < METADATA_MAY_REFUSE_CREATION || request->allow_auto_topic_creation);
 }
 
+CASE(topic_is_named, "by its name, not its id")
+{
+    return true;
+}
+
 CASE(settings_are_told, "for the settings in the answer")
 {
     return true;

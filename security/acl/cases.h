@@ -9,6 +9,7 @@ extern const struct acl_case acl_case_on_controller;
 extern const struct acl_case acl_case_replica_fetches;
 extern const struct acl_case acl_case_consumer_fetches;
 extern const struct acl_case acl_case_topic_would_be_created; /* asked for each topic, too */
+extern const struct acl_case acl_case_topic_is_named;         /* the same */
 extern const struct acl_case acl_case_one_group;
 extern const struct acl_case acl_case_one_group_key;
 extern const struct acl_case acl_case_one_transaction_key;

@@ -124,10 +124,12 @@ static enum err judge_item(struct entering *e, const struct place *place, char *
     }
     bool exists = need.when == &acl_case_topic_would_be_created &&
                   (slice_is_null(name) || metadata_topic_by_name(e->r->image, name) != NULL);
-    if (slice_is_null(name) || exists || acl_is_met(e->guard, e->r, &need, name)) {
+    bool by_id = place->has_id && !uuid_is_zero(*(struct uuid *)(item + place->topic_id));
+    if (slice_is_null(name) || exists || (by_id && need.when == &acl_case_topic_is_named) ||
+        acl_is_met(e->guard, e->r, &need, name)) {
         return ERR_NONE;
     }
-    if (place->has_id && !uuid_is_zero(*(struct uuid *)(item + place->topic_id))) {
+    if (by_id) {
         /* It named an id: the name is told to who may know it. */
         struct acl_question describe = {METADATA_OPERATION_DESCRIBE, need.type, name};
         bool may_know = acl_guard_may(e->guard, e->r, &describe, false);

@@ -204,6 +204,10 @@ class Guarded:
     def forwarded(self, user: str, by_token: bool = False) -> Forwarded:
         return Forwarded(self.controller("node"), user, by_token)
 
+    def paths(self, user: str) -> list[Session | Forwarded]:
+        """All ways by which a request reaches the controller."""
+        return [self.broker(user), self.controller(user), self.forwarded(user)]
+
     def scram(self, user: str, password: str, is_token: bool = False) -> Connection | None:
         """A connection that has authenticated with SCRAM-SHA-256; None if that is refused."""
         connection = Connection("127.0.0.1", self.port, 60)

@@ -14,10 +14,6 @@ INT64_MAX = 2**63 - 1
 USERS = ["alice", "bob", "carol", "eve"]
 
 
-def paths(node: Guarded, user: str) -> list[Any]:
-    return [node.broker(user), node.controller(user), node.forwarded(user)]
-
-
 def create(client: Any, owner: str | None = None, kind: str | None = "User",
            renewers: tuple[str, ...] = ()) -> Body:
     response: Body = client.call(
@@ -54,15 +50,15 @@ def a_token_for_another_owner_needs_create_tokens() -> None:
         node.allow("eve", ("DESCRIBE_TOKENS", "USER", "User:admin"),
                    ("CREATE_TOKENS", "USER", "admin"), ("ALL", "DELEGATION_TOKEN", "*"))
         for user in USERS:
-            for client in paths(node, user):
+            for client in node.paths(user):
                 for owner in "admin", "admin\0x":
                     refused = create(client, owner)
                     assert (refused["ErrorCode"], refused["Hmac"]) == (AUTHORIZATION_FAILED, b"")
-        for client in paths(node, "eve"):
+        for client in node.paths("eve"):
             for kind in "Group", "user", "", None:
                 assert create(client, "eve", kind)["ErrorCode"] == AUTHORIZATION_FAILED, kind
         made = set()
-        for client in paths(node, "alice"):
+        for client in node.paths("alice"):
             for named, owner in (None, "alice"), ("", "alice"), ("alice", "alice"), ("bob", "bob"):
                 token = create(client, named)
                 assert token["PrincipalName"] == owner, token
@@ -73,7 +69,7 @@ def a_token_for_another_owner_needs_create_tokens() -> None:
 @case
 def owners_and_renewers_are_users_with_usable_names() -> None:
     with Guarded("names", USERS) as node:
-        for client in paths(node, "admin"):
+        for client in node.paths("admin"):
             for kind in "Group", "", None:
                 assert create(client, "bob", kind)["ErrorCode"] == INVALID_PRINCIPAL_TYPE
             for name in "bob\0x", "x" * 32767:
@@ -133,7 +129,7 @@ def a_blank_secret_disables_tokens() -> None:
             node.restart({SECRET: written})
             key = hmac.digest(secret, token_id.encode(), "sha512")
             assert authenticate(node, token_id, key) is None
-            for client in paths(node, "alice"):
+            for client in node.paths("alice"):
                 assert create(client)["ErrorCode"] == AUTH_DISABLED
                 for api in "RenewDelegationToken", "ExpireDelegationToken":
                     assert client.call(api, 2, Hmac=key)["ErrorCode"] == AUTH_DISABLED

@@ -17,7 +17,8 @@ START_TEST(a_name_that_no_message_holds_ends_its_connection_alone)
 {
     struct fix f;
     struct log log = {LOG_WARN, ignore, NULL};
-    struct broker broker = {.log = &log};
+    struct settings *settings = settings_new();
+    struct broker broker = {.log = &log, .settings = settings};
     struct broker_forward *forward = broker_forward_new(&broker);
     fix_init(&f, NULL, NULL);
     int fd = fix_connect(&f);
@@ -34,6 +35,7 @@ START_TEST(a_name_that_no_message_holds_ends_its_connection_alone)
     os_close(fd);
     fix_fini(&f);
     broker_forward_free(forward);
+    settings_free(settings);
 }
 END_TEST
 
@@ -52,7 +54,7 @@ START_TEST(topics_that_brokers_need_are_given_time)
     int port;
     int fd;
     int listen_fd = fix_listen(1, &port);
-    broker_forward_create_topic(forward, slice_str("__consumer_offsets"));
+    broker_forward_create_topic(forward, slice_str("__consumer_offsets"), NULL);
     broker_channel_leader(broker.channel, 3000, "127.0.0.1", (uint16_t)port);
     FIX_UNTIL(&f, (fd = os_accept(listen_fd, &peer)) >= 0);
 

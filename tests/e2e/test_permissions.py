@@ -1,0 +1,235 @@
+#!/usr/bin/python3
+"""Every request that a node serves, in every version, from a user without rights: at the broker,
+at the controller, and inside an Envelope. It is refused, reveals nothing, looks the same whether
+its target exists or not, and changes nothing. A served version without a row in probes.py fails.
+
+The other cases show what a user with some rights must not get."""
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from guarded import Body, Guarded, Session
+from lib import ROOT, case, main, wait_for
+from probes import (DENIALS, INVALID_REQUEST, METADATA_LOG, NAMED, PROBES, STILL, TOKEN_NOT_FOUND,
+                    TOPIC, UNKNOWN_TOPIC_ID, Names, Probe, Scene, add_partitions, errors, fetch,
+                    leaves, list_offsets, metadata, produce, quorum, served)
+from wire import request
+
+INVALID_TOPIC, NOT_ATTEMPTED, THROTTLED = 17, 55, 89
+INTERNAL_TOPICS = "__consumer_offsets", "__transaction_state", "__share_group_state"
+# With these a broker serves client telemetry, too.
+SETTINGS = {**STILL, "craft.http.listener": "127.0.0.1:0",
+            "craft.client.telemetry.interval.ms": 60000}
+
+
+def documented() -> set[str]:
+    """The served APIs as the manual lists them; a unit test holds it to the dispatch tables."""
+    with open(os.path.join(ROOT, "docs/protocol.md"), encoding="utf-8") as page:
+        rows = [line.split("|") for line in page if re.match(r"\| \d+ \| \w+ \|", line)]
+    return {row[2].strip() for row in rows if (row[5] + row[6]).strip()}
+
+
+def requests(node: Guarded) -> Iterator[tuple[str, Probe, int]]:
+    """Path, probe and version of all that is served."""
+    at_broker, at_controller = served(node.broker("admin")), served(node.controller("admin"))
+    assert {*at_broker, *at_controller} == documented(), documented() ^ {*at_broker, *at_controller}
+    for path, apis in (("broker", at_broker), ("controller", at_controller),
+                       ("forwarded", at_controller)):
+        for api, versions in apis.items():
+            missing = [v for v in versions
+                       if not any(p.api == api and v in p.versions for p in PROBES)]
+            assert not missing, f"probes.py has no row for {api}, versions {missing}"
+        for probe in PROBES:
+            for version in apis.get(probe.api, ()):
+                if version in probe.versions:
+                    yield path, probe, version
+
+
+def state(node: Guarded) -> Any:
+    """The ends of all logs, and what is kept in memory alone."""
+    admin = node.broker("admin")
+    # Answered after whatever the broker has forwarded before.
+    admin.call("ListPartitionReassignments", 0)
+    log = admin.call("DescribeQuorum", 1, Topics=quorum()["Topics"])["Topics"][0]["Partitions"][0]
+    assert log["ErrorCode"] == 0, (METADATA_LOG, log)
+    ends = [admin.call("ListOffsets", 7, ReplicaId=-2, Topics=[
+        {"Name": name, "Partitions": [{"PartitionIndex": 0, "Timestamp": time}]}
+        for name in node.topics()]) for time in (-2, -1)]
+    return (log["LeaderEpoch"], log["CurrentVoters"][0]["LogEndOffset"], ends,
+            admin.call("ListGroups", 5), admin.call("DescribeGroups", 5, Groups=[Names.classic]),
+            admin.call("DescribeConfigs", 4, Resources=[
+                {"ResourceType": 8, "ResourceName": "1", "ConfigurationKeys": None}]))
+
+
+def nameless(response: Body, names: Names) -> list[tuple[str, Any]]:
+    """Without what the request said, and what is drawn anew for each response."""
+    def blank(value: Any) -> Any:
+        for field in NAMED:
+            value = value.replace(getattr(names, field), field) if isinstance(value, str) else value
+        return value
+    return [(name, blank(value)) for name, value in leaves(response)
+            if name not in ("SessionId", "ClientInstanceId", "SubscriptionId")]
+
+
+def check_refusal(scene: Scene, path: str, probe: Probe, version: int) -> None:
+    client = getattr(scene.node, path)("nobody")
+    existing, absent = scene.names, scene.names.absent()
+    responses = []
+    for names in existing, absent:
+        body = probe.body(names)
+        responses.append(client.call(probe.api, version, **body))
+        assert not scene.revealed(probe, version, body, responses[-1]), f"reveals {responses[-1]}"
+    if responses[0] == responses[1] == {"EnvelopeErrorCode": INVALID_REQUEST}:
+        return  # brokers do not forward it
+    refusal = probe.refusal if path == "broker" else probe.at_controller or probe.refusal
+    assert errors(responses[0]) == {refusal} - {0}, f"expected {refusal}: {responses[0]}"
+    sent = request(probe.api, version, **probe.body(existing))
+    if any(key in sent for key in (existing.topic_id, existing.doomed_topic_id, existing.hmac)):
+        # As in Kafka, a client that holds a random id may learn whether it is still in use.
+        assert errors(responses[1]) in ({refusal}, {UNKNOWN_TOPIC_ID}, {TOKEN_NOT_FOUND}), responses
+    else:
+        assert nameless(responses[0], existing) == nameless(responses[1], absent), responses
+
+
+@case
+def a_user_without_rights_is_refused_learns_nothing_and_changes_nothing() -> None:
+    with Guarded("nobody", ["nobody"], SETTINGS) as node:
+        scene = Scene(node)
+        failures = []
+        all_requests = list(requests(node))
+        before = state(node)
+        for i, (path, probe, version) in enumerate(all_requests):
+            try:
+                check_refusal(scene, path, probe, version)
+            except (AssertionError, ConnectionError) as error:
+                failures.append(f"{probe} v{version} at {path}: {error}")
+                node.disconnect()
+            if i + 1 == len(all_requests) or all_requests[i + 1][1].api != probe.api:
+                after = state(node)
+                if after != before:
+                    failures.append(f"{probe.api} at {path} changed {before} to {after}")
+                before = after
+        assert not failures, "\n".join(failures)
+        print(f"{len(all_requests)} requests")
+        check_probes(scene, all_requests)
+
+
+def check_probes(scene: Scene, all_requests: list[tuple[str, Probe, int]]) -> None:
+    """The same requests pass for the super user, and show it what the other user must not see."""
+    newest = {probe: (path, version) for path, probe, version in all_requests if path == "broker"}
+    newest |= {probe: (path, version) for path, probe, version in all_requests
+               if path == "controller" and probe not in newest}
+    for probe, (path, version) in newest.items():
+        body = probe.body(scene.names)
+        response = getattr(scene.node, path)("admin").call(probe.api, version, **body)
+        assert not errors(response) & DENIALS, f"{probe}: {response}"
+        assert not probe.reveals or scene.revealed(probe, version, body, response), \
+            f"{probe} shows nothing: {response}"
+        if probe.removes:
+            scene.restore()
+
+
+@case
+def deleting_a_topic_by_name_needs_describe_too() -> None:
+    with Guarded("delete", ["alice", "bob"]) as node:
+        topic_id = node.create_topic("t")
+        node.create_topic("u")
+        node.allow("alice", ("DELETE", "TOPIC", "*"))
+        node.deny("alice", ("DESCRIBE", "TOPIC", "*"))
+        node.allow("bob", ("DELETE", "CLUSTER", "kafka-cluster"))
+        for client in node.paths("alice"):
+            for version in range(7):
+                for name in "t", "absent":
+                    response = client.call("DeleteTopics", version, TimeoutMs=30000,
+                                           TopicNames=[name], Topics=[{"Name": name}])
+                    assert errors(response) == {TOPIC}, (version, name, response)
+        assert {"t", "u"} <= set(node.topics())
+        for user, topic in ("alice", {"TopicId": topic_id}), ("bob", {"Name": "u"}):
+            assert not errors(node.broker(user).call("DeleteTopics", 6, TimeoutMs=30000,
+                                                     Topics=[topic]))
+
+
+@case
+def no_client_writes_to_an_internal_topic() -> None:
+    with Guarded("internal", ["alice"], STILL) as node:
+        names = Scene(node).names
+        node.create_topic("__share_group_state")
+        node.allow("alice", ("ALL", "TOPIC", "*"), ("ALL", "TRANSACTIONAL_ID", "*"))
+        before = state(node)
+        for user in "alice", "admin":
+            client = node.broker(user)
+            for topic in INTERNAL_TOPICS:
+                internal = replace(names, topic=topic, topic_id=node.topics()[topic]["TopicId"])
+                body = add_partitions(internal)
+                body["V3AndBelowTopics"].append({"Name": names.doomed_topic, "Partitions": [0]})
+                for version in range(4):
+                    response = client.call("AddPartitionsToTxn", version, **body)
+                    assert errors(response) == {TOPIC, NOT_ATTEMPTED}, (user, topic, response)
+                for version in 3, 11, 12, 13:  # from 12 on it adds its partition to the transaction
+                    for transactional in False, True:
+                        response = client.call("Produce", version,
+                                               **produce(internal, transactional))
+                        assert errors(response) == {INVALID_TOPIC}, (user, topic, response)
+                assert errors(client.call("DeleteRecords", 2, Topics=[
+                    {"Name": topic, "Partitions": [{"Offset": -1}]}])) == {INVALID_TOPIC}
+        assert state(node) == before
+
+
+def set_quota(node: Guarded, entity: dict[str, str], key: str, value: float) -> None:
+    admin = node.broker("admin")
+    names = [{"EntityType": kind, "EntityName": name} for kind, name in entity.items()]
+    assert not errors(admin.call("AlterClientQuotas", 1, Entries=[
+        {"Entity": names, "Ops": [{"Key": key, "Value": value}]}]))
+    wait_for(lambda: any(entry["Entity"] == names
+                         for entry in admin.call("DescribeClientQuotas", 1)["Entries"]),
+             60, "the broker knows the quota")
+
+
+@case
+def topics_that_are_created_automatically_count_for_the_clients_quota() -> None:
+    with Guarded("mutations", ["alice", "bob", "carol"]) as node:
+        for user in "alice", "bob", "carol":
+            node.allow(user, ("ALL", "TOPIC", "*"))
+        set_quota(node, {"user": "alice"}, "controller_mutation_rate", 0.0001)
+        set_quota(node, {"user": "bob", "client-id": "test"}, "controller_mutation_rate", 0.0001)
+
+        def create(user: str, name: str) -> None:
+            node.broker(user).call("Metadata", 12, **metadata([{"Name": name}], True))
+        for user in "alice", "bob":
+            create(user, f"{user}-1")  # one request may overdraw the quota
+            create(user, f"{user}-2")
+        create("carol", "carol-1")
+        wait_for(lambda: "carol-1" in node.topics(), 60, "the last topic is created")
+        assert set(node.topics()) == {"alice-1", "bob-1", "carol-1"}
+        response = node.controller("alice").call("CreateTopics", 7, Topics=[
+            {"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}])
+        assert errors(response) == {THROTTLED}
+
+
+@case
+def only_a_node_is_exempt_from_the_request_quota() -> None:
+    epochs = {"ReplicaId": 2, "Topics": [{"Topic": "t", "Partitions": [{"Partition": 0}]}]}
+    names = Names(topic="t", topic_id=bytes(16))
+    as_follower = [("ListOffsets", 7, list_offsets(names, 2)), ("OffsetForLeaderEpoch", 4, epochs),
+                   ("Fetch", 12, fetch(names, ReplicaId=2))]
+    senders = {f"{kind}-{i}": request for kind in ("reader", "nobody", "follower")
+               for i, request in enumerate(as_follower)}
+    with Guarded("exempt", senders) as node:
+        node.create_topic("t")
+        for user in senders:
+            if not user.startswith("nobody"):
+                node.allow(user, ("READ", "TOPIC", "t"))
+            if user.startswith("follower"):
+                node.allow(user, ("CLUSTER_ACTION", "CLUSTER", "kafka-cluster"))
+            set_quota(node, {"user": user}, "request_percentage", 1e-9)
+        for user, (api, version, body) in senders.items():
+            with Session(node.port, user) as client:
+                # A request is counted after its response, and may take less than the clock shows.
+                throttled = any(client.call(api, version, **body)["ThrottleTimeMs"] > 0
+                                for _ in range(100))
+            assert throttled != user.startswith("follower"), (user, api)
+
+
+main(own_clusters=True)
