@@ -1,10 +1,14 @@
 #!/usr/bin/python3
 """Clusters that a released version has written (released/) are opened by the programs of today:
 every record, offset, group and setting is there, and everybody goes on where he was."""
+import os
+from functools import partial
 from typing import Any
 
-from lib import Cluster, case, enter_own_network, main, produce_all
+from lib import BIN, Cluster, Skip, case, enter_own_network, main, produce_all
+from load import Load
 from released import PORT_BASE, contents, expected, unpack
+from released.builds import RELEASES, bin_of
 
 OUT_OF_ORDER_SEQUENCE_NUMBER = 45
 
@@ -55,10 +59,15 @@ def levels_are_raised(cluster: Cluster) -> None:
     compare(contents.observe(cluster), {**before, "feature metadata.version": 33})
 
 
-def opened(name: str) -> None:
-    wanted = expected()[name]
-    cluster = Cluster(name, overrides=contents.KEEPS_ALL, port_base=PORT_BASE)
-    unpack(name, cluster.dir)
+def stored(commit: str, name: str) -> Cluster:
+    cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
+    unpack(commit, name, cluster.dir)
+    return cluster
+
+
+def opened(commit: str, name: str) -> Cluster:
+    wanted = expected(commit)[name]
+    cluster = stored(commit, name)
     cluster.start()
     cluster.wait_until_whole()
     compare(contents.observe(cluster), wanted)
@@ -67,17 +76,50 @@ def opened(name: str) -> None:
     cluster.wait_until_whole()
     compare(contents.observe(cluster), wanted)
     everybody_goes_on(cluster, wanted)
-    levels_are_raised(cluster)
+    return cluster
 
 
 @case
-def a_cluster_that_was_stopped() -> None:
-    opened("clean")
+def a_cluster_of_72b5ae2_that_was_stopped() -> None:
+    levels_are_raised(opened("72b5ae2", "clean"))
 
 
 @case
-def a_cluster_that_was_killed() -> None:
-    opened("killed")
+def a_cluster_of_72b5ae2_that_was_killed() -> None:
+    levels_are_raised(opened("72b5ae2", "killed"))
+
+
+@case
+def a_cluster_of_cf807b4_that_was_killed() -> None:
+    opened("cf807b4", "killed")
+
+
+@case
+def the_last_release_is_upgraded_node_by_node_and_back() -> None:
+    old = bin_of(RELEASES[-1])
+    if not os.path.isdir(old):
+        raise Skip("tests/e2e/released/builds.py has not built the last release")
+    cluster = stored(RELEASES[-1], "clean")
+    programs = cluster.options.index("--bin") + 1
+
+    def restart(node: str, directory: str) -> None:
+        cluster.stop(node)
+        cluster.options[programs] = directory
+        cluster.start(node)
+        with open(f"{cluster.dir}/{node}.pid") as pid:
+            assert os.path.samefile(os.path.dirname(os.readlink(f"/proc/{int(pid.read())}/exe")),
+                                    directory)
+        cluster.wait_until_whole()
+    cluster.options[programs] = old
+    cluster.start()
+    cluster.wait_until_whole()
+    with Load(cluster) as load:
+        for directory, nodes in ((BIN, cluster.nodes), (old, cluster.nodes[::-1])):
+            for node in nodes:
+                load.fault(f"{node} from {directory}", partial(restart, node, directory))
+    found = contents.observe(cluster)
+    wanted = expected(RELEASES[-1])["clean"]
+    compare({what: found.get(what) for what in wanted}, wanted)
 
 
 enter_own_network()

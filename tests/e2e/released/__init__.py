@@ -1,10 +1,11 @@
-"""Stored clusters of a released version, to be opened by the programs of today.
+"""Stored clusters of the released versions, to be opened by the programs of today.
 
-    clusters.tar.xz     clean/ and killed/: the directory of a cluster of cluster.sh with
+    COMMIT.tar.xz       clean/ and killed/: the directory of a cluster of cluster.sh with
                         three controllers and three brokers, after a clean stop, and after
                         kill -9 of all six
-    expected.json       what their clients saw (contents.py) before the stop and before the kill
-    make.py             builds a commit and makes both files anew with its programs
+    COMMIT.json         what their clients saw (contents.py) before the stop and before the kill
+    make.py             makes both files anew with the programs of a commit
+    builds.py           builds those
 
 Voters are stored with their addresses, so a stored cluster has to run on the ports that it was made
 with: PORT_BASE, in a network that the test has for itself.
@@ -16,29 +17,27 @@ import subprocess
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ARCHIVE = os.path.join(HERE, "clusters.tar.xz")
-EXPECTED = os.path.join(HERE, "expected.json")
 PORT_BASE = 28500
 
 
-def unpack(name: str, target: str) -> None:
+def unpack(commit: str, name: str, target: str) -> None:
     """The files of cluster NAME into the directory `target`, with their holes."""
     os.makedirs(target)
-    with lzma.open(ARCHIVE) as archive:
+    with lzma.open(f"{HERE}/{commit}.tar.xz") as archive:
         subprocess.run(["tar", "-x", "--strip-components=1", "-C", target, name],
                        input=archive.read(), check=True)
 
 
-def pack(parent: str, names: list[str]) -> None:
+def pack(commit: str, parent: str, names: list[str]) -> None:
     """Directories of `parent` become the archive; of times and owners nothing is told."""
     files = subprocess.run(
         ["tar", "-c", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
          "--mtime=@0", "-C", parent, *names], stdout=subprocess.PIPE, check=True).stdout
     filters = [{"id": lzma.FILTER_LZMA2, "preset": 9 | lzma.PRESET_EXTREME}]
-    with lzma.open(ARCHIVE, "w", filters=filters) as archive:
+    with lzma.open(f"{HERE}/{commit}.tar.xz", "w", filters=filters) as archive:
         archive.write(files)
 
 
-def expected() -> dict[str, Any]:
-    with open(EXPECTED, encoding="utf-8") as file:
+def expected(commit: str) -> dict[str, Any]:
+    with open(f"{HERE}/{commit}.json", encoding="utf-8") as file:
         return dict(json.load(file))

@@ -3,10 +3,13 @@
 fill() writes something of every kind that a node keeps: batches of each codec, headers, nulls, two
 kinds of timestamps, a log that begins late, several segments, a compacted topic, a deleted one, an
 idempotent producer whose state is known, groups of both protocols, settings of topics, brokers and
-clients. fill_more() adds to it what is to survive a kill. observe() is the same before and after.
+clients. fill_later() adds what the first release did not have: transactions, users, ACLs, quotas,
+and a topic setting that only later releases refuse.
+fill_more() adds to it what is to survive a kill. observe() is the same before and after.
 """
 import hashlib
 import struct
+import subprocess
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
@@ -16,7 +19,8 @@ from kafka import TopicPartition as KafkaPartition
 from kafka.consumer.fetcher import ConsumerRecord
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import Cluster, create_topic, produce_all, wait_for
+from lib import BIN, Cluster, create_topic, produce_all, wait_for
+from txn import producer_of, read_to_end, write
 from wire import Connection
 
 FIRST_MS = 1700000000000  # 2023-11-14T22:13:20Z
@@ -31,6 +35,14 @@ SETTINGS = (("topic", "codec-lz4", "max.message.bytes=200000"),
 # What a stored cluster is opened with, so that time takes nothing from it.
 KEEPS_ALL = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647",
              "producer.id.expiration.ms=2147483647", "log.cleaner.enable=false")
+TRANSACTIONAL = "transactional"
+AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+              "super.users=User:ANONYMOUS", "transaction.state.log.num.partitions=2")
+
+
+def settings(commit: str) -> tuple[str, ...]:
+    """Of the nodes of a cluster that this release stored."""
+    return KEEPS_ALL if commit == "72b5ae2" else KEEPS_ALL + AUTHORIZER
 
 
 def craft(cluster: Cluster, *words: str) -> str:
@@ -124,7 +136,7 @@ def records(first: int, count: int, partitions: int = 2) -> list[dict[str, Any]]
             for n in range(first, first + count)]
 
 
-def fill(cluster: Cluster) -> None:
+def fill(cluster: Cluster, commit: str) -> None:
     for codec in CODECS:
         topic = create_topic(cluster, f"codec-{codec}", 2)
         produce_all(cluster, topic, records(0, 200), **{"compression.type": codec,
@@ -143,7 +155,8 @@ def fill(cluster: Cluster) -> None:
     client = AdminClient({"bootstrap.servers": cluster.bootstrap})
     client.delete_topics(["deleted"])["deleted"].result(20)
 
-    create_topic(cluster, "trimmed", 1, segment_bytes=1 << 14)
+    small = {"segment.bytes": 1 << 14} if commit == "72b5ae2" else {"segment.ms": 1000}
+    create_topic(cluster, "trimmed", 1, **small)
     for first in range(0, 600, 50):  # several segments
         produce_all(cluster, "trimmed", records(first, 50, 1))
     craft(cluster, "records", "delete", "trimmed:0", "--before-offset", "333")
@@ -157,6 +170,21 @@ def fill(cluster: Cluster) -> None:
     commit_as_consumer_member(cluster, "modern", "codec-gzip", {0: 17, 1: 71})
     for words in SETTINGS:
         craft(cluster, "config", "set", *words)
+    if commit != "72b5ae2":
+        fill_later(cluster)
+
+
+def fill_later(cluster: Cluster) -> None:
+    create_topic(cluster, TRANSACTIONAL, 1)
+    producer = producer_of(cluster, "the-transactions")
+    for n in range(6):
+        write(producer, TRANSACTIONAL, [f"{n}a", f"{n}b"], commit=n % 3 != 1)
+    create_topic(cluster, "tiered", 1, remote_storage_enable="true")
+    produce_all(cluster, "tiered", records(0, 10, 1))
+    subprocess.run([BIN + "/craft", "user", "add", "alice", "--bootstrap-server",
+                    cluster.bootstrap], input=b"of-alice\n", check=True)
+    craft(cluster, "acl", "add", "allow", "User:alice", "read", "topic", "codec-*")
+    craft(cluster, "quota", "set", "user", "alice", "producer_byte_rate=123456")
 
 
 def fill_more(cluster: Cluster) -> None:
@@ -217,8 +245,16 @@ def observe_topics(cluster: Cluster) -> dict[str, Any]:
         found[f"{name}: id"] = topic["topicId"]
         for p, partition in enumerate(topic["partitions"]):
             found[f"{name}-{p}: replicas"] = partition["replicas"]
-        found.update(read_whole(cluster, name, len(topic["partitions"])))
+        found.update(observe_later(cluster) if name == TRANSACTIONAL else
+                     read_whole(cluster, name, len(topic["partitions"])))
     return found
+
+
+def observe_later(cluster: Cluster) -> dict[str, Any]:
+    return {"committed": read_to_end(cluster, TRANSACTIONAL),
+            "written": read_to_end(cluster, TRANSACTIONAL, "read_uncommitted"),
+            **{noun: cluster.craft_json(noun, "list", "--bootstrap-server", cluster.bootstrap)
+               for noun in ("user", "acl", "quota")}}
 
 
 def observe_groups(cluster: Cluster) -> dict[str, Any]:

@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """Makes the stored clusters anew, with the programs of a commit that it builds for that.
 
-    tests/e2e/released/make.py [COMMIT]       (72b5ae2)
-
-The commit is checked out into build/released, and that goes again at the end.
+    tests/e2e/released/make.py [COMMIT]       (the last release)
 """
 import glob
 import json
@@ -13,22 +11,14 @@ import subprocess
 import sys
 from typing import Any
 
+from builds import RELEASES, bin_of, build
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-PLACE = os.path.join(ROOT, "build/released")
-COMMIT = "72b5ae2"
+PLACE = os.path.join(ROOT, "build/released/stored")
 # Snapshots of the metadata after little, and few partitions of what groups commit.
 OVERRIDES = ("metadata.log.max.record.bytes.between.snapshots=8000",
              "offsets.topic.num.partitions=4")
-
-
-def build(commit: str) -> str:
-    """The directory of the commit's programs."""
-    tree = os.path.join(PLACE, "tree")
-    if not os.path.isdir(tree):
-        subprocess.run(["git", "worktree", "add", "--detach", tree, commit], cwd=ROOT, check=True)
-        subprocess.run(["make", "-C", tree, "V=opt", "all"], check=True)
-    return os.path.join(tree, "build/opt/bin")
 
 
 def keep(cluster: Any, name: str) -> None:
@@ -50,16 +40,19 @@ def keep(cluster: Any, name: str) -> None:
 
 
 def main() -> None:
-    commit = sys.argv[1] if len(sys.argv) > 1 else COMMIT
-    os.environ["CRAFT_BIN"] = build(commit)
+    commit = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
+    if not build(commit):
+        sys.exit(f"{commit} is not in the history of this clone")
+    os.environ["CRAFT_BIN"] = bin_of(commit)
     os.environ["CRAFT_TEST_DIR"] = PLACE
     sys.path.insert(0, os.path.dirname(HERE))
     from lib import Cluster, enter_own_network  # it looks at the environment
-    from released import EXPECTED, PORT_BASE, contents, pack
+    from released import PORT_BASE, contents, pack
     enter_own_network()
-    cluster = Cluster("cluster", overrides=[*contents.KEEPS_ALL, *OVERRIDES], port_base=PORT_BASE)
+    cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
+                      port_base=PORT_BASE)
     cluster.start()
-    contents.fill(cluster)
+    contents.fill(cluster, commit)
     seen = {"clean": contents.observe(cluster)}
     cluster.stop()
     keep(cluster, "clean")
@@ -68,12 +61,10 @@ def main() -> None:
     seen["killed"] = contents.observe(cluster)
     cluster.kill()
     keep(cluster, "killed")
-    pack(PLACE, list(seen))
-    with open(EXPECTED, "w", encoding="utf-8") as file:
+    pack(commit, PLACE, list(seen))
+    with open(f"{HERE}/{commit}.json", "w", encoding="utf-8") as file:
         json.dump({"commit": commit, **seen}, file, indent=1)
         file.write("\n")
-    subprocess.run(["git", "worktree", "remove", "--force", os.path.join(PLACE, "tree")],
-                   cwd=ROOT, check=True)
     shutil.rmtree(PLACE)
 
 

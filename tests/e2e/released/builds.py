@@ -1,0 +1,43 @@
+#!/usr/bin/python3
+"""Builds the programs of a released commit from the history of this clone.
+
+    tests/e2e/released/builds.py [COMMIT]       (the last release)
+
+They stay in build/released/COMMIT. They are not optimised, as that takes a third of the time.
+"""
+import os
+import shutil
+import subprocess
+import sys
+
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
+RELEASES = ("72b5ae2", "cf807b4")
+
+
+def bin_of(commit: str) -> str:
+    return os.path.join(ROOT, "build/released", commit, "bin")
+
+
+def build(commit: str) -> bool:
+    """False: this is no clone that has the commit."""
+    if os.path.isdir(bin_of(commit)):
+        return True
+    files = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
+    if files.returncode != 0:
+        return False
+    tree = os.path.join(os.path.dirname(bin_of(commit)), "tree")
+    os.makedirs(tree, exist_ok=True)
+    subprocess.run(["tar", "-x", "-C", tree], input=files.stdout, check=True)
+    print(f"  building release {commit}", flush=True)
+    env = {name: value for name, value in os.environ.items() if not name.startswith("MAKE")}
+    subprocess.run(["make", "-C", tree, "V=opt", "FLAGS_opt=-O0", "WARN=", "all"], env=env,
+                   stdout=subprocess.DEVNULL, check=True)
+    os.rename(os.path.join(tree, "build/opt/bin"), bin_of(commit))
+    shutil.rmtree(tree)
+    return True
+
+
+if __name__ == "__main__":
+    wanted = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
+    if not build(wanted):
+        print(f"{wanted} is not in the history here: the tests of upgrades from it are skipped")
