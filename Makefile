@@ -56,7 +56,7 @@ sources = $(filter-out $(1)/main.c $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),\
 GEN_proto := build/gen/proto/metadata.pb-c.c
 WIRE_SCHEMAS := $(sort $(wildcard wire/schema/*.msg))
 GEN_wire := build/gen/wire/messages.c
-GEN := $(GEN_proto) $(GEN_wire)
+GEN := $(GEN_proto) $(GEN_wire) build/gen/commit.h
 
 lib_of = $(O)/lib/$(subst /,-,$(1)).a
 # The list beside the library changes when a file comes or goes, the library with it.
@@ -144,6 +144,11 @@ $(GEN_wire) $(GEN_wire:.c=.h) &: wire/generate.py $(WIRE_SCHEMAS) | build/.deps-
 	@mkdir -p build/gen/wire
 	@echo "  GEN $(GEN_wire)"; $(PYTHON) wire/generate.py --out build/gen/wire $(WIRE_SCHEMAS)
 	@touch $(GEN_wire) $(GEN_wire:.c=.h)
+
+# What --version names. Outside of a clone it can be given: make COMMIT=1a2b3c4.
+COMMIT ?= $(or $(if $(wildcard .git),$(shell git describe --always --dirty --exclude '*' 2> /dev/null)),unknown)
+build/gen/commit.h: FORCE
+	@$(call write_if_changed,#define CRAFT_COMMIT "$(COMMIT)")
 
 # ---- programs ----
 # All of sim/net is linked, so that it comes before what it takes the place of in base.
@@ -413,6 +418,7 @@ jepsen-ready:
 # ---- the two commands ----
 test: ## run every test: unit, simulation, fuzz, end to end
 	@scripts/deps.sh test
+	@$(PYTHON) tests/e2e/released/builds.py
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
 	@$(PYTHON) tests/run.py
@@ -472,6 +478,7 @@ check: ## style, layers, purity, two compilers (under 3 minutes)
 	@$(PYTHON) scripts/clang_tidy.py
 	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
 	@$(PYTHON) scripts/purity.py
+	@$(PYTHON) scripts/hardening.py
 	@$(PYTHON) scripts/circles.py
 	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
 	@echo "check: ok"

@@ -1,13 +1,15 @@
 /* craft api-versions: what nodes serve. */
 #include "cli/cluster.h"
 
+#include "base/version.h"
 enum { VERSION = 3 };
 
 /* `node` CLIENT_ANY: the first server that answers, which does not say who it is. */
 static enum err ask_node(struct cli *cli, int32_t node)
 {
     struct wire_api_versions_request request = {.client_software_name = slice_str("craft"),
-                                                .client_software_version = slice_str(CLI_VERSION)};
+                                                .client_software_version =
+                                                    slice_str(CRAFT_VERSION)};
     const void *answer;
     struct client_call call = {node, WIRE_API_API_VERSIONS, VERSION, &request, 0};
     TRY(ask_try(cli, NULL, &call, &answer));

@@ -40,8 +40,6 @@
 #include "cli/args.h"
 #include "cli/table.h"
 
-#define CLI_VERSION "0.1.0"
-
 enum cli_exit {
     CLI_OK = 0,
     CLI_FAILED = 1,

@@ -1,6 +1,7 @@
 /* See features.h. */
 #include "cli/features.h"
 
+#include "base/version.h"
 enum { API_VERSIONS_VERSION = 4, UPDATE_VERSION = 2 };
 
 const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t node)
@@ -8,7 +9,7 @@ const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t n
     struct wire_api_versions_request request;
     wire_init(&wire_msg_api_versions_request, &request);
     request.client_software_name = slice_str("craft");
-    request.client_software_version = slice_str(CLI_VERSION);
+    request.client_software_version = slice_str(CRAFT_VERSION);
     return ask_cluster(cli, NULL, CLIENT_CALL(node, API_VERSIONS, API_VERSIONS_VERSION, &request));
 }
 

@@ -1,6 +1,8 @@
 /* craft: the command-line tool. Finds the command, reads its arguments, runs it. */
 #include <stdio.h>
 
+#include "base/version.h"
+#include "commit.h"
 #include "base/standard_files.h"
 #include "cli/client.h"
 #include "cli/commands.h"
@@ -104,7 +106,7 @@ static enum cli_exit craft(char **argv, const char *script)
         return CLI_OK;
     }
     if (argv[0] != NULL && strcmp(argv[0], "--version") == 0) {
-        puts("craft " CLI_VERSION);
+        puts("craft " CRAFT_VERSION_TEXT);
         return CLI_OK;
     }
     int known = commands_prefix(argv);

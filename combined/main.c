@@ -1,4 +1,6 @@
 /* craft-broker: one broker as a process, with a controller beside it if the settings want one. */
+#include "base/version.h"
+#include "commit.h"
 #include "base/mem.h"
 #include "base/system.h"
 #include "combined/server.h"
@@ -82,6 +84,7 @@ int main(int argc, char **argv)
 {
     static const struct daemon_program program = {
         .name = "craft-broker",
+        .version = CRAFT_VERSION_TEXT,
         .summary = "Runs a broker: it stores partitions and serves clients. With\n"
                    "process.roles=broker,controller it is a controller, too.",
         .new_server = new_server,

@@ -1,4 +1,6 @@
 /* craft-controller: a voter of the metadata quorum. */
+#include "base/version.h"
+#include "commit.h"
 #include "controller/server.h"
 #include "daemon/daemon.h"
 #include "metadata/metadata.h"
@@ -54,6 +56,7 @@ int main(int argc, char **argv)
 {
     static const struct daemon_program program = {
         .name = "craft-controller",
+        .version = CRAFT_VERSION_TEXT,
         .summary = "Runs a controller: a voter of the quorum that keeps the metadata of a cluster.",
         .new_server = new_server,
         .start = start,

@@ -17,8 +17,6 @@
 
 enum { CONFIG_BYTES_MAX = 1 << 20, NO_EXIT = -1 };
 
-static const char version[] = "0.1.0";
-
 static const char usage[] =
     "usage: %s --config FILE [--override NAME=VALUE]...\n"
     "\n"
@@ -108,7 +106,7 @@ static int read_option(struct daemon *d, int option, struct arguments *out)
         return parse_level(optarg, &d->log.level) ? NO_EXIT
                                                   : refuse(d, bad_level, sizeof bad_level - 1);
     case 'v':
-        printf("%s %s\n", name, version);
+        printf("%s %s\n", name, d->program->version);
         return DAEMON_OK;
     case 'h':
         printf(usage, name, d->program->summary, name);

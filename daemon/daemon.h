@@ -40,6 +40,7 @@ struct daemon_context {
 
 struct daemon_program {
     const char *name;    /* "craft-broker" */
+    const char *version; /* for --version */
     const char *summary; /* one sentence for --help */
     /* Errors go to stderr as one line, `why`; ERR_CONFIG exits with DAEMON_USAGE. */
     enum err (*new_server)(const struct daemon_context *context, void **server, struct buf *why);

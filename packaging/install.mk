@@ -31,7 +31,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@for unit in $(UNITS); do \
 	    sed 's|@BINDIR@|$(BINDIR)|' packaging/$$unit > $(DESTDIR)$(UNITDIR)/$$unit; done
 	@install -m 644 packaging/*.properties packaging/monitoring/* $(DESTDIR)$(EXAMPLES)
-	@install -m 644 README.md $(DESTDIR)$(DOCDIR)
+	@install -m 644 README.md SECURITY.md $(DESTDIR)$(DOCDIR)
 	@install -m 644 docs/*.md $(DESTDIR)$(DOCDIR)/docs
 	@echo "installed below $(DESTDIR)$(PREFIX)"
 
@@ -44,7 +44,6 @@ uninstall: ## remove what install has put below PREFIX; settings and data stay
 
 deb: ## make the Debian package build/deb/craft_….deb
 	@scripts/deps.sh package
-	@$(MAKE) --no-print-directory V=opt all
 	@rm -rf build/deb; mkdir -p build/deb
 	+@debian/rules binary > build/deb.log 2>&1 || { tail -n 20 build/deb.log; exit 1; }
 	@debian/rules clean > /dev/null

@@ -188,6 +188,8 @@ def check_rooms(report, where, path, name):
 def check_ours(report, table, where, path, name):
     folder = folder_of(path)
     other = folder_of(name)
+    if name == "commit.h" and os.path.basename(path) == "main.c":
+        return  # base/version.h
     if other is None:
         report.error(where, f"{name}: not in a folder of the house, or not a path from the root")
     elif other == folder:
