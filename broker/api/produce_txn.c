@@ -14,7 +14,8 @@ enum {
 
 struct guarded {
     uint64_t guard;
-    int asked; /* which of the ask's partitions; −1: none */
+    enum err error; /* not led here when the request came: it has no guard, even if it is by now */
+    int asked;      /* which of the ask's partitions; −1: none */
 };
 
 /* The requests of a connection that wait, in broker->produce_lines. The first has asked its
@@ -98,8 +99,11 @@ static void look_at_partition(struct produce_txn *txn, struct guarded *out,
         txn->error = ERR_INVALID_PRODUCER_ID_MAPPING; /* a request is of one producer */
         return;
     }
-    if (produce_find_replica(txn->broker, txn->req, topic, data->index, &r) == ERR_NONE &&
-        replica_check_leader(r, -1) == ERR_NONE && !broker_topic_is_internal(slice_str(r->topic))) {
+    out->error = produce_find_replica(txn->broker, txn->req, topic, data->index, &r);
+    if (out->error == ERR_NONE) {
+        out->error = replica_check_leader(r, -1);
+    }
+    if (out->error == ERR_NONE && !broker_topic_is_internal(slice_str(r->topic))) {
         look_at(txn, out, r, &batch);
     }
 }
@@ -253,8 +257,9 @@ enum err produce_txn_guard(const struct produce_txn *txn, int i, struct slice re
     }
     const struct guarded *partition = &txn->partitions[i];
     *guard = partition->guard;
-    if (txn->error != ERR_NONE || partition->asked < 0) {
-        return txn->error;
+    TRY(txn->error);
+    if (partition->asked < 0) {
+        return partition->error;
     }
     return client_error(txn->req->header.api_version, txn->ask.errors[partition->asked]);
 }

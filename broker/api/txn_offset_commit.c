@@ -174,6 +174,19 @@ static void ask(struct txn_commit *commit, const struct wire_txn_offset_commit_r
     broker_txn_ask(commit->broker->txn_asks, &commit->ask);
 }
 
+/* In the second protocol the request adds the partition, so the coordinator is always needed. */
+static uint64_t guard_of(const struct txn_commit *commit, struct replica *r)
+{
+    const struct net_request *req = commit->token.req;
+    struct producer_batch batch = batch_of(req->body);
+    bool adds = req->header.api_version >= COMMIT_VERSION_ADDS;
+    if (!adds &&
+        !settings_bool(commit->broker->settings, "transaction.partition.verification.enable")) {
+        return PRODUCER_GUARD_ANY;
+    }
+    return producer_guard(&r->producers, &batch, adds, net_wall_ms(req->loop));
+}
+
 void broker_api_txn_offset_commit(void *broker, struct net_request *req)
 {
     struct wire_txn_offset_commit_request *request = req->body;
@@ -184,11 +197,9 @@ void broker_api_txn_offset_commit(void *broker, struct net_request *req)
     commit->token.reply = commit->refused_count > 0 ? reply : NULL;
     struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
     if (r != NULL && request->producer_id >= 0) {
-        struct producer_batch batch = batch_of(request);
-        bool adds = req->header.api_version >= COMMIT_VERSION_ADDS;
-        commit->guard = producer_guard(&r->producers, &batch, adds, net_wall_ms(req->loop));
+        commit->guard = guard_of(commit, r);
     }
-    if (commit->guard != PRODUCER_GUARD_NONE) {
+    if (commit->guard != PRODUCER_GUARD_NONE && commit->guard != PRODUCER_GUARD_ANY) {
         ask(commit, request, r);
     } else {
         submit(commit, ERR_NONE);

@@ -39,6 +39,8 @@ struct marker_target {
 
 struct txn_markers {
     struct broker *broker;
+    /* Connections of their own: a response waits for replication, and responses come in order. */
+    struct broker_peers *peers;
     struct map targets;   /* struct marker_target, by broker id */
     struct list homeless; /* without a leader, or refused */
     struct net_timer again;
@@ -108,7 +110,6 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
 static void send_waiting(void *arg)
 {
     struct marker_target *target = arg;
-    struct broker *broker = target->markers->broker;
     target->deferred = false;
     if (target->call != NULL || list_empty(&target->waiting)) {
         return;
@@ -128,7 +129,7 @@ static void send_waiting(void *arg)
                                  .timeout_ms = TIMEOUT_MS,
                                  .done = on_answer,
                                  .arg = target};
-    target->call = broker_peers_call(broker->peers, target->broker_id, &args);
+    target->call = broker_peers_call(target->markers->peers, target->broker_id, &args);
     arena_fini(&arena);
     if (target->call == NULL) {
         on_answer(target, ERR_CLOSED, NULL, NULL);
@@ -328,6 +329,7 @@ struct txn_markers *txn_markers_new(struct broker *broker)
 {
     struct txn_markers *markers = MEM_NEW(struct txn_markers);
     markers->broker = broker;
+    markers->peers = broker_peers_new(broker, "txn-markers");
     list_init(&markers->homeless);
     net_timer_init(&markers->again, broker->loop, route_homeless, markers);
     return markers;
@@ -345,5 +347,6 @@ void txn_markers_free(struct txn_markers *markers)
         mem_free(target);
     }
     map_fini(&markers->targets);
+    broker_peers_free(markers->peers);
     mem_free(markers);
 }
