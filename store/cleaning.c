@@ -4,36 +4,36 @@
 
 /* ---- beginning ---- */
 
-/* Adds those of the i-th segment. `*stable`: how far no later one reaches back. */
-static enum err add_txns(struct store_cleaning *c, size_t i, struct buf *list, int64_t *stable)
+struct txn_list {
+    struct buf entries; /* struct store_aborted_txn */
+    int64_t stable;     /* no later one reaches back below it */
+    bool damaged;
+};
+
+static void add_txn(void *arg, const struct store_aborted_txn *txn)
 {
-    struct buf entries = {0};
-    enum err e = txn_index_read(c->fs, c->dir, c->segments[i].base, &entries);
-    struct reader r = reader_of(buf_slice(&entries));
-    while (e == ERR_NONE && reader_left(&r) > 0) {
-        struct store_aborted_txn txn;
-        e = txn_index_get(&r, &txn);
-        buf_put(list, &txn, sizeof txn);
-        *stable = max_i64(*stable, txn.last_stable_offset);
+    struct txn_list *list = arg;
+    if (txn == NULL) {
+        list->damaged = true;
+        return;
     }
-    buf_fini(&entries);
-    return e;
+    buf_put(&list->entries, txn, sizeof *txn);
+    list->stable = max_i64(list->stable, txn->last_stable_offset);
 }
 
 /* What was aborted may have its marker, and so its entry, in a segment behind the range. */
 static enum err load_txns(struct store_cleaning *c)
 {
-    struct buf list = {0};
-    int64_t stable = -1;
+    struct txn_list list = {.stable = -1};
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i <= c->last; i++) {
-        if (i < c->count || stable < c->options.range.to) {
-            e = add_txns(c, i, &list, &stable);
+        if (i < c->count || list.stable < c->options.range.to) {
+            e = txn_index_scan(c->fs, c->dir, c->segments[i].base, add_txn, &list);
         }
     }
-    clean_txns_init(&c->txns, (struct store_aborted_txn *)(void *)list.data,
-                    list.len / sizeof(struct store_aborted_txn));
-    return e;
+    clean_txns_init(&c->txns, (struct store_aborted_txn *)(void *)list.entries.data,
+                    list.entries.len / sizeof(struct store_aborted_txn));
+    return e == ERR_NONE && list.damaged ? ERR_CORRUPT : e;
 }
 
 static enum err begin(struct store_cleaning *c)

@@ -186,7 +186,7 @@ static enum err exchange_files(struct store_cleaning *c, struct store_log *log)
     return ERR_NONE;
 }
 
-static struct segment new_segment(struct store_log *log, const struct clean_output *out)
+static struct segment new_segment(struct store_log *log, struct clean_output *out)
 {
     struct segment seg = *segment_push(log, out->seg.base);
     log->segment_count--;
@@ -194,7 +194,11 @@ static struct segment new_segment(struct store_log *log, const struct clean_outp
     seg.file_size = out->seg.size;
     seg.created_ms = out->modified_ms;
     seg.written_ms = out->modified_ms;
-    seg.has_txn_index = out->aborted.len > 0;
+    if (out->aborted.len > 0) {
+        seg.txns = out->seg.txns;
+        out->seg.txns = (struct txn_index){0};
+        txn_index_attach(&seg.txns, log, seg.base);
+    }
     log->size += seg.size;
     return seg;
 }

@@ -66,7 +66,7 @@ enum err clean_output_add(struct clean_output *out, struct slice bytes, size_t b
 
 void clean_output_add_aborted(struct clean_output *out, const struct store_aborted_txn *txn)
 {
-    txn_index_put(&out->aborted, txn);
+    txn_index_put(&out->seg.txns, txn, &out->aborted);
 }
 
 static enum err sync_file(const struct clean_output *out, struct store_file *file,

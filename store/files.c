@@ -130,7 +130,8 @@ bool store_files_close_idle(struct store_files *files, uint32_t max)
     return more;
 }
 
-bool store_files_make_room(struct store_files *files)
+/* Closes the descriptor that nobody has used for longest; false: all are in use. */
+static bool make_room(struct store_files *files)
 {
     pthread_mutex_lock(&files->lock);
     int victim = evict(files, 0);
@@ -153,7 +154,7 @@ static enum err open_file(struct store_file *file, uint32_t flags, int *fd)
             return e;
         }
         int saved = errno;
-        if (!store_files_make_room(files)) {
+        if (!make_room(files)) {
             errno = saved;
             return e;
         }

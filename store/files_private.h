@@ -11,10 +11,6 @@ enum { STORE_PATH_MAX = 4096 };
 void store_segment_path(char out[STORE_PATH_MAX], const char *dir, int64_t base,
                         const char *suffix);
 
-/* Closes the descriptor that nobody has used for longest, for one who got ERR_BUSY; false: all are
- * in use. */
-bool store_files_make_room(struct store_files *files);
-
 /* Stands for "<dir>/<base><suffix>"; nothing is opened. `*dir` is read whenever the file must be
  * opened, so that a log can be renamed; `suffix` is a constant text. */
 struct store_file *store_file_new(struct store_files *files, const char *const *dir, int64_t base,

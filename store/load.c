@@ -239,7 +239,7 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
                      log->dir, f->base);
             TRY(discard(log, f));
         } else if (f->kind == KIND_TXNINDEX) {
-            log_active(log)->has_txn_index = true;
+            txn_index_attach(&log_active(log)->txns, log, f->base);
         }
     }
     return ERR_NONE;

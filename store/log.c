@@ -70,7 +70,8 @@ size_t store_log_memory(const struct store_log *log)
     bytes += log->segment_cap * sizeof *log->segments + log->epochs.cap * sizeof *log->epochs.at;
     for (uint32_t i = 0; i < log->segment_count; i++) {
         const struct segment *seg = &log->segments[i];
-        bytes += 3 * store_file_memory();
+        bytes += (seg->txns.file == NULL ? 3 : 4) * store_file_memory();
+        bytes += seg->txns.blocks_cap * sizeof *seg->txns.blocks;
         bytes += (size_t)seg->offsets.tail_cap * seg->offsets.entry_size;
         bytes += (size_t)seg->times.tail_cap * seg->times.entry_size;
     }

@@ -16,7 +16,8 @@
  * later call but close returns ERR_IO and nothing of it is retried. ERR_CORRUPT: bytes in the
  * middle of the log are not a batch.
  *
- * An idle log holds no file descriptor and about 1 KiB of memory plus some 400 bytes a segment. */
+ * An idle log holds no file descriptor and about 1 KiB of memory plus some 400 bytes a segment,
+ * and a byte for every four aborted transactions. */
 #ifndef STORE_LOG_H
 #define STORE_LOG_H
 
@@ -321,6 +322,27 @@ enum err store_log_add_aborted(struct store_log *log, const struct store_aborted
 typedef void store_aborted_fn(void *arg, const struct store_aborted_txn *txn);
 enum err store_log_aborted(struct store_log *log, int64_t from, int64_t to, store_aborted_fn *each,
                            void *arg) MUST_USE;
+
+/* For a copy of the log: the aborted transactions whose markers lie in [from, to), about 1 MiB of
+ * one index at most. */
+struct store_aborted_piece {
+    int64_t from;
+    int64_t to;
+    /* The rest is private. */
+    struct store_file *file; /* pinned; NULL when there is nothing */
+    uint32_t first_block;
+    uint32_t entries_end;
+};
+
+/* The next piece from `offset` on; no marker lies between `offset` and its `from`. If there is none
+ * at all, `from` and `to` are LEO. Reads nothing. */
+enum err store_log_aborted_piece(struct store_log *log, int64_t offset,
+                                 struct store_aborted_piece *out) MUST_USE;
+
+/* Appends those with a marker below `end` to `out`, as struct store_aborted_txn. Any thread. */
+enum err store_aborted_piece_read(const struct store_aborted_piece *piece, int64_t end,
+                                  struct buf *out) MUST_USE;
+void store_aborted_piece_done(struct store_aborted_piece *piece);
 
 /* ---- leader epochs (KIP-101, KIP-279, KIP-595) ---- */
 

@@ -5,6 +5,7 @@
 #include "store/epochs.h"
 #include "store/index.h"
 #include "store/log.h"
+#include "store/txn_index.h"
 
 #define SEGMENT_LOG ".log"
 #define SEGMENT_INDEX ".index"
@@ -27,6 +28,7 @@ struct segment {
     struct store_file *file;
     struct index offsets;
     struct index times;
+    struct txn_index txns;
     int64_t first_timestamp; /* what segment.ms counts from; −1: none */
     int64_t created_ms;
     int64_t written_ms; /* of the last append; the file's modification time after a start */
@@ -38,7 +40,6 @@ struct segment {
     bool index_synced;
     bool cut_synced;    /* that room was taken away */
     bool future_logged; /* retention has warned of a timestamp in the future */
-    bool has_txn_index;
     bool txn_index_synced;
 };
 
@@ -67,6 +68,7 @@ struct store_log {
     int64_t end;
     int64_t recovery_point;
     int64_t promised_end;
+    int64_t last_aborted; /* no .txnindex has a later marker */
     bool empties_in_order;
     uint64_t size;
     uint64_t generation;  /* of truncations */
@@ -274,16 +276,5 @@ enum err log_load_files(struct store_log *log) MUST_USE;
 
 /* Its files wait for an unlink, the producer snapshot at its base only `with_snapshot`. */
 enum err log_trash_segment(struct store_log *log, int64_t base, bool with_snapshot) MUST_USE;
-
-/* ---- txn_index.c ---- */
-
-/* Entries of the segment, whole ones, to be taken one by one; nothing if there is no file. */
-enum err txn_index_read(const struct store_fs *fs, const char *dir, int64_t base,
-                        struct buf *out) MUST_USE;
-enum err txn_index_get(struct reader *r, struct store_aborted_txn *out) MUST_USE;
-void txn_index_put(struct buf *out, const struct store_aborted_txn *txn);
-
-/* Forgets aborted transactions whose marker lies at or behind `offset`. */
-enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset) MUST_USE;
 
 #endif

@@ -32,6 +32,7 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->promised_end = options->promised_end;
     log->empties_in_order = options->empties_in_order;
     log->recovery.cut_offset = -1;
+    log->last_aborted = -1;
     return log;
 }
 
@@ -68,6 +69,9 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     }
     if (e == ERR_NONE) {
         e = settle_start(log, options);
+    }
+    if (e == ERR_NONE) {
+        e = txn_indexes_load(log);
     }
     if (e == ERR_CORRUPT && log->recovery.reason != NULL && log->end < log->promised_end) {
         return store_fail(why, e,

@@ -93,13 +93,13 @@ static enum err recover_segment(struct store_log *log, uint32_t i, struct segmen
 static enum err remove_txn_index(struct store_log *log, struct segment *seg)
 {
     char path[STORE_PATH_MAX];
-    if (!seg->has_txn_index) {
+    if (seg->txns.file == NULL) {
         return ERR_NONE;
     }
     TRY(store_snapshot_remove(log->fs, log->dir, seg->base + 1, INT64_MAX));
     store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
     TRY(store_fs_unlink(log->fs, path));
-    seg->has_txn_index = false;
+    txn_index_fini(&seg->txns);
     return ERR_NONE;
 }
 

@@ -30,6 +30,7 @@ void segment_fini(struct segment *seg)
     store_file_drop(seg->file);
     index_fini(&seg->offsets);
     index_fini(&seg->times);
+    txn_index_fini(&seg->txns);
 }
 
 enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms)

@@ -1,171 +1,343 @@
-/* The .txnindex of a segment: 34 bytes for each transaction whose abort marker lies in it. Few and
- * rarely read, so that they are opened and read whole each time. */
+/* The index of aborted transactions: see txn_index.h. */
+#include "store/txn_index.h"
+
+#include "base/mem.h"
 #include "store/log_private.h"
 
-enum { TXN_ENTRY = 34, TXN_VERSION = 0, TXN_FILE_MAX = 64 << 20 };
+enum {
+    ENTRY_BYTES = 34,
+    ENTRY_VERSION = 0,
+    BLOCK_ENTRIES = 128,
+    BLOCK_BYTES = BLOCK_ENTRIES * ENTRY_BYTES,
+    PIECE_BLOCKS = 256 /* about 1 MiB */
+};
 
-static void path_of(const struct store_log *log, const struct segment *seg,
-                    char out[STORE_PATH_MAX])
+/* ---- entries ---- */
+
+static void encode(const struct store_aborted_txn *txn, uint8_t bytes[ENTRY_BYTES])
 {
-    store_segment_path(out, log->dir, seg->base, SEGMENT_TXNINDEX);
+    store_u16(bytes, ENTRY_VERSION);
+    store_u64(bytes + 2, (uint64_t)txn->producer_id);
+    store_u64(bytes + 10, (uint64_t)txn->first_offset);
+    store_u64(bytes + 18, (uint64_t)txn->last_offset);
+    store_u64(bytes + 26, (uint64_t)txn->last_stable_offset);
 }
 
-/* A piece of an entry at the end is left out. */
-enum err txn_index_read(const struct store_fs *fs, const char *dir, int64_t base, struct buf *out)
+static bool decode(const uint8_t bytes[ENTRY_BYTES], struct store_aborted_txn *txn)
 {
-    char path[STORE_PATH_MAX];
-    store_segment_path(path, dir, base, SEGMENT_TXNINDEX);
-    enum err e = store_fs_read_file(fs, path, TXN_FILE_MAX, out);
-    out->len -= out->len % TXN_ENTRY;
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    txn->producer_id = (int64_t)load_u64(bytes + 2);
+    txn->first_offset = (int64_t)load_u64(bytes + 10);
+    txn->last_offset = (int64_t)load_u64(bytes + 18);
+    txn->last_stable_offset = (int64_t)load_u64(bytes + 26);
+    return load_u16(bytes) == ENTRY_VERSION;
 }
 
-static enum err read_file(const struct store_log *log, const struct segment *seg, struct buf *out)
-{
-    return seg->has_txn_index ? txn_index_read(log->fs, log->dir, seg->base, out) : ERR_NONE;
-}
+struct block_entries {
+    struct store_aborted_txn at[BLOCK_ENTRIES];
+    uint32_t count;
+};
 
-enum err txn_index_get(struct reader *r, struct store_aborted_txn *out)
+/* Reads a block of a pinned file that has `entries` in all. */
+static enum err read_block(struct store_file *file, uint32_t entries, uint32_t block,
+                           struct block_entries *out)
 {
-    int16_t version = reader_i16(r);
-    out->producer_id = reader_i64(r);
-    out->first_offset = reader_i64(r);
-    out->last_offset = reader_i64(r);
-    out->last_stable_offset = reader_i64(r);
-    return r->bad || version != TXN_VERSION ? ERR_CORRUPT : ERR_NONE;
-}
-
-/* How many of the entries have a marker below `offset`; they are in the order of markers. */
-static enum err count_below(struct slice entries, int64_t offset, size_t *count)
-{
-    struct reader r = reader_of(entries);
-    *count = 0;
-    while (reader_left(&r) > 0) {
-        struct store_aborted_txn txn;
-        TRY(txn_index_get(&r, &txn));
-        if (txn.last_offset >= offset) {
-            break;
+    uint8_t bytes[BLOCK_BYTES];
+    out->count = (uint32_t)min_size(entries - block * BLOCK_ENTRIES, BLOCK_ENTRIES);
+    TRY(store_file_pread(file, store_room(bytes, (size_t)out->count * ENTRY_BYTES),
+                         (uint64_t)block * BLOCK_BYTES));
+    for (size_t i = 0; i < out->count; i++) {
+        if (!decode(bytes + i * ENTRY_BYTES, &out->at[i])) {
+            return ERR_CORRUPT;
         }
-        (*count)++;
     }
     return ERR_NONE;
 }
 
-void txn_index_put(struct buf *out, const struct store_aborted_txn *txn)
+static enum err load_block(const struct txn_index *x, uint32_t block, struct block_entries *out)
 {
-    buf_put_i16(out, TXN_VERSION);
-    buf_put_i64(out, txn->producer_id);
-    buf_put_i64(out, txn->first_offset);
-    buf_put_i64(out, txn->last_offset);
-    buf_put_i64(out, txn->last_stable_offset);
+    TRY(store_file_pin(x->file, STORE_OPEN_WRITE));
+    enum err e = read_block(x->file, x->count, block, out);
+    store_file_unpin(x->file);
+    return e;
 }
 
-static enum err write_at(struct store_log *log, struct segment *seg, uint64_t position,
-                         const struct store_aborted_txn *txn)
+enum err txn_index_scan(const struct store_fs *fs, const char *dir, int64_t base,
+                        txn_entry_fn *each, void *arg)
 {
     char path[STORE_PATH_MAX];
-    struct buf b = {0};
+    uint8_t bytes[BLOCK_BYTES];
+    size_t got = sizeof bytes;
     int fd = -1;
-    path_of(log, seg, path);
-    txn_index_put(&b, txn);
-    enum err e = store_fs_open(log->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd);
-    if (e == ERR_NONE) {
-        e = store_fs_pwrite(log->fs, fd, buf_slice(&b), position);
-        store_fs_close(log->fs, fd);
+    store_segment_path(path, dir, base, SEGMENT_TXNINDEX);
+    enum err e = store_fs_open(fs, path, STORE_OPEN_READ, &fd);
+    if (e != ERR_NONE) {
+        return e == ERR_NOT_FOUND ? ERR_NONE : e;
     }
-    buf_fini(&b);
-    if (e == ERR_NONE) {
-        log->dir_version += seg->has_txn_index ? 0 : 1;
-        seg->has_txn_index = true;
-        seg->txn_index_synced = false;
+    for (uint64_t position = 0; e == ERR_NONE && got == sizeof bytes; position += got) {
+        e = store_fs_pread(fs, fd, store_room(bytes, sizeof bytes), position, &got);
+        for (size_t at = 0; e == ERR_NONE && at + ENTRY_BYTES <= got; at += ENTRY_BYTES) {
+            struct store_aborted_txn txn;
+            each(arg, decode(bytes + at, &txn) ? &txn : NULL);
+        }
     }
+    store_fs_close(fs, fd);
     return e;
 }
 
-static enum err add(struct store_log *log, const struct store_aborted_txn *txn)
+/* ---- the summary ---- */
+
+static uint32_t block_count(const struct txn_index *x)
 {
-    struct segment *seg = &log->segments[log_segment_floor(log, txn->last_offset)];
-    struct buf entries = {0};
-    size_t below = 0;
-    enum err e = read_file(log, seg, &entries);
+    return (x->count + BLOCK_ENTRIES - 1) / BLOCK_ENTRIES;
+}
+
+static int64_t last_marker(const struct txn_index *x)
+{
+    return x->count == 0 ? -1 : x->blocks[block_count(x) - 1].last_marker;
+}
+
+/* The first block with a marker at or behind `offset`, or block_count(). */
+static uint32_t find_block(const struct txn_index *x, int64_t offset)
+{
+    uint32_t low = 0;
+    uint32_t high = block_count(x);
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (x->blocks[middle].last_marker < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static void summarize(struct txn_index *x, const struct store_aborted_txn *txn)
+{
+    uint32_t i = x->count / BLOCK_ENTRIES;
+    if (i == x->blocks_cap) {
+        x->blocks_cap += x->blocks_cap / 2 + 1;
+        x->blocks = mem_realloc(x->blocks, x->blocks_cap * sizeof *x->blocks);
+    }
+    struct txn_block *block = &x->blocks[i];
+    if (x->count % BLOCK_ENTRIES == 0) {
+        *block = (struct txn_block){last_marker(x), INT64_MAX, -1};
+    }
+    block->last_marker = max_i64(block->last_marker, txn->last_offset);
+    block->lowest_first = min_i64(block->lowest_first, txn->first_offset);
+    block->stable_offset = max_i64(block->stable_offset, txn->last_stable_offset);
+    x->count++;
+}
+
+void txn_index_attach(struct txn_index *x, struct store_log *log, int64_t base)
+{
+    x->file = store_file_new(log->files, &log->dir, base, SEGMENT_TXNINDEX);
+}
+
+void txn_index_fini(struct txn_index *x)
+{
+    store_file_drop(x->file);
+    mem_free(x->blocks);
+    *x = (struct txn_index){0};
+}
+
+struct loading {
+    struct txn_index *index;
+    struct store_aborted_txn unknown; /* stands for a damaged entry, which may concern any read */
+};
+
+static void load_entry(void *arg, const struct store_aborted_txn *txn)
+{
+    struct loading *loading = arg;
+    summarize(loading->index, txn != NULL ? txn : &loading->unknown);
+}
+
+enum err txn_indexes_load(struct store_log *log)
+{
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        struct segment *seg = &log->segments[i];
+        if (seg->txns.file != NULL) {
+            struct loading loading = {&seg->txns, {.last_offset = log_segment_end(log, i) - 1}};
+            TRY(txn_index_scan(log->fs, log->dir, seg->base, load_entry, &loading));
+            log->last_aborted = max_i64(log->last_aborted, last_marker(&seg->txns));
+        }
+    }
+    return ERR_NONE;
+}
+
+/* ---- writing ---- */
+
+void txn_index_put(struct txn_index *x, const struct store_aborted_txn *txn, struct buf *out)
+{
+    encode(txn, buf_extend(out, ENTRY_BYTES));
+    summarize(x, txn);
+}
+
+static enum err pin_or_create(struct store_log *log, struct segment *seg)
+{
+    struct txn_index *x = &seg->txns;
+    if (x->file != NULL) {
+        return store_file_pin(x->file, STORE_OPEN_WRITE);
+    }
+    txn_index_attach(x, log, seg->base);
+    enum err e = store_file_pin(x->file, STORE_OPEN_WRITE | STORE_OPEN_CREATE);
     if (e == ERR_NONE) {
-        e = count_below(buf_slice(&entries), txn->last_offset, &below);
+        log->dir_version++;
+    } else {
+        txn_index_fini(x);
     }
-    if (e == ERR_NONE && below * TXN_ENTRY == entries.len) {
-        e = write_at(log, seg, entries.len, txn);
-    }
-    buf_fini(&entries);
     return e;
 }
 
-/* The marker stands in the log already, so that there is no later: idle files make room. */
 enum err store_log_add_aborted(struct store_log *log, const struct store_aborted_txn *txn)
 {
     if (log->offline) {
         return ERR_IO;
     }
-    enum err e;
-    do {
-        e = add(log, txn);
-    } while (e == ERR_BUSY && store_files_make_room(log->files));
-    return e;
-}
-
-enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset)
-{
-    if (!seg->has_txn_index) {
+    struct segment *seg = &log->segments[log_segment_floor(log, txn->last_offset)];
+    struct txn_index *x = &seg->txns;
+    if (txn->last_offset <= last_marker(x)) {
         return ERR_NONE;
     }
-    char path[STORE_PATH_MAX];
-    struct buf entries = {0};
-    size_t below = 0;
-    int fd = -1;
-    path_of(log, seg, path);
-    enum err e = read_file(log, seg, &entries);
-    if (e == ERR_NONE) {
-        e = count_below(buf_slice(&entries), offset, &below);
-    }
-    buf_fini(&entries);
+    uint8_t bytes[ENTRY_BYTES];
+    encode(txn, bytes);
+    TRY(pin_or_create(log, seg));
+    enum err e = store_fs_pwrite(log->fs, store_file_fd(x->file), slice_of(bytes, sizeof bytes),
+                                 (uint64_t)x->count * ENTRY_BYTES);
+    store_file_unpin(x->file);
     TRY(e);
-    TRY(store_fs_open(log->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd));
-    e = store_fs_truncate(log->fs, fd, below * TXN_ENTRY);
-    store_fs_close(log->fs, fd);
+    summarize(x, txn);
+    seg->txn_index_synced = false;
+    log->last_aborted = max_i64(log->last_aborted, txn->last_offset);
+    return ERR_NONE;
+}
+
+/* The file is cut even if no entry goes: a write that failed may have left bytes behind them. */
+enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset)
+{
+    struct txn_index *x = &seg->txns;
+    if (x->file == NULL) {
+        return ERR_NONE;
+    }
+    uint32_t block = find_block(x, offset);
+    if (block < block_count(x)) {
+        struct block_entries entries;
+        TRY(load_block(x, block, &entries));
+        x->count = block * BLOCK_ENTRIES;
+        for (uint32_t i = 0; i < entries.count && entries.at[i].last_offset < offset; i++) {
+            summarize(x, &entries.at[i]);
+        }
+    }
+    TRY(store_file_pin(x->file, STORE_OPEN_WRITE));
+    enum err e =
+        store_fs_truncate(log->fs, store_file_fd(x->file), (uint64_t)x->count * ENTRY_BYTES);
+    store_file_unpin(x->file);
     seg->txn_index_synced = false;
     return e;
 }
 
-/* `*more` false: everything behind has a stable offset at or above `to`. */
-static enum err report(struct slice entries, const int64_t range[2], store_aborted_fn *each,
-                       void *arg, bool *more)
+/* ---- for a fetch ---- */
+
+struct search {
+    int64_t from;
+    int64_t to;
+    store_aborted_fn *each;
+    void *arg;
+    bool done; /* all later transactions start at or behind `to` */
+};
+
+static enum err search_index(const struct txn_index *x, struct search *s)
 {
-    struct reader r = reader_of(entries);
-    while (reader_left(&r) > 0 && *more) {
-        struct store_aborted_txn txn;
-        TRY(txn_index_get(&r, &txn));
-        if (txn.last_offset >= range[0] && txn.first_offset < range[1]) {
-            each(arg, &txn);
+    uint32_t blocks = block_count(x);
+    for (uint32_t b = find_block(x, s->from); b < blocks && !s->done; b++) {
+        s->done = x->blocks[b].stable_offset >= s->to;
+        if (x->blocks[b].lowest_first >= s->to) {
+            continue;
         }
-        *more = txn.last_stable_offset < range[1];
+        struct block_entries entries;
+        TRY(load_block(x, b, &entries));
+        for (uint32_t i = 0; i < entries.count; i++) {
+            if (entries.at[i].last_offset >= s->from && entries.at[i].first_offset < s->to) {
+                s->each(s->arg, &entries.at[i]);
+            }
+        }
     }
     return ERR_NONE;
+}
+
+/* Behind the last segment that can have a marker of an aborted transaction from `offset` on. */
+static uint32_t segments_end(const struct store_log *log, int64_t offset)
+{
+    return offset > log->last_aborted ? 0 : log_segment_floor(log, log->last_aborted) + 1;
 }
 
 enum err store_log_aborted(struct store_log *log, int64_t from, int64_t to, store_aborted_fn *each,
                            void *arg)
 {
-    const int64_t range[2] = {from, to};
-    bool more = true;
+    struct search search = {.from = from, .to = to, .each = each, .arg = arg};
     if (log->offline) {
         return ERR_IO;
     }
-    for (uint32_t i = log_segment_floor(log, from); i < log->segment_count && more; i++) {
-        struct buf entries = {0};
-        enum err e = read_file(log, &log->segments[i], &entries);
-        if (e == ERR_NONE) {
-            e = report(buf_slice(&entries), range, each, arg, &more);
-        }
-        buf_fini(&entries);
-        TRY(e);
+    uint32_t end = segments_end(log, from);
+    for (uint32_t i = log_segment_floor(log, from); i < end && !search.done; i++) {
+        TRY(search_index(&log->segments[i].txns, &search));
     }
     return ERR_NONE;
+}
+
+/* ---- for a copy of the log ---- */
+
+enum err store_log_aborted_piece(struct store_log *log, int64_t offset,
+                                 struct store_aborted_piece *out)
+{
+    *out = (struct store_aborted_piece){.from = log->end, .to = log->end};
+    if (log->offline) {
+        return ERR_IO;
+    }
+    uint32_t end = segments_end(log, offset);
+    uint32_t i = log_segment_floor(log, offset);
+    while (i < end && last_marker(&log->segments[i].txns) < offset) {
+        i++;
+    }
+    if (i >= end) {
+        return ERR_NONE;
+    }
+    const struct txn_index *x = &log->segments[i].txns;
+    uint32_t block = find_block(x, offset);
+    uint32_t behind = block + PIECE_BLOCKS;
+    bool is_rest = behind >= block_count(x);
+    TRY(store_file_pin(x->file, STORE_OPEN_WRITE));
+    *out = (struct store_aborted_piece){.from = max_i64(offset, log->segments[i].base),
+                                        .to = is_rest ? log_segment_end(log, i)
+                                                      : x->blocks[behind - 1].last_marker + 1,
+                                        .file = x->file,
+                                        .first_block = block,
+                                        .entries_end = is_rest ? x->count : behind * BLOCK_ENTRIES};
+    return ERR_NONE;
+}
+
+enum err store_aborted_piece_read(const struct store_aborted_piece *piece, int64_t end,
+                                  struct buf *out)
+{
+    for (uint32_t b = piece->first_block; b * BLOCK_ENTRIES < piece->entries_end; b++) {
+        struct block_entries entries;
+        TRY(read_block(piece->file, piece->entries_end, b, &entries));
+        for (uint32_t i = 0; i < entries.count; i++) {
+            if (entries.at[i].last_offset >= end) {
+                return ERR_NONE;
+            }
+            if (entries.at[i].last_offset >= piece->from) {
+                buf_put(out, &entries.at[i], sizeof entries.at[i]);
+            }
+        }
+    }
+    return ERR_NONE;
+}
+
+void store_aborted_piece_done(struct store_aborted_piece *piece)
+{
+    if (piece->file != NULL) {
+        store_file_unpin(piece->file);
+        piece->file = NULL;
+    }
 }

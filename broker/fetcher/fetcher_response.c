@@ -135,7 +135,8 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     enum err noted = ERR_NONE;
     if (batches.len > 0) {
         r->traffic->counts.replicated_in += (int64_t)batches.len;
-        noted = replica_log_note_producers(r, batches); /* what came before that place counts */
+        /* After an error, what came before that place counts. */
+        noted = replica_log_note_producers(r, batches, answer->high_watermark);
     }
     /* Before the records count: what of ours is below the leader's start may differ from what the
      * leader had there, and must not come to stand below the high watermark. Epochs do not tell

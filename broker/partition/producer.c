@@ -113,6 +113,7 @@ bool producers_cut(struct producers *ps, int64_t end)
 {
     bool whole = true;
     size_t at = 0;
+    ps->compacted_below = min_i64(ps->compacted_below, end);
     if (producers_txns_end(ps) > end) {
         return false; /* what was cut may have opened a transaction, or ended one */
     }
@@ -172,9 +173,22 @@ void producers_expire(struct producers *ps, int64_t before_ms)
     }
 }
 
+void producers_expire_compacted(struct producers *ps, int64_t before_ms)
+{
+    size_t at = 0;
+    for (struct producer *p; ps->compacted_below > 0 && (p = map_next(&ps->by_id, &at)) != NULL;) {
+        const struct producer_batch *last = last_batch(p);
+        bool may_lack_batches = last == NULL || last->last_offset < ps->compacted_below;
+        if (may_lack_batches && p->last_used_ms < before_ms && p->txn == NULL) {
+            forget(ps, p);
+        }
+    }
+}
+
 void producers_clear(struct producers *ps)
 {
     size_t at = 0;
+    ps->compacted_below = 0;
     producers_expire_guards(ps, INT64_MAX);
     producers_clear_txns(ps);
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {

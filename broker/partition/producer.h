@@ -27,12 +27,10 @@ struct producer_batch {
     int64_t timestamp_ms;  /* max timestamp of the batch */
 };
 
-/* A transaction that has written here: open, or ended by a marker that is not replicated yet. */
+/* An open transaction that has written here. */
 struct producer_txn {
     struct list in_order; /* by first offset */
-    struct list in_ended; /* by marker; alone: open */
     int64_t first_offset;
-    int64_t marker_offset; /* −1: open */
 };
 
 struct producer {
@@ -43,7 +41,7 @@ struct producer {
     struct producer_txn *txn;                        /* open; NULL: none */
     struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
     int64_t timestamp_ms; /* of its last batch or marker, by whoever wrote that */
-    int64_t last_used_ms; /* when it appended last, by the broker's wall clock */
+    int64_t last_used_ms; /* when it appended last: the `now_ms` of that call */
 };
 
 struct producer_txns;
@@ -55,6 +53,7 @@ struct producers {
     struct map guards;          /* struct producer_guard, keyed by producer id */
     struct producer_txns *txns; /* NULL: there never was one */
     uint64_t next_guard;
+    int64_t compacted_below; /* compaction has removed batches below this offset */
 };
 
 void producers_fini(struct producers *ps);
@@ -71,7 +70,8 @@ enum err producer_check(const struct producers *ps, const struct producer_batch 
 /* Notes an appended batch. */
 void producer_append(struct producers *ps, const struct producer_batch *batch, int64_t now_ms);
 
-/* A producer of a snapshot file's entry: only its last batch is known then. */
+/* A producer of a snapshot file's entry: only its last batch is known then. Restore them in the
+ * order of `txn_first_offset`; any other order takes quadratic time. */
 struct producer_entry {
     struct producer_batch last; /* last_sequence −1: none since its epoch began */
     int64_t txn_first_offset;   /* −1: none open */
@@ -91,6 +91,10 @@ const struct producer *producers_find(const struct producers *ps, int64_t produc
 /* Forgets producers that have not appended since `before_ms` (producer.id.expiration.ms) and have
  * nothing open. */
 void producers_expire(struct producers *ps, int64_t before_ms);
+
+/* The same for those whose last batch lies below `compacted_below`. Compaction may have removed the
+ * true last batch of an expired producer, so that its sequence number here is too low. */
+void producers_expire_compacted(struct producers *ps, int64_t before_ms);
 
 /* Forgets all: the log was cut and is about to be scanned again. */
 void producers_clear(struct producers *ps);

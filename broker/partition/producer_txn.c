@@ -12,18 +12,29 @@ struct producer_guard {
     int64_t last_used_ms;
 };
 
-struct producer_txns {
-    struct list open;  /* struct producer_txn, in_order; also those that ended not long ago */
-    struct list ended; /* the same, in_ended */
-    int64_t end;       /* behind the last batch or marker */
+/* A transaction whose marker may not be replicated yet. */
+struct ended_txn {
+    int64_t first_offset;
+    int64_t marker_offset;
 };
+
+struct producer_txns {
+    struct list open; /* struct producer_txn, in_order */
+    /* A queue, [ended_from, ended_to), in which both offsets rise. */
+    struct ended_txn *ended;
+    size_t ended_from;
+    size_t ended_to;
+    size_t ended_cap;
+    int64_t end; /* behind the last batch or marker */
+};
+
+enum { ENDED_CAP_MIN = 4, ENDED_CAP_KEPT = 64 };
 
 static struct producer_txns *txns_of(struct producers *ps)
 {
     if (ps->txns == NULL) {
         ps->txns = MEM_NEW(struct producer_txns);
         list_init(&ps->txns->open);
-        list_init(&ps->txns->ended);
     }
     return ps->txns;
 }
@@ -148,8 +159,6 @@ static void open_txn(struct producers *ps, struct producer *producer, int64_t fi
 {
     struct producer_txn *txn = MEM_NEW(struct producer_txn);
     txn->first_offset = first_offset;
-    txn->marker_offset = -1;
-    list_init(&txn->in_ended);
     struct list *all = &ps->txns->open;
     struct list *before = all;
     while (before->prev != all &&
@@ -188,7 +197,7 @@ static int64_t stable_behind(const struct producers *ps, const struct producer_t
     LIST_EACH(node, &ps->txns->open)
     {
         const struct producer_txn *txn = LIST_ENTRY(node, struct producer_txn, in_order);
-        if (txn != ending && txn->marker_offset < 0) {
+        if (txn != ending) {
             return txn->first_offset;
         }
     }
@@ -217,6 +226,38 @@ bool producer_ends(const struct producers *ps, const struct producer_marker *mar
     return true;
 }
 
+static void free_txn(struct producer_txn *txn)
+{
+    list_remove(&txn->in_order);
+    mem_free(txn);
+}
+
+/* Moves the queue to the front of an array of twice its length. */
+static void resize_ended(struct producer_txns *txns)
+{
+    size_t count = txns->ended_to - txns->ended_from;
+    if (txns->ended_from > 0) {
+        memmove(txns->ended, txns->ended + txns->ended_from, count * sizeof *txns->ended);
+    }
+    txns->ended_from = 0;
+    txns->ended_to = count;
+    txns->ended_cap = max_size(2 * count, ENDED_CAP_MIN);
+    txns->ended = mem_realloc(txns->ended, txns->ended_cap * sizeof *txns->ended);
+}
+
+/* Those that began later and ended earlier leave the queue: this one is unstable for longer. */
+static void add_ended(struct producer_txns *txns, struct ended_txn ended)
+{
+    while (txns->ended_to > txns->ended_from &&
+           txns->ended[txns->ended_to - 1].first_offset > ended.first_offset) {
+        txns->ended_to--;
+    }
+    if (txns->ended_to == txns->ended_cap) {
+        resize_ended(txns);
+    }
+    txns->ended[txns->ended_to++] = ended;
+}
+
 void producer_end(struct producers *ps, const struct producer_marker *marker, int64_t now_ms)
 {
     struct producer_txns *txns = txns_of(ps);
@@ -233,41 +274,56 @@ void producer_end(struct producers *ps, const struct producer_marker *marker, in
     producer->last_used_ms = now_ms;
     producer->txn = NULL;
     if (txn != NULL) {
-        txn->marker_offset = marker->offset;
-        list_add_tail(&txns->ended, &txn->in_ended);
+        add_ended(txns, (struct ended_txn){txn->first_offset, marker->offset});
+        free_txn(txn);
     }
 }
 
-static void free_txn(struct producer_txn *txn)
-{
-    list_remove(&txn->in_order);
-    list_remove(&txn->in_ended);
-    mem_free(txn);
-}
-
+/* A binary search: after a recovery the queue has all transactions of a segment. */
 void producers_replicated(struct producers *ps, int64_t high_watermark)
 {
-    while (ps->txns != NULL && !list_empty(&ps->txns->ended)) {
-        struct producer_txn *txn = LIST_ENTRY(ps->txns->ended.next, struct producer_txn, in_ended);
-        if (txn->marker_offset >= high_watermark) {
-            return;
+    struct producer_txns *txns = ps->txns;
+    if (txns == NULL) {
+        return;
+    }
+    size_t high = txns->ended_to;
+    while (txns->ended_from < high) {
+        size_t middle = txns->ended_from + (high - txns->ended_from) / 2;
+        if (txns->ended[middle].marker_offset < high_watermark) {
+            txns->ended_from = middle + 1;
+        } else {
+            high = middle;
         }
-        free_txn(txn);
+    }
+    if (txns->ended_cap > ENDED_CAP_KEPT &&
+        txns->ended_to - txns->ended_from < txns->ended_cap / 8) {
+        resize_ended(txns);
     }
 }
 
 int64_t producers_first_unstable(const struct producers *ps)
 {
-    return ps->txns == NULL || list_empty(&ps->txns->open)
-               ? INT64_MAX
-               : LIST_ENTRY(ps->txns->open.next, struct producer_txn, in_order)->first_offset;
+    const struct producer_txns *txns = ps->txns;
+    int64_t first = INT64_MAX;
+    if (txns != NULL && !list_empty(&txns->open)) {
+        first = LIST_ENTRY(txns->open.next, struct producer_txn, in_order)->first_offset;
+    }
+    if (txns != NULL && txns->ended_from < txns->ended_to) {
+        first = min_i64(first, txns->ended[txns->ended_from].first_offset);
+    }
+    return first;
 }
 
 void producers_clear_txns(struct producers *ps)
 {
-    while (ps->txns != NULL && !list_empty(&ps->txns->open)) {
-        free_txn(LIST_ENTRY(ps->txns->open.next, struct producer_txn, in_order));
+    if (ps->txns == NULL) {
+        return;
     }
+    LIST_EACH(node, &ps->txns->open)
+    {
+        free_txn(LIST_ENTRY(node, struct producer_txn, in_order));
+    }
+    mem_free(ps->txns->ended);
     mem_free(ps->txns);
     ps->txns = NULL;
 }

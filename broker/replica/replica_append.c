@@ -136,7 +136,7 @@ enum err replica_append_note(struct replica *r, const struct replica_append *app
 {
     size_t bytes = stamped->batches.len;
     if (e == ERR_NONE) {
-        e = replica_log_note_producers(r, stamped->batches);
+        e = replica_log_note_producers(r, stamped->batches, 0);
     }
     buf_fini(&stamped->recompressed);
     if (e != ERR_NONE) {

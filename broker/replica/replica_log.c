@@ -23,19 +23,30 @@ static enum err take_back(struct replica *r, struct slice batches)
     return store_log_truncate_to(r->log, first.base_offset);
 }
 
-enum err replica_log_note_producers(struct replica *r, struct slice batches)
+enum err replica_log_note_producers(struct replica *r, struct slice batches, int64_t fresh_from)
 {
-    enum err e =
-        replica_producers_note(&r->producers, r->log, &batches, net_wall_ms(r->broker->loop));
+    struct replica_appended appended = {.batches = batches,
+                                        .previous_end = r->noted_end,
+                                        .fresh_from = fresh_from,
+                                        .now_ms = net_wall_ms(r->broker->loop)};
+    enum err e = replica_producers_note(&r->producers, r->log, &appended);
     bool full = e == ERR_NO_SPACE;
     if (full) {
-        e = take_back(r, batches);
+        e = take_back(r, appended.batches);
     }
     if (e != ERR_NONE) {
         replica_offline(r, err_text(e)); /* readers would not be told of an aborted transaction */
     }
     r->noted_end = store_log_end_offset(r->log);
     return full && e == ERR_NONE ? ERR_NO_SPACE : ERR_NONE;
+}
+
+void replica_log_drop_stale_producers(struct replica *r)
+{
+    if (r->producers.compacted_below > 0) {
+        int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
+        producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
+    }
 }
 
 static enum err save_producers(struct replica *r, int64_t offset)
@@ -186,32 +197,9 @@ void replica_log_give_up(struct replica *r)
 
 /* ---- into another directory ---- */
 
-struct aborted_copy {
-    struct store_log *to;
-    enum err error;
-};
-
-static void copy_one(void *arg, const struct store_aborted_txn *txn)
-{
-    struct aborted_copy *copy = arg;
-    if (copy->error == ERR_NONE) {
-        copy->error = store_log_add_aborted(copy->to, txn);
-    }
-}
-
-/* Batches were copied one by one; which of them were aborted is in the .txnindex. */
-static enum err copy_aborted(struct store_log *from, struct store_log *to)
-{
-    struct aborted_copy copy = {.to = to};
-    TRY(store_log_aborted(from, store_log_start_offset(from), store_log_end_offset(from), copy_one,
-                          &copy));
-    return copy.error;
-}
-
 enum err replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to)
 {
     ASSERT(store_log_end_offset(log) == store_log_end_offset(r->log));
-    TRY(copy_aborted(r->log, log));
     char *path = replica_path_in(r, to);
     enum err e = store_log_rename(log, path);
     mem_free(path);

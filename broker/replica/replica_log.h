@@ -19,8 +19,14 @@ void replica_log_rolled(void *arg, int64_t base_offset);
 
 /* Notes the producer state of batches that were appended just now. Readers must be told of aborted
  * transactions: when the disk has no room for that, the log is cut before the marker again and this
- * returns ERR_NO_SPACE, as an append does on a full disk. */
-enum err replica_log_note_producers(struct replica *r, struct slice batches) MUST_USE;
+ * returns ERR_NO_SPACE, as an append does on a full disk. Batches below `fresh_from` are not new: a
+ * follower is catching up with them (replica_producers.h). */
+enum err replica_log_note_producers(struct replica *r, struct slice batches,
+                                    int64_t fresh_from) MUST_USE;
+
+/* For a new leader. A copy of a compacted log can know an expired producer by an earlier batch than
+ * its last, and would refuse its next sequence number until the periodic expiry. */
+void replica_log_drop_stale_producers(struct replica *r);
 
 /* Flushes, writes the producer snapshot, closes; r->log is NULL afterwards. */
 enum err replica_log_close(struct replica *r) MUST_USE;

@@ -56,6 +56,8 @@ void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_l
     move->log = take_log;
     move->cut_to = INT64_MAX;
     move->end_seen = INT64_MAX;
+    /* A future log that was found at the start may lack any of them: recovery removes indexes. */
+    move->aborted_to = store_log_base_offset(take_log);
     net_timer_init(&move->timer, broker->loop, step, move);
     list_add_tail(&broker->replicas->moves, &move->node);
     to->logs++;
@@ -118,6 +120,7 @@ static enum err begin_anew(struct replica_move *move)
 {
     int64_t base;
     TRY(move_first_offset(move->replica, &base));
+    move->aborted_to = base;
     return store_log_truncate_fully(move->log, base);
 }
 
@@ -139,10 +142,12 @@ static enum err follow_log(struct replica_move *move)
     int64_t cut_to = move->cut_to;
     bool lost_start = move->view.end_offset < part->log_start_offset && move->view.size > 0;
     enum err e = ERR_NONE;
+    move->aborted_to = min_i64(move->aborted_to, cut_to);
     if (lost_start || cut_to < move->view.start_offset) {
         e = begin_anew(move);
     } else if (cut_to < move->view.end_offset) {
         e = store_log_truncate_to(move->log, cut_to);
+        move->aborted_to = min_i64(move->aborted_to, store_log_end_offset(move->log));
     }
     move->cut_to = INT64_MAX;
     if (e == ERR_NONE) {
@@ -168,40 +173,85 @@ static struct slice whole_batches(struct slice bytes)
     return slice_of(bytes.data, end);
 }
 
+static enum err copy_records(struct replica_move *move)
+{
+    uint8_t *bytes = mem_alloc(move->read.length);
+    enum err e = store_read_copy(&move->read, bytes);
+    move->read_failed = e != ERR_NONE;
+    if (e == ERR_NONE) {
+        struct slice whole = whole_batches(slice_of(bytes, move->read.length));
+        e = whole.len == 0 ? ERR_CORRUPT : store_log_append(move->log, &whole, 1, move->now_ms);
+    }
+    mem_free(bytes);
+    return e;
+}
+
+/* Those whose markers the future log has by now. */
+static enum err copy_aborted(struct replica_move *move)
+{
+    struct buf list = {0};
+    int64_t end = min_i64(move->aborted.to, store_log_end_offset(move->log));
+    enum err e = store_aborted_piece_read(&move->aborted, end, &list);
+    move->read_failed = e != ERR_NONE;
+    const struct store_aborted_txn *txns = (const void *)list.data;
+    for (size_t i = 0; e == ERR_NONE && i < list.len / sizeof *txns; i++) {
+        move->backfilled |= txns[i].last_offset < store_log_recovery_point(move->log);
+        e = store_log_add_aborted(move->log, &txns[i]);
+    }
+    buf_fini(&list);
+    if (e == ERR_NONE) {
+        move->aborted_to = max_i64(move->aborted.from, end);
+    }
+    return e;
+}
+
 /* On the thread of moves, or on the loop for the last piece. */
 static void copy_piece(void *arg)
 {
     struct replica_move *move = arg;
-    uint8_t *bytes = mem_alloc(move->read.length);
-    move->result = store_read_copy(&move->read, bytes);
-    move->read_failed = move->result != ERR_NONE;
-    store_read_done(&move->read);
-    if (!move->read_failed) {
-        struct slice whole = whole_batches(slice_of(bytes, move->read.length));
-        move->result =
-            whole.len == 0 ? ERR_CORRUPT : store_log_append(move->log, &whole, 1, move->now_ms);
+    move->result = move->read.length == 0 ? ERR_NONE : copy_records(move);
+    if (move->result == ERR_NONE) {
+        move->result = copy_aborted(move);
     }
-    mem_free(bytes);
+    store_read_done(&move->read);
+    store_aborted_piece_done(&move->aborted);
 }
 
-/* The next piece of the log, into move->read. Records that wait for a flush to count are copied
- * like others: there may never be a moment without them. */
-static enum err read_piece(struct replica_move *move)
+/* Records that wait for a flush to count are copied like others: there may never be a moment
+ * without them. */
+static enum err find_records(struct replica_move *move)
 {
     struct replica *r = move->replica;
-    move->end_seen = store_log_end_offset(r->log);
     struct store_read_query query = {.offset =
                                          max_i64(move->view.end_offset, r->part.log_start_offset),
                                      .end_offset = move->end_seen,
                                      .max_bytes = MOVE_PIECE_BYTES,
                                      .min_one = true};
+    move->read = (struct store_read){0};
+    if (move->view.end_offset == move->end_seen) {
+        return ERR_NONE; /* only aborted transactions are missing */
+    }
+    TRY(store_log_read(r->log, &query, &move->read));
+    move->unflushed_bytes += move->read.length;
+    /* There is something between here and the log end. */
+    return move->read.length == 0 ? ERR_CORRUPT : ERR_NONE;
+}
+
+/* The next piece of the log, into move->read and move->aborted. */
+static enum err read_piece(struct replica_move *move)
+{
+    struct store_log *log = move->replica->log;
+    move->end_seen = store_log_end_offset(log);
     move->now_ms = net_wall_ms(move->broker->loop);
-    enum err e = store_log_read(r->log, &query, &move->read);
-    if (e == ERR_NONE && move->read.length == 0) {
-        e = ERR_CORRUPT; /* there is something between here and the log end */
+    int64_t from = max_i64(move->aborted_to, store_log_base_offset(move->log));
+    enum err e = store_log_aborted_piece(log, from, &move->aborted);
+    if (e == ERR_NONE) {
+        e = find_records(move);
     }
     move->read_failed = e != ERR_NONE;
-    move->unflushed_bytes += move->read_failed ? 0 : move->read.length;
+    if (move->read_failed) {
+        store_aborted_piece_done(&move->aborted);
+    }
     return e;
 }
 
@@ -234,9 +284,10 @@ static void work_done(void *arg)
     }
     move_note_log(move);
     /* If the log was cut while it was read, what was read is nothing, and is cut in the next step.
-     */
+     * The truncation may still be running on its thread. */
+    bool was_cut = move->cut_to != INT64_MAX || replica_is_busy(move->replica);
     bool of_disk = move->result == ERR_IO && !move->read_failed;
-    if (move->result != ERR_NONE && (move->cut_to == INT64_MAX || of_disk)) {
+    if (move->result != ERR_NONE && (!was_cut || of_disk)) {
         failed(move, move->result, move->read_failed);
         return;
     }
@@ -268,15 +319,22 @@ static void flush_done(void *arg)
 
 /* ---- the exchange ---- */
 
+/* Up to where the future log has the records and their aborted transactions. */
+static int64_t copied_to(const struct replica_move *move)
+{
+    return min_i64(move->view.end_offset, move->aborted_to);
+}
+
 static bool has_all(const struct replica_move *move)
 {
-    return move->view.end_offset == store_log_end_offset(move->replica->log);
+    return copied_to(move) == store_log_end_offset(move->replica->log);
 }
 
 /* What is durable in the old log must be durable in the new one. */
 static bool is_durable(const struct replica_move *move)
 {
-    return move->view.recovery_point >= store_log_recovery_point(move->replica->log);
+    return move->view.recovery_point >= store_log_recovery_point(move->replica->log) &&
+           !move->backfilled;
 }
 
 /* Appends that came since the last piece, on the loop: they are few, and none can come between. */
@@ -304,6 +362,7 @@ static enum err exchange(struct replica_move *move, bool *exchanged)
     }
     if (!is_durable(move)) {
         TRY(store_log_flush(move->log));
+        move->backfilled = false;
         move_note_log(move);
     }
     struct broker_dir *from = r->dir;
@@ -363,6 +422,7 @@ static void flush_on(struct replica_move *move)
     if (e == ERR_NONE) {
         move->flushing = true;
         move->unflushed_bytes = 0;
+        move->backfilled = false;
         move->end_seen = INT64_MAX;
         work(move, flush_piece, flush_done);
     } else {
@@ -409,8 +469,9 @@ static void step(void *arg)
     bool fresh = move->fresh;
     move->fresh = false;
     /* Under a steady load it is always a little behind, in what it has and in what is durable. */
-    bool caught_up = all || (fresh && move->view.end_offset >= move->end_seen);
-    bool must_flush = !is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES;
+    bool caught_up = all || (fresh && copied_to(move) >= move->end_seen);
+    bool must_flush = move->backfilled ||
+                      (!is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES);
     if (caught_up && must_flush) {
         flush_on(move);
         return;

@@ -1,6 +1,8 @@
 /* The state of producers and their transactions from a log and its snapshots. */
 #include "broker/replica/replica_producers.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "broker/replica/replica_txn.h"
 
@@ -9,11 +11,16 @@ enum {
     PRODUCER_SEARCH_MAX = 20000 /* the same, for batches that are not where they were expected */
 };
 
+/* The last use of a producer that only batches from before the snapshot name: before any other. */
+enum { USED_BEFORE_SNAPSHOT_MS = -1 };
+
 /* Who reads, and for whom. */
 struct reading {
     struct producers *producers;
     struct store_log *log;
     int64_t now_ms;
+    int64_t fresh_from;  /* batches from this offset on were written just now */
+    int64_t next_offset; /* behind the last batch that was noted */
     const struct store_snapshot *snapshot;
     bool reached; /* the snapshot: from there on transactions count */
     enum err error;
@@ -31,27 +38,51 @@ static struct producer_batch producer_batch_of(const struct store_batch *b)
                                    .timestamp_ms = b->max_timestamp};
 }
 
-/* `bytes` of the batch, or null: they are in its file. */
-static enum err note(const struct reading *r, const struct store_batch *batch, struct slice bytes)
+/* When a batch that is copied or read again was first written, only its timestamp can say. */
+static int64_t written_ms(const struct reading *r, int64_t timestamp_ms)
 {
+    return max_i64(0, min_i64(timestamp_ms, r->now_ms));
+}
+
+static int64_t used_ms(const struct reading *r, const struct store_batch *batch)
+{
+    if (!r->reached) {
+        return USED_BEFORE_SNAPSHOT_MS;
+    }
+    return batch->last_offset >= r->fresh_from ? r->now_ms : written_ms(r, batch->max_timestamp);
+}
+
+/* `bytes` of the batch, or null: they are in its file. */
+static enum err note(struct reading *r, const struct store_batch *batch, struct slice bytes)
+{
+    if (batch->base_offset > r->next_offset) {
+        r->producers->compacted_below = batch->base_offset;
+    }
+    r->next_offset = batch->last_offset + 1;
     if (batch->producer_id < 0) {
         return ERR_NONE;
     }
     if ((batch->attributes & WIRE_BATCH_CONTROL) != 0) {
-        struct replica_control control = {batch, bytes, r->now_ms};
+        struct replica_control control = {batch, bytes, used_ms(r, batch)};
         return replica_note_control(r->producers, r->log, &control);
     }
     if (batch->base_sequence >= 0) {
         struct producer_batch noted = producer_batch_of(batch);
-        producer_append(r->producers, &noted, r->now_ms);
+        producer_append(r->producers, &noted, used_ms(r, batch));
     }
     return ERR_NONE;
 }
 
-enum err replica_producers_note(struct producers *ps, struct store_log *log, struct slice *batches,
-                                int64_t now_ms)
+enum err replica_producers_note(struct producers *ps, struct store_log *log,
+                                struct replica_appended *appended)
 {
-    const struct reading reading = {.producers = ps, .log = log, .now_ms = now_ms};
+    struct slice *batches = &appended->batches;
+    struct reading reading = {.producers = ps,
+                              .log = log,
+                              .now_ms = appended->now_ms,
+                              .fresh_from = appended->fresh_from,
+                              .next_offset = appended->previous_end,
+                              .reached = true};
     while (batches->len > 0) {
         struct store_batch batch;
         enum err e = store_batch_parse(slice_of(batches->data, WIRE_BATCH_HEADER), &batch);
@@ -79,13 +110,13 @@ static void restore_entry(const struct reading *r, const struct store_producer_e
     if (last >= 0 && known.last.first_sequence < 0) {
         known.last.first_sequence = (int32_t)((int64_t)known.last.first_sequence + INT32_MAX + 1);
     }
-    /* Its age is not known (the timestamp is the client's): it counts from now on. */
-    producer_restore(r->producers, &known, r->now_ms);
+    producer_restore(r->producers, &known, written_ms(r, entry->timestamp));
 }
 
 /* What is open at the snapshot's offset only the snapshot knows. If records behind it are gone, its
  * producers may have written some of those: none is better than one who knows an older sequence
- * number. */
+ * number. For the same reason those that the snapshot does not name are forgotten: they had
+ * expired, and compaction may have removed their last batches. */
 static void reach_snapshot(struct reading *r)
 {
     bool is_current = r->snapshot->offset >= store_log_base_offset(r->log);
@@ -93,6 +124,7 @@ static void reach_snapshot(struct reading *r)
     for (size_t i = 0; is_current && i < r->snapshot->count; i++) {
         restore_entry(r, &r->snapshot->entries[i]);
     }
+    producers_expire(r->producers, USED_BEFORE_SNAPSHOT_MS + 1);
 }
 
 static bool note_scanned(void *arg, const struct store_batch *batch)
@@ -144,6 +176,7 @@ static bool has_all_batches(const struct reading *r, int64_t lowest)
 static enum err scan_from(struct reading *r, int64_t from)
 {
     r->reached = false;
+    r->next_offset = from;
     producers_clear(r->producers);
     TRY(store_log_scan(r->log, from, note_scanned, r));
     if (!r->reached) {
@@ -171,16 +204,33 @@ static enum err scan_tail(struct reading *r)
     }
 }
 
+static int compare_entries(const void *a, const void *b)
+{
+    const struct store_producer_entry *x = a;
+    const struct store_producer_entry *y = b;
+    if (x->txn_first_offset != y->txn_first_offset) {
+        return x->txn_first_offset < y->txn_first_offset ? -1 : 1;
+    }
+    return (x->producer_id > y->producer_id) - (x->producer_id < y->producer_id);
+}
+
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms)
 {
     const char *dir = store_log_dir(log);
     int64_t end = store_log_end_offset(log);
     struct store_snapshot snapshot;
-    struct reading reading = {.producers = ps, .log = log, .now_ms = now_ms, .snapshot = &snapshot};
+    struct reading reading = {.producers = ps,
+                              .log = log,
+                              .now_ms = now_ms,
+                              .fresh_from = INT64_MAX,
+                              .snapshot = &snapshot};
     /* One from behind the end is of records that are gone; the log may grow past it again. */
     TRY(store_snapshot_remove(fs, dir, end + 1, INT64_MAX));
     enum err e = store_snapshot_load(fs, dir, end, &snapshot);
+    if (e == ERR_NONE && snapshot.count > 1) {
+        qsort(snapshot.entries, snapshot.count, sizeof *snapshot.entries, compare_entries);
+    }
     if (e == ERR_NONE) {
         e = scan_tail(&reading);
     }

@@ -180,6 +180,7 @@ static void became_leader(struct replica *r, bool led)
     r->part.local_broker_epoch = r->broker->epoch;
     r->isr_counted = p->state.isr_count;
     store_log_assign_epoch(r->log, p->state.leader_epoch);
+    replica_log_drop_stale_producers(r);
     log_debug(r->broker->log, "replicas", "leading", "partition=%s-%d epoch=%d from=%" PRId64,
               r->topic, r->index, p->state.leader_epoch, p->log_end_offset);
     replica_tell(r, BROKER_NEWS_LEADS);

@@ -2,6 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "base/prng.h"
 #include "broker/replica/replica_txn.h"
 
 enum { PRODUCER = 7 };
@@ -266,6 +267,43 @@ START_TEST(unstable_until_the_marker_is_replicated)
 }
 END_TEST
 
+/* Transactions overlap at random, and the high watermark follows now closely, now far behind. */
+START_TEST(the_first_unstable_offset_agrees_with_a_list)
+{
+    enum { OFFSETS = 3000, PRODUCERS = 4 };
+    static int64_t unstable_until[OFFSETS]; /* of the transaction that begins there: its marker */
+    int64_t open_at[PRODUCERS] = {0};
+    struct producers ps = {0};
+    struct prng prng;
+    int64_t high_watermark = 1;
+    prng_init(&prng, 1);
+    for (int64_t offset = 1; offset < OFFSETS; offset++) {
+        struct producer_marker marker = marker_of(0, offset);
+        marker.producer_id = (int64_t)prng_below(&prng, PRODUCERS);
+        int64_t *first = &open_at[marker.producer_id];
+        if (*first == 0) {
+            write_as(&ps, marker.producer_id, offset);
+            unstable_until[offset] = INT64_MAX;
+            *first = offset;
+        } else {
+            producer_end(&ps, &marker, 1000);
+            unstable_until[*first] = offset;
+            *first = 0;
+        }
+        if (prng_chance(&prng, 1, offset < OFFSETS / 2 ? 500 : 3)) {
+            high_watermark = prng_range(&prng, high_watermark, offset + 1);
+            producers_replicated(&ps, high_watermark);
+        }
+        int64_t lowest = 1;
+        while (lowest <= offset && unstable_until[lowest] < high_watermark) {
+            lowest++;
+        }
+        ck_assert_int_eq(producers_first_unstable(&ps), lowest > offset ? INT64_MAX : lowest);
+    }
+    producers_fini(&ps);
+}
+END_TEST
+
 START_TEST(a_snapshot_opens_transactions_again)
 {
     struct producers ps = {0};
@@ -321,6 +359,7 @@ int main(void)
     tcase_add_test(tc, a_marker_without_its_record_ends_nothing);
     tcase_add_test(tc, a_transaction_with_the_last_epoch_can_end);
     tcase_add_test(tc, unstable_until_the_marker_is_replicated);
+    tcase_add_test(tc, the_first_unstable_offset_agrees_with_a_list);
     tcase_add_test(tc, a_snapshot_opens_transactions_again);
     tcase_add_test(tc, who_has_something_open_does_not_expire);
     suite_add_tcase(suite, tc);

@@ -4,8 +4,10 @@
 #include <semaphore.h>
 
 #include "broker/link/assign.h"
-#include "broker/replica/replica_move.h"
+#include "broker/replica/replica_cut.h"
+#include "broker/replica/replica_move_private.h"
 #include "store/meta.h"
+#include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -514,6 +516,146 @@ START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
 }
 END_TEST
 
+/* ---- aborted transactions ---- */
+
+enum { ABORTED = 300, ENTRY_BYTES = 34 };
+
+static void put_aborted(struct buf *out, int64_t offset)
+{
+    for (int32_t i = 0; i < ABORTED; i++, offset += 2) {
+        txn_batch_put(out, (struct txn_batch){TXN_BATCH_DATA, offset, 7, i, FIXTURE_EPOCH, 1000});
+        txn_batch_put(out,
+                      (struct txn_batch){TXN_BATCH_ABORT, offset + 1, 7, 0, FIXTURE_EPOCH, 1000});
+    }
+}
+
+static void abort_many(void)
+{
+    struct buf bytes = {0};
+    put_aborted(&bytes, store_log_end_offset(f.r->log));
+    struct replica_append append = {.batches = buf_slice(&bytes), .acks = 1};
+    ck_assert_int_eq(replica_append(f.r, &append), ERR_NONE);
+    fixture_settle(&f);
+    buf_fini(&bytes);
+}
+
+static uint64_t entries_in(const char *log_dir)
+{
+    struct store_stat st = {0};
+    struct buf path = {0};
+    buf_printf(&path, "%s/00000000000000000000.txnindex%c", log_dir, '\0');
+    enum err e = store_fs_stat(f.broker.fs, (const char *)path.data, &st);
+    buf_fini(&path);
+    return e == ERR_NONE ? st.size / ENTRY_BYTES : 0;
+}
+
+/* So the end of the move, on the main loop, has only those that came since. */
+START_TEST(aborted_transactions_are_copied_with_their_records)
+{
+    start(NULL);
+    abort_many();
+    copy_to(SECOND);
+    ck_assert_uint_eq(entries_in(store_log_dir(f.r->move->log)), ABORTED);
+    abort_many();
+    turn_until_in(SECOND);
+    ck_assert_uint_eq(entries_in("/second/t-0"), 2 * ABORTED);
+    stop();
+}
+END_TEST
+
+/* The second disk runs no flush after the move's own; then the power fails. */
+static void moves_durably(struct hold *second_disk)
+{
+    struct hold again;
+    turn_until_in(SECOND);
+    hold_disk(FIRST, &again);
+    sem_wait(&again.reached);
+    cut_the_power();
+    ck_assert(!exists("/data/t-0"));
+    ck_assert_uint_eq(entries_in("/second/t-0"), ABORTED);
+    sem_post(&again.released);
+    sem_post(&second_disk->released);
+    stop();
+}
+
+START_TEST(they_are_durable_before_the_old_log_goes)
+{
+    struct hold second_disk;
+    start("log.flush.interval.messages=1");
+    abort_many();
+    hold_disk(SECOND, &second_disk);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    moves_durably(&second_disk);
+}
+END_TEST
+
+/* As after a restart: all records are there and durable, the index is not. */
+START_TEST(a_resumed_move_copies_those_that_are_missing)
+{
+    struct hold second_disk;
+    struct store_log *future;
+    struct buf bytes = {0};
+    make(NULL);
+    fixture_begin(&f, 0);
+    abort_many();
+    struct store_files *files = store_files_new(f.broker.fs, 16);
+    struct store_log_options options = {
+        .files = files, .dir = "/second" FUTURE, .config = STORE_LOG_CONFIG_DEFAULT};
+    put_aborted(&bytes, 0);
+    struct slice batches = buf_slice(&bytes);
+    ck_assert_int_eq(store_log_open(&options, &future, NULL), ERR_NONE);
+    ck_assert_int_eq(store_log_append(future, &batches, 1, 0), ERR_NONE);
+    ck_assert_int_eq(store_log_flush(future), ERR_NONE);
+    hold_disk(SECOND, &second_disk);
+    move_add(f.r, dir(SECOND), future);
+    moves_durably(&second_disk);
+    store_files_free(files);
+    buf_fini(&bytes);
+}
+END_TEST
+
+/* ---- a truncation ---- */
+
+/* The thread of the move reads after the file was cut, and the main loop hears of that first. */
+START_TEST(a_truncation_under_a_read_does_not_end_the_move)
+{
+    struct hold mover;
+    make(NULL);
+    metadata_image_unref(f.broker.image);
+    f.broker.image = fixture_image(FIXTURE_OTHER);
+    fixture_begin(&f, 0);
+    fixture_replicate(&f, 0, RECORDS, 0);
+    fixture_replicate(&f, RECORDS, RECORDS, 0);
+    fixture_settle(&f);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    sem_init(&mover.reached, 0, 0);
+    sem_init(&mover.released, 0, 0);
+    net_work_on(f.broker.replicas->move_queue, stand_still, NULL, &mover);
+    for (int turns = 0; turns < TURNS_MAX && !f.r->move->busy; turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    /* The truncation cuts the file, then lacks a descriptor and waits to be repeated. */
+    fault_fs_fail(f.disk, FAULT_LIST, 0, ERR_BUSY, FAULT_FOREVER);
+    ck_assert(replica_cut(f.r, RECORDS));
+    for (int turns = 0; turns < TURNS_MAX && !fault_fs_struck(f.disk); turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    sem_post(&mover.released);
+    for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL && f.r->move->busy; turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert_ptr_nonnull(f.r->move);
+    ck_assert_int_eq(f.r->move->result, ERR_CORRUPT);
+    fault_fs_heal(f.disk);
+    for (int turns = 0; turns < TURNS_MAX && !wants(SECOND); turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert(wants(SECOND));
+    ck_assert_int_eq(f.r->future->end_offset, RECORDS);
+    stop();
+}
+END_TEST
+
 UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
@@ -526,4 +668,7 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           it_does_not_end_by_metadata_that_are_older_than_the_last_word,
           the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
           it_ends_though_each_turn_brings_durable_records,
-          records_that_wait_for_the_old_disk_count_on_the_new_one)
+          records_that_wait_for_the_old_disk_count_on_the_new_one,
+          aborted_transactions_are_copied_with_their_records,
+          they_are_durable_before_the_old_log_goes, a_resumed_move_copies_those_that_are_missing,
+          a_truncation_under_a_read_does_not_end_the_move)

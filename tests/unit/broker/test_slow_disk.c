@@ -213,7 +213,7 @@ static void follow(struct replica *r)
     wire_batch_stamp(bytes.data, store_log_end_offset(r->log), 0);
     struct slice part = buf_slice(&bytes);
     ck_assert_int_eq(store_log_append(r->log, &part, 1, 1000), ERR_NONE);
-    ck_assert_int_eq(replica_log_note_producers(r, part), ERR_NONE);
+    ck_assert_int_eq(replica_log_note_producers(r, part, 0), ERR_NONE);
     replica_flush_appended(r);
     buf_fini(&bytes);
 }

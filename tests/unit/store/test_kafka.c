@@ -287,7 +287,9 @@ START_TEST(aborted_transactions_are_read_and_written)
     ck_assert_int_eq(txn.first_offset, 49);
     ck_assert_int_eq(txn.last_offset, 97);
     ck_assert_int_eq(txn.last_stable_offset, 98);
+    store_log_abandon(log);
     ck_assert_int_eq(store_fs_unlink(b.fs, "/payments-0/00000000000000000000.txnindex"), ERR_NONE);
+    log = open_log(&b, "/payments-0", true);
     ck_assert_int_eq(store_log_add_aborted(log, &txn), ERR_NONE);
     ck_assert_int_eq(store_log_close(log), ERR_NONE);
     ck_assert_uint_eq(compare_dir(&b, "payments-0", "/payments-0", ".txnindex"), 1);

@@ -1,0 +1,50 @@
+/* The .txnindex of a segment: 34 bytes for each aborted transaction whose marker lies in it, in the
+ * order of the markers.
+ *
+ * Memory holds a summary of each block of 128 entries, 24 bytes. So an append reads nothing, and a
+ * fetch reads only the blocks that can concern it, even while a long transaction makes all later
+ * entries candidates. */
+#ifndef STORE_TXN_INDEX_H
+#define STORE_TXN_INDEX_H
+
+#include "store/clean/txns.h"
+#include "store/files_private.h"
+
+struct store_log;
+struct segment;
+
+struct txn_block {
+    int64_t last_marker;   /* of this block and those before it */
+    int64_t lowest_first;  /* the earliest start of its transactions */
+    int64_t stable_offset; /* no transaction of a later entry starts below it */
+};
+
+/* A zeroed structure is a segment without the file. */
+struct txn_index {
+    struct store_file *file;
+    struct txn_block *blocks;
+    uint32_t blocks_cap;
+    uint32_t count; /* of entries */
+};
+
+/* The file of the segment exists. `x` may have a summary already. */
+void txn_index_attach(struct txn_index *x, struct store_log *log, int64_t base);
+void txn_index_fini(struct txn_index *x);
+
+/* Builds the summaries of all segments from their files. A damaged entry is no error here, but
+ * ERR_CORRUPT for the reads that may need it. */
+enum err txn_indexes_load(struct store_log *log) MUST_USE;
+
+/* For a writer of a whole file: encodes the next entry into `out` and adds it to the summary. */
+void txn_index_put(struct txn_index *x, const struct store_aborted_txn *txn, struct buf *out);
+
+/* Forgets aborted transactions whose marker lies at or behind `offset`. */
+enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset) MUST_USE;
+
+/* Any thread. Calls `each` for the entries of a segment's file, if there is one. `txn` is NULL for
+ * a damaged entry; a partial one at the end is left out. */
+typedef void txn_entry_fn(void *arg, const struct store_aborted_txn *txn);
+enum err txn_index_scan(const struct store_fs *fs, const char *dir, int64_t base,
+                        txn_entry_fn *each, void *arg) MUST_USE;
+
+#endif

@@ -1,0 +1,178 @@
+/* Producers that have expired stay forgotten when a log is read again or copied, and those that
+ * have not are kept whatever their timestamps say. */
+#include "broker/replica/replica_producers.h"
+#include "tests/lib/log_bench.h"
+#include "tests/lib/txn_batches.h"
+#include "tests/unit/broker/test_replica_fixture.h"
+#include "tests/unit/unit.h"
+
+enum { IDLE = FIXTURE_PRODUCER, BUSY = 43 };
+enum { OLD_MS = 1000, NEW_MS = 500000, RESTART_MS = 900000 };
+
+/* ---- a restart ---- */
+
+struct world {
+    struct log_bench bench;
+    struct producers producers;
+};
+
+static void begin(struct world *w)
+{
+    *w = (struct world){0};
+    log_bench_init(&w->bench, 1);
+    ck_assert_int_eq(log_bench_open(&w->bench, true), ERR_NONE);
+}
+
+static void write_batch(struct world *w, struct txn_batch batch)
+{
+    struct buf bytes = {0};
+    struct store_log *log = w->bench.log;
+    txn_batch_put(&bytes, batch);
+    struct replica_appended appended = {.batches = buf_slice(&bytes),
+                                        .previous_end = store_log_end_offset(log),
+                                        .now_ms = batch.timestamp};
+    ck_assert_int_eq(store_log_append(log, &appended.batches, 1, batch.timestamp), ERR_NONE);
+    ck_assert_int_eq(replica_producers_note(&w->producers, log, &appended), ERR_NONE);
+    buf_fini(&bytes);
+}
+
+static void restart(struct world *w, bool with_snapshot)
+{
+    struct store_log *log = w->bench.log;
+    if (with_snapshot) {
+        ck_assert_int_eq(
+            replica_producers_save(&w->producers, w->bench.fs, log, store_log_end_offset(log)),
+            ERR_NONE);
+    }
+    ck_assert_int_eq(replica_producers_load(&w->producers, w->bench.fs, log, RESTART_MS), ERR_NONE);
+}
+
+static void end(struct world *w)
+{
+    producers_fini(&w->producers);
+    log_bench_fini(&w->bench);
+}
+
+/* Compaction has removed the idle producer's last batch, at offset 1. The busy one makes the
+ * restart read the batch or the marker before it. */
+START_TEST(a_restart_does_not_bring_an_expired_producer_back)
+{
+    static const enum txn_batch_kind kinds[] = {TXN_BATCH_IDEMPOTENT, TXN_BATCH_COMMIT};
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        struct world w;
+        begin(&w);
+        write_batch(&w, (struct txn_batch){kinds[i], 0, IDLE, 0, 0, OLD_MS});
+        write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 2, BUSY, 0, 0, NEW_MS});
+        write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 3, BUSY, 1, 0, NEW_MS});
+        producers_expire(&w.producers, NEW_MS);
+        restart(&w, true);
+        ck_assert_ptr_null(producers_find(&w.producers, IDLE));
+        ck_assert_int_eq(producers_find(&w.producers, BUSY)->batches_count, 2);
+        end(&w);
+    }
+}
+END_TEST
+
+START_TEST(a_restart_does_not_make_a_producer_younger)
+{
+    for (int with_snapshot = 0; with_snapshot < 2; with_snapshot++) {
+        struct world w;
+        begin(&w);
+        write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 0, IDLE, 0, 0, OLD_MS});
+        write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 1, BUSY, 0, 0, INT64_MAX});
+        restart(&w, with_snapshot);
+        producers_expire(&w.producers, OLD_MS);
+        ck_assert_uint_eq(w.producers.by_id.count, 2);
+        producers_expire(&w.producers, OLD_MS + 1);
+        ck_assert_ptr_null(producers_find(&w.producers, IDLE));
+        ck_assert_ptr_nonnull(producers_find(&w.producers, BUSY));
+        producers_expire(&w.producers, RESTART_MS + 1); /* the future counts as the restart */
+        ck_assert_uint_eq(w.producers.by_id.count, 0);
+        end(&w);
+    }
+}
+END_TEST
+
+/* ---- a follower ---- */
+
+static void replicate(struct replica_fixture *f, int64_t offset, int64_t producer_id,
+                      int64_t leader_hw)
+{
+    struct buf bytes = {0};
+    struct wire_fetch_response_responses_partitions answer;
+    txn_batch_put(&bytes, (struct txn_batch){TXN_BATCH_IDEMPOTENT, offset, producer_id, 0,
+                                             FIXTURE_EPOCH, OLD_MS});
+    wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
+    answer.records = buf_slice(&bytes);
+    answer.high_watermark = leader_hw;
+    answer.log_start_offset = 0;
+    fixture_answer(f, &answer);
+    fixture_settle(f);
+    ck_assert_int_eq(store_log_end_offset(f->r->log), offset + 1);
+    buf_fini(&bytes);
+}
+
+static void lead(struct replica_fixture *f)
+{
+    const struct metadata_image *before = f->broker.image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    struct metadata_record record = {.type = METADATA_RECORD_PARTITION_CHANGE,
+                                     .partition_change =
+                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
+    record.partition_change.leader = FIXTURE_ME;
+    ck_assert_int_eq(metadata_delta_replay(delta, 2, &record), ERR_NONE);
+    f->broker.image = metadata_delta_finish(delta);
+    broker_replicas_apply(&f->broker, before, f->broker.image);
+    metadata_image_unref(before);
+    fixture_settle(f);
+    ck_assert_int_eq(f->r->part.role, PARTITION_ROLE_LEADER);
+}
+
+/* A producer may replay old events with their timestamps. */
+START_TEST(only_a_follower_that_catches_up_goes_by_timestamps)
+{
+    struct replica_fixture f;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate(&f, 0, IDLE, 1);
+    replicate(&f, 1, BUSY, 1);
+    producers_expire(&f.r->producers, NEW_MS);
+    ck_assert_ptr_null(producers_find(&f.r->producers, IDLE));
+    ck_assert_ptr_nonnull(producers_find(&f.r->producers, BUSY));
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate(&f, 0, IDLE, 3);
+    replicate(&f, 2, BUSY, 3);
+    lead(&f);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, 3);
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(behind_the_compacted_part_it_knows_retries_and_gaps)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate(&f, 0, BUSY, 3);
+    replicate(&f, 2, IDLE, 3);
+    lead(&f);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(fixture_produce(&f, 0, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, 2);
+    fixture_stop(&f);
+}
+END_TEST
+
+UNIT_MAIN("producer expiry", a_restart_does_not_bring_an_expired_producer_back,
+          a_restart_does_not_make_a_producer_younger,
+          only_a_follower_that_catches_up_goes_by_timestamps,
+          a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
+          behind_the_compacted_part_it_knows_retries_and_gaps)
