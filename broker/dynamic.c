@@ -7,6 +7,7 @@
 #include "broker/replica/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/logins.h"
+#include "daemon/providers.h"
 #include "daemon/secure.h"
 
 void broker_dynamic_set_rates(struct broker *broker)
@@ -32,10 +33,21 @@ static void tell_min_isr(const struct broker *broker, const struct settings *bef
     }
 }
 
+static void resolve_placeholders(const struct broker *broker, const struct settings *before)
+{
+    struct buf why = {0};
+    if (providers_resolve_dynamic(broker->dynamic, broker->given, before, &why) != ERR_NONE) {
+        log_error(broker->log, "broker", "a dynamic setting keeps its previous value",
+                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    }
+    buf_fini(&why);
+}
+
 void broker_dynamic_apply(struct broker *broker)
 {
     struct settings *before = broker->dynamic;
     broker->dynamic = settings_in_effect(broker->given, broker->image, broker->id);
+    resolve_placeholders(broker, before == NULL ? broker->given : before);
     broker->settings = broker->dynamic;
     tell_min_isr(broker, before);
     daemon_secure_renew(broker->secure, broker->settings);

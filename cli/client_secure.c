@@ -2,66 +2,44 @@
 #include "cli/client_secure.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
-#include "cli/grow.h"
+#include "daemon/jvm_options.h"
+#include "daemon/providers.h"
 #include "metadata/metadata.h"
-#include "metadata/settings_file.h"
+#include "metadata/settings_unsupported.h"
 #include "net/tokens.h"
 #include "security/sasl/client.h"
 #include "security/tls/tls.h"
 
 /* ---- a file ---- */
 
-struct file {
-    struct cli *cli;
-    const char *path;
-    const char **names;
-    const char **values;
-    size_t count;
-};
-
-static enum err take_pair(void *arg, int line, struct slice name, struct slice value)
+static const char *get(void *lines, const char *name)
 {
-    (void)line;
-    struct file *file = arg;
-    struct arena *arena = &file->cli->arena;
-    file->names = GROW(arena, file->names, file->count);
-    file->values = GROW(arena, file->values, file->count);
-    file->names[file->count] = arena_str(arena, name);
-    file->values[file->count++] = arena_str(arena, value);
-    return ERR_NONE;
+    return settings_lines_get(lines, name);
 }
 
-static enum err bad_line(void *arg, int line)
+void client_resolve(struct cli *cli, struct settings_lines *lines)
 {
-    struct file *file = arg;
-    cli_fail(file->cli, "%s:%d: a NUL, or a wrong \\u escape", file->path, line);
-}
-
-/* The last one counts. */
-static const char *get(void *arg, const char *name)
-{
-    const struct file *file = arg;
-    for (size_t i = file->count; i-- > 0;) {
-        if (strcmp(file->names[i], name) == 0) {
-            return file->values[i];
-        }
+    struct providers_options options = {.jvm_options = getenv(JVM_OPTIONS_VARIABLE)};
+    if (providers_resolve(lines, &options, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
     }
-    return NULL;
 }
 
 struct client_properties client_properties_of(struct cli *cli, const char *option, const char *path)
 {
     struct slice text;
-    struct file *file = ARENA_NEW(&cli->arena, struct file);
-    file->cli = cli;
-    file->path = path;
+    struct settings_lines *lines = ARENA_NEW(&cli->arena, struct settings_lines);
+    lines->arena = &cli->arena;
     if (cli_read_file(cli, path, &text) != ERR_NONE) {
         cli_fail(cli, "--%s %s: %s", option, path, strerror(errno));
     }
-    struct settings_file_sink sink = {file, take_pair, bad_line};
-    (void)!settings_file_read(text, &sink);
-    return (struct client_properties){get, file};
+    if (settings_lines_parse(lines, text, path, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    client_resolve(cli, lines);
+    return (struct client_properties){get, lines};
 }
 
 struct client_properties client_read_properties(struct cli *cli, const char *option)
@@ -72,15 +50,47 @@ struct client_properties client_read_properties(struct cli *cli, const char *opt
 
 /* ---- what it asks for ---- */
 
+/* Refuses the unsupported properties whose names begin so. */
+static void check_supported(struct cli *cli, const struct client_properties *properties,
+                            const char *prefix)
+{
+    const char *ignored = properties->get(properties->arg, SETTINGS_IGNORED);
+    size_t at = 0;
+    for (const struct settings_unsupported *row; (row = settings_unsupported_next(&at)) != NULL;) {
+        struct slice name = slice_str(row->name);
+        const char *value = properties->get(properties->arg, row->name);
+        if (value != NULL && strncmp(row->name, prefix, strlen(prefix)) == 0 &&
+            settings_unsupported_reason(SETTINGS_SERVER, name, slice_str(value)) != NULL &&
+            !settings_is_ignored(ignored, name)) {
+            settings_put_unsupported(name, row->reason, &cli->why);
+            cli_fail_why(cli);
+        }
+    }
+}
+
+/* The JVM's truststore matters only to a client without one of its own. */
+static void check_tls(struct cli *cli, const struct client_properties *properties)
+{
+    const char *ignored = properties->get(properties->arg, SETTINGS_IGNORED);
+    if (properties->get(properties->arg, "ssl.truststore.location") != NULL ||
+        properties->get(properties->arg, "ssl.truststore.certificates") != NULL) {
+        ignored = arena_printf(&cli->arena, "javax.net.ssl.trustStore,%s",
+                               ignored == NULL ? "" : ignored);
+    }
+    check_supported(cli, properties, "ssl.");
+    check_supported(cli, properties, "security.");
+    if (jvm_options_check(getenv(JVM_OPTIONS_VARIABLE), ignored, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+}
+
 static const struct sasl_login *read_login(struct cli *cli,
                                            const struct client_properties *properties)
 {
     const char *name = properties->get(properties->arg, "sasl.mechanism");
-    const char *text = properties->get(properties->arg, "sasl.jaas.config");
     enum sasl_mechanism mechanism;
     struct jaas_entry entry;
     struct sasl_login *login;
-    struct buf why = {0};
     name = name == NULL ? "GSSAPI" : name; /* Kafka's default */
     if (!sasl_mechanism_parse(slice_str(name), &mechanism)) {
         cli_fail(
@@ -89,12 +99,18 @@ static const struct sasl_login *read_login(struct cli *cli,
             "GSSAPI",
             name);
     }
-    if (text == NULL) {
-        cli_fail(cli, "sasl.jaas.config is not set: it says who logs in by %s", name);
+    const char *options = getenv(JVM_OPTIONS_VARIABLE);
+    const char *path = properties->get(properties->arg, "craft.jaas.file");
+    struct jvm_jaas_from jaas = {.options = options,
+                                 .setting = "sasl.jaas.config",
+                                 .text = properties->get(properties->arg, "sasl.jaas.config"),
+                                 .path = path != NULL ? path : jvm_jaas_path(options, &cli->arena),
+                                 .sections = {"KafkaClient"},
+                                 .mechanism = mechanism};
+    if (jvm_jaas_entry(&jaas, &cli->arena, &entry, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
     }
-    if (jaas_parse(slice_str(text), &cli->arena, &entry, &why) != ERR_NONE) {
-        cli_fail(cli, "sasl.jaas.config %.*s", SLICE_ARG(buf_slice(&why)));
-    }
+    jvm_options_apply(options);
     void *file = properties->arg;
     struct sasl_login_from from = {
         .mechanism = mechanism,
@@ -126,11 +142,13 @@ const struct net_security *client_secure(struct cli *cli,
     }
     struct net_security *security = ARENA_NEW(&cli->arena, struct net_security);
     if (metadata_protocol_has_sasl(protocol)) {
+        check_supported(cli, properties, "sasl.");
         security->login = read_login(cli, properties);
     }
     if (!metadata_protocol_has_tls(protocol)) {
         return security;
     }
+    check_tls(cli, properties);
     struct tls_from from = {properties->get, properties->arg, TLS_CLIENT, false};
     if (tls_new(&from, &security->tls, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);

@@ -6,6 +6,8 @@
 #include "cli/cli.h"
 #include "net/net.h"
 
+struct settings_lines;
+
 /* Where properties come from: get(arg, name) is a text or NULL. */
 struct client_properties {
     const char *(*get)(void *arg, const char *name);
@@ -18,6 +20,10 @@ struct client_properties client_read_properties(struct cli *cli, const char *opt
 /* Those in a file, which follows from `option`. */
 struct client_properties client_properties_of(struct cli *cli, const char *option,
                                               const char *path);
+
+/* Replaces the placeholders of config providers, or the command ends. The two above have done so.
+ */
+void client_resolve(struct cli *cli, struct settings_lines *lines);
 
 /* NULL: plain. What cannot be done ends the command. For as long as the command runs. */
 const struct net_security *client_secure(struct cli *cli,

@@ -4,6 +4,7 @@
 #include "cli/first_users.h"
 #include "cli/node_settings.h"
 #include "daemon/daemon.h"
+#include "metadata/cluster_id.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
 
@@ -25,29 +26,25 @@ static void print_line(void *arg, const char *line)
 }
 
 /* A quorum that exists may be one of static voters, too (KAFKA-19719). */
-static enum daemon_format_quorum quorum_of(const struct cli *cli, const struct settings *settings)
+static enum daemon_format_quorum quorum_of(struct cli *cli, const struct settings *settings)
 {
     bool joins = cli_has(cli, "no-initial-controllers") &&
-                 !settings_is_set(settings, "controller.quorum.voters");
+                 settings_list(settings, "controller.quorum.voters", &cli->arena)[0] == NULL;
     return cli_has(cli, "standalone")            ? DAEMON_FORMAT_STANDALONE
            : cli_has(cli, "initial-controllers") ? DAEMON_FORMAT_INITIAL
            : joins                               ? DAEMON_FORMAT_JOIN
                                                  : DAEMON_FORMAT_STATIC;
 }
 
-static void need_id(struct cli *cli, bool is_good, const char *text)
+/* An unquoted variable that is empty leaves the next option in the id's place. */
+static void need_id(struct cli *cli, const char *text)
 {
-    cli_require(cli, is_good,
-                "--cluster-id \"%s\" is no cluster id: it has 22 characters of URL-safe "
-                "base64 and does not begin with '-'; `craft format --new-id` makes one",
-                text);
-}
-
-/* The cluster is there, maybe since ZooKeeper, whose ids may begin with a dash. */
-static bool joins_cluster(struct cli *cli, const struct settings *settings)
-{
-    char **roles = settings_list(settings, "process.roles", &cli->arena);
-    return cli_has(cli, "no-initial-controllers") || !metadata_names_contain(roles, "controller");
+    struct uuid id;
+    bool is_good = metadata_cluster_id_check(slice_str(text), &cli->why) == ERR_NONE;
+    cli_require(cli, is_good, "--cluster-id: %.*s; `craft format --new-id` makes one",
+                SLICE_ARG(buf_slice(&cli->why)));
+    cli_require(cli, strncmp(text, "--", 2) != 0 || uuid_parse(slice_str(text), &id),
+                "--cluster-id is followed by the option %s and not by a cluster id", text);
 }
 
 static void run_format(struct cli *cli)
@@ -57,10 +54,9 @@ static void run_format(struct cli *cli)
         return;
     }
     const char *text = cli_text(cli, "cluster-id");
-    struct uuid id;
     cli_require(cli, cli_has(cli, "config"), "--config is missing");
     cli_require(cli, text != NULL, "--cluster-id is missing; `craft format --new-id` makes one");
-    need_id(cli, uuid_parse(slice_str(text), &id) && !uuid_is_zero(id), text);
+    need_id(cli, text);
     int ways = cli_has(cli, "standalone") + cli_has(cli, "initial-controllers") +
                cli_has(cli, "no-initial-controllers");
     cli_require(cli, ways <= 1,
@@ -78,7 +74,6 @@ static void run_format(struct cli *cli)
                                             .tell = print_line};
     first_users_read(cli, &options);
     node_settings_read(cli, settings);
-    need_id(cli, text[0] != '-' || joins_cluster(cli, settings), text);
     print_notes(cli, settings);
     options.quorum = quorum_of(cli, settings);
     if (daemon_format(&options, &cli->why) != ERR_NONE) {

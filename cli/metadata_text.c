@@ -75,6 +75,22 @@ struct head {
     int64_t timestamp_ms;
 };
 
+/* The id may have spaces: it ends before the last " offset=". */
+static bool take_cluster_id(struct slice *line, struct slice *out)
+{
+    static const char next[] = " offset=";
+    const uint8_t *end = line->data + line->len;
+    if (!take_value(line, "cluster=", out)) {
+        return false;
+    }
+    for (const uint8_t *at = out->data;
+         (at = memmem(at, (size_t)(end - at), next, strlen(next))) != NULL; at++) {
+        out->len = (size_t)(at - out->data);
+        *line = slice_of(at + 1, (size_t)(end - at - 1));
+    }
+    return true;
+}
+
 static bool read_head(struct slice line, struct head *out)
 {
     size_t len = strlen(HEAD);
@@ -82,7 +98,7 @@ static bool read_head(struct slice line, struct head *out)
         return false;
     }
     struct slice rest = slice_of(line.data + len, line.len - len);
-    return take_value(&rest, "cluster=", &out->cluster_id) &&
+    return take_cluster_id(&rest, &out->cluster_id) &&
            take_number(&rest, "offset=", INT64_MAX - 1, &out->offset) &&
            take_number(&rest, "epoch=", INT32_MAX, &out->epoch) &&
            take_number(&rest, "timestampMs=", INT64_MAX, &out->timestamp_ms) && rest.len == 0;

@@ -11,7 +11,8 @@
         ARGS_TEXT("override", "NAME=VALUE", \
                   "a setting that counts more than the file's; may be repeated")
 
-/* Reads --config, which must be given, and --override, or the command ends. */
+/* Reads --config, which must be given, and --override, or the command ends. Only the placeholders
+ * of ids, addresses and directories need to be resolvable. */
 void node_settings_read(struct cli *cli, struct settings *settings);
 
 /* Reads this file, or the command ends. */

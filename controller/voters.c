@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "controller/handlers.h"
 #include "controller/server_struct.h"
+#include "daemon/node_login.h"
 #include "raft/node/change.h"
 
 static void reply(void *arg, const void *response, enum err e)
@@ -54,6 +55,17 @@ static void accepted(void *arg, const char *what)
 
 void controller_serve_voters(struct rpc *rpc)
 {
+    if (rpc->header.api_key == WIRE_API_ADD_RAFT_VOTER &&
+        daemon_controllers_use_scram(rpc->server->options.settings)) {
+        struct wire_add_raft_voter_response response;
+        wire_init(wire_response(WIRE_API_ADD_RAFT_VOTER), &response);
+        response.error_code = err_wire(ERR_INVALID_REQUEST);
+        response.error_message =
+            slice_str("Several controllers cannot authenticate to each other by SCRAM; change "
+                      "sasl.mechanism.controller.protocol first.");
+        controller_rpc_reply(rpc, &response);
+        return;
+    }
     struct metadata_cause cause = controller_rpc_cause(rpc);
     rpc->op.cause = metadata_cause_dup(&cause, controller_rpc_arena(rpc));
     node_change(rpc->server->node, &(struct node_change_call){

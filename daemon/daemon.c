@@ -10,12 +10,14 @@
 
 #include "base/standard_files.h"
 #include "base/uuid.h"
+#include "daemon/jvm_options.h"
 #include "daemon/notify.h"
+#include "daemon/settings_load.h"
 #include "metadata/settings.h"
 #include "net/net.h"
 #include "store/store.h"
 
-enum { CONFIG_BYTES_MAX = 1 << 20, NO_EXIT = -1 };
+enum { NO_EXIT = -1 };
 
 static const char usage[] =
     "usage: %s --config FILE [--override NAME=VALUE]...\n"
@@ -31,6 +33,8 @@ static const char usage[] =
     "The directory must have been formatted (craft format; a controller says there where its "
     "quorum\n"
     "begins, e.g. with --standalone). SIGTERM and SIGINT stop in order, a second signal at once.\n"
+    "\n"
+    "Of KAFKA_OPTS, the JAAS file (-Djava.security.auth.login.config) and krb5.conf are used.\n"
     "\n"
     "Example:\n"
     "  craft format --config node.properties --cluster-id \"$(craft format --new-id)\"\n"
@@ -55,20 +59,6 @@ static int refuse(const struct daemon *d, const char *why, size_t len)
 
 /* ---- command line ---- */
 
-static enum err read_config(const char *path, struct settings *settings, struct buf *why)
-{
-    struct buf text = {0};
-    enum err e = store_fs_read_text(store_fs_posix(), path, CONFIG_BYTES_MAX, &text);
-    if (e != ERR_NONE) {
-        buf_printf(why, "--config: %s cannot be read: %s", path, err_text(e));
-        e = ERR_CONFIG;
-    } else {
-        e = settings_parse(settings, buf_slice(&text), path, why);
-    }
-    buf_fini(&text);
-    return e;
-}
-
 static bool parse_level(const char *text, _Atomic enum log_level *out)
 {
     static const char *const names[] = {[LOG_TRACE] = "trace",
@@ -87,7 +77,7 @@ static bool parse_level(const char *text, _Atomic enum log_level *out)
 
 struct arguments {
     const char *config;
-    const char **overrides; /* as many as there are arguments at the most */
+    const char **overrides; /* NULL at the end */
     int override_count;
 };
 
@@ -123,10 +113,12 @@ static enum err read_settings(struct daemon *d, const struct arguments *argument
         buf_put_str(why, "no --config FILE given; see --help");
         return ERR_CONFIG;
     }
-    TRY(read_config(arguments->config, d->settings, why));
-    for (int i = 0; i < arguments->override_count; i++) {
-        TRY(settings_set_pair(d->settings, arguments->overrides[i], why));
-    }
+    struct daemon_settings_source source = {.path = arguments->config,
+                                            .overrides = arguments->overrides,
+                                            .jvm_options = getenv(JVM_OPTIONS_VARIABLE)};
+    TRY(daemon_settings_load(&source, d->settings, why));
+    TRY(daemon_settings_check(d->settings, why));
+    jvm_options_apply(source.jvm_options);
     return ERR_NONE;
 }
 
@@ -141,7 +133,7 @@ static int read_command_line(struct daemon *d, int argc, char **argv)
                                             {0}};
     struct arena arena = {0};
     struct buf why = {0};
-    struct arguments arguments = {.overrides = ARENA_ARRAY(&arena, (size_t)argc, const char *)};
+    struct arguments arguments = {.overrides = ARENA_ARRAY(&arena, (size_t)argc + 1, const char *)};
     int code = NO_EXIT;
     int option;
     while (code == NO_EXIT && (option = getopt_long(argc, argv, "", options, NULL)) != -1) {

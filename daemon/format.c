@@ -5,12 +5,16 @@
 #include "daemon/format_state.h"
 #include "daemon/format_users.h"
 #include "daemon/format_voters.h"
+#include "metadata/cluster_id.h"
 #include "metadata/format.h"
 #include "metadata/metadata.h"
 #include "raft/node/node.h"
 #include "store/store.h"
 
 enum { DIRS_MAX = 64 };
+
+_Static_assert((int)METADATA_CLUSTER_ID_MAX <= (int)STORE_CLUSTER_ID_MAX,
+               "meta.properties must hold every id");
 
 /* What the settings say about the node that is formatted. */
 struct plan {
@@ -19,7 +23,7 @@ struct plan {
     const struct settings *settings;
     struct arena arena;
     struct buf *why;
-    char cluster_id[UUID_TEXT_LEN + 1];
+    char cluster_id[STORE_CLUSTER_ID_MAX + 1];
     int32_t node_id;
     bool is_controller;
     const char *dirs[DIRS_MAX]; /* that of the metadata log first */
@@ -42,22 +46,11 @@ static enum err refuse_disk(struct plan *plan, enum err e, const char *verb, con
 
 /* ---- what the settings say ---- */
 
-/* A cluster that began with ZooKeeper may have an id with a dash in front, which a word behind an
- * option should not have; its later nodes are formatted, too. */
 static enum err read_cluster_id(struct plan *plan)
 {
     struct slice text = plan->options->cluster_id;
-    struct uuid id;
-    bool is_new =
-        plan->options->state == NULL && (plan->options->quorum == DAEMON_FORMAT_STANDALONE ||
-                                         plan->options->quorum == DAEMON_FORMAT_INITIAL);
-    if (!uuid_parse(text, &id) || uuid_is_zero(id) || (is_new && text.data[0] == '-')) {
-        return REFUSE(plan, ERR_CONFIG,
-                      "\"%.*s\" is no cluster id: it has 22 characters of URL-safe base64 and does "
-                      "not begin with '-'; `craft format --new-id` makes one",
-                      SLICE_ARG(text));
-    }
-    memcpy(plan->cluster_id, uuid_text(id).text, sizeof plan->cluster_id);
+    TRY(metadata_cluster_id_check(text, plan->why));
+    memcpy(plan->cluster_id, text.data, text.len);
     return ERR_NONE;
 }
 

@@ -28,7 +28,7 @@ enum daemon_format_quorum {
 struct daemon_format_options {
     const struct store_fs *fs;
     const struct settings *settings;
-    /* 22 characters of URL-safe base64; that of a new cluster does not begin with '-' */
+    /* Any text that metadata_cluster_id_check() takes; it is kept letter by letter. */
     struct slice cluster_id;
     enum daemon_format_quorum quorum;
     const char *initial_controllers; /* "id@host:port:directory-id,…" */

@@ -1,8 +1,11 @@
 /* See jvm_options.h. */
 #include "daemon/jvm_options.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
+#include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
 #include "security/sasl/secret.h"
 #include "store/store.h"
 
@@ -41,6 +44,14 @@ const char *jvm_jaas_path(const char *options, struct arena *arena)
     return path[0] == '\0' ? NULL : path;
 }
 
+const char *jvm_jaas_path_of(const struct settings *settings, struct arena *arena)
+{
+    const char *path = settings_str(settings, "craft.jaas.file");
+    return path != NULL && path[0] != '\0'
+               ? path
+               : jvm_jaas_path(settings_str(settings, JVM_OPTIONS_SETTING), arena);
+}
+
 struct properties {
     const char *options;
     struct arena *arena;
@@ -53,19 +64,156 @@ static const char *property(void *arg, const char *name)
     return value == NULL && strcmp(name, "user.home") == 0 ? getenv("HOME") : value;
 }
 
+static enum err parse_file(const struct jvm_jaas_from *from, struct slice text, struct arena *arena,
+                           struct jaas_file *out, struct buf *why)
+{
+    struct properties properties = {from->options, arena};
+    struct jaas_source source = {from->path, text, property, &properties};
+    return jaas_file_parse(&source, arena, out, why);
+}
+
 enum err jvm_jaas_read(const char *options, const char *path, struct arena *arena,
                        struct jaas_file *out, struct buf *why)
 {
     struct buf text = {0};
     enum err e = store_fs_read_text(store_fs_posix(), path, JAAS_FILE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
-        buf_printf(why, "the JAAS file %s cannot be read: %s", path, err_text(e));
+        buf_printf(why, "the JAAS file %s cannot be read: %s", path,
+                   e == ERR_CORRUPT ? "it is larger than 16 MiB" : strerror(errno));
         e = ERR_CONFIG;
     } else {
-        struct properties properties = {options, arena};
-        struct jaas_source source = {path, buf_slice(&text), property, &properties};
-        e = jaas_file_parse(&source, arena, out, why);
+        struct jvm_jaas_from from = {.options = options, .path = path};
+        e = parse_file(&from, buf_slice(&text), arena, out, why);
     }
     secret_buf_fini(&text);
     return e;
+}
+
+static enum err entry_of_file(const struct jvm_jaas_from *from, struct arena *arena,
+                              struct jaas_entry *out, struct buf *why)
+{
+    struct jaas_file file = {0};
+    if (from->path != NULL) {
+        TRY(from->file_text == NULL
+                ? jvm_jaas_read(from->options, from->path, arena, &file, why)
+                : parse_file(from, slice_str(from->file_text), arena, &file, why));
+    }
+    const char *name = NULL;
+    const struct jaas_section *section = NULL;
+    for (size_t i = 0;
+         i < ARRAY_LEN(from->sections) && from->sections[i] != NULL && section == NULL; i++) {
+        name = from->sections[i];
+        section = jaas_file_section(&file, name);
+    }
+    if (section != NULL) {
+        buf_printf(why, "%s:%d: ", from->path, section->line);
+        return jaas_section_entry(section, from->mechanism, arena, out, why);
+    }
+    buf_printf(why, "%s is not set, and ", from->setting);
+    if (from->path == NULL) {
+        buf_printf(why,
+                   "there is no JAAS file with a section %s (craft.jaas.file, or "
+                   "-Djava.security.auth.login.config in KAFKA_OPTS)",
+                   name);
+    } else {
+        buf_printf(why, "%s has no section %s", from->path, name);
+    }
+    buf_printf(why, ": one of them must have the credentials for %s",
+               sasl_mechanism_name(from->mechanism));
+    return ERR_CONFIG;
+}
+
+static bool allows_module(const char *options, struct slice class_name, struct arena *arena)
+{
+    const char *name = arena_str(arena, class_name);
+    const char *allowed = jvm_property(options, "org.apache.kafka.allowed.login.modules", arena);
+    const char *others = jvm_property(options, "org.apache.kafka.disallowed.login.modules", arena);
+    return allowed != NULL ? settings_list_has(slice_str(allowed), name)
+                           : !settings_list_has(slice_str(others), name);
+}
+
+enum err jvm_jaas_entry(const struct jvm_jaas_from *from, struct arena *arena,
+                        struct jaas_entry *out, struct buf *why)
+{
+    size_t why_len = why->len;
+    if (from->text == NULL) {
+        TRY(entry_of_file(from, arena, out, why));
+    } else {
+        buf_printf(why, "%s ", from->setting);
+        TRY(jaas_parse(slice_str(from->text), arena, out, why));
+    }
+    if (!allows_module(from->options, out->class_name, arena)) {
+        buf_printf(why, "names %.*s, which the lists of login modules in KAFKA_OPTS do not allow",
+                   SLICE_ARG(out->class_name));
+        return ERR_CONFIG;
+    }
+    why->len = why_len;
+    return ERR_NONE;
+}
+
+/* ---- other properties ---- */
+
+#define NO_REVOCATION "craft does not check whether certificates are revoked. Use short-lived ones"
+#define PROTOCOLS "other TLS versions would be spoken. Set ssl.enabled.protocols"
+#define SUITES "other cipher suites would be used. Set ssl.cipher.suites"
+#define OPENSSL \
+    "craft uses OpenSSL. Restrict it by ssl.enabled.protocols, ssl.cipher.suites or openssl.cnf"
+#define NO_MANAGER "there is no security manager. Confine the process, as the systemd unit does"
+#define KRB5 "craft takes realm and KDC from krb5.conf"
+
+static const struct {
+    const char *name;
+    const char *harmless; /* values that restrict nothing */
+    const char *reason;
+} refused[] = {
+    {"com.sun.net.ssl.checkRevocation", "false", NO_REVOCATION},
+    {"com.sun.security.enableCRLDP", "false", NO_REVOCATION},
+    {"https.cipherSuites", "", OPENSSL},
+    {"https.protocols", "", OPENSSL},
+    {"java.security.krb5.kdc", "", KRB5},
+    {"java.security.krb5.realm", "", KRB5},
+    {"java.security.manager", "allow,disallow", NO_MANAGER},
+    {"java.security.properties", "", OPENSSL},
+    {"javax.net.ssl.trustStore", "",
+     "the system's authorities would be trusted in its place. Set ssl.truststore.location"},
+    {"jdk.certpath.disabledAlgorithms", "", OPENSSL},
+    {"jdk.tls.client.SignatureSchemes", "", OPENSSL},
+    {"jdk.tls.client.cipherSuites", "", SUITES},
+    {"jdk.tls.client.protocols", "", PROTOCOLS},
+    {"jdk.tls.disabledAlgorithms", "", OPENSSL},
+    {"jdk.tls.namedGroups", "", OPENSSL},
+    {"jdk.tls.server.SignatureSchemes", "", OPENSSL},
+    {"jdk.tls.server.cipherSuites", "", SUITES},
+    {"jdk.tls.server.protocols", "", PROTOCOLS},
+    {"ocsp.enable", "false", NO_REVOCATION},
+    {"org.bouncycastle.fips.approved_only", "false", OPENSSL},
+};
+
+enum err jvm_options_check(const char *options, const char *ignored, struct buf *why)
+{
+    struct arena arena = {0};
+    enum err e = ERR_NONE;
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
+        struct slice name = slice_str(refused[i].name);
+        const char *value = jvm_property(options, refused[i].name, &arena);
+        if (value != NULL && strcmp(value, refused[i].harmless) != 0 &&
+            !settings_list_has(slice_str(refused[i].harmless), value) &&
+            !settings_is_ignored(ignored, name)) {
+            buf_printf(why, "%s" JVM_OPTIONS_VARIABLE ": ", e == ERR_NONE ? "" : "\n");
+            settings_put_unsupported(name, refused[i].reason, why);
+            e = ERR_CONFIG;
+        }
+    }
+    arena_fini(&arena);
+    return e;
+}
+
+void jvm_options_apply(const char *options)
+{
+    struct arena arena = {0};
+    const char *path = jvm_property(options, "java.security.krb5.conf", &arena);
+    if (path != NULL && path[0] != '\0') {
+        setenv("KRB5_CONFIG", path, 1);
+    }
+    arena_fini(&arena);
 }

@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "daemon/jvm_options.h"
+
 /* "scram-sha-256.<name>": the mechanism is in small letters there. */
 static char *of_mechanism(struct arena *arena, enum sasl_mechanism mechanism, const char *name)
 {
@@ -36,23 +38,20 @@ bool login_bool(const struct login_place *at, const char *name)
 enum err login_jaas(const struct login_place *at, struct arena *arena, struct jaas_entry *out,
                     struct buf *why)
 {
-    const char *listener = at->listener;
+    char *listener = arena_str(arena, slice_str(at->listener));
+    for (char *c = listener; *c != '\0'; c++) {
+        *c = (char)tolower((unsigned char)*c);
+    }
     const char *name = of_mechanism(arena, at->mechanism, "sasl.jaas.config");
-    const char *text = settings_listener_str(at->settings, listener, name);
-    if (text == NULL) {
-        buf_printf(why,
-                   "listener.name.%s.%s is not set: it says who may log in by %s, and as whom this "
-                   "node does",
-                   listener, name, sasl_mechanism_name(at->mechanism));
-        return ERR_CONFIG;
-    }
-    struct buf problem = {0};
-    enum err e = jaas_parse(slice_str(text), arena, out, &problem);
-    if (e != ERR_NONE) {
-        buf_printf(why, "listener.name.%s.%s %.*s", listener, name, SLICE_ARG(buf_slice(&problem)));
-    }
-    buf_fini(&problem);
-    return e;
+    struct jvm_jaas_from from = {
+        .options = settings_str(at->settings, JVM_OPTIONS_SETTING),
+        .setting = arena_printf(arena, "listener.name.%s.%s", listener, name),
+        .text = settings_listener_str(at->settings, listener, name),
+        .path = jvm_jaas_path_of(at->settings, arena),
+        .file_text = settings_str(at->settings, JVM_JAAS_TEXT_SETTING),
+        .sections = {arena_printf(arena, "%s.KafkaServer", listener), "KafkaServer"},
+        .mechanism = at->mechanism};
+    return jvm_jaas_entry(&from, arena, out, why);
 }
 
 char *const *login_list(struct arena *arena, const char *text)

@@ -18,7 +18,8 @@ const char *login_value(const struct login_place *at, const char *name);
 int64_t login_long(const struct login_place *at, const char *name);
 bool login_bool(const struct login_place *at, const char *name);
 
-/* Reads listener.name.<listener>.<mechanism>.sasl.jaas.config; as in Kafka it counts only so.
+/* Reads listener.name.<listener>.<mechanism>.sasl.jaas.config, which as in Kafka counts only with
+ * both prefixes; else the JAAS file's section <listener>.KafkaServer, else KafkaServer.
  * Errors: ERR_CONFIG with a sentence in `why`. */
 enum err login_jaas(const struct login_place *at, struct arena *arena, struct jaas_entry *out,
                     struct buf *why) MUST_USE;

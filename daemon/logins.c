@@ -1,6 +1,8 @@
 /* Settings to rules, and the users that they name; see logins.h. */
 #include "daemon/logins.h"
 
+#include <stdlib.h>
+
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/system.h"
@@ -182,7 +184,8 @@ static enum err read_listener(struct listener_login *l, struct buf *why)
     l->net = (struct net_login){
         .rules = &l->rules,
         .delay_ms = settings_int(settings, "connection.failed.authentication.delay.ms"),
-        .frame_bytes_max = settings_int(settings, "sasl.server.max.receive.size")};
+        .frame_bytes_max = (int)strtol(
+            settings_listener_str(settings, l->name, "sasl.server.max.receive.size"), NULL, 10)};
     return ERR_NONE;
 }
 

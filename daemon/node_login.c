@@ -7,6 +7,33 @@
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
 
+/* It elects itself and reads its users without asking anybody; only brokers authenticate to it. */
+static bool is_only_controller(const struct settings *settings, struct arena *arena)
+{
+    char **voters = settings_list(settings, "controller.quorum.voters", arena);
+    char **servers = settings_list(settings, "controller.quorum.bootstrap.servers", arena);
+    char **named = voters[0] != NULL ? voters : servers;
+    return named[0] == NULL || named[1] == NULL;
+}
+
+bool daemon_controllers_use_scram(const struct settings *settings)
+{
+    struct arena arena = {0};
+    struct buf why = {0};
+    const char *listener = settings_list(settings, "controller.listener.names", &arena)[0];
+    const char *name = settings_str(settings, "sasl.mechanism.controller.protocol");
+    enum metadata_security_protocol protocol;
+    enum sasl_mechanism mechanism;
+    bool is_scram = listener != NULL &&
+                    metadata_listener_protocol(settings, listener, &protocol, &why) == ERR_NONE &&
+                    metadata_protocol_has_sasl(protocol) &&
+                    sasl_mechanism_parse(slice_str(name), &mechanism) &&
+                    sasl_mechanism_is_scram(mechanism);
+    buf_fini(&why);
+    arena_fini(&arena);
+    return is_scram;
+}
+
 /* The mechanism by which nodes log in there. */
 static enum err read_mechanism(const struct settings *settings, const char *listener,
                                struct arena *arena, enum sasl_mechanism *out, struct buf *why)
@@ -27,10 +54,10 @@ static enum err read_mechanism(const struct settings *settings, const char *list
     bool of_brokers =
         metadata_names_contain(roles, "broker") && !metadata_names_contain(controllers, listener);
     if (sasl_mechanism_is_scram(*out) && metadata_names_contain(roles, "controller") &&
-        !of_brokers) {
+        !of_brokers && !is_only_controller(settings, arena)) {
         return REFUSE(why,
                       "%s = %s: controllers cannot log in at each other by SCRAM, as its users are "
-                      "in the log that they have yet to read; use PLAIN",
+                      "in the log that they have yet to read; use PLAIN, or a single controller",
                       setting, name);
     }
     return ERR_NONE;

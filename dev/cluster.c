@@ -7,6 +7,7 @@
 #include "broker/server.h"
 #include "controller/server.h"
 #include "daemon/daemon.h"
+#include "daemon/settings_load.h"
 #include "dev/state.h"
 #include "metadata/metadata.h"
 #include "metadata/settings.h"
@@ -133,9 +134,9 @@ static enum err set_all(struct node *n, int port, struct buf *why)
     for (size_t i = 0; i < ARRAY_LEN(rows) && e == ERR_NONE; i++) {
         e = set(n, rows[i].name, rows[i].value, why);
     }
-    for (int i = 0; e == ERR_NONE && c->options.overrides[i] != NULL; i++) {
-        e = settings_set_pair(n->settings, c->options.overrides[i], why);
-    }
+    struct daemon_settings_source source = {.overrides = c->options.overrides};
+    e = e == ERR_NONE ? daemon_settings_load(&source, n->settings, why) : e;
+    e = e == ERR_NONE ? daemon_settings_check(n->settings, why) : e;
     arena_fini(&arena);
     return e;
 }

@@ -149,7 +149,10 @@ const struct metadata_endpoint *metadata_endpoint_find(struct metadata_endpoints
                                                        struct slice listener)
 {
     for (size_t i = 0; i < endpoints.count; i++) {
-        if (slice_eq(endpoints.items[i].name, listener)) {
+        struct slice name = endpoints.items[i].name;
+        if (name.len == listener.len &&
+            (name.len == 0 ||
+             strncasecmp((const char *)name.data, (const char *)listener.data, name.len) == 0)) {
             return &endpoints.items[i];
         }
     }

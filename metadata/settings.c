@@ -6,27 +6,22 @@
 
 #include "base/map.h"
 #include "base/mem.h"
-#include "metadata/settings_file.h"
+#include "metadata/settings_lines.h"
 #include "metadata/settings_rows.h"
 
 /* What the operator gave for one name. */
 struct given {
-    char *name; /* only of settings for one listener */
+    char *name; /* only of settings with a prefix */
     char *text;
     char *file; /* NULL: not from a file */
     int line;   /* of the file */
+    bool is_dynamic;
 };
 
 struct settings {
     struct given *values; /* one per row of the server's table; text NULL: not given */
-    struct map listeners; /* by name in lower case: settings for one listener (struct given) */
+    struct map listeners; /* by key_of(): settings of one listener or provider (struct given) */
     struct buf notes;
-};
-
-/* Where a pair came from. */
-struct origin {
-    const char *text;
-    int line; /* 0: not from a file */
 };
 
 struct settings *settings_new(void)
@@ -69,68 +64,37 @@ struct slice settings_notes(const struct settings *s)
 
 /* ---- setting ---- */
 
-static void put_origin(struct buf *out, struct origin origin)
+static void note(struct settings *s, const struct settings_line *line, const char *what)
 {
-    buf_put_str(out, origin.text);
-    if (origin.line > 0) {
-        buf_printf(out, ":%d", origin.line);
-    }
-    buf_put_str(out, ": ");
+    settings_line_put_origin(line, &s->notes);
+    buf_printf(&s->notes, "%s %s\n", line->name, what);
 }
 
-static void note_unknown(struct settings *s, struct slice name, struct origin origin)
+static void note_unknown(struct settings *s, const struct settings_line *line)
 {
-    const char *nearest = settings_nearest(SETTINGS_SERVER, name);
-    put_origin(&s->notes, origin);
-    buf_printf(&s->notes, "%.*s is not a known setting and is ignored", SLICE_ARG(name));
+    const char *nearest = settings_nearest(SETTINGS_SERVER, slice_str(line->name));
+    settings_line_put_origin(line, &s->notes);
+    buf_printf(&s->notes, "%s is not a known setting and is ignored", line->name);
     if (nearest != NULL) {
         buf_printf(&s->notes, "; did you mean %s?", nearest);
     }
     buf_put_str(&s->notes, "\n");
 }
 
-static void note(struct settings *s, struct slice name, struct origin origin, const char *what)
+/* Case does not count in a listener's prefix, but it does in the alias of a provider. */
+static char *key_of(struct slice name)
 {
-    put_origin(&s->notes, origin);
-    buf_printf(&s->notes, "%.*s %s\n", SLICE_ARG(name), what);
-}
-
-/* The settings of one listener: what is behind `listener.name.<listener>.`, with or without a SASL
- * mechanism. NULL if that is no known setting. */
-static const struct setting *find_for_listener(struct slice name)
-{
-    static const char prefix[] = "listener.name.";
-    size_t at = sizeof prefix - 1;
-    if (name.len <= at || memcmp(name.data, prefix, at) != 0) {
-        return NULL;
-    }
-    for (int skipped = 0; skipped < 2; skipped++) {
-        const uint8_t *dot = memchr(name.data + at, '.', name.len - at);
-        if (dot == NULL) {
-            return NULL;
-        }
-        at = (size_t)(dot - name.data) + 1;
-        const struct setting *row =
-            settings_find(SETTINGS_SERVER, slice_of(name.data + at, name.len - at));
-        if (row != NULL) {
-            return row;
-        }
-    }
-    return NULL;
-}
-
-static char *lower_case(struct slice text)
-{
-    char *copy = slice_dup_str(text);
-    for (char *c = copy; *c != '\0'; c++) {
+    char *copy = slice_dup_str(name);
+    bool of_provider = strncmp(copy, SETTINGS_PROVIDERS, strlen(SETTINGS_PROVIDERS)) == 0;
+    for (char *c = copy; *c != '\0' && !of_provider; c++) {
         *c = (char)tolower((unsigned char)*c);
     }
     return copy;
 }
 
-static struct given *given_for_listener(struct settings *s, struct slice name)
+static struct given *given_with_prefix(struct settings *s, struct slice name)
 {
-    char *key = lower_case(name);
+    char *key = key_of(name);
     struct given *g = map_get(&s->listeners, slice_str(key));
     if (g != NULL) {
         mem_free(key);
@@ -142,69 +106,121 @@ static struct given *given_for_listener(struct settings *s, struct slice name)
     return g;
 }
 
-static enum err refuse(const struct setting *row, struct slice value, struct origin origin,
-                       struct buf *message)
+static struct given *given_of(struct settings *s, const struct setting *row, struct slice name)
 {
-    struct slice shown = row->type == SETTINGS_PASSWORD ? slice_str("[hidden]") : value;
-    put_origin(message, origin);
+    return slice_eq_str(name, row->name) ? &s->values[row - settings_server_rows]
+                                         : given_with_prefix(s, name);
+}
+
+static enum err refuse(const struct setting *row, const struct settings_line *line,
+                       struct slice value, struct buf *message)
+{
+    struct slice shown = row->type == SETTINGS_PASSWORD ? slice_str("[hidden]")
+                         : line->written != NULL        ? slice_str(line->written)
+                                                        : value;
+    settings_line_put_origin(line, message);
     buf_printf(message, "%s = %.*s is wrong: it must be ", row->name, SLICE_ARG(shown));
     settings_describe_allowed(row, message);
     return ERR_CONFIG;
 }
 
-static enum err set(struct settings *s, struct slice name, struct slice value, struct origin origin,
-                    struct buf *message)
+static void note_value(struct settings *s, const struct setting *row,
+                       const struct settings_line *line, struct slice value)
 {
-    const struct setting *row = settings_find(SETTINGS_SERVER, name);
-    bool for_listener = row == NULL;
-    if (for_listener) {
-        row = find_for_listener(name);
-    }
-    if (row == NULL) {
-        note_unknown(s, name, origin);
-        return ERR_NONE;
-    }
-    if (!settings_value_counts(row, value)) {
-        return refuse(row, value, origin, message);
-    }
     if (!settings_value_allowed(row, value)) {
-        note(s, name, origin, "counts, but Apache Kafka 4 and clients may not set such a value");
-    }
-    struct given *g =
-        for_listener ? given_for_listener(s, name) : &s->values[row - settings_server_rows];
-    if (g->text != NULL && g->file != NULL && origin.line > 0 &&
-        strcmp(g->file, origin.text) == 0) {
-        note(s, name, origin, "is set again; the last value counts");
+        note(s, line, "counts, but Apache Kafka 4 and clients may not set such a value");
     }
     if (!row->has_effect) {
-        note(s, name, origin,
+        note(s, line,
              row->doc[0] == '\0' ? "is a setting of Apache Kafka that has no effect here"
                                  : "is accepted but has no effect yet");
     }
+    if (line->written == NULL && !row->internal && settings_has_placeholder(value)) {
+        note(s, line, "has ${…:…} of no alias in config.providers; that text itself is the value");
+    }
+    if (strcmp(row->name, "group.coordinator.rebalance.protocols") == 0 &&
+        (settings_list_has(value, "share") || settings_list_has(value, "streams"))) {
+        note(s, line, "names share or streams, which craft does not offer");
+    }
+}
+
+/* `value` is the line's, but may have a NUL, which is refused. */
+static enum err set(struct settings *s, const struct settings_line *line, struct slice value,
+                    struct buf *message)
+{
+    struct slice name = slice_str(line->name);
+    const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
+    value = settings_trim(value);
+    if (row == NULL) {
+        note_unknown(s, line);
+        return ERR_NONE;
+    }
+    if (!settings_value_counts(row, value)) {
+        return refuse(row, line, value, message);
+    }
+    struct given *g = given_of(s, row, name);
+    if (g->text != NULL && g->file != NULL && line->line > 0 &&
+        strcmp(g->file, line->origin) == 0) {
+        note(s, line, "is set again; the last value counts");
+    }
+    note_value(s, row, line, value);
     mem_free(g->text);
     mem_free(g->file);
     g->text = slice_dup_str(value);
-    g->file = origin.line > 0 ? mem_strdup(origin.text) : NULL;
-    g->line = origin.line;
+    g->file = line->line > 0 ? mem_strdup(line->origin) : NULL;
+    g->line = line->line;
+    g->is_dynamic = line->is_dynamic;
     return ERR_NONE;
+}
+
+enum err settings_set_line(struct settings *s, const struct settings_line *line, struct buf *why)
+{
+    return set(s, line, slice_str(line->value), why);
 }
 
 enum err settings_set(struct settings *s, struct slice name, struct slice value, const char *origin,
                       struct buf *message)
 {
-    return set(s, settings_trim(name), settings_trim(value), (struct origin){.text = origin},
-               message);
+    char *text = slice_dup_str(settings_trim(name));
+    struct settings_line line = {.name = text == NULL ? "" : text, .origin = origin};
+    enum err e = set(s, &line, value, message);
+    mem_free(text);
+    return e;
+}
+
+static enum err set_lines(struct settings *s, const struct settings_lines *lines, struct buf *why)
+{
+    for (size_t i = 0; i < lines->count; i++) {
+        TRY(settings_set_line(s, &lines->items[i], why));
+    }
+    return ERR_NONE;
 }
 
 enum err settings_set_pair(struct settings *s, const char *pair, struct buf *message)
 {
-    const char *equals = strchr(pair, '=');
-    if (equals == NULL || equals == pair) {
-        buf_printf(message, "--override %s: it must have the form name=value", pair);
-        return ERR_CONFIG;
+    struct arena arena = {0};
+    struct settings_lines lines = {.arena = &arena};
+    enum err e = settings_lines_add_pair(&lines, pair, message);
+    e = e == ERR_NONE ? set_lines(s, &lines, message) : e;
+    arena_fini(&arena);
+    return e;
+}
+
+enum err settings_parse(struct settings *s, struct slice text, const char *file_name,
+                        struct buf *message)
+{
+    struct arena arena = {0};
+    struct settings_lines lines = {.arena = &arena};
+    struct buf syntax = {0};
+    enum err of_syntax = settings_lines_parse(&lines, text, file_name, &syntax);
+    enum err e = set_lines(s, &lines, message);
+    if (e == ERR_NONE) {
+        buf_put_slice(message, buf_slice(&syntax));
+        e = of_syntax;
     }
-    return settings_set(s, slice_of(pair, (size_t)(equals - pair)), slice_str(equals + 1),
-                        "--override", message);
+    buf_fini(&syntax);
+    arena_fini(&arena);
+    return e;
 }
 
 /* ---- dynamic values over them ---- */
@@ -216,6 +232,7 @@ static void copy_given(struct given *to, const struct given *from)
     to->text = from->text == NULL ? NULL : mem_strdup(from->text);
     to->file = from->file == NULL ? NULL : mem_strdup(from->file);
     to->line = from->line;
+    to->is_dynamic = from->is_dynamic;
 }
 
 static void overlay(struct settings *s, const struct metadata_config_resource *dynamic)
@@ -223,21 +240,19 @@ static void overlay(struct settings *s, const struct metadata_config_resource *d
     for (size_t i = 0; dynamic != NULL && i < dynamic->count; i++) {
         struct slice name = dynamic->entries[i].name;
         struct slice value = settings_trim(dynamic->entries[i].value);
-        const struct setting *row = settings_find(SETTINGS_SERVER, name);
-        bool for_listener = row == NULL;
-        row = for_listener ? find_for_listener(name) : row;
+        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
         bool of_all = dynamic->key.name.len == 0;
         if (row == NULL || row->mode == SETTINGS_READ_ONLY ||
             (of_all && row->mode == SETTINGS_PER_BROKER) || !settings_value_counts(row, value)) {
             continue;
         }
-        struct given *g =
-            for_listener ? given_for_listener(s, name) : &s->values[row - settings_server_rows];
+        struct given *g = given_of(s, row, name);
         mem_free(g->text);
         mem_free(g->file);
         g->text = slice_dup_str(value);
         g->file = NULL;
         g->line = 0;
+        g->is_dynamic = true;
     }
 }
 
@@ -251,44 +266,66 @@ struct settings *settings_in_effect(const struct settings *given,
     }
     size_t at = 0;
     for (const struct given *g; (g = map_next(&given->listeners, &at)) != NULL;) {
-        copy_given(given_for_listener(s, slice_str(g->name)), g);
+        copy_given(given_with_prefix(s, slice_str(g->name)), g);
     }
     snprintf(id, sizeof id, "%" PRId32, server_id);
     overlay(s, metadata_config_resource(image, METADATA_CONFIG_BROKER, slice_str("")));
     overlay(s, metadata_config_resource(image, METADATA_CONFIG_BROKER, slice_str(id)));
+    settings_spell_listeners(s, given);
     return s;
 }
 
-/* ---- reading a file ---- */
+/* ---- as lines ---- */
 
-struct parse {
-    struct settings *settings;
-    const char *file_name;
-    struct buf *message;
-};
-
-static enum err on_pair(void *arg, int line, struct slice key, struct slice value)
+static void add_line(struct settings_lines *lines, const char *name, const struct given *g)
 {
-    struct parse *p = arg;
-    struct origin origin = {.text = p->file_name, .line = line};
-    return set(p->settings, settings_trim(key), settings_trim(value), origin, p->message);
+    if (g->text != NULL) {
+        struct settings_line *line = settings_lines_add(lines, slice_str(name), slice_str(g->text));
+        line->origin = arena_str(lines->arena, slice_str(g->file));
+        line->line = g->line;
+        line->is_dynamic = g->is_dynamic;
+    }
 }
 
-static enum err on_bad(void *arg, int line)
+struct settings_lines settings_lines_of(const struct settings *s, struct arena *arena)
 {
-    struct parse *p = arg;
-    put_origin(p->message, (struct origin){.text = p->file_name, .line = line});
-    buf_put_str(p->message, "a NUL, or a \\u that is not followed by the four hexadecimal digits "
-                            "of a character");
-    return ERR_CONFIG;
+    struct settings_lines lines = {.arena = arena};
+    for (size_t i = 0; i < settings_server_rows_count; i++) {
+        add_line(&lines, settings_server_rows[i].name, &s->values[i]);
+    }
+    size_t at = 0;
+    for (const struct given *g; (g = map_next(&s->listeners, &at)) != NULL;) {
+        add_line(&lines, g->name, g);
+    }
+    return lines;
 }
 
-enum err settings_parse(struct settings *s, struct slice text, const char *file_name,
-                        struct buf *message)
+void settings_copy_value(struct settings *s, const struct settings *from, const char *name)
 {
-    struct parse p = {.settings = s, .file_name = file_name, .message = message};
-    struct settings_file_sink sink = {.arg = &p, .pair = on_pair, .bad = on_bad};
-    return settings_file_read(text, &sink);
+    const struct setting *row = settings_find(SETTINGS_SERVER, slice_str(name));
+    if (row != NULL) {
+        copy_given(&s->values[row - settings_server_rows],
+                   &from->values[row - settings_server_rows]);
+        return;
+    }
+    struct given *g = given_with_prefix(s, slice_str(name));
+    const struct given *other = map_get(&from->listeners, slice_str(g->name));
+    if (other != NULL) {
+        copy_given(g, other);
+    } else {
+        map_remove(&s->listeners, slice_str(g->name));
+        given_fini(g);
+        mem_free(g);
+    }
+}
+
+void settings_replace_text(struct settings *s, const char *name, const char *text)
+{
+    struct given *g = given_of(s, settings_find(SETTINGS_SERVER, slice_str(name)), slice_str(name));
+    if (g->text != NULL) {
+        mem_free(g->text);
+        g->text = mem_strdup(text);
+    }
 }
 
 /* ---- reading values ---- */
@@ -343,9 +380,8 @@ void settings_put_origin(const struct settings *s, const char *name, struct buf 
     for (const struct setting *row = server_row(name); row != NULL; row = fallback_of(row)) {
         const struct given *g = &s->values[row - settings_server_rows];
         if (g->text != NULL) {
-            if (g->file != NULL) {
-                put_origin(out, (struct origin){.text = g->file, .line = g->line});
-            }
+            settings_line_put_origin(&(struct settings_line){.origin = g->file, .line = g->line},
+                                     out);
             return;
         }
     }
@@ -426,7 +462,7 @@ static const struct given *find_given_for_listener(const struct settings *s, con
 {
     struct buf full = {0};
     buf_printf(&full, "listener.name.%s.%s", listener, name);
-    char *key = lower_case(buf_slice(&full));
+    char *key = key_of(buf_slice(&full));
     const struct given *g = map_get(&s->listeners, slice_str(key));
     mem_free(key);
     buf_fini(&full);

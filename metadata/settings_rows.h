@@ -18,7 +18,7 @@
  *     "@voters"                  items id@host:port
  *     "@servers"                 items host:port
  *     "@throttled"               "*", or items partition:broker
- *     "@counts"                  items address:number */
+ *     "@counts"                  items host:number */
 #ifndef METADATA_SETTINGS_ROWS_H
 #define METADATA_SETTINGS_ROWS_H
 
@@ -66,6 +66,16 @@ struct slice settings_trim(struct slice text);
 
 /* The next comma-separated item of *rest, trimmed; false at the end. Empty items are skipped. */
 bool settings_next_item(struct slice *rest, struct slice *item);
+
+/* Whether the comma-separated list has the item, in any case. */
+bool settings_list_has(struct slice list, const char *item);
+
+/* Like settings_find(). A server's setting may have `listener.name.<listener>.` in front, and a
+ * SASL mechanism behind that; `config.providers.<alias>.…` has the row of config.providers. */
+const struct setting *settings_find_prefixed(enum settings_scope scope, struct slice name);
+
+/* Changes the text of a server's setting if it is set, unchecked. */
+void settings_replace_text(struct settings *s, const char *name, const char *text);
 
 /* The text that the operator gave for the server's setting, or NULL. */
 const char *settings_given(const struct settings *s, const struct setting *row);

@@ -44,6 +44,33 @@ const struct setting *settings_find(enum settings_scope scope, struct slice name
     return NULL;
 }
 
+static bool has_prefix(struct slice name, const char *prefix)
+{
+    return name.len > strlen(prefix) && memcmp(name.data, prefix, strlen(prefix)) == 0;
+}
+
+const struct setting *settings_find_prefixed(enum settings_scope scope, struct slice name)
+{
+    static const char listener[] = "listener.name.";
+    const struct setting *row = settings_find(scope, name);
+    if (row != NULL || scope != SETTINGS_SERVER) {
+        return row;
+    }
+    if (has_prefix(name, "config.providers.")) {
+        return settings_find(scope, slice_str("config.providers"));
+    }
+    size_t at = sizeof listener - 1;
+    for (int parts = 0; parts < 2 && row == NULL && has_prefix(name, listener); parts++) {
+        const uint8_t *dot = memchr(name.data + at, '.', name.len - at);
+        if (dot == NULL) {
+            return NULL;
+        }
+        at = (size_t)(dot - name.data) + 1;
+        row = settings_find(scope, slice_of(name.data + at, name.len - at));
+    }
+    return row;
+}
+
 const struct setting *settings_next(enum settings_scope scope, size_t *at)
 {
     struct table table = table_of(scope);

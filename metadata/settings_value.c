@@ -49,6 +49,17 @@ bool settings_next_item(struct slice *rest, struct slice *item)
     return false;
 }
 
+bool settings_list_has(struct slice list, const char *item)
+{
+    size_t len = strlen(item);
+    for (struct slice each; settings_next_item(&list, &each);) {
+        if (each.len == len && strncasecmp((const char *)each.data, item, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- numbers ---- */
 
 bool settings_parse_long(struct slice text, int64_t *out)
@@ -341,7 +352,7 @@ static void describe_text(const struct setting *row, struct buf *out)
     } else if (strcmp(row->range, "@throttled") == 0) {
         buf_put_str(out, "* or a list of partition:broker");
     } else if (strcmp(row->range, "@counts") == 0) {
-        buf_put_str(out, "a list of address:number");
+        buf_put_str(out, "a list of host:number");
     } else {
         struct slice rest = slice_str(row->range + (row->range[0] == '~' ? 1 : 0));
         struct slice part;

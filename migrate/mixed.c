@@ -2,7 +2,8 @@
 #include "migrate/mixed.h"
 
 #include "metadata/levels.h"
-#include "metadata/settings.h"
+#include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
 #include "metadata/supported.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -114,8 +115,6 @@ static const struct {
      "craft has " STANDARD_AUTHORIZER " alone: the rules must be ACLs of the cluster first"},
     {"remote.log.storage.system.enable", "false", MIGRATE_STOP,
      "craft has no tiered storage: bring the records back into the log directories first"},
-    {"principal.builder.class", NULL, MIGRATE_LOSS,
-     "craft names clients as Apache Kafka does without it: look whether ACLs and quotas fit"},
 };
 
 /* True: nothing more is to be said. */
@@ -161,18 +160,37 @@ static bool is_idle(const struct buf *idle, struct slice name)
     return false;
 }
 
+/* craft registers a name that is spelled alike throughout as it is; Kafka's nodes want capitals. */
+static bool has_small_listener(struct slice name, struct slice value)
+{
+    struct slice item;
+    while (slice_eq_str(name, "listeners") && settings_next_item(&value, &item)) {
+        for (size_t i = 0; i < item.len && item.data[i] != ':'; i++) {
+            if (item.data[i] >= 'a' && item.data[i] <= 'z') {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* What craft says of it, as if it stood in its own file. */
 static void find_usual(struct slice name, struct slice value, struct buf *idle,
                        struct migrate_findings *findings)
 {
     const struct setting *row = settings_find(SETTINGS_SERVER, name);
+    const char *unsupported = settings_unsupported_reason(SETTINGS_SERVER, name, value);
     struct settings *settings = settings_new();
     struct buf why = {0};
     if (settings_set(settings, name, value, "craft refuses it", &why) != ERR_NONE) {
         migrate_find(findings, MIGRATE_CHANGE, name, "%.*s", SLICE_ARG(buf_slice(&why)));
-    } else if (row != NULL && row->type == SETTINGS_CLASS && !row->has_effect) {
-        migrate_find(findings, MIGRATE_LOSS, name,
-                     "%.*s is a class of Java, which craft does not run", SLICE_ARG(value));
+    } else if (unsupported != NULL) {
+        settings_put_unsupported(name, unsupported, &why);
+        migrate_find(findings, MIGRATE_LOSS, name, "%.*s", SLICE_ARG(buf_slice(&why)));
+    } else if (has_small_listener(name, value)) {
+        migrate_find(
+            findings, MIGRATE_CHANGE, name,
+            "write the listener names in capitals, which is how Apache Kafka's nodes look them up");
     } else if (row == NULL ? settings_notes(settings).len > 0 : !row->has_effect) {
         buf_printf(idle, "%s%.*s", idle->len == 0 ? "" : ", ", SLICE_ARG(name));
     }

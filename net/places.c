@@ -32,6 +32,8 @@ void places_fini(struct places *places)
 {
     free_counts(&places->overrides);
     free_counts(&places->per_ip);
+    mem_free(places->overrides_text);
+    places->overrides_text = NULL;
 }
 
 static struct ip_count *count_of(struct map *counts, const struct address_text *host)
@@ -47,7 +49,8 @@ static struct ip_count *count_of(struct map *counts, const struct address_text *
 
 /* ---- limits ---- */
 
-/* "127.0.0.1:5" or "[::1]:5". The text of an address as peers have it becomes the key. */
+/* "127.0.0.1:5", "[::1]:5" or "name:5". The text of each address, as peers have it, becomes a key.
+ */
 static bool read_override(char *item, struct map *overrides)
 {
     char *colon = strrchr(item, ':');
@@ -64,11 +67,13 @@ static bool read_override(char *item, struct map *overrides)
     }
     struct address_list found;
     if (end == colon + 1 || *end != '\0' || count < 0 || count > INT32_MAX || *item == '\0' ||
-        os_resolve(item, 0, true, &found) != NULL) {
+        os_resolve(item, 0, false, &found) != NULL) {
         return false;
     }
-    struct address_text host = address_host(&found.items[0]);
-    count_of(overrides, &host)->count = (int)count;
+    for (int i = 0; i < (int)found.count; i++) {
+        struct address_text host = address_host(&found.items[i]);
+        count_of(overrides, &host)->count = (int)count;
+    }
     return true;
 }
 
@@ -85,8 +90,8 @@ static enum err read_overrides(const char *text, struct map *overrides, struct n
             e = ERR_CONFIG;
             if (why != NULL) {
                 snprintf(why->text, sizeof why->text,
-                         "max.connections.per.ip.overrides: %.60s is not an address (names are not "
-                         "looked up) and a number, as 127.0.0.1:5",
+                         "max.connections.per.ip.overrides: %.60s is not an address or a known "
+                         "host name, and a number, as 127.0.0.1:5",
                          name);
             }
         }
@@ -98,14 +103,20 @@ static enum err read_overrides(const char *text, struct map *overrides, struct n
 enum err places_set_limits(struct places *places, const struct net_connection_limits *limits,
                            struct net_error *why)
 {
-    struct map overrides = {0};
-    enum err e = read_overrides(limits->per_ip_overrides, &overrides, why);
-    if (e != ERR_NONE) {
-        free_counts(&overrides);
-        return e;
+    const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
+    /* Looking a name up blocks, so it is done only when the text changes. */
+    if (places->overrides_text == NULL || strcmp(places->overrides_text, text) != 0) {
+        struct map overrides = {0};
+        enum err e = read_overrides(text, &overrides, why);
+        if (e != ERR_NONE) {
+            free_counts(&overrides);
+            return e;
+        }
+        free_counts(&places->overrides);
+        places->overrides = overrides;
+        mem_free(places->overrides_text);
+        places->overrides_text = mem_strdup(text);
     }
-    free_counts(&places->overrides);
-    places->overrides = overrides;
     places->limits = *limits;
     places->limits.per_ip_overrides = NULL;
     return ERR_NONE;

@@ -11,6 +11,7 @@
 
 struct places {
     struct net_connection_limits limits; /* without the text of the overrides */
+    char *overrides_text;                /* what `overrides` was made from */
     struct map overrides;                /* ip_count: what one address may have */
     struct map per_ip;                   /* ip_count: what it has */
     int open;

@@ -70,7 +70,7 @@ PUBLIC = {
     "net/os": ["os.h", "socket.h", "http.h"],
     "net": "net.h tokens.h url.h http_request.h http_status.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
-    "daemon": "daemon.h jvm_options.h",
+    "daemon": "daemon.h jvm_options.h node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
     "sim/net": "sim_net.h",

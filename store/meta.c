@@ -177,7 +177,11 @@ enum err store_meta_write(const struct store_fs *fs, const char *root,
     path_in(path, root, STORE_META_FILE);
     buf_printf(&b, "version=%" PRId32 "\n", meta->version);
     if (meta->cluster_id[0] != 0) {
-        buf_printf(&b, "cluster.id=%s\n", meta->cluster_id);
+        buf_put_str(&b, "cluster.id=");
+        for (const char *c = meta->cluster_id; *c != '\0'; c++) {
+            buf_printf(&b, *c == '\\' ? "\\%c" : "%c", *c);
+        }
+        buf_put_str(&b, "\n");
     }
     if (meta->node_id >= 0) {
         buf_printf(&b, "%s=%" PRId32 "\n", meta->version == 0 ? "broker.id" : "node.id",

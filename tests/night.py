@@ -56,6 +56,7 @@ SEARCHES = [
     Search("fuzz-wire", ["fuzz_wire"]),
     Search("fuzz-store", ["fuzz_store"]),
     Search("fuzz-metadata", ["fuzz_metadata"]),
+    Search("fuzz-security", ["fuzz_security"]),
     Search("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Search("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Search("planted-cluster", ["tests/sim/mutants.py"]),

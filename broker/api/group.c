@@ -2,6 +2,8 @@
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
 #include "broker/coordinator/groups.h"
+#include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
 
 enum { FETCH_VERSION_BATCHED = 8, FETCH_VERSION_IDS = 10 };
 
@@ -25,11 +27,21 @@ static struct slice group_id_of(const struct net_request *req)
     }
 }
 
-/* The protocol of KIP-848 is in use when the cluster has finalized group.version 1. */
+static bool offers_consumer_protocol(const struct settings *settings)
+{
+    static const char name[] = "group.coordinator.rebalance.protocols";
+    const char *protocols = settings_str(settings, name);
+    return protocols[0] == '\0' || settings_list_has(slice_str(protocols), "consumer") ||
+           settings_is_ignored(settings_str(settings, SETTINGS_IGNORED), slice_str(name));
+}
+
+/* The protocol of KIP-848 is in use when the cluster has finalized group.version 1, and the
+ * broker's settings do not switch it off. */
 static bool is_enabled(const struct broker *broker, int16_t api_key)
 {
     return api_key != WIRE_API_CONSUMER_GROUP_HEARTBEAT ||
-           metadata_feature_level(broker->image, slice_str(METADATA_GROUP_FEATURE)) >= 1;
+           (metadata_feature_level(broker->image, slice_str(METADATA_GROUP_FEATURE)) >= 1 &&
+            offers_consumer_protocol(broker->settings));
 }
 
 void broker_api_group(void *broker, struct net_request *req)

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <strings.h>
 
-#include "cli/grow.h"
+#include "base/grow.h"
+#include "cli/client_secure.h"
 #include "metadata/settings_file.h"
+#include "metadata/settings_lines.h"
 
 static void add(struct properties *p, struct slice name, struct slice value)
 {
@@ -189,9 +191,23 @@ static void check_type(const struct properties *p, const char *name, enum kind k
     }
 }
 
-/* What would protect something must not be left out silently. */
-void properties_check(const struct properties *p, const char *const *refused)
+static void resolve(struct properties *p)
 {
+    struct settings_lines lines = {.arena = &p->cli->arena};
+    for (size_t i = 0; i < p->count; i++) {
+        settings_lines_add(&lines, p->names[i], p->values[i]);
+    }
+    client_resolve(p->cli, &lines);
+    p->count = 0;
+    for (size_t i = 0; i < lines.count; i++) {
+        add(p, slice_str(lines.items[i].name), slice_str(lines.items[i].value));
+    }
+}
+
+/* What would protect something must not be left out silently. */
+void properties_check(struct properties *p, const char *const *refused)
+{
+    resolve(p);
     for (size_t i = 0; i < ARRAY_LEN(typed); i++) {
         if (!slice_is_null(properties_get(p, typed[i].name, NULL))) {
             check_type(p, typed[i].name, typed[i].kind, typed[i].min);

@@ -35,8 +35,9 @@ bool properties_is_true(const struct properties *p, const char *name, bool usual
 /* A number that is at least `min`; `usual` if there is none. */
 int64_t properties_number(const struct properties *p, const char *name, int64_t min, int64_t usual);
 
-/* The properties may not ask for one of `refused`, names with NULL at the end; numbers and booleans
+/* For the properties of a client, when all are added. Replaces placeholders of config providers.
+ * The properties may not ask for one of `refused`, names with NULL at the end; numbers and booleans
  * must be such. Protocols are looked at by client_open(). */
-void properties_check(const struct properties *p, const char *const *refused);
+void properties_check(struct properties *p, const char *const *refused);
 
 #endif

@@ -6,6 +6,8 @@
 #include "base/map.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
+#include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
 
 enum alter_op { OP_SET = 0, OP_DELETE = 1, OP_APPEND = 2, OP_SUBTRACT = 3 };
 
@@ -85,28 +87,6 @@ static enum err check_resource(const struct decide_input *in, struct resource *r
 
 /* ---- values ---- */
 
-/* The row of a setting; `listener.name.<listener>.<setting>` has the row of the setting, also with
- * a SASL mechanism before that. */
-static const struct setting *row_of(enum settings_scope scope, struct slice name)
-{
-    static const char prefix[] = "listener.name.";
-    size_t skip = sizeof prefix - 1;
-    const struct setting *row = settings_find(scope, name);
-    if (row != NULL || scope != SETTINGS_SERVER || name.len <= skip ||
-        memcmp(name.data, prefix, skip) != 0) {
-        return row;
-    }
-    for (int parts = 0; parts < 2 && row == NULL; parts++) {
-        const uint8_t *dot = memchr(name.data + skip, '.', name.len - skip);
-        if (dot == NULL) {
-            return NULL;
-        }
-        skip = (size_t)(dot - name.data) + 1;
-        row = settings_find(scope, slice_of(name.data + skip, name.len - skip));
-    }
-    return row;
-}
-
 /* Addresses are checked here, as the broker that they are for hears of them when it is too late to
  * refuse. */
 static enum err check_addresses(struct arena *arena, struct slice name, struct slice value,
@@ -136,9 +116,33 @@ static enum err check_addresses(struct arena *arena, struct slice name, struct s
     return e == ERR_NONE ? ERR_NONE : ERR_INVALID_CONFIG;
 }
 
-enum err decide_config_check(struct arena *arena, enum settings_scope scope, struct slice name,
-                             struct slice value, struct slice *why)
+/* What is of the right type, and still would not do what it says. */
+static enum err check_supported(const struct decide_input *in, enum settings_scope scope,
+                                struct slice name, struct slice value, struct buf *message)
 {
+    const char *reason = settings_unsupported_reason(scope, name, value);
+    if (reason != NULL &&
+        !settings_is_ignored(settings_str(in->settings, SETTINGS_IGNORED), name)) {
+        settings_put_unsupported(name, reason, message);
+        buf_put_str(message, " of the controllers");
+        return ERR_INVALID_CONFIG;
+    }
+    if (scope == SETTINGS_SERVER && settings_has_placeholder(value) &&
+        !settings_takes_dynamic_placeholder(settings_find_prefixed(scope, name))) {
+        buf_printf(
+            message,
+            "%.*s: only dynamic values of ssl.… and sasl.… may have placeholders, as clients "
+            "could read any other back; set it in the broker's file",
+            SLICE_ARG(name));
+        return ERR_INVALID_CONFIG;
+    }
+    return ERR_NONE;
+}
+
+enum err decide_config_check(const struct decide_input *in, enum settings_scope scope,
+                             struct slice name, struct slice value, struct slice *why)
+{
+    struct arena *arena = in->arena;
     if (value.len > DECIDE_CONFIG_BYTES_MAX) {
         *why = decide_text(arena,
                            "The configuration value cannot be added because it exceeds the maximum "
@@ -146,10 +150,11 @@ enum err decide_config_check(struct arena *arena, enum settings_scope scope, str
                            DECIDE_CONFIG_BYTES_MAX);
         return ERR_INVALID_CONFIG;
     }
-    const struct setting *row = row_of(scope, name);
+    const struct setting *row = settings_find_prefixed(scope, name);
     struct buf message = {0};
     enum err e =
         settings_validate(scope, row == NULL ? name : slice_str(row->name), value, &message);
+    e = e == ERR_NONE ? check_supported(in, scope, name, value, &message) : e;
     if (e != ERR_NONE) {
         *why = arena_dup(arena, buf_slice(&message));
     }
@@ -177,7 +182,7 @@ static enum err check_level(const struct decide_input *in, const struct resource
 static enum err check_mode(const struct decide_input *in, const struct resource *resource,
                            struct slice name, struct slice *why)
 {
-    const struct setting *row = row_of(resource->scope, name);
+    const struct setting *row = settings_find_prefixed(resource->scope, name);
     if (row == NULL || resource->scope != SETTINGS_SERVER) {
         return ERR_NONE;
     }
@@ -302,7 +307,7 @@ static enum err new_value(const struct decide_input *in, const struct resource *
         *why = decide_text(in->arena, "Unknown operation %d for %.*s.", a->op, SLICE_ARG(a->name));
         return ERR_INVALID_REQUEST;
     }
-    const struct setting *row = row_of(resource->scope, a->name);
+    const struct setting *row = settings_find_prefixed(resource->scope, a->name);
     if (row == NULL || row->type != SETTINGS_LIST) {
         *why = decide_text(in->arena, "Can't %s to key %.*s because its type is not LIST.",
                            a->op == OP_APPEND ? "APPEND" : "SUBTRACT", SLICE_ARG(a->name));
@@ -349,7 +354,7 @@ static enum err check_group_time(const struct decide_input *in, struct slice nam
  * (KAFKA-14136). */
 static bool is_read_again(const struct resource *resource, struct slice name)
 {
-    const struct setting *row = row_of(resource->scope, name);
+    const struct setting *row = settings_find_prefixed(resource->scope, name);
     return resource->type == METADATA_CONFIG_BROKER && resource->name.len > 0 && row != NULL &&
            strncmp(row->name, "ssl.", 4) == 0;
 }
@@ -367,9 +372,9 @@ static enum err alter_key(const struct decide_input *in, const struct resource *
     if (slice_eq(value, now) && (slice_is_null(value) || !is_read_again(resource, a->name))) {
         return ERR_NONE; /* also one that could not be set any more */
     }
-    if (!slice_is_null(value)) {
+    if (!slice_is_null(value) && !slice_eq(value, now)) {
         TRY(check_level(in, resource, a->name, why));
-        TRY(decide_config_check(in->arena, resource->scope, a->name, value, why));
+        TRY(decide_config_check(in, resource->scope, a->name, value, why));
         TRY(resource->scope == SETTINGS_GROUP ? check_group_time(in, a->name, value, why)
                                               : ERR_NONE);
     }

@@ -9,7 +9,7 @@
 enum { DECIDE_CONFIG_BYTES_MAX = 32767 };
 
 /* Is that value allowed? Errors: ERR_INVALID_CONFIG with a sentence in *why. */
-enum err MUST_USE decide_config_check(struct arena *arena, enum settings_scope scope,
+enum err MUST_USE decide_config_check(const struct decide_input *in, enum settings_scope scope,
                                       struct slice name, struct slice value, struct slice *why);
 
 /* SET, DELETE, and for lists APPEND and SUBTRACT. Answers each resource by itself; the records of

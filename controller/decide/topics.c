@@ -57,7 +57,7 @@ static enum err check_configs(const struct decide_input *in,
                 return ERR_INVALID_REQUEST;
             }
         }
-        TRY(decide_config_check(in->arena, SETTINGS_TOPIC, name, topic->configs[i].value, why));
+        TRY(decide_config_check(in, SETTINGS_TOPIC, name, topic->configs[i].value, why));
     }
     return decide_check_lags(in, given_config(topic, "min.compaction.lag.ms"),
                              given_config(topic, "max.compaction.lag.ms"), why);

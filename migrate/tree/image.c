@@ -1,6 +1,7 @@
 /* One part after the other; see image.h. */
 #include "migrate/tree/image.h"
 
+#include "metadata/cluster_id.h"
 #include "migrate/tree/reading.h"
 
 struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *arena,
@@ -8,7 +9,6 @@ struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *a
 {
     const struct migrate_znode *znode = migrate_tree_at(tree, "/cluster/id");
     struct doc doc;
-    struct uuid id;
     struct slice text = SLICE_NULL;
     if (znode == NULL) {
         migrate_find(findings, MIGRATE_STOP, slice_str("/cluster/id"),
@@ -18,10 +18,11 @@ struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *a
     }
     if (doc_open(&doc, znode, 1, findings)) {
         text = doc_text(&doc, doc.root, "id");
-        if (!doc.bad && (!uuid_parse(text, &id) || uuid_is_zero(id))) {
-            doc_refuse(&doc, "\"%.*s\" is no id of 22 characters of URL-safe Base64",
-                       SLICE_ARG(text));
+        struct buf why = {0};
+        if (!doc.bad && metadata_cluster_id_check(text, &why) != ERR_NONE) {
+            doc_refuse(&doc, "%.*s", SLICE_ARG(buf_slice(&why)));
         }
+        buf_fini(&why);
     }
     text = doc.bad ? SLICE_NULL : arena_dup(arena, text);
     doc_close(&doc);

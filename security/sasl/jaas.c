@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/grow.h"
 #include "security/sasl/secret.h"
 
 #define MODULES "org.apache.kafka.common.security."
@@ -165,16 +166,6 @@ static bool is_flag(struct slice word)
     return false;
 }
 
-/* An array of `count` items with space for one more. */
-static void *grow(struct arena *arena, void *items, size_t count, size_t size)
-{
-    if ((count & (count + 1)) != 0) { /* it is full at 0, 1, 3, 7 … */
-        return items;
-    }
-    void *larger = arena_array(arena, 2 * count + 1, size);
-    return count == 0 ? larger : memcpy(larger, items, count * size);
-}
-
 static const char *property_of(const struct jaas_source *file, const char *name)
 {
     if (strcmp(name, "/") == 0) {
@@ -251,7 +242,7 @@ static const char *parse_entry(struct tokens *t, struct arena *arena, struct jaa
         if (problem != NULL) {
             return problem;
         }
-        out->options = grow(arena, out->options, out->count, sizeof option);
+        out->options = GROW(arena, out->options, out->count);
         out->options[out->count++] = option;
     }
     if (kind == TOKEN_END || (kind == TOKEN_CLOSE && t->file != NULL)) {
@@ -332,7 +323,7 @@ static const char *parse_section(struct tokens *t, struct arena *arena, struct j
     }
     enum token_kind kind;
     while ((kind = next(t)) == TOKEN_WORD) {
-        out->entries = grow(arena, out->entries, out->count, sizeof *out->entries);
+        out->entries = GROW(arena, out->entries, out->count);
         const char *problem = parse_entry(t, arena, &out->entries[out->count++]);
         if (problem != NULL) {
             return problem;
@@ -360,7 +351,7 @@ static const char *parse_sections(struct tokens *t, struct arena *arena, struct 
         }
         line += count_lines(counted, t->begin);
         counted = t->begin;
-        out->sections = grow(arena, out->sections, out->count, sizeof *out->sections);
+        out->sections = GROW(arena, out->sections, out->count);
         struct jaas_section *section = &out->sections[out->count++];
         *section = (struct jaas_section){arena_dup(arena, buf_slice(&t->word)), line, NULL, 0};
         const char *problem = parse_section(t, arena, section);
@@ -396,4 +387,63 @@ const struct jaas_section *jaas_file_section(const struct jaas_file *file, const
 {
     const struct jaas_section *section = find_section(file, slice_str(name));
     return section == NULL || section->count == 0 ? NULL : section;
+}
+
+enum jaas_module jaas_module_of(enum sasl_mechanism mechanism)
+{
+    return mechanism == SASL_PLAIN         ? JAAS_PLAIN
+           : mechanism == SASL_OAUTHBEARER ? JAAS_OAUTHBEARER
+           : mechanism == SASL_GSSAPI      ? JAAS_KERBEROS
+                                           : JAAS_SCRAM;
+}
+
+static bool has_password(enum jaas_module module)
+{
+    return module == JAAS_PLAIN || module == JAAS_SCRAM;
+}
+
+/* Appends the options of the module's entries, those of the first entry last, so that they count.
+ */
+static void merge(const struct jaas_section *section, enum jaas_module module, struct arena *arena,
+                  struct jaas_entry *out)
+{
+    for (size_t i = section->count; i-- > 0;) {
+        const struct jaas_entry *entry = &section->entries[i];
+        for (size_t k = 0; k < entry->count && entry->module == module; k++) {
+            struct jaas_option option = entry->options[k];
+            if (module == out->module || slice_eq_str(option.name, "username") ||
+                slice_eq_str(option.name, "password")) {
+                out->options = GROW(arena, out->options, out->count);
+                out->options[out->count++] = option;
+            }
+        }
+    }
+}
+
+enum err jaas_section_entry(const struct jaas_section *section, enum sasl_mechanism mechanism,
+                            struct arena *arena, struct jaas_entry *out, struct buf *why)
+{
+    *out = (struct jaas_entry){.module = jaas_module_of(mechanism)};
+    for (size_t i = 0; i < section->count; i++) {
+        const struct jaas_entry *entry = &section->entries[i];
+        if (entry->module == JAAS_OTHER) {
+            buf_printf(
+                why,
+                "%.*s names the login module %.*s, and craft runs no Java classes; it has the "
+                "modules of PLAIN, SCRAM, OAUTHBEARER and Kerberos",
+                SLICE_ARG(section->name), SLICE_ARG(entry->class_name));
+            return ERR_CONFIG;
+        }
+        out->class_name = entry->module == out->module ? entry->class_name : out->class_name;
+    }
+    if (slice_is_null(out->class_name)) {
+        buf_printf(why, "%.*s has no login module for %s", SLICE_ARG(section->name),
+                   sasl_mechanism_name(mechanism));
+        return ERR_CONFIG;
+    }
+    if (has_password(out->module)) {
+        merge(section, out->module == JAAS_PLAIN ? JAAS_SCRAM : JAAS_PLAIN, arena, out);
+    }
+    merge(section, out->module, arena, out);
+    return ERR_NONE;
 }

@@ -20,6 +20,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "security/sasl/sasl.h"
 
 enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS, JAAS_OTHER };
 
@@ -39,6 +40,8 @@ struct jaas_entry {
  * what is wrong and where, without any value. */
 enum err jaas_parse(struct slice text, struct arena *arena, struct jaas_entry *out,
                     struct buf *why) MUST_USE;
+
+enum jaas_module jaas_module_of(enum sasl_mechanism mechanism);
 
 /* The null slice: there is no such option. */
 struct slice jaas_option(const struct jaas_entry *entry, const char *name);
@@ -81,5 +84,11 @@ enum err jaas_file_parse(const struct jaas_source *source, struct arena *arena,
 
 /* The section of exactly that name. NULL if there is none or, as in Java, if it is empty. */
 const struct jaas_section *jaas_file_section(const struct jaas_file *file, const char *name);
+
+/* What a section says for a mechanism, as one entry. Of several entries of its module the first
+ * that has an option counts. PLAIN and SCRAM take `username` and `password` from each other if they
+ * have none, as in Kafka. Errors: ERR_CONFIG if the module is missing or a foreign one is there. */
+enum err jaas_section_entry(const struct jaas_section *section, enum sasl_mechanism mechanism,
+                            struct arena *arena, struct jaas_entry *out, struct buf *why) MUST_USE;
 
 #endif

@@ -158,18 +158,10 @@ static enum err read_kerberos(const struct sasl_login_from *from, struct sasl_lo
                              "nobody is asked for a password");
 }
 
-static enum jaas_module module_of(enum sasl_mechanism mechanism)
-{
-    return mechanism == SASL_PLAIN         ? JAAS_PLAIN
-           : mechanism == SASL_OAUTHBEARER ? JAAS_OAUTHBEARER
-           : mechanism == SASL_GSSAPI      ? JAAS_KERBEROS
-                                           : JAAS_SCRAM;
-}
-
 enum err sasl_login_read(const struct sasl_login_from *from, struct sasl_login **out,
                          struct buf *why)
 {
-    enum jaas_module module = module_of(from->mechanism);
+    enum jaas_module module = jaas_module_of(from->mechanism);
     *out = NULL;
     if (from->entry->module != module) {
         return REFUSE(why, "sasl.jaas.config names the login module of another mechanism than %s",

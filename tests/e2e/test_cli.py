@@ -201,14 +201,12 @@ def later_nodes_have_the_id_that_there_is(cluster):
         path, log_dir = settings("old-id", kind, node)
         format_node(path, old, *words)
         assert f"cluster.id={old}" in files_in(log_dir)["meta.properties"].decode()
-    assert "cluster id" in format_node(path, old, "--standalone", status=USAGE)[1]
 
 
 @case
 def format_refuses_and_writes_nothing(cluster):
     path, log_dir = static_settings("refused", 3001)
-    for bad in ("", "short", "-" + CLUSTER_ID[1:], CLUSTER_ID + "A", "A" * 21 + "!",
-                "A" * 22, " " + CLUSTER_ID[1:]):
+    for bad in ("", "--standalone", CLUSTER_ID + "\r", "A" * 129, " " + CLUSTER_ID[1:]):
         assert "cluster id" in format_node(path, bad, status=USAGE)[1]
     assert "cannot read" in format_node(path + ".nowhere", status=FAILED)[1]
     for override, said in [("node.id=x", "node.id"), ("node.id=-1", "node.id"),

@@ -1,6 +1,7 @@
 /* See fuzz_logins.h. */
 #include "tests/lib/fuzz_logins.h"
 
+#include "metadata/settings_unsupported.h"
 #include "security/sasl/bearer.h"
 #include "security/sasl/bearer_client.h"
 #include "security/sasl/gate.h"
@@ -8,7 +9,7 @@
 #include "security/sasl/scram_user.h"
 #include "tests/lib/logins.h"
 
-enum kind { TALK, JAAS, TOKEN, KEYS, USER, KINDS };
+enum kind { TALK, JAAS, TOKEN, KEYS, USER, JAAS_FILE, SETTINGS, KINDS };
 
 static struct slice rest_of(struct slice bytes, size_t from)
 {
@@ -81,6 +82,63 @@ static void read_jaas(struct slice text)
         ASSERT((e == ERR_NONE) == (login != NULL));
         sasl_login_free(login);
     }
+    arena_fini(&arena);
+    buf_fini(&why);
+}
+
+static const char *property(void *arg, const char *name)
+{
+    (void)arg;
+    return name[0] == 'x' ? NULL : "${value}";
+}
+
+static void read_jaas_file(struct slice text)
+{
+    struct arena arena = {0};
+    struct jaas_file file;
+    struct buf why = {0};
+    enum err e =
+        jaas_file_parse(&(struct jaas_source){"f", text, property, NULL}, &arena, &file, &why);
+    ASSERT((e == ERR_NONE) == (why.len == 0));
+    for (size_t i = 0; e == ERR_NONE && i < file.count; i++) {
+        struct jaas_entry entry;
+        buf_reset(&why);
+        enum err found = jaas_section_entry(&file.sections[i], SASL_PLAIN, &arena, &entry, &why);
+        ASSERT((found == ERR_NONE) == (why.len == 0));
+    }
+    arena_fini(&arena);
+    buf_fini(&why);
+}
+
+static void find_placeholders(struct slice value)
+{
+    struct settings_placeholder at;
+    for (struct slice rest = value; settings_next_placeholder(&rest, &at);) {
+        size_t colons = at.whole.len - strlen("${}") - at.alias.len - at.path.len - at.key.len;
+        ASSERT(colons == 1 || colons == 2);
+        ASSERT(at.whole.data + at.whole.len == rest.data);
+    }
+}
+
+/* A node's file as far as that is pure: no placeholder is resolved, so no file is read. */
+static void read_settings(struct slice text)
+{
+    struct arena arena = {0};
+    struct settings_lines lines = {.arena = &arena};
+    struct settings *settings = settings_new();
+    struct buf why = {0};
+    (void)!settings_lines_parse(&lines, text, "f", &why);
+    for (size_t i = 0; i < lines.count; i++) {
+        find_placeholders(slice_str(lines.items[i].value));
+        (void)!settings_set_line(settings, &lines.items[i], &why);
+    }
+    /* A text is rarely a known name, so it is tried as a value, too. */
+    (void)!settings_set(settings, slice_str("listeners"), text, "f", &why);
+    (void)!settings_set(settings, slice_str("config.providers.a.class"), text, "f", &why);
+    settings_spell_listeners(settings, NULL);
+    lines = settings_lines_of(settings, &arena);
+    (void)!settings_check_supported(&lines, &why);
+    settings_free(settings);
     arena_fini(&arena);
     buf_fini(&why);
 }
@@ -159,6 +217,12 @@ void fuzz_logins(struct slice bytes)
         break;
     case USER:
         read_user(rest);
+        break;
+    case JAAS_FILE:
+        read_jaas_file(rest);
+        break;
+    case SETTINGS:
+        read_settings(rest);
         break;
     case KINDS:
         break;

@@ -4,8 +4,8 @@
 
 #include "base/slice.h"
 
-/* The first byte says what the rest is: messages of a client, text of JAAS, a token, keys, or a
- * user. */
+/* The first byte says what the rest is: messages of a client, text of JAAS, a token, keys, a
+ * user, a JAAS file, or settings with placeholders. */
 void fuzz_logins(struct slice bytes);
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "metadata/settings.h"
+#include "metadata/settings_unsupported.h"
 
 static const char *type_name(const struct setting *row)
 {
@@ -92,11 +92,37 @@ static void put_later(struct buf *out)
     }
 }
 
+static void put_unsupported(struct buf *out)
+{
+    buf_put_str(out, "| setting | accepted besides empty and the default | why it is refused "
+                     "|\n|---|---|---|\n");
+    size_t at = 0;
+    for (const struct settings_unsupported *row; (row = settings_unsupported_next(&at)) != NULL;) {
+        buf_printf(out, "| `%s` | ", row->name);
+        for (const char *c = row->accepted; c != NULL && *c != '\0'; c++) {
+            buf_printf(out, *c == ',' ? "%c " : "%c", *c);
+        }
+        buf_printf(out, " | %s. |\n", row->reason);
+    }
+}
+
+static bool is_unsupported(const struct setting *row)
+{
+    size_t at = 0;
+    for (const struct settings_unsupported *each;
+         (each = settings_unsupported_next(&at)) != NULL;) {
+        if (strcmp(each->name, row->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void put_ignored(struct buf *out)
 {
     size_t at = 0;
     for (const struct setting *row; (row = settings_next(SETTINGS_SERVER, &at)) != NULL;) {
-        if (!row->has_effect && !row->internal && !comes_later(row)) {
+        if (!row->has_effect && !row->internal && !comes_later(row) && !is_unsupported(row)) {
             buf_printf(out, "`%s`\n", row->name);
         }
     }
@@ -112,10 +138,11 @@ static void put_page(struct buf *out)
         "`--override name=value`; the command line wins. A wrong value stops the start\nwith "
         "file, line, name, value and what is allowed. An unknown name is reported and ignored, "
         "and so is one that Kafka\nknows but that has no effect here, or none yet (listed at the "
-        "end).\n\n"
+        "end). One that restricts or promises something is [refused](#unsupported) instead.\n"
+        "Values may have [placeholders](security.md#secrets-outside-the-settings).\n\n"
         "*allowed*: `1..` at least 1, `0..1` between, `a|b` one of, `~` in any case, `@voters` "
         "items `id@host:port`,\n`@servers` items `host:port`, `@throttled` `*` or items "
-        "`partition:broker`, `@counts` items `address:number`.\n\n"
+        "`partition:broker`, `@counts` items `host:number`.\n\n"
         "*change*: *at start* in the file only; *per broker*, *cluster-wide* and *always* also "
         "by an admin client. A value set for\none broker wins over the cluster-wide one, and "
         "that over the file. A topic's own value wins over all of them; a topic\nwithout one "
@@ -134,6 +161,16 @@ static void put_page(struct buf *out)
     put_table(out, SETTINGS_TOPIC);
     buf_put_str(out, "\n## Groups\n\n");
     put_table(out, SETTINGS_GROUP);
+    buf_put_str(out, "\n## Unsupported\n\n"
+                     "Ignoring these would leave a cluster more open, or less capable, than its "
+                     "operator believes. With a value that is not\n"
+                     "accepted, also behind a listener's prefix, a node does not start, and an "
+                     "admin client gets INVALID_CONFIG. To go on\n"
+                     "without the effect, remove the setting or name it in "
+                     "`craft.ignored.settings`; for admin clients the controllers' value\n"
+                     "counts. Values that are already stored in the cluster's metadata stay there, "
+                     "without effect.\n\n");
+    put_unsupported(out);
     buf_put_str(out, "\n## Without effect yet\n\n"
                      "Their parts of the product are not there yet. They are checked, stored and "
                      "described, and do nothing.\n\n");

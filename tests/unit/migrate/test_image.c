@@ -162,7 +162,7 @@ static const struct {
     enum migrate_severity severity;
     const char *says;
 } wrong[] = {
-    {"/cluster/id", "{\"version\":\"1\",\"id\":\"short\"}", MIGRATE_STOP, "22 characters"},
+    {"/cluster/id", "{\"version\":\"1\",\"id\":\"a\\n\"}", MIGRATE_STOP, "control character"},
     {"/brokers/topics/x", NULL, MIGRATE_STOP, "the znode is empty"},
     {"/brokers/topics/x", "[1]", MIGRATE_STOP, "no JSON object"},
     {"/brokers/topics/x", "{\"partitions\":{}}", MIGRATE_STOP, "\"version\" is missing"},

@@ -211,7 +211,7 @@ START_TEST(overrides_of_the_limit_of_one_address)
     ck_assert(fix_is_closed(&f, c));
     os_close(c);
     struct net_connection_limits limits = {.connections_per_ip_max = -1,
-                                           .per_ip_overrides = "127.0.0.1:3"};
+                                           .per_ip_overrides = "localhost:3"};
     ck_assert_int_eq(net_listener_set_limits(f.listener, &limits, NULL), ERR_NONE);
     c = fix_connect(&f);
     FIX_UNTIL(&f, net_server_stats(f.server).connections == 3);
@@ -230,8 +230,8 @@ END_TEST
 
 START_TEST(overrides_that_cannot_be_read)
 {
-    static const char *const wrong[] = {"localhost:1", "127.0.0.1",    "127.0.0.1:",  "127.0.0.1:x",
-                                        ":1",          "127.0.0.1:-1", "1.2.3.4:1,x", "[]:1"};
+    static const char *const wrong[] = {"localhost", "127.0.0.1",    "127.0.0.1:",  "127.0.0.1:x",
+                                        ":1",        "127.0.0.1:-1", "1.2.3.4:1,x", "[]:1"};
     struct fix f;
     fix_init(&f, NULL, NULL);
     for (size_t i = 0; i < ARRAY_LEN(wrong); i++) {
