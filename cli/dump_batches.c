@@ -3,7 +3,9 @@
 
 #include "cli/dump.h"
 #include "cli/segment.h"
-#include "wire/batch.h"
+#include "wire/legacy.h"
+
+enum { WRAPPER_BYTES_MAX = 1 << 30 }; /* decompressed */
 
 /* ---- batches ---- */
 
@@ -30,12 +32,26 @@ static json_t *batch_json(const struct store_batch *head, bool is_damaged)
         "damaged", is_damaged);
 }
 
-/* Batches of the formats before version 2 are shown, not opened. */
-static void dump_legacy(struct dump *dump, const struct store_batch *head)
+/* Only its records say where a message of format 0 or 1 begins, and how many there are. */
+static void dump_legacy(struct dump *dump, const struct segment *segment)
 {
-    json_t *json = batch_json(head, false);
-    json_object_set_new(json, "damaged", json_null()); /* not checked */
-    dump_item(dump, "batch", json);
+    struct store_batch head = segment->head;
+    struct arena arena = {0};
+    struct wire_batch batch;
+    enum err e =
+        wire_any_batch_parse(buf_slice(&segment->bytes), WRAPPER_BYTES_MAX, &arena, &batch);
+    if (e == ERR_NONE) {
+        head.base_offset = batch.base_offset;
+        head.record_count = batch.record_count;
+    }
+    dump_item(dump, "batch", batch_json(&head, e == ERR_CORRUPT_MESSAGE));
+    if (e != ERR_NONE) {
+        dump_error(dump, (int64_t)segment->position, "the message at offset %" PRId64 ": %s",
+                   head.last_offset, err_text(e));
+    } else if (dump->with_records) {
+        dump_records(dump, &batch, (int64_t)segment->position);
+    }
+    arena_fini(&arena);
 }
 
 static void dump_batch(struct dump *dump, const struct segment *segment)
@@ -95,7 +111,7 @@ static void walk(struct dump *dump, struct segment *segment)
         }
         last_offset = head->last_offset;
         if (head->magic < WIRE_BATCH_MAGIC) {
-            dump_legacy(dump, head);
+            dump_legacy(dump, segment);
         } else {
             dump_batch(dump, segment);
         }

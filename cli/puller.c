@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "wire/aborted.h"
+#include "wire/legacy.h"
 #include "cli/grow.h"
 
 enum {
@@ -207,11 +208,13 @@ static enum err read_batches(struct puller *p, struct pulled *pulled,
     enum err e = ERR_NONE;
     bool got = true;
     while (e == ERR_NONE && got && !p->is_over && pulled->is_wanted) {
+        struct arena arena = {0};
         struct wire_batch batch;
-        e = wire_batch_next(&it, &batch, &got);
+        e = wire_any_batch_next(&it, BATCH_BYTES_MAX, &arena, &batch, &got);
         if (e == ERR_NONE && got) {
             e = read_batch(p, pulled, &batch, &aborted);
         }
+        arena_fini(&arena);
     }
     wire_aborted_fini(&aborted);
     return e;

@@ -87,7 +87,5 @@ enum segment_found segment_next(struct segment *segment)
         return SEGMENT_BAD;
     }
     segment->head.position = (uint32_t)segment->position;
-    bool is_legacy = segment->head.magic < WIRE_BATCH_MAGIC;
-    return is_legacy || read_at(segment, segment->position, size) ? SEGMENT_BATCH
-                                                                  : SEGMENT_UNREADABLE;
+    return read_at(segment, segment->position, size) ? SEGMENT_BATCH : SEGMENT_UNREADABLE;
 }

@@ -14,7 +14,7 @@
 #include "wire/batch.h"
 
 enum segment_found {
-    SEGMENT_BATCH,      /* `head`, and `bytes` for one of version 2 */
+    SEGMENT_BATCH,      /* `head` and `bytes` */
     SEGMENT_END,        /* of the file */
     SEGMENT_AHEAD,      /* up to the end: room that was written ahead (store/ahead.h) */
     SEGMENT_CUT,        /* the file ends inside of a batch of `size` bytes */

@@ -10,11 +10,11 @@ struct incoming {
     uint32_t batches;
 };
 
-/* Calls for each batch of a part; stops at the first that is no v2 batch. */
+/* Calls for each batch of a part; stops at the first that is no whole batch. */
 static enum err next_batch(struct slice *rest, struct store_batch *batch)
 {
     TRY(store_batch_parse(*rest, batch));
-    if (batch->magic != 2 || batch->size > rest->len) {
+    if (batch->size > rest->len) {
         return ERR_CORRUPT;
     }
     *rest = slice_of(rest->data + batch->size, rest->len - batch->size);

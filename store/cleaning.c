@@ -69,7 +69,8 @@ static enum err read_batch(struct store_cleaning *c, struct wire_batch *batch, b
 {
     if (c->reader.file == NULL) {
         int64_t base = c->segments[c->next].base;
-        TRY(clean_reader_open(&c->reader, store_file_new(c->files, &c->dir, base, SEGMENT_LOG)));
+        TRY(clean_reader_open(&c->reader, store_file_new(c->files, &c->dir, base, SEGMENT_LOG),
+                              base));
     }
     TRY(clean_reader_next(&c->reader, batch, got));
     if (!*got) {

@@ -9,6 +9,7 @@
 
 struct clean_reader {
     struct store_file *file; /* NULL: none is open */
+    int64_t base;            /* of the segment */
     uint32_t size;
     uint32_t position; /* of the next batch */
     struct buf made;   /* the batch, if it was of an older format */
@@ -20,7 +21,8 @@ struct clean_reader {
 
 /* `*reader` keeps its buffer from one segment to the next. */
 void clean_reader_init(struct clean_reader *reader, size_t buffer_bytes);
-enum err clean_reader_open(struct clean_reader *reader, struct store_file *take_file) MUST_USE;
+enum err clean_reader_open(struct clean_reader *reader, struct store_file *take_file,
+                           int64_t base) MUST_USE;
 void clean_reader_close(struct clean_reader *reader);
 void clean_reader_fini(struct clean_reader *reader);
 

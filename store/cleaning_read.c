@@ -3,7 +3,7 @@
 #include "store/cleaning_private.h"
 #include "wire/legacy.h"
 
-enum { MAGIC_AT = 16, UNFOLDED_BYTES_MAX = 128 << 20 };
+enum { UNFOLDED_BYTES_MAX = 128 << 20 };
 
 void clean_reader_init(struct clean_reader *reader, size_t buffer_bytes)
 {
@@ -11,9 +11,10 @@ void clean_reader_init(struct clean_reader *reader, size_t buffer_bytes)
     reader->bytes = mem_alloc(reader->room);
 }
 
-enum err clean_reader_open(struct clean_reader *reader, struct store_file *take_file)
+enum err clean_reader_open(struct clean_reader *reader, struct store_file *take_file, int64_t base)
 {
     uint64_t size = 0;
+    reader->base = base;
     reader->position = 0;
     reader->at = 0;
     reader->len = 0;
@@ -67,9 +68,11 @@ static enum err fill(struct clean_reader *reader, size_t need)
 
 static enum err parse(struct clean_reader *reader, struct slice bytes, struct wire_batch *batch)
 {
-    if (bytes.len > MAGIC_AT && bytes.data[MAGIC_AT] < WIRE_BATCH_MAGIC) {
+    if (wire_is_legacy(bytes)) {
+        /* A replica that began inside of a wrapper has all of it. No batch may begin below its
+         * segment. */
         buf_reset(&reader->made);
-        TRY(wire_legacy_convert(bytes, UNFOLDED_BYTES_MAX, &reader->made));
+        TRY(wire_legacy_convert(bytes, reader->base, UNFOLDED_BYTES_MAX, &reader->made));
         return wire_batch_parse(buf_slice(&reader->made), batch);
     }
     TRY(wire_batch_parse(bytes, batch));

@@ -136,10 +136,10 @@ size_t store_log_memory(const struct store_log *log); /* bytes on the heap, abou
 
 /* ---- writing ---- */
 
-/* Appends whole v2 batches that have their offsets and leader epoch (CRCs are not checked again).
+/* Appends whole batches of any format, with their offsets and leader epoch (CRCs are not checked).
  * No batch lies across two parts. All in one pwritev unless the segment rolls in between. Base
  * offsets must rise and be ≥ LEO; gaps are allowed (compaction).
- * Errors: ERR_CORRUPT_MESSAGE (not v2 batches), ERR_OFFSET_OUT_OF_RANGE (below LEO),
+ * Errors: ERR_CORRUPT_MESSAGE (no whole batches), ERR_OFFSET_OUT_OF_RANGE (below LEO),
  * ERR_RECORD_LIST_TOO_LARGE, ERR_NO_SPACE, ERR_IO; LEO is unchanged then. */
 enum err store_log_append(struct store_log *log, const struct slice *parts, size_t count,
                           int64_t now_ms) MUST_USE;

@@ -1,6 +1,9 @@
 /* Cutting the end of a log. */
 #include "store/log_private.h"
 #include "store/snapshot.h"
+#include "wire/legacy.h"
+
+enum { WRAPPER_BYTES_MAX = 128 << 20 }; /* decompressed */
 
 /* Forgets index entries at or behind `offset`. */
 static enum err truncate_indexes(struct segment *seg, int64_t offset)
@@ -43,6 +46,30 @@ static enum err find_newest(struct store_log *log, struct segment *seg)
     return e;
 }
 
+/* The header of a compressed message of format 0 or 1 has only its last offset. */
+static enum err find_first_offset(struct segment *seg, const struct place *place, int64_t *first)
+{
+    *first = place->base_offset;
+    if (place->base_offset != place->last_offset) {
+        return ERR_NONE;
+    }
+    struct arena arena = {0};
+    struct wire_batch batch;
+    uint8_t *bytes = arena_alloc(&arena, place->size);
+    struct slice whole = slice_of(bytes, place->size);
+    enum err e = store_file_pin(seg->file, STORE_OPEN_WRITE);
+    if (e == ERR_NONE) {
+        e = store_file_pread(seg->file, store_room(bytes, place->size), place->position);
+        store_file_unpin(seg->file);
+    }
+    if (e == ERR_NONE && wire_is_legacy(whole)) {
+        e = wire_any_batch_parse(whole, WRAPPER_BYTES_MAX, &arena, &batch);
+        *first = max_i64(batch.base_offset, seg->base);
+    }
+    arena_fini(&arena);
+    return e;
+}
+
 /* Cuts batches whose last offset is ≥ `offset`. `*end`: the base of the batch that `offset` lay
  * inside of, else `offset`. */
 static enum err cut_segment(struct store_log *log, struct segment *seg, int64_t offset,
@@ -53,9 +80,12 @@ static enum err cut_segment(struct store_log *log, struct segment *seg, int64_t 
     *end = offset;
     TRY(segment_load(log, seg));
     TRY(segment_locate(log, (uint32_t)(seg - log->segments), offset, &place, &found));
-    TRY(truncate_indexes(seg, offset));
     if (found) {
-        *end = min_i64(offset, place.base_offset);
+        TRY(find_first_offset(seg, &place, end));
+        *end = min_i64(offset, *end);
+    }
+    TRY(truncate_indexes(seg, *end));
+    if (found) {
         TRY(segment_cut(log, seg, place.position));
     }
     seg->bytes_since_index = 0;

@@ -18,7 +18,7 @@
  *             TRY(wire_record_next(&records, &record, &got));
  *             …
  *
- * The formats before it (magic 0 and 1) are recognised, not read. Pure. */
+ * The formats before it (magic 0 and 1) are refused here; wire/legacy.h reads them. Pure. */
 #ifndef WIRE_BATCH_H
 #define WIRE_BATCH_H
 

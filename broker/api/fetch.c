@@ -11,7 +11,12 @@
 #include "broker/replica/replica_txn.h"
 #include "daemon/door.h"
 
-enum { FETCH_VERSION_ZSTD = 10, FETCH_VERSION_RACK = 11, FETCH_VERSION_REPLICA_STATE = 15 };
+enum {
+    FETCH_VERSION_ZSTD = 10,
+    FETCH_VERSION_RACK = 11,
+    FETCH_VERSION_LAST_EPOCH = 12,
+    FETCH_VERSION_REPLICA_STATE = 15
+};
 enum { READ_COMMITTED = 1 };
 
 /* ---- one partition ---- */
@@ -46,12 +51,39 @@ static enum err find_replica(const struct fetch *fetch, struct fetch_result *res
     return broker_replica_find_id(broker, entry->topic_id, entry->index, &result->replica);
 }
 
+static bool note_epoch(void *arg, const struct store_batch *batch)
+{
+    *(bool *)arg = batch->leader_epoch >= 0;
+    return false;
+}
+
+/* A follower has records but no leader epoch: they are of format 0 or 1. It has diverged if they
+ * reach into our batches that have an epoch. The batch is asked, as old releases of Apache Kafka
+ * noted epochs for such messages, too. */
+static enum err check_without_epoch(struct fetch_result *result)
+{
+    const struct fetch_entry *entry = result->entry;
+    struct store_log *log = result->replica->log;
+    struct store_epoch_end end = store_log_epoch_end(log, 0);
+    if (entry->log_start_offset < 0 || entry->fetch_offset <= entry->log_start_offset ||
+        end.end_offset < 0 || entry->fetch_offset <= end.end_offset) {
+        return ERR_NONE;
+    }
+    bool has_epoch = true; /* behind the log end, too */
+    TRY(store_log_scan(log, entry->fetch_offset - 1, note_epoch, &has_epoch));
+    result->diverging = has_epoch;
+    result->diverging_end = end;
+    return ERR_NONE;
+}
+
 /* Where the fetcher's log and ours part, if they do (KIP-595's form of KIP-101). */
-static enum err check_divergence(struct fetch_result *result)
+static enum err check_divergence(const struct fetch *fetch, struct fetch_result *result)
 {
     const struct fetch_entry *entry = result->entry;
     if (entry->last_fetched_epoch < 0) {
-        return ERR_NONE;
+        bool tells =
+            fetch_is_follower(fetch) && fetch->req->header.api_version >= FETCH_VERSION_LAST_EPOCH;
+        return tells ? check_without_epoch(result) : ERR_NONE;
     }
     struct store_epoch_end end =
         store_log_epoch_end(result->replica->log, entry->last_fetched_epoch);
@@ -162,7 +194,7 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
         fetch->req->header.api_version < FETCH_VERSION_ZSTD) {
         return ERR_UNSUPPORTED_COMPRESSION_TYPE; /* older clients may not know it (KIP-110) */
     }
-    TRY(check_divergence(result));
+    TRY(check_divergence(fetch, result));
     if (result->diverging) {
         return ERR_NONE;
     }

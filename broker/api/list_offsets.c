@@ -5,6 +5,7 @@
 #include "broker/api/api.h"
 #include "broker/replica/replica_txn.h"
 #include "wire/batch.h"
+#include "wire/legacy.h"
 #include "wire/list_offsets.h"
 #include "wire/wire.h"
 
@@ -49,7 +50,7 @@ static enum err find_in_records(struct slice bytes, const struct search *search,
     struct wire_records records;
     struct wire_record record;
     bool got = true;
-    enum err e = wire_batch_parse(bytes, &batch);
+    enum err e = wire_any_batch_parse(bytes, UNFOLDED_BYTES_MAX, &arena, &batch);
     if (e == ERR_NONE) {
         e = wire_records_open(&records, &batch, UNFOLDED_BYTES_MAX, &arena);
     }
@@ -95,8 +96,10 @@ static enum err find_by_time(struct replica *r, int64_t timestamp, ANSWER *out)
         }
         TRY(find_in_batch(&read, &search, out));
         from = batch.last_offset + 1;
-        /* The log may begin inside of the batch, behind the record that was meant. */
-    } while (out->offset < 0 && batch.base_offset < search.start);
+        /* The log may begin inside of the batch, behind the record that was meant. Where a
+         * message of an old format begins, its header does not say. */
+    } while (out->offset < 0 &&
+             (batch.base_offset < search.start || batch.magic < WIRE_BATCH_MAGIC));
     return ERR_NONE;
 }
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "metadata/quote.h"
 #include "wire/aborted.h"
+#include "wire/legacy.h"
 
 /* ---- bytes ---- */
 
@@ -167,11 +168,13 @@ enum err console_records_read(struct console_records *r,
     enum err e = ERR_NONE;
     bool got = true;
     while (e == ERR_NONE && got && !console_records_are_enough(r)) {
+        struct arena arena = {0};
         struct wire_batch batch;
-        e = wire_batch_next(&it, &batch, &got);
+        e = wire_any_batch_next(&it, CONSOLE_BATCH_BYTES_MAX, &arena, &batch, &got);
         if (e == ERR_NONE && got) {
             e = read_batch(r, &batch, &aborted);
         }
+        arena_fini(&arena);
     }
     wire_aborted_fini(&aborted);
     return e;

@@ -2,6 +2,7 @@
 #include "broker/coordinator/state_records.h"
 
 #include "base/mem.h"
+#include "wire/legacy.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -23,7 +24,8 @@ struct reading {
     int16_t alone_max;
     struct slice *keys; /* of the records that are kept; null: the slot is free */
     size_t mask;
-    struct buf records; /* struct wire_record, of one batch */
+    struct buf records;     /* struct wire_record, of one batch */
+    struct arena converted; /* batches made of messages of the old formats */
     struct window window;
 };
 
@@ -119,24 +121,24 @@ static enum err read_batch(struct reading *reading, const struct wire_batch *bat
 }
 
 /* Batches can only be found from the first to the last: notes where they are. */
-static enum err find_batches(struct slice bytes, struct buf *starts, int64_t *end)
+static enum err find_batches(struct reading *reading, struct slice bytes, struct buf *starts)
 {
     struct wire_batches it = wire_batches_of(bytes);
     for (;;) {
         struct wire_batch batch;
         bool got;
-        TRY(wire_batch_next(&it, &batch, &got));
+        TRY(wire_any_batch_next(&it, UNFOLDED_BYTES_MAX, &reading->converted, &batch, &got));
         if (!got) {
             return ERR_NONE;
         }
         buf_put(starts, &batch.bytes, sizeof batch.bytes);
-        *end = wire_batch_last_offset(&batch) + 1;
+        reading->out->end = wire_batch_last_offset(&batch) + 1;
     }
 }
 
 static enum err read_all(struct reading *reading, struct slice bytes, struct buf *starts)
 {
-    TRY(find_batches(bytes, starts, &reading->out->end));
+    TRY(find_batches(reading, bytes, starts));
     const struct slice *batches = (const void *)starts->data;
     for (size_t i = starts->len / sizeof *batches; i > 0; i--) {
         struct wire_batch batch;
@@ -172,6 +174,7 @@ enum err state_records_read(struct state_records *records, struct slice bytes, i
     enum err e = read_all(&reading, bytes, &starts);
     mem_free(reading.keys);
     buf_fini(&reading.records);
+    arena_fini(&reading.converted);
     buf_fini(&starts);
     turn_around(records);
     return e;

@@ -4,9 +4,31 @@
 #include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_trim.h"
-#include "wire/batch.h"
+#include "wire/legacy.h"
 
 #define RESPONSE_PARTITION struct wire_fetch_response_responses_partitions
+
+/* wire_batch_next() for all formats. An old message is not decompressed: it counts as a batch of
+ * its last offset, without a leader epoch. */
+static enum err next_header(struct wire_batches *it, struct wire_batch *out, bool *got)
+{
+    if (!wire_is_legacy(it->rest)) {
+        return wire_batch_next(it, out, got);
+    }
+    struct store_batch head;
+    *got = wire_batch_size(it->rest) <= it->rest.len;
+    if (!*got) {
+        return ERR_NONE;
+    }
+    if (store_batch_parse(it->rest, &head) != ERR_NONE) {
+        return ERR_CORRUPT_MESSAGE;
+    }
+    *out = (struct wire_batch){.bytes = slice_of(it->rest.data, head.size),
+                               .base_offset = head.last_offset,
+                               .leader_epoch = -1};
+    it->rest = slice_of(it->rest.data + head.size, it->rest.len - head.size);
+    return ERR_NONE;
+}
 
 static enum err check_crcs(struct slice records)
 {
@@ -14,11 +36,12 @@ static enum err check_crcs(struct slice records)
     for (;;) {
         struct wire_batch batch;
         bool got;
-        TRY(wire_batch_next(&it, &batch, &got));
+        TRY(next_header(&it, &batch, &got));
         if (!got) {
             return ERR_NONE;
         }
-        TRY(wire_batch_check_crc(&batch));
+        TRY(wire_is_legacy(batch.bytes) ? wire_legacy_check_crc(batch.bytes)
+                                        : wire_batch_check_crc(&batch));
     }
 }
 
@@ -51,7 +74,7 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
     for (;;) {
         struct wire_batch batch;
         bool got;
-        TRY(wire_batch_next(&it, &batch, &got));
+        TRY(next_header(&it, &batch, &got));
         if (!got) {
             *len = records.len - it.rest.len;
             return ERR_NONE;
@@ -73,7 +96,7 @@ static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *an
     struct wire_batches it = wire_batches_of(answer->records);
     struct wire_batch first;
     bool got;
-    TRY(wire_batch_next(&it, &first, &got));
+    TRY(next_header(&it, &first, &got));
     int64_t end = r->part.log_end_offset;
     if (!got || first.base_offset >= end || wire_batch_last_offset(&first) < end) {
         return ERR_NONE;
@@ -162,7 +185,7 @@ static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *
     struct replica *r = p->replica;
     int32_t epoch = answer->diverging_epoch.epoch;
     struct store_epoch_end own = {-1, r->part.log_end_offset};
-    if (epoch >= 0) {
+    if (epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
         own = store_log_epoch_end(r->log, epoch);
     }
     struct partition_truncation cut = partition_diverged(

@@ -19,7 +19,7 @@
 static enum err take_back(struct replica *r, struct slice batches)
 {
     struct store_batch first;
-    TRY(store_batch_parse(slice_of(batches.data, WIRE_BATCH_HEADER), &first));
+    TRY(store_batch_parse(batches, &first));
     return store_log_truncate_to(r->log, first.base_offset);
 }
 

@@ -162,9 +162,9 @@ static enum err follow_log(struct replica_move *move)
 static struct slice whole_batches(struct slice bytes)
 {
     size_t end = 0;
-    while (bytes.len - end >= WIRE_BATCH_HEADER) {
+    while (end < bytes.len) {
         struct store_batch batch;
-        enum err e = store_batch_parse(slice_of(bytes.data + end, WIRE_BATCH_HEADER), &batch);
+        enum err e = store_batch_parse(slice_of(bytes.data + end, bytes.len - end), &batch);
         if (e != ERR_NONE || batch.size > bytes.len - end) {
             break;
         }

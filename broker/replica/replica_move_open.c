@@ -14,7 +14,8 @@ enum err move_first_offset(struct replica *r, int64_t *base)
                                      .min_one = true};
     struct store_read read;
     TRY(store_log_read(r->log, &query, &read));
-    *base = read.length > 0 ? read.base_offset : r->part.log_end_offset;
+    /* Of a compressed message of format 0 or 1 the read knows only the last offset. */
+    *base = read.length > 0 ? min_i64(read.base_offset, query.offset) : r->part.log_end_offset;
     if (read.length > 0) {
         store_read_done(&read);
     }

@@ -85,7 +85,7 @@ enum err replica_producers_note(struct producers *ps, struct store_log *log,
                               .reached = true};
     while (batches->len > 0) {
         struct store_batch batch;
-        enum err e = store_batch_parse(slice_of(batches->data, WIRE_BATCH_HEADER), &batch);
+        enum err e = store_batch_parse(*batches, &batch);
         ASSERT(e == ERR_NONE);
         TRY(note(&reading, &batch, slice_of(batches->data, batch.size)));
         *batches = slice_of(batches->data + batch.size, batches->len - batch.size);

@@ -4,6 +4,7 @@
 #include "cli/entries.h"
 #include "cli/kafka/dump_log_tool.h"
 #include "cli/segment.h"
+#include "wire/legacy.h"
 
 enum { INDEX_BYTES_MAX = 1 << 30, RECORDS_BYTES_MAX = 1 << 30 };
 
@@ -189,9 +190,8 @@ static int64_t max_timestamp(const struct segment *segment)
     struct wire_records it;
     int64_t found = -1;
     bool got = true;
-    enum err e = segment->head.magic < WIRE_BATCH_MAGIC
-                     ? ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT
-                     : wire_batch_parse(buf_slice(&segment->bytes), &batch);
+    enum err e =
+        wire_any_batch_parse(buf_slice(&segment->bytes), RECORDS_BYTES_MAX, &arena, &batch);
     e = e == ERR_NONE ? wire_records_open(&it, &batch, RECORDS_BYTES_MAX, &arena) : e;
     while (e == ERR_NONE && got) {
         struct wire_record record;

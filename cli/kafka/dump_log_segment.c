@@ -3,14 +3,18 @@
 
 #include "cli/kafka/dump_log_tool.h"
 #include "cli/segment.h"
+#include "wire/legacy.h"
 
 enum { FLUSH_BYTES = 1 << 20, RECORDS_BYTES_MAX = 1 << 30, LEAST_SIZE = 14 };
 
 /* ---- records ---- */
 
-static const char *time_type(const struct wire_batch *batch)
+static const char *time_type(int8_t magic, int16_t attributes)
 {
-    return wire_batch_has(batch, WIRE_BATCH_LOG_APPEND_TIME) ? "LogAppendTime" : "CreateTime";
+    if (magic == 0) {
+        return "NoTimestampType";
+    }
+    return (attributes & WIRE_BATCH_LOG_APPEND_TIME) != 0 ? "LogAppendTime" : "CreateTime";
 }
 
 static void put_header_keys(struct buf *out, const struct wire_record *record)
@@ -37,11 +41,7 @@ static void put_metadata(struct dump_log *dump, const struct wire_batch *batch,
         batch->base_sequence < 0
             ? -1
             : (int32_t)(((uint32_t)batch->base_sequence + (uint32_t)delta) & INT32_MAX);
-    buf_printf(&dump->out,
-               "| offset: %" PRId64 " %s: %" PRId64 " keySize: %" PRId64 " valueSize: %" PRId64
-               " sequence: %" PRId32 " headerKeys: ",
-               record->offset, time_type(batch), record->timestamp, size_of(record->key),
-               size_of(record->value), sequence);
+    buf_printf(&dump->out, " sequence: %" PRId32 " headerKeys: ", sequence);
     put_header_keys(&dump->out, record);
     if (wire_batch_has(batch, WIRE_BATCH_CONTROL) && !dump_log_put_control(&dump->out, record)) {
         buf_put_str(&dump->out, "\n");
@@ -91,15 +91,27 @@ static void note_gap(struct dump_log *dump, int64_t last, int64_t offset)
     buf_printf(&dump->gaps, "  %" PRId64 " is followed by %" PRId64 "\n", last, offset);
 }
 
-static void put_record(struct dump_log *dump, const struct wire_batch *batch,
-                       const struct wire_record *record, int64_t *last_offset)
+/* A batch, or what was made of a message of format 0 or 1. */
+struct shown {
+    struct wire_batch batch;
+    int8_t magic;
+    const uint32_t *crcs; /* of the records of such a message */
+};
+
+static void put_record(struct dump_log *dump, const struct shown *shown,
+                       const struct wire_record *record, int32_t index)
 {
-    if (*last_offset >= 0 && record->offset != *last_offset + 1) {
-        note_gap(dump, *last_offset, record->offset);
-    }
-    *last_offset = record->offset;
+    const struct wire_batch *batch = &shown->batch;
     if (!dump->skips_record_metadata) {
-        put_metadata(dump, batch, record);
+        buf_printf(&dump->out,
+                   "| offset: %" PRId64 " %s: %" PRId64 " keySize: %" PRId64 " valueSize: %" PRId64,
+                   record->offset, time_type(shown->magic, batch->attributes), record->timestamp,
+                   size_of(record->key), size_of(record->value));
+        if (shown->crcs != NULL) {
+            buf_printf(&dump->out, " isValid: true crc: %" PRIu32, shown->crcs[index]);
+        } else {
+            put_metadata(dump, batch, record);
+        }
     }
     if (dump->prints_records && !wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         put_contents(dump, record);
@@ -107,30 +119,48 @@ static void put_record(struct dump_log *dump, const struct wire_batch *batch,
     buf_put_str(&dump->out, "\n");
 }
 
-static void put_records(struct dump_log *dump, const struct wire_batch *batch, int64_t *last_offset)
+static void put_records(struct dump_log *dump, const struct shown *shown, int64_t *last_offset)
 {
     struct arena arena = {0};
     struct wire_records it;
     bool got = true;
-    enum err e = wire_records_open(&it, batch, RECORDS_BYTES_MAX, &arena);
-    while (e == ERR_NONE && got) {
+    enum err e = wire_records_open(&it, &shown->batch, RECORDS_BYTES_MAX, &arena);
+    for (int32_t i = 0; e == ERR_NONE && got; i++) {
         struct wire_record record;
         e = wire_record_next(&it, &record, &got);
         if (e == ERR_NONE && got) {
-            put_record(dump, batch, &record, last_offset);
+            if (*last_offset >= 0 && record.offset != *last_offset + 1) {
+                note_gap(dump, *last_offset, record.offset);
+            }
+            *last_offset = record.offset;
+            put_record(dump, shown, &record, i);
         }
     }
     arena_fini(&arena);
     if (e != ERR_NONE) {
         dump_log_fail(dump, "%s: the records of the batch at offset %" PRId64 ": %s", dump->path,
-                      batch->base_offset, err_text(e));
+                      shown->batch.base_offset, err_text(e));
     }
 }
 
 /* ---- batches ---- */
 
-static void put_batch(struct dump_log *dump, const struct segment *segment,
-                      const struct wire_batch *batch)
+/* What is said of every format. */
+static void put_place(struct dump_log *dump, const struct segment *segment, bool is_valid)
+{
+    const struct store_batch *head = &segment->head;
+    int codec = head->attributes & WIRE_BATCH_CODEC_MASK;
+    buf_printf(&dump->out,
+               " position: %" PRIu64 " %s: %" PRId64 " size: %zu magic: %d compresscodec: %s "
+               "crc: %" PRIu32 " isvalid: %s\n",
+               segment->position, time_type(head->magic, head->attributes), head->max_timestamp,
+               segment->size, head->magic,
+               codec > WIRE_COMPRESSION_ZSTD ? "unknown"
+                                             : wire_compression_name((enum wire_compression)codec),
+               head->crc, is_valid ? "true" : "false");
+}
+
+static void put_batch(struct dump_log *dump, const struct wire_batch *batch)
 {
     struct buf *out = &dump->out;
     bool has_horizon = wire_batch_has(batch, WIRE_BATCH_DELETE_HORIZON);
@@ -149,29 +179,53 @@ static void put_batch(struct dump_log *dump, const struct segment *segment,
     } else {
         buf_put_str(out, ".empty");
     }
-    buf_printf(out,
-               " position: %" PRIu64 " %s: %" PRId64 " size: %zu magic: %d compresscodec: %s "
-               "crc: %" PRIu32 " isvalid: %s\n",
-               segment->position, time_type(batch), batch->max_timestamp, segment->size,
-               WIRE_BATCH_MAGIC, wire_compression_name(wire_batch_compression(batch)), batch->crc,
-               wire_batch_check_crc(batch) == ERR_NONE ? "true" : "false");
 }
 
-static void dump_batch(struct dump_log *dump, const struct segment *segment, int64_t *last_offset)
+static enum err dump_batch(struct dump_log *dump, const struct segment *segment,
+                           int64_t *last_offset)
 {
-    struct wire_batch batch;
-    enum err e = segment->head.magic < WIRE_BATCH_MAGIC
-                     ? ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT
-                     : wire_batch_parse(buf_slice(&segment->bytes), &batch);
+    struct shown shown = {.magic = WIRE_BATCH_MAGIC};
+    TRY(wire_batch_parse(buf_slice(&segment->bytes), &shown.batch));
+    put_batch(dump, &shown.batch);
+    put_place(dump, segment, wire_batch_check_crc(&shown.batch) == ERR_NONE);
+    if (dump->is_deep) {
+        put_records(dump, &shown, last_offset);
+    }
+    return ERR_NONE;
+}
+
+static enum err dump_message(struct dump_log *dump, const struct segment *segment,
+                             int64_t *last_offset)
+{
+    struct slice bytes = buf_slice(&segment->bytes);
+    buf_printf(&dump->out, "offset: %" PRId64, segment->head.last_offset);
+    put_place(dump, segment, wire_legacy_check_crc(bytes) == ERR_NONE);
+    if (!dump->is_deep) {
+        return ERR_NONE;
+    }
+    struct arena arena = {0};
+    struct buf crcs = {0};
+    struct shown shown = {.magic = segment->head.magic};
+    enum err e = wire_any_batch_parse(bytes, RECORDS_BYTES_MAX, &arena, &shown.batch);
+    if (e == ERR_NONE) {
+        e = wire_legacy_record_crcs(bytes, RECORDS_BYTES_MAX, &crcs);
+    }
+    if (e == ERR_NONE) {
+        shown.crcs = (const void *)crcs.data;
+        put_records(dump, &shown, last_offset);
+    }
+    buf_fini(&crcs);
+    arena_fini(&arena);
+    return e;
+}
+
+static void dump_one(struct dump_log *dump, const struct segment *segment, int64_t *last_offset)
+{
+    enum err e = segment->head.magic < WIRE_BATCH_MAGIC ? dump_message(dump, segment, last_offset)
+                                                        : dump_batch(dump, segment, last_offset);
     if (e != ERR_NONE) {
         dump_log_fail(dump, "%s: the batch at byte %" PRIu64 ": %s", dump->path, segment->position,
-                      e == ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT
-                          ? "formats 0 and 1, of Kafka before 0.11, are not supported"
-                          : err_text(e));
-    }
-    put_batch(dump, segment, &batch);
-    if (dump->is_deep) {
-        put_records(dump, &batch, last_offset);
+                      err_text(e));
     }
     if (dump->out.len >= FLUSH_BYTES && !cli_put(&dump->out)) {
         cli_end(dump->cli, CLI_FAILED);
@@ -243,7 +297,7 @@ void dump_log_segment(struct dump_log *dump)
     }
     segment.end = segment.end < (uint64_t)dump->bytes_max ? segment.end : (uint64_t)dump->bytes_max;
     while ((found = segment_next(&segment)) == SEGMENT_BATCH) {
-        dump_batch(dump, &segment, &last_offset);
+        dump_one(dump, &segment, &last_offset);
     }
     dump_tail(dump, &segment, found);
     segment_close(&segment);

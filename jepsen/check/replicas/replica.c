@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "jepsen/check/replicas/replica.h"
+#include "wire/legacy.h"
 
 #define SEGMENT_BYTES_MAX (UINT32_C(1) << 31)
 
@@ -19,6 +20,7 @@ void replica_log_close(struct replica_log *log)
 {
     store_names_fini(&log->names);
     buf_fini(&log->content);
+    arena_fini(&log->converted);
 }
 
 static bool is_segment(const char *name)
@@ -54,7 +56,10 @@ bool replica_log_next(struct replica_log *log)
 {
     for (;;) {
         bool got = false;
-        if (wire_batch_next(&log->rest, &log->batch, &got) == ERR_NONE && got) {
+        arena_reset(&log->converted);
+        if (wire_any_batch_next(&log->rest, SEGMENT_BYTES_MAX, &log->converted, &log->batch,
+                                &got) == ERR_NONE &&
+            got) {
             return true;
         }
         if (!next_segment(log)) {

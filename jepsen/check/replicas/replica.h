@@ -13,6 +13,7 @@ struct replica_log {
     struct store_names names; /* of the directory, sorted */
     size_t next;              /* the name to look at next */
     struct buf content;       /* of a segment */
+    struct arena converted;   /* the batch, if it was made of an old message */
     struct wire_batches rest;
     struct wire_batch batch;
 };

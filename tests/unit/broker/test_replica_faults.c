@@ -283,6 +283,26 @@ START_TEST(a_follower_refuses_leader_epochs_that_fall)
 }
 END_TEST
 
+/* The response ends inside of the last message, which has the offsets 18 to 23. */
+START_TEST(a_follower_checks_messages_of_old_formats)
+{
+    struct replica_fixture f;
+    struct buf old = {0};
+    struct wire_fetch_response_responses_partitions response;
+    bool damaged = _i == 1;
+    const char *path = "tests/unit/store/fixtures/old-formats/v0-0/00000000000000000000.log";
+    ck_assert_int_eq(store_fs_read_file(store_fs_posix(), path, 1 << 20, &old), ERR_NONE);
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    old.data[100] ^= damaged;
+    wire_init(&wire_msg_fetch_response_responses_partitions, &response);
+    response.records = slice_of(old.data, old.len - 1);
+    fixture_answer(&f, &response);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), damaged ? 0 : 18);
+    buf_fini(&old);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(a_follower_asks_for_a_marker_again_that_it_has_no_room_for)
 {
     struct replica_fixture f;
@@ -318,6 +338,7 @@ int main(void)
     tcase_add_test(tc, a_marker_waits_for_room_to_tell_readers_of_it);
     tcase_add_test(tc, a_follower_takes_no_damaged_batch);
     tcase_add_loop_test(tc, a_follower_refuses_leader_epochs_that_fall, 0, ARRAY_LEN(EPOCHS));
+    tcase_add_loop_test(tc, a_follower_checks_messages_of_old_formats, 0, 2);
     tcase_add_test(tc, a_follower_asks_for_a_marker_again_that_it_has_no_room_for);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);

@@ -5,6 +5,8 @@
 
 #include "tests/lib/log_bench.h"
 
+#define OLD_FORMATS "tests/unit/store/fixtures/old-formats"
+
 enum { BIG = 1 << 30 };
 
 static void open_filled(struct log_bench *b)
@@ -235,6 +237,27 @@ START_TEST(old_formats_can_be_read_over)
 }
 END_TEST
 
+/* Offsets 6 to 11 are one gzip message, whose header says only 11. */
+START_TEST(a_compressed_old_message_is_truncated_whole)
+{
+    static const char *const files[] = {OLD_FORMATS "/v0-0/00000000000000000000.log",
+                                        OLD_FORMATS "/v1-0/00000000000000000000.log"};
+    struct log_bench b;
+    struct buf old = {0};
+    log_bench_init(&b, 1);
+    ck_assert_int_eq(store_fs_read_file(store_fs_posix(), files[_i], BIG, &old), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    struct slice messages = buf_slice(&old);
+    ck_assert_int_eq(store_log_append(b.log, &messages, 1, 0), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 12), ERR_NONE);
+    ck_assert_int_eq(store_log_end_offset(b.log), 12);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 9), ERR_NONE);
+    ck_assert_int_eq(store_log_end_offset(b.log), 6);
+    buf_fini(&old);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("load");
@@ -246,6 +269,7 @@ int main(void)
     tcase_add_test(tc, a_new_log_begins_at_its_start);
     tcase_add_test(tc, preallocated_indexes_are_rebuilt);
     tcase_add_test(tc, old_formats_can_be_read_over);
+    tcase_add_loop_test(tc, a_compressed_old_message_is_truncated_whole, 0, 2);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

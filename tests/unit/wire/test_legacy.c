@@ -69,7 +69,8 @@ START_TEST(records_are_what_they_were)
         size_t size = wire_batch_size(rest);
         struct wire_batch batch;
         buf_reset(&made);
-        ck_assert_int_eq(wire_legacy_convert(slice_of(rest.data, size), 1 << 20, &made), ERR_NONE);
+        ck_assert_int_eq(wire_legacy_convert(slice_of(rest.data, size), 0, 1 << 20, &made),
+                         ERR_NONE);
         ck_assert_int_eq(wire_batch_parse(buf_slice(&made), &batch), ERR_NONE);
         expect_records(&batch, rows, &row);
         rest = slice_of(rest.data + size, rest.len - size);
@@ -78,6 +79,52 @@ START_TEST(records_are_what_they_were)
     buf_fini(&made);
     buf_fini(&file);
     json_decref(all);
+}
+END_TEST
+
+/* A fetch may end anywhere. */
+START_TEST(readers_get_the_whole_messages)
+{
+    json_t *all = json_load_file(FIXTURES "/expected.json", 0, NULL);
+    struct buf file = {0};
+    read_file(logs[_i][1], &file);
+    for (size_t len = 0; len <= file.len; len++) {
+        struct arena arena = {0};
+        struct wire_batches it = wire_batches_of(slice_of(file.data, len));
+        struct wire_batch batch;
+        size_t row = 0;
+        for (bool got = true; got;) {
+            ck_assert_int_eq(wire_any_batch_next(&it, 1 << 20, &arena, &batch, &got), ERR_NONE);
+            if (got && len == file.len) {
+                expect_records(&batch, json_object_get(all, logs[_i][0]), &row);
+            }
+        }
+        ck_assert(it.rest.len < WIRE_BATCH_PREFIX || it.rest.len < wire_batch_size(it.rest));
+        arena_fini(&arena);
+    }
+    buf_fini(&file);
+    json_decref(all);
+}
+END_TEST
+
+/* The wrapper of the offsets 6 to 11, in a segment that begins at 8. */
+START_TEST(records_below_a_segment_are_left_out)
+{
+    struct buf file = {0};
+    struct buf made = {0};
+    struct wire_batch batch;
+    read_file(logs[_i][1], &file);
+    struct slice rest = buf_slice(&file);
+    while (load_u64(rest.data) != 11) {
+        rest = slice_of(rest.data + wire_batch_size(rest), rest.len - wire_batch_size(rest));
+    }
+    ck_assert_int_eq(wire_legacy_convert(rest, 8, 10, &made), ERR_MESSAGE_TOO_LARGE);
+    ck_assert_int_eq(wire_legacy_convert(rest, 8, 1 << 20, &made), ERR_NONE);
+    ck_assert_int_eq(wire_batch_parse(buf_slice(&made), &batch), ERR_NONE);
+    ck_assert_int_eq(batch.base_offset, 8);
+    ck_assert_int_eq(batch.record_count, 4);
+    buf_fini(&made);
+    buf_fini(&file);
 }
 END_TEST
 
@@ -91,10 +138,10 @@ START_TEST(damage_is_noticed)
         struct buf made = {0};
         for (size_t i = 8; i < size; i++) {
             file.data[at + i] ^= 0x10;
-            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, size), 1 << 20, &made),
+            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, size), 0, 1 << 20, &made),
                              ERR_NONE);
             file.data[at + i] ^= 0x10;
-            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, i), 1 << 20, &made),
+            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, i), 0, 1 << 20, &made),
                              ERR_NONE);
         }
         at += size;
@@ -111,6 +158,8 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, records_are_what_they_were, 0, ARRAY_LEN(logs));
     tcase_add_loop_test(tc, damage_is_noticed, 0, ARRAY_LEN(logs));
+    tcase_add_loop_test(tc, readers_get_the_whole_messages, 0, 2);
+    tcase_add_loop_test(tc, records_below_a_segment_are_left_out, 0, 2);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
