@@ -19,6 +19,7 @@
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/assign.h"
 #include "broker/link/channel.h"
+#include "broker/link/cluster_id.h"
 #include "broker/link/forward.h"
 #include "broker/link/isr.h"
 #include "broker/link/lifecycle.h"
@@ -53,6 +54,7 @@ struct broker_server {
     struct broker broker;
     struct store_fs fs; /* that of the options, which knows when nobody may wait */
     struct broker_observer *observer;
+    struct broker_cluster_id *cluster_id; /* the query for it, where no directory has it */
     struct daemon_door door;
     struct broker_server_options options;
     struct arena arena; /* what was read from the settings */
@@ -297,6 +299,7 @@ static void on_unfenced(void *arg)
 {
     struct broker_server *server = container_of(arg, struct broker_server, broker);
     broker_waiting_for(&server->waiting, NULL);
+    broker_assign_hold(server->broker.assign, false);
     broker_listening_open(&server->broker);
     server->serving = true;
     if (server->options.ready != NULL) {
@@ -319,19 +322,76 @@ static void on_published(void *arg)
     broker_replicas_when_open(arg, on_open, arg);
 }
 
+static void give_up(struct broker *broker, struct buf *take_why)
+{
+    broker_replicas_close(broker); /* no log was opened: they are as clean as they were */
+    buf_put(take_why, "", 1);
+    broker->failed(broker->failed_arg, (const char *)take_why->data);
+    buf_fini(take_why);
+}
+
 static void on_caught_up(void *arg)
 {
     struct broker *broker = arg;
+    struct buf why = {0};
+    const struct metadata_image *image = broker_publisher_image(broker->publisher);
+    if (image == NULL) {
+        return; /* the publisher has failed, and the broker ends */
+    }
+    if (broker_dirs_take_over(broker, image, &why) != ERR_NONE) {
+        give_up(broker, &why);
+        return;
+    }
+    /* To the controller an assigned replica is one that has been served, and that an unclean
+     * election need not wait for. */
+    broker_assign_hold(broker->assign, broker_dirs_are_migrating(broker, image));
     wait_for(broker, "its disks, to take over the metadata");
     broker_publisher_open(broker->publisher, on_published, broker);
 }
 
-void broker_server_start(struct broker_server *server)
+static void join(struct broker_server *server)
 {
     struct broker *broker = &server->broker;
     wait_for(broker, "an active controller, and the metadata that it has");
     broker_lifecycle_start(broker->lifecycle, on_caught_up, broker);
     broker_observer_start(server->observer);
+}
+
+/* The publisher and the observer were made without the id, and have not started. */
+static void on_cluster_id(void *arg, struct slice id)
+{
+    struct broker_server *server = arg;
+    struct broker *broker = &server->broker;
+    struct buf why = {0};
+    ASSERT(server->options.own_controller == NULL); /* it does not start without an id */
+    broker_dirs_set_cluster_id(broker, id);
+    broker->waits = "the first start after a migration: the broker serves nobody yet";
+    broker_observer_free(server->observer);
+    broker->node = NULL;
+    broker_publisher_free(broker->publisher);
+    broker->publisher = broker_publisher_new(broker);
+    enum err e = broker_observer_new(broker, &server->options, &server->observer, &why);
+    broker->waits = NULL;
+    if (e == ERR_NONE) {
+        join(server);
+    } else {
+        give_up(broker, &why);
+    }
+}
+
+void broker_server_start(struct broker_server *server)
+{
+    struct broker *broker = &server->broker;
+    struct buf why = {0};
+    if (broker->cluster_id.len > 0) {
+        join(server);
+        return;
+    }
+    wait_for(broker, "a controller, to tell the cluster id that meta.properties lacks");
+    if (broker_cluster_id_ask(broker, on_cluster_id, server, &server->cluster_id, &why) !=
+        ERR_NONE) {
+        give_up(broker, &why);
+    }
 }
 
 static void leave(void *arg)
@@ -357,6 +417,8 @@ static void on_let_go(void *arg)
 void broker_server_stop(struct broker_server *server, void (*done)(void *arg), void *arg)
 {
     broker_waiting_for(&server->waiting, NULL);
+    broker_cluster_id_free(server->cluster_id);
+    server->cluster_id = NULL;
     server->stopped = done;
     server->stopped_arg = arg;
     broker_lifecycle_shutdown(server->broker.lifecycle, on_let_go, server);
@@ -380,6 +442,7 @@ void broker_server_free(struct broker_server *server)
     struct broker *broker = &server->broker;
     net_timer_stop(&server->farewell);
     broker_waiting_for(&server->waiting, NULL);
+    broker_cluster_id_free(server->cluster_id);
     close_pages(server);
     broker_sessions_free(broker->sessions); /* answers parked fetches */
     broker_listening_free(broker);

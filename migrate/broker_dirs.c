@@ -72,7 +72,7 @@ static void check_partition(void *arg, const char *path, const struct store_dir_
 {
     struct checking *c = arg;
     struct uuid id;
-    if (name->kind != STORE_DIR_PARTITION) {
+    if (name->kind != STORE_DIR_PARTITION || strcmp(name->topic, "__craft_strays") == 0) {
         return;
     }
     if (strcmp(name->topic, METADATA_LOG) == 0) {

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/coordinator/groups_private.h"
 #include "broker/group/records.h"
+#include "broker/replica/dirs.h"
 #include "security/acl/guard.h"
 
 enum { MS_PER_MINUTE = 60000 };
@@ -118,6 +119,7 @@ void broker_groups_elected(struct broker_groups *groups, struct replica *r)
                                     .arg = host,
                                     .alone_max = GROUP_OFFSET_TYPE_MAX};
     config.seed = uuid_random().lo;
+    config.from_zookeeper = groups->broker->dirs->from_zookeeper;
     config.guarded = is_guarded(groups->broker);
     host->groups = groups;
     host->partition = r->index;

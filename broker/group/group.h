@@ -84,6 +84,7 @@ struct group_config {
     const char *consumer_assignor; /* the first of group.consumer.assignors: "uniform", "range" */
     bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
     bool consumer_downgrade;       /* BIDIRECTIONAL, DOWNGRADE */
+    bool from_zookeeper;           /* the log may go back to a release on ZooKeeper */
     bool guarded;                  /* there is an authorizer */
     /* For member ids. From the system's random generator, another one for every shard made: ids
      * must not repeat after a failover. */

@@ -175,6 +175,7 @@ struct group_shard {
     uint64_t offsets_expired;
     const struct group_request *asker;  /* whose request is handled, or NULL */
     const struct metadata_image *image; /* NULL: not told yet */
+    bool has_read_instance_ids;         /* a group record of version 3 or later was replayed */
     uint64_t metadata_serial;           /* grows when its topics change */
 };
 

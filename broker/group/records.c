@@ -2,6 +2,7 @@
 #include "broker/group/records.h"
 
 #include "broker/group/private.h"
+#include "metadata/way_back.h"
 #include "wire/wire.h"
 
 /* Versions. Value 3 of both came with Kafka 2.1 and 2.3 and is what Kafka still writes; value 4 is
@@ -13,7 +14,6 @@ enum {
     KEY_CONSUMER_REGEX = 16,
     VALUE_OFFSET = 3,
     VALUE_OFFSET_EXPIRES = 1, /* the only one with an explicit expiry */
-    VALUE_GROUP = 3,
 };
 
 /* What we encode came in through the same limits, so that it cannot fail. */
@@ -138,8 +138,20 @@ enum err group_records_group_value(struct slice value, struct arena *arena,
     return group_records_decode(&wire_msg_group_metadata_value, value, arena, out);
 }
 
+/* Apache Kafka before 2.3 gives up a whole partition at a record with instance ids. The log itself
+ * tells whether the release that it came from knows them. Without them, static members join again
+ * when another coordinator takes over. */
+static int16_t group_value_version(const struct group_shard *shard)
+{
+    bool may_go_back = shard->config.from_zookeeper && shard->image != NULL &&
+                       metadata_way_back_is_open(shard->image);
+    return may_go_back && !shard->has_read_instance_ids ? GROUP_VALUE_INSTANCE_IDS - 1
+                                                        : GROUP_VALUE_INSTANCE_IDS;
+}
+
 struct group_record group_records_group(const struct group *g, struct arena *arena)
 {
+    int16_t version = group_value_version(g->shard);
     struct wire_group_metadata_value v;
     wire_init(&wire_msg_group_metadata_value, &v);
     v.protocol_type = slice_is_null(g->protocol_type) ? slice_str("") : g->protocol_type;
@@ -153,7 +165,7 @@ struct group_record group_records_group(const struct group *g, struct arena *are
     for (const struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
         v.members[v.members_count++] = (struct wire_group_metadata_value_members){
             .member_id = m->id,
-            .group_instance_id = m->instance_id,
+            .group_instance_id = version >= GROUP_VALUE_INSTANCE_IDS ? m->instance_id : SLICE_NULL,
             .client_id = m->client_id,
             .client_host = m->client_host,
             .rebalance_timeout = m->rebalance_timeout_ms,
@@ -164,7 +176,7 @@ struct group_record group_records_group(const struct group *g, struct arena *are
     }
     return (struct group_record){
         encode_group_key(g->id, arena),
-        group_records_encode(&wire_msg_group_metadata_value, VALUE_GROUP, &v, arena)};
+        group_records_encode(&wire_msg_group_metadata_value, version, &v, arena)};
 }
 
 struct group_record group_records_group_tombstone(struct slice group_id, struct arena *arena)

@@ -1,6 +1,7 @@
 /* The records of `__consumer_offsets` in Kafka's own bytes: a big-endian i16 version, then the
  * fields. Written: OffsetCommit key 1 / value 3 (value 1 with an explicit expiry), GroupMetadata
- * key 2 / value 3, as Apache Kafka 2.1 and later read them. Read: every version of those. */
+ * key 2 / value 3, as Apache Kafka 2.3 and later read them; value 2 while the log may go back to an
+ * older release. Read: every version of those. */
 #ifndef BROKER_GROUP_RECORDS_H
 #define BROKER_GROUP_RECORDS_H
 
@@ -21,6 +22,9 @@ enum group_key_kind {
 
 /* The types of keys of commits are those up to this one; 0 and 1 are the same. */
 enum { GROUP_OFFSET_TYPE_MAX = 1 };
+
+/* The first version of a group's value that has the instance ids of static members (KIP-345). */
+enum { GROUP_VALUE_INSTANCE_IDS = 3 };
 
 /* Borrows from the key's bytes. */
 struct group_key {

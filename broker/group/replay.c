@@ -87,6 +87,7 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
     enum err error = group_records_group_value(record.value, &arena, &value);
     if (error == ERR_NONE) {
         error = check_group_value(&value);
+        shard->has_read_instance_ids |= load_u16(record.value.data) >= GROUP_VALUE_INSTANCE_IDS;
     }
     struct group *g = error == ERR_NONE ? group_find_or_create(shard, key->group) : NULL;
     if (g != NULL && g->consumer == NULL) {

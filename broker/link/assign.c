@@ -29,6 +29,7 @@ struct broker_assign {
     struct broker *broker;
     struct list queue; /* struct replica.in_assign_queue */
     bool flush_deferred;
+    bool held;
     bool in_flight;
     struct assign_sent sent[ASSIGN_BATCH_MAX];
     int sent_count;
@@ -44,6 +45,12 @@ static void want_flush(struct broker_assign *assign)
         assign->flush_deferred = true;
         net_defer(assign->broker->loop, flush, assign);
     }
+}
+
+void broker_assign_hold(struct broker_assign *assign, bool held)
+{
+    assign->held = held;
+    want_flush(assign);
 }
 
 static void retry_now(void *arg)
@@ -164,7 +171,7 @@ static void flush(void *arg)
 {
     struct broker_assign *assign = arg;
     assign->flush_deferred = false;
-    if (assign->in_flight || assign->broker->epoch < 0) {
+    if (assign->held || assign->in_flight || assign->broker->epoch < 0) {
         return;
     }
     ASSERT(assign->sent_count == 0);

@@ -8,6 +8,9 @@
 struct broker_assign *broker_assign_new(struct broker *broker);
 void broker_assign_free(struct broker_assign *assign);
 
+/* Nothing is sent while it is held. */
+void broker_assign_hold(struct broker_assign *assign, bool held);
+
 /* Tells the controller unless it has replica_move_wanted_dir() already. */
 void broker_assign_check(struct replica *r);
 

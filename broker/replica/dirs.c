@@ -150,6 +150,11 @@ static enum err check_owner(struct opening *o, const char *path, const struct st
                       "log.dirs, or set node.id=%d",
                       path, meta->node_id, broker->id, meta->node_id);
     }
+    broker->dirs->from_zookeeper |= meta->version == 0;
+    if (meta->cluster_id[0] == '\0') { /* of Apache Kafka before 2.4 */
+        broker->dirs->lacks_cluster_id = true;
+        return ERR_NONE;
+    }
     if (o->cluster_id[0] == '\0') {
         memcpy(o->cluster_id, meta->cluster_id, sizeof o->cluster_id);
     }
@@ -191,13 +196,15 @@ static bool is_metadata_dir(const struct opening *o, const struct broker_dir *di
     return strcmp(dir->path, o->metadata_dir) == 0;
 }
 
-/* A new disk that was added to log.dirs becomes this broker's by being named there. */
+/* A new disk that was added to log.dirs becomes this broker's by being named there. Releases on
+ * ZooKeeper do not start with a meta.properties of version 1. */
 static enum err make_ready(struct opening *o, struct broker_dir *dir)
 {
     const struct store_fs *fs = o->broker->fs;
     struct store_error problem = {""};
-    struct store_meta meta = {
-        .version = 1, .node_id = o->broker->id, .directory_id = uuid_random()};
+    struct store_meta meta = {.version = o->broker->dirs->from_zookeeper ? 0 : 1,
+                              .node_id = o->broker->id,
+                              .directory_id = uuid_random()};
     memcpy(meta.cluster_id, o->cluster_id, sizeof o->cluster_id);
     dir->id = meta.directory_id;
     dir->is_new = true;
@@ -230,7 +237,7 @@ static enum err open_one(struct opening *o, struct broker_dir *dir)
 {
     enum err e = read_meta(o, dir->path, &dir->id);
     if (e == ERR_NOT_FOUND) {
-        if (is_metadata_dir(o, dir) || o->cluster_id[0] == '\0') {
+        if (is_metadata_dir(o, dir)) {
             return REFUSE(o->why, ERR_CONFIG,
                           "%s has no meta.properties: run `craft format --config FILE "
                           "--cluster-id ID` first",

@@ -53,8 +53,11 @@ struct broker_dir {
 struct broker_dirs {
     struct broker_dir **items; /* in the order of log.dirs */
     size_t count;
-    char *metadata_dir; /* absolute */
-    char cluster_id[STORE_CLUSTER_ID_MAX + 1];
+    char *metadata_dir;                        /* absolute */
+    char cluster_id[STORE_CLUSTER_ID_MAX + 1]; /* "": no meta.properties has it */
+    bool lacks_cluster_id;                     /* some meta.properties does not have it */
+    bool cluster_id_is_unconfirmed;            /* only the controllers have said it */
+    bool from_zookeeper;                       /* some meta.properties is of version 0 */
     bool fail_deferred; /* replicas are to be taken offline at the end of this turn */
 };
 
@@ -73,6 +76,20 @@ enum err broker_dirs_open(struct broker *broker, char **paths, const char *metad
 struct broker_dir *broker_dirs_add(struct broker *broker, const char *path, struct uuid id);
 
 void broker_dirs_free(struct broker *broker);
+
+/* ---- the first start after a copy from ZooKeeper (dirs_takeover.c) ---- */
+
+/* What the controllers say, for directories without a cluster id. Nothing is written yet. */
+void broker_dirs_set_cluster_id(struct broker *broker, struct slice id);
+
+/* Are there replicas that this broker has not served since the copy? */
+bool broker_dirs_are_migrating(const struct broker *broker, const struct metadata_image *image);
+
+/* Before the first image is published. Every such replica that is in an ISR must have its
+ * directory. Then the cluster id is written where it is missing. Errors: ERR_CONFIG, those of the
+ * disk; `why` has a sentence. */
+enum err broker_dirs_take_over(struct broker *broker, const struct metadata_image *image,
+                               struct buf *why) MUST_USE;
 
 /* ---- finding (dirs.c) ---- */
 

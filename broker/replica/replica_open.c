@@ -8,6 +8,7 @@
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replica_producers.h"
+#include "metadata/way_back.h"
 
 struct opening {
     struct replica_job job;
@@ -18,9 +19,10 @@ struct opening {
     bool may_make;    /* the checkpoints speak of no log of that name */
     bool must_forget; /* they do, and there is none */
     bool is_new;
-    bool is_ours; /* the metadata leave no doubt whose directory of that name this is */
-    bool counts;  /* they count on what this broker has of the partition */
-    bool mended;  /* it says so again; what the checkpoints say may be of another log */
+    bool is_ours;   /* the metadata leave no doubt whose directory of that name this is */
+    bool counts;    /* they count on what this broker has of the partition */
+    bool migrating; /* it was copied from ZooKeeper, and not served since */
+    bool mended;    /* it says so again; what the checkpoints say may be of another log */
     struct store_error why;
 };
 
@@ -45,7 +47,7 @@ static enum err mend_topic_id(struct opening *o)
  * its id; and this broker is in sync, so that the log is not of an older topic of that name. */
 static bool is_before_ids(const struct opening *o)
 {
-    return o->counts && o->options.recovery_point > 0 &&
+    return o->counts && (o->migrating || o->options.recovery_point > 0) &&
            store_fs_exists(o->job.broker->fs, o->path);
 }
 
@@ -233,6 +235,14 @@ static bool counts_here(const struct replica *r)
     return p != NULL && counts(p, r->broker->id);
 }
 
+static bool is_migrating(const struct replica *r)
+{
+    const struct metadata_image *image = r->broker->image;
+    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p != NULL && metadata_replica_is_migrating(image, p, r->broker->id);
+}
+
 /* Is a directory of the partition's name certainly of its topic, and not of an older one? It is if
  * the controller has this very directory for it, and counts on what is in there: a broker that was
  * away when the topic was made again is not in its ISR. */
@@ -270,6 +280,7 @@ void replica_open(struct replica *r)
     o->topic_id = r->topic_id;
     o->is_ours = is_ours(r, dir);
     o->counts = counts_here(r);
+    o->migrating = is_migrating(r);
     replicas_make(r->broker, &o->making);
     replica_job_start(r, &o->job);
 }

@@ -4,6 +4,10 @@
 
 /* ---- setting aside ---- */
 
+/* Apache Kafka before 3.6 does not start with a name that ends in "-stray" in a log directory. It
+ * takes this one for an empty log, and ignores the directories in it. */
+#define STRAYS_TOPIC "__craft_strays"
+
 enum err replicas_set_aside(struct broker *broker, const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -12,10 +16,19 @@ enum err replicas_set_aside(struct broker *broker, const char *path)
     store_dir_parse(slash + 1, &name);
     struct store_dir_text stray = store_dir_format_as(&name, STORE_DIR_STRAY, uuid_random());
     struct buf to = {0};
-    buf_printf(&to, "%.*s/%s%c", (int)(slash - path), path, stray.text, '\0');
-    enum err e = store_fs_rename(broker->fs, path, (const char *)to.data);
+    enum err e = ERR_NONE;
+    buf_printf(&to, "%.*s", (int)(slash - path), path);
+    if (broker->dirs->from_zookeeper) {
+        buf_printf(&to, "/" STRAYS_TOPIC "-0%c", '\0');
+        e = store_fs_mkdir(broker->fs, (const char *)to.data);
+        to.len--;
+    }
+    buf_printf(&to, "/%s%c", stray.text, '\0');
+    if (e == ERR_NONE || e == ERR_EXISTS) {
+        e = store_fs_rename(broker->fs, path, (const char *)to.data);
+    }
     log_warn(broker->log, "replicas", "directory set aside", "dir=%s as=%s error=%s", path,
-             stray.text, err_name(e));
+             (const char *)to.data + (slash + 1 - path), err_name(e));
     buf_fini(&to);
     return e;
 }
@@ -47,9 +60,10 @@ static bool hosted_here(const struct scan *scan, const char *path,
 static void look_for_stray(void *arg, const char *path, const struct store_dir_name *name)
 {
     struct scan *scan = arg;
-    bool metadata_log = strcmp(name->topic, "__cluster_metadata") == 0;
+    bool is_own =
+        strcmp(name->topic, "__cluster_metadata") == 0 || strcmp(name->topic, STRAYS_TOPIC) == 0;
     bool is_log = name->kind == STORE_DIR_PARTITION || name->kind == STORE_DIR_FUTURE;
-    if (is_log && !metadata_log && !hosted_here(scan, path, name)) {
+    if (is_log && !is_own && !hosted_here(scan, path, name)) {
         buf_put(&scan->strays, path, strlen(path) + 1);
     }
 }

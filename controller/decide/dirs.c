@@ -33,6 +33,7 @@ static enum err assign(const struct assigning *a, const struct metadata_topic *t
         change.isr = decide_ids_without(in->arena, change.isr, gone);
         change.leaving = a->broker->id;
         change.lost = a->broker->id;
+        change.by_setting = true;
         change.election =
             decide_unclean_enabled(in, topic->name) ? DECIDE_ELECT_UNCLEAN : DECIDE_ELECT_ONLINE;
     }

@@ -3,6 +3,7 @@
 
 #include "controller/decide/elr.h"
 #include "controller/decide/unclean.h"
+#include "metadata/way_back.h"
 
 struct election {
     int32_t leader;
@@ -205,6 +206,20 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     return found;
 }
 
+/* After a copy from ZooKeeper all brokers are down, and start in any order. One that has not served
+ * yet is not lost, and may be the only one with all records. */
+static bool awaits_first_start(const struct decide_input *in, const struct decide_change *change)
+{
+    for (size_t i = 0; change->by_setting && i < change->replicas.count; i++) {
+        int32_t id = change->replicas.items[i];
+        if (metadata_replica_is_migrating(in->image, change->partition, id) &&
+            !is_acceptable(in, change, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct election elect(const struct decide_input *in, const struct target *t)
 {
     const struct decide_change *change = &t->change;
@@ -222,7 +237,8 @@ static struct election elect(const struct decide_input *in, const struct target 
             return (struct election){.leader = replicas.items[i]};
         }
     }
-    return elect_unclean(in, t);
+    return awaits_first_start(in, change) ? (struct election){.leader = METADATA_NO_LEADER}
+                                          : elect_unclean(in, t);
 }
 
 /* What must be in sync before the removed replicas can go (KIP-455): whoever takes their places. A
@@ -534,6 +550,7 @@ static struct decide_change begin_by_topic(const struct decide_input *in, struct
     }
     struct decide_change change = decide_change_begin(at->topic, at->index, p);
     change.election = memo->election;
+    change.by_setting = true;
     change.min_isr = memo->min_isr;
     return change;
 }

@@ -35,6 +35,7 @@ struct decide_change {
     int32_t index;
     const struct metadata_partition *partition; /* as it is */
     enum decide_election election;
+    bool by_setting; /* an unclean election is allowed by a setting, not asked for by an operator */
     int32_t leaving; /* must not lead whatever its registration says; -1: none */
     int32_t joining; /* may lead although it is still registered as fenced; -1: none */
     int32_t lost;    /* its log cannot be relied on any more; -1: none */

@@ -85,6 +85,11 @@ static int32_t read_partitions(struct reading *r, struct doc *doc,
                                                 .removing_replicas = ids_of(r, doc, removing, i),
                                                 .leader = METADATA_NO_LEADER};
         p->isr = p->replicas;
+        struct uuid *dirs = ARENA_ARRAY(&r->arena, p->replicas.count, struct uuid);
+        for (size_t k = 0; k < p->replicas.count; k++) {
+            dirs[k] = METADATA_DIR_MIGRATING; /* see metadata/way_back.h */
+        }
+        p->directories = (struct metadata_dirs){dirs, p->replicas.count};
         if (p->replicas.count == 0) {
             doc_refuse(doc, "partition %" PRId32 " of %" PRId32 " is missing", i, count);
         } else if (state == NULL) {

@@ -1,4 +1,4 @@
-"""Three brokers of Apache Kafka on a ZooKeeper, and three controllers that have no settings yet."""
+"""Brokers of Apache Kafka on a ZooKeeper, and three controllers that have no settings yet."""
 from __future__ import annotations
 
 from typing import Any
@@ -10,14 +10,18 @@ from zookeeper import ZooKeeper  # isort: skip
 
 CHROOT = "/kafka"
 OLD_AUTHORIZER = "kafka.security.authorizer.AclAuthorizer"
+OLDEST_AUTHORIZER = "kafka.security.auth.SimpleAclAuthorizer"  # before 2.4
 
 
 class OnZooKeeper(Nodes):
-    def __init__(self, name: str, release: str, server: ZooKeeper) -> None:
+    def __init__(self, name: str, release: str, server: ZooKeeper, brokers: int = 3) -> None:
         self.server = server
         self.connect = server.address + CHROOT
         self.protocol = release.rsplit(".", 1)[0]
-        super().__init__(name, release, brokers=(APACHE,) * 3, controller_count=3, **AUTHORIZER)
+        self.release = tuple(map(int, self.protocol.split(".")))
+        self.authorizer = OLD_AUTHORIZER if self.release >= (2, 4) else OLDEST_AUTHORIZER
+        super().__init__(name, release, brokers=(APACHE,) * brokers, controller_count=3,
+                         **AUTHORIZER)
 
     def format(self, features: tuple[str, ...], dynamic: bool) -> None:
         """ZooKeeper gives the cluster its id."""
@@ -28,7 +32,7 @@ class OnZooKeeper(Nodes):
         node.write_properties(**{
             "process_roles": None, "node_id": None, "broker_id": node.id,
             "controller_quorum_voters": None, "controller_listener_names": None,
-            "zookeeper_connect": self.connect, "authorizer_class_name": OLD_AUTHORIZER,
+            "zookeeper_connect": self.connect, "authorizer_class_name": self.authorizer,
             "password_encoder_secret": "the secret",
             "inter_broker_protocol_version": self.protocol, **changes})
 

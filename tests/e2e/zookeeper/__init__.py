@@ -9,6 +9,9 @@
 It has topics with all codecs, compacted, transactional and deleted ones, a transaction that nobody
 has ended, users of SCRAM, quotas and ACLs of every kind, names that ZooKeeper escapes. The SHA-256
 is of key and value of each record: four bytes of length and the bytes, or one byte 0xff for null.
+
+kafka-2.1.1.tar.xz is a smaller cluster of that release; tests/clients/record_old_cluster.py makes
+it and says what it holds.
 """
 from __future__ import annotations
 
@@ -38,10 +41,10 @@ JAR_DIR = "/usr/share/java"
 logging.getLogger("kazoo").addHandler(logging.NullHandler())  # it complains of every stop
 
 
-def unpack(target: str, *names: str) -> None:
-    """Directories of the archive, into the directory `target`."""
+def unpack(target: str, *names: str, stored: str = "stopped.tar.xz") -> None:
+    """Directories of an archive, into the directory `target`."""
     os.makedirs(target, exist_ok=True)
-    with lzma.open(os.path.join(HERE, "stopped.tar.xz")) as archive:
+    with lzma.open(os.path.join(HERE, stored)) as archive:
         subprocess.run(["tar", "-x", "-C", target, *names], input=archive.read(), check=True)
 
 

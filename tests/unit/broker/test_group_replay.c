@@ -1,4 +1,5 @@
 /* The records: exact bytes, all versions, bad ones; and what a reload makes of them. */
+#include "metadata/metadata.h"
 #include "tests/unit/broker/test_group_fixture.h"
 
 static const struct fix_who SIMPLE = {.generation = -1};
@@ -151,6 +152,29 @@ START_TEST(reads_every_version_of_a_group)
         buf_fini(&value);
         fix_free(f);
     }
+}
+END_TEST
+
+/* Version 3 is written for a release on ZooKeeper only if that has written it, too. */
+START_TEST(writes_instance_ids_only_for_a_release_that_reads_them)
+{
+    int16_t found = (int16_t)_i;
+    struct metadata_image *image = metadata_image_new(slice_str("cluster"));
+    struct buf key = group_key("old");
+    struct buf value = group_value(found, 17, "m");
+    struct fix *f = fix_raw();
+    f->config.from_zookeeper = true;
+    f->shard = group_shard_new(&f->config, NULL);
+    group_shard_set_image(f->shard, image, true);
+    ck_assert_int_eq(replay(f, buf_slice(&key), buf_slice(&value)), ERR_NONE);
+    group_shard_loaded(f->shard, f->now, &f->out);
+    (void)fix_stable_member(f, "g");
+    ck_assert_uint_gt(f->written_count, 0);
+    ck_assert_int_eq(load_u16(f->written[f->written_count - 1].value.data), found == 3 ? 3 : 2);
+    buf_fini(&key);
+    buf_fini(&value);
+    fix_free(f);
+    metadata_image_unref(image);
 }
 END_TEST
 
@@ -360,6 +384,7 @@ int main(void)
     tcase_add_test(tc, refuses_bad_bytes);
     tcase_add_test(tc, skips_records_of_other_protocols);
     tcase_add_test(tc, reads_every_version_of_a_group);
+    tcase_add_loop_test(tc, writes_instance_ids_only_for_a_release_that_reads_them, 0, 4);
     tcase_add_test(tc, reads_every_version_of_an_offset);
     tcase_add_test(tc, writes_kafkas_bytes);
     tcase_add_test(tc, later_records_replace_earlier_ones);
