@@ -23,9 +23,8 @@ struct wire_voters_record_voters codec_listeners(const struct node *node, int32_
                                                  struct arena *arena)
 {
     struct wire_voters_record_voters all = {0};
-    if (id == node->options.node_id && node_own_entry(node, &all, arena) &&
-        all.endpoints_count > 0) {
-        return all;
+    if (id == node->options.node_id && node->advertised_count > 0) {
+        return node_voters_own(node, arena);
     }
     const struct wire_voters_record_voters *recorded = node_voters_entry(
         node_voters_newest(&node->voter_records, arena), (struct raft_key){id, UUID_ZERO});

@@ -16,8 +16,6 @@ enum wish { WISH_NOTHING, WISH_REPORT, WISH_UPDATE, WISH_LEAVE, WISH_JOIN };
 
 struct node_own_entry {
     struct node *node;
-    struct node_advertised *listeners; /* strings are the node's arena's */
-    int count;
     struct net_client *client; /* to the leader */
     struct net_call *call;
     enum wish asked; /* under way */
@@ -27,35 +25,6 @@ struct node_own_entry {
 };
 
 /* ---- what to wish ---- */
-
-static struct wire_voters_record_voters make_entry(const struct node_own_entry *own,
-                                                   struct arena *arena)
-{
-    const struct node_options *options = &own->node->options;
-    struct wire_voters_record_voters entry = {
-        .voter_id = options->node_id,
-        .voter_directory_id = options->directory_id,
-        .endpoints = wire_new_array(&wire_msg_voters_record_voters_endpoints, arena, own->count),
-        .endpoints_count = own->count,
-        .kraft_version_feature.max_supported_version = NODE_KRAFT_VERSION_MAX,
-    };
-    for (int i = 0; i < own->count; i++) {
-        entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
-            slice_str(own->listeners[i].name), slice_str(own->listeners[i].host),
-            own->listeners[i].port};
-    }
-    return entry;
-}
-
-bool node_own_entry(const struct node *node, struct wire_voters_record_voters *out,
-                    struct arena *arena)
-{
-    if (node->own_entry == NULL) {
-        return false;
-    }
-    *out = make_entry(node->own_entry, arena);
-    return true;
-}
 
 /* A leader keeps in memory what static voters say of themselves, so each has to be told. */
 static bool must_report(const struct node_own_entry *own)
@@ -70,7 +39,7 @@ static enum wish decide(const struct node_own_entry *own, struct uuid *former)
 {
     const struct node *node = own->node;
     const struct node_options *options = &node->options;
-    if (!options->is_controller || own->count == 0) {
+    if (!options->is_controller || own->node->advertised_count == 0) {
         return WISH_NOTHING;
     }
     if (node_kraft_version(node) == 0) {
@@ -86,7 +55,7 @@ static enum wish decide(const struct node_own_entry *own, struct uuid *former)
         return options->auto_join ? WISH_LEAVE : WISH_NOTHING;
     }
     struct arena arena = {0};
-    struct wire_voters_record_voters entry = make_entry(own, &arena);
+    struct wire_voters_record_voters entry = node_voters_own(own->node, &arena);
     bool news = node_change_is_news(node, &entry);
     arena_fini(&arena);
     return news ? WISH_UPDATE : WISH_NOTHING;
@@ -165,15 +134,15 @@ static const void *update_request(const struct node_own_entry *own, struct arena
     const struct node *node = own->node;
     struct wire_update_raft_voter_request *wire =
         wire_new(&wire_msg_update_raft_voter_request, arena);
-    struct wire_voters_record_voters entry = make_entry(own, arena);
+    struct wire_voters_record_voters entry = node_voters_own(own->node, arena);
     wire->cluster_id = slice_str(node->options.cluster_id);
     wire->current_leader_epoch = raft_epoch(node->raft);
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    wire->listeners =
-        wire_new_array(&wire_msg_update_raft_voter_request_listeners, arena, own->count);
-    wire->listeners_count = own->count;
-    for (int i = 0; i < own->count; i++) {
+    wire->listeners = wire_new_array(&wire_msg_update_raft_voter_request_listeners, arena,
+                                     own->node->advertised_count);
+    wire->listeners_count = own->node->advertised_count;
+    for (int i = 0; i < own->node->advertised_count; i++) {
         wire->listeners[i] = (struct wire_update_raft_voter_request_listeners){
             entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};
     }
@@ -184,14 +153,15 @@ static const void *update_request(const struct node_own_entry *own, struct arena
 static const void *join_request(const struct node_own_entry *own, struct arena *arena)
 {
     struct wire_add_raft_voter_request *wire = wire_new(&wire_msg_add_raft_voter_request, arena);
-    struct wire_voters_record_voters entry = make_entry(own, arena);
+    struct wire_voters_record_voters entry = node_voters_own(own->node, arena);
     wire->cluster_id = slice_str(own->node->options.cluster_id);
     wire->timeout_ms = ADD_TIMEOUT_MS;
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    wire->listeners = wire_new_array(&wire_msg_add_raft_voter_request_listeners, arena, own->count);
-    wire->listeners_count = own->count;
-    for (int i = 0; i < own->count; i++) {
+    wire->listeners = wire_new_array(&wire_msg_add_raft_voter_request_listeners, arena,
+                                     own->node->advertised_count);
+    wire->listeners_count = own->node->advertised_count;
+    for (int i = 0; i < own->node->advertised_count; i++) {
         wire->listeners[i] = (struct wire_add_raft_voter_request_listeners){
             entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};
     }
@@ -297,10 +267,10 @@ void node_advertise(struct node *node, const struct node_advertised *listeners, 
     ASSERT(node->own_entry == NULL);
     struct node_own_entry *own = MEM_NEW(struct node_own_entry);
     own->node = node;
-    own->listeners = ARENA_ARRAY(&node->arena, (size_t)count, struct node_advertised);
-    own->count = count;
+    node->advertised = ARENA_ARRAY(&node->arena, (size_t)count, struct node_advertised);
+    node->advertised_count = count;
     for (int i = 0; i < count; i++) {
-        own->listeners[i] = (struct node_advertised){
+        node->advertised[i] = (struct node_advertised){
             arena_str(&node->arena, slice_str(listeners[i].name)),
             arena_str(&node->arena, slice_str(listeners[i].host)), listeners[i].port};
         if (i == 0 || strcmp(listeners[i].name, node->options.listener_name) == 0) {

@@ -250,6 +250,9 @@ struct node {
     struct node_own_entry *own_entry; /* NULL: node_advertise() was not called */
     struct net_timer look;            /* set while own_entry.c is to look at the voters */
 
+    struct node_advertised *advertised; /* its listeners; the strings are in `arena` */
+    int advertised_count;
+
     struct node_listener follower; /* who else hears it */
     /* What the owner has been told. */
     struct node_view view;
@@ -567,6 +570,9 @@ node_voters_endpoint(const struct wire_voters_record_voters *voter, const char *
 const struct wire_voters_record_voters_endpoints *
 node_voters_listener(const struct wire_voters_record_voters *voter, const char *listener_name);
 
+/* What the record should say of this node; it has no endpoints before node_advertise(). */
+struct wire_voters_record_voters node_voters_own(const struct node *node, struct arena *arena);
+
 #define NODE_TOO_NEW \
     "the quorum uses a level of kraft.version that this release does not know; start a newer " \
     "release of this node"
@@ -634,9 +640,6 @@ void node_probe_cancel(struct node_probe *probe);
 
 /* ---- own_entry.c ---- */
 
-/* What the record of the voters should say of this node; false: node_advertise() was not called. */
-bool node_own_entry(const struct node *node, struct wire_voters_record_voters *out,
-                    struct arena *arena);
 void node_own_entry_fini(struct node *node);
 
 /* ---- messages.c ---- */

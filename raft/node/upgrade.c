@@ -15,8 +15,8 @@ static enum err gather(struct node *node, struct raft_voter_set *out, struct buf
 {
     const struct raft_voter_set *voters = raft_voters(node->raft);
     struct arena arena = {0};
-    struct wire_voters_record_voters own;
-    if (node_own_entry(node, &own, &arena)) {
+    if (node->advertised_count > 0) {
+        struct wire_voters_record_voters own = node_voters_own(node, &arena);
         node_report_put(node, &own);
     }
     arena_fini(&arena);

@@ -209,3 +209,22 @@ void node_voters_appended(struct node *node, struct slice batches)
     }
     arena_fini(&arena);
 }
+
+struct wire_voters_record_voters node_voters_own(const struct node *node, struct arena *arena)
+{
+    const struct node_options *options = &node->options;
+    struct wire_voters_record_voters entry = {
+        .voter_id = options->node_id,
+        .voter_directory_id = options->directory_id,
+        .endpoints =
+            wire_new_array(&wire_msg_voters_record_voters_endpoints, arena, node->advertised_count),
+        .endpoints_count = node->advertised_count,
+        .kraft_version_feature.max_supported_version = NODE_KRAFT_VERSION_MAX,
+    };
+    for (int i = 0; i < node->advertised_count; i++) {
+        entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
+            slice_str(node->advertised[i].name), slice_str(node->advertised[i].host),
+            node->advertised[i].port};
+    }
+    return entry;
+}
