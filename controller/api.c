@@ -59,6 +59,12 @@ static bool standby_serves(const struct rpc *rpc)
     return true;
 }
 
+/* A broker that forwards must get NOT_CONTROLLER, so that it looks for the active one. */
+static bool standby_serves_directly(const struct rpc *rpc)
+{
+    return !rpc->enveloped;
+}
+
 /* ---- how long answers wait for brokers ---- */
 
 #define SETTLES_IN_TIME(api) \
@@ -229,9 +235,10 @@ static const struct rpc_api rows[] = {
     {.key = WIRE_API_DESCRIBE_QUORUM,
      .min_version = 0,
      .max_version = 2,
-     .serve = controller_serve_node,
+     .forwarded = true, /* by the brokers of Apache Kafka */
+     .serve = controller_serve_describe_quorum,
      .reads = true,
-     .standby = standby_serves}, /* it says that it does not lead */
+     .standby = standby_serves_directly}, /* it says that it does not lead */
     {.key = WIRE_API_ALTER_PARTITION,
      .min_version = 0,
      .max_version = 3,

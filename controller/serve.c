@@ -10,6 +10,17 @@ void controller_serve_node(struct rpc *rpc)
     node_handle(rpc->server->node, rpc->request);
 }
 
+void controller_serve_describe_quorum(struct rpc *rpc)
+{
+    if (!rpc->enveloped) {
+        controller_serve_node(rpc);
+        return;
+    }
+    controller_rpc_reply(rpc,
+                         node_describe_quorum(rpc->server->node, rpc->body, rpc->header.api_version,
+                                              controller_rpc_arena(rpc)));
+}
+
 void controller_serve_api_versions(struct rpc *rpc)
 {
     struct wire_api_versions_response response;

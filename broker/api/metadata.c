@@ -125,6 +125,10 @@ static void fill_named(struct answering *a, const struct wire_metadata_request_t
     }
     out->name = wanted->name;
     out->topic_id = wanted->topic_id;
+    const struct wire_metadata_request *request = a->req->body;
+    if (!by_id && request->include_topic_authorized_operations) {
+        out->topic_authorized_operations = OPERATIONS_TOPIC;
+    }
     out->error_code = err_wire(by_id ? ERR_UNKNOWN_TOPIC_ID : missing_topic(a, wanted->name));
 }
 

@@ -179,10 +179,9 @@ static void fill_nodes(struct node *node, struct wire_describe_quorum_response *
 }
 
 /* What is asked about is not the metadata log. */
-static void refuse_topics(struct net_request *request)
+static struct wire_describe_quorum_response *
+refuse_topics(const struct wire_describe_quorum_request *wire, struct arena *arena)
 {
-    const struct wire_describe_quorum_request *wire = request->body;
-    struct arena *arena = &request->arena;
     struct wire_describe_quorum_response *response =
         wire_new(&wire_msg_describe_quorum_response, arena);
     response->topics =
@@ -200,19 +199,17 @@ static void refuse_topics(struct net_request *request)
             topic->partitions[k].error_code = err_wire(ERR_UNKNOWN_TOPIC_OR_PARTITION);
         }
     }
-    net_reply(request, response);
+    return response;
 }
 
-void node_serve_describe(struct node *node, struct net_request *request)
+struct wire_describe_quorum_response *
+node_describe_quorum(struct node *node, const struct wire_describe_quorum_request *wire,
+                     int16_t version, struct arena *arena)
 {
-    const struct wire_describe_quorum_request *wire = request->body;
-    struct arena *arena = &request->arena;
-    int16_t version = request->header.api_version;
     if (wire->topics_count != 1 || wire->topics->partitions_count != 1 ||
         !slice_eq_str(wire->topics->topic_name, NODE_TOPIC) ||
         wire->topics->partitions->partition_index != 0) {
-        refuse_topics(request);
-        return;
+        return refuse_topics(wire, arena);
     }
     struct node_state state;
     node_describe(node, &state);
@@ -237,5 +234,5 @@ void node_serve_describe(struct node *node, struct net_request *request)
             fill_nodes(node, response, arena);
         }
     }
-    net_reply(request, response);
+    return response;
 }

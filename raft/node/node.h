@@ -43,7 +43,10 @@ struct histogram;
 struct net_loop;
 struct net_request;
 struct net_security;
+struct arena;
 struct node;
+struct wire_describe_quorum_request;
+struct wire_describe_quorum_response;
 struct store_fs;
 struct store_log;
 
@@ -237,6 +240,12 @@ enum err node_snapshot_write(struct node *node, const struct node_snapshot_place
  * DescribeQuorum; another API is a bug of the caller (asserted), who has checked authorization,
  * too. Takes over the request: it is answered now or later, exactly once. */
 void node_handle(struct node *node, struct net_request *request);
+
+/* The response to a DescribeQuorum that came inside another request, in `arena`. The node must be
+ * running. */
+struct wire_describe_quorum_response *
+node_describe_quorum(struct node *node, const struct wire_describe_quorum_request *wire,
+                     int16_t version, struct arena *arena);
 
 /* The connection to a peer dropped (any connection of this process): a hint that it died. A
  * follower asks its leader at once instead of waiting for a timeout. */

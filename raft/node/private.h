@@ -667,7 +667,6 @@ void node_reply_error(struct net_request *request, enum err error);
 /* ---- answer.c, describe.c ---- */
 
 void node_answer(struct node *node, const struct raft_answer *answer);
-void node_serve_describe(struct node *node, struct net_request *request);
 
 /* ---- read.c ---- */
 

@@ -47,7 +47,8 @@ void node_handle(struct node *node, struct net_request *request)
     }
     switch (request->header.api_key) {
     case WIRE_API_DESCRIBE_QUORUM:
-        node_serve_describe(node, request);
+        net_reply(request, node_describe_quorum(node, request->body, request->header.api_version,
+                                                &request->arena));
         break;
     default:
         pass_to_core(node, request);

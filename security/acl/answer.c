@@ -103,9 +103,11 @@ static void visit_list(struct leaving *l, const struct wire_message *m, void *in
             continue;
         }
         struct slice name = *(struct slice *)wire_field_at(item, at, l->path->words[depth + 1]);
+        bool is_unknown_id = name.len == 0 && l->need->type == METADATA_RESOURCE_TOPIC;
         if (l->need->way == ACL_OPERATIONS) {
             mask_operations(l, item, at, name);
-        } else if (!slice_is_null(name) && !acl_is_met(l->guard, l->r, l->need, name)) {
+        } else if (!is_unknown_id && !slice_is_null(name) &&
+                   !acl_is_met(l->guard, l->r, l->need, name)) {
             continue;
         }
         if (kept < i) {

@@ -135,6 +135,12 @@ static enum err judge_item(struct entering *e, const struct place *place, char *
         bool may_know = acl_guard_may(e->guard, e->r, &describe, false);
         *(struct slice *)(item + place->name) = may_know ? name : SLICE_NULL;
     }
+    /* The rows before have shown that the client may know this. It must not go on to the handler,
+     * whose newer image may have the topic. */
+    if (e->r->api == WIRE_API_DELETE_TOPICS && need.operation == METADATA_OPERATION_DELETE &&
+        metadata_topic_by_name(e->r->image, name) == NULL) {
+        return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
     return need.error != ERR_NONE ? need.error : acl_error_of(need.type);
 }
 

@@ -72,10 +72,12 @@ static void finish_group_describe(struct acl_guard *guard, const struct acl_requ
     response->groups = groups;
     for (int32_t i = 0; i < response->groups_count; i++) {
         if (groups[i].error_code == ERR_NONE && !may_know_members(guard, r, &groups[i])) {
+            struct slice id = groups[i].group_id;
+            wire_init(&wire_msg_consumer_group_describe_response_groups, &groups[i]);
+            groups[i].group_id = id;
             groups[i].error_code = ERR_TOPIC_AUTHORIZATION_FAILED;
             groups[i].error_message = slice_str(
                 "The group has described topic(s) that the client is not authorized to describe.");
-            groups[i].members_count = 0;
         }
     }
 }

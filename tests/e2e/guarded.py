@@ -56,7 +56,7 @@ class Session(Connection):
 class Forwarded:
     """Sends a user's requests to the controller as a broker does: inside an Envelope."""
 
-    def __init__(self, broker: Session, user: str, by_token: bool = False) -> None:
+    def __init__(self, broker: Connection, user: str, by_token: bool = False) -> None:
         self.broker = broker
         name = user.encode()
         self.principal = b"\0\0\5User" + bytes([len(name) + 1]) + name + bytes([by_token, 0])

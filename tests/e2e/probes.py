@@ -22,7 +22,7 @@ from wire import APIS, request
 NONE, TOPIC, GROUP, CLUSTER, TXN, TOKEN = 0, 29, 30, 31, 53, 65
 DENIALS = {TOPIC, GROUP, CLUSTER, TXN, TOKEN}
 ILLEGAL_SASL_STATE, INVALID_REQUEST, TOKEN_NOT_FOUND, OWNER_MISMATCH = 34, 42, 62, 63
-UNKNOWN_TOPIC_ID, UNKNOWN_SUBSCRIPTION_ID = 100, 117
+INVALID_PRINCIPAL_TYPE, UNKNOWN_TOPIC_ID, UNKNOWN_SUBSCRIPTION_ID = 67, 100, 117
 
 WAIT_MS = 30000
 OTHER_NODE = 77
@@ -313,13 +313,13 @@ PROBES = [
     Probe("DeleteAcls", "", CLUSTER, lambda n: dict(Filters=[acl_filter(n.doomed_topic)])),
     Probe("DescribeClientQuotas", "", CLUSTER, lambda n: {}, reveals=True),
     Probe("AlterClientQuotas", "", CLUSTER, lambda n: quota(n.user)),
-    Probe("DescribeUserScramCredentials", "all", CLUSTER, lambda n: dict(Users=None), reveals=True),
+    Probe("DescribeUserScramCredentials", "all", CLUSTER, lambda n: dict(Users=[]), reveals=True),
     Probe("DescribeUserScramCredentials", "", CLUSTER, lambda n: dict(Users=[dict(Name=n.user)])),
     Probe("AlterUserScramCredentials", "", CLUSTER, lambda n: scram_user(n.user)),
     Probe("CreateDelegationToken", "for another", TOKEN, lambda n: dict(
         OwnerPrincipalType="User", OwnerPrincipalName=n.user, MaxLifetimeMs=-1), since(3)),
     # Every user may create its own token; this renewer keeps the request from doing so.
-    Probe("CreateDelegationToken", "own", 67, lambda n: dict(
+    Probe("CreateDelegationToken", "own", INVALID_PRINCIPAL_TYPE, lambda n: dict(
         OwnerPrincipalType=None, OwnerPrincipalName=None,
         Renewers=[dict(PrincipalType="Group", PrincipalName=n.user)])),
     Probe("DescribeDelegationToken", "all", NONE, lambda n: dict(Owners=None), reveals=True),
@@ -359,7 +359,8 @@ PROBES = [
                          "eligible.leader.replicas.version")])),
     Probe("BrokerHeartbeat", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("AllocateProducerIds", "", CLUSTER, lambda n: STALE_BROKER),
-    Probe("AlterPartition", "", CLUSTER, lambda n: STALE_BROKER),
+    Probe("AlterPartition", "", CLUSTER, lambda n: dict(STALE_BROKER, Topics=[
+        dict(TopicName=n.topic, TopicId=n.topic_id, Partitions=[dict(PartitionIndex=0)])])),
     Probe("AssignReplicasToDirs", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("Envelope", "as the super user", CLUSTER, lambda n: dict(
         RequestData=request("AlterClientQuotas", 1, **quota("enveloped"))[4:],
@@ -486,7 +487,8 @@ class Scene:
 
 # Nothing expires, and nothing is written, unless a request causes it.
 TXN_TIMEOUT_MS = 3600000
-STILL = {"metadata.max.idle.interval.ms": 0, "transaction.max.timeout.ms": TXN_TIMEOUT_MS,
-         "group.consumer.session.timeout.ms": 3600000,
-         "group.consumer.max.session.timeout.ms": 3600000,
-         "log.retention.ms": -1, "auto.leader.rebalance.enable": "false"}
+STILL: dict[str, Any] = {
+    "metadata.max.idle.interval.ms": 0, "transaction.max.timeout.ms": TXN_TIMEOUT_MS,
+    "group.consumer.session.timeout.ms": 3600000,
+    "group.consumer.max.session.timeout.ms": 3600000,
+    "log.retention.ms": -1, "auto.leader.rebalance.enable": "false"}

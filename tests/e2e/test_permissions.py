@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from guarded import Body, Guarded, Session
-from lib import ROOT, case, main, wait_for
+from guarded import Body, Forwarded, Guarded, Session
+from lib import ROOT, Cluster, case, main, wait_for
 from probes import (DENIALS, INVALID_REQUEST, METADATA_LOG, NAMED, PROBES, STILL, TOKEN_NOT_FOUND,
-                    TOPIC, UNKNOWN_TOPIC_ID, Names, Probe, Scene, add_partitions, errors, fetch,
-                    leaves, list_offsets, metadata, produce, quorum, served)
-from wire import request
+                    TOPIC, UNKNOWN_TOPIC_ID, SOME_ID, Names, Probe, Scene, add_partitions, errors,
+                    fetch, leaves, list_offsets, metadata, offset_fetch, produce, quorum, served)
+from wire import Connection, request
 
-INVALID_TOPIC, NOT_ATTEMPTED, THROTTLED = 17, 55, 89
+UNKNOWN_TOPIC, INVALID_TOPIC, NOT_CONTROLLER, NOT_ATTEMPTED, THROTTLED = 3, 17, 41, 55, 89
 INTERNAL_TOPICS = "__consumer_offsets", "__transaction_state", "__share_group_state"
 # With these a broker serves client telemetry, too.
 SETTINGS = {**STILL, "craft.http.listener": "127.0.0.1:0",
@@ -149,6 +149,47 @@ def deleting_a_topic_by_name_needs_describe_too() -> None:
         for user, topic in ("alice", {"TopicId": topic_id}), ("bob", {"Name": "u"}):
             assert not errors(node.broker(user).call("DeleteTopics", 6, TimeoutMs=30000,
                                                      Topics=[topic]))
+
+
+@case
+def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
+    describe = 1 << 8
+    with Guarded("describe", ["topics", "groups", "quorum"], STILL) as node:
+        names = Scene(node).names
+        node.add_acls([("topics", ("DESCRIBE", "TOPIC", "*")),
+                       ("groups", ("DESCRIBE", "GROUP", "*")),
+                       ("quorum", ("DESCRIBE", "CLUSTER", "kafka-cluster"))])
+        for client in node.paths("topics"):
+            for version in 0, 6:
+                for name, error in (names.topic, TOPIC), ("absent", UNKNOWN_TOPIC):
+                    assert errors(client.call("DeleteTopics", version, TopicNames=[name],
+                                              Topics=[{"Name": name}])) == {error}
+        topic = node.broker("topics").call("Metadata", 12, **metadata([{"Name": "absent"}]))
+        assert topic["Topics"][0]["TopicAuthorizedOperations"] == describe
+        groups = node.broker("groups")
+        for api, version, body in (("OffsetFetch", 10, offset_fetch(names.absent(), True)),
+                                   ("Metadata", 12, metadata([{"Name": "", "TopicId": SOME_ID}]))):
+            assert errors(groups.call(api, version, **body)) == {UNKNOWN_TOPIC_ID}, api
+        group = groups.call("ConsumerGroupDescribe", 1, GroupIds=[names.consumers])["Groups"][0]
+        assert (group["ErrorCode"], group["GroupState"], group["Members"]) == (TOPIC, "", [])
+        for client in node.paths("quorum"):  # Kafka's brokers forward it
+            for version in range(3):
+                response = client.call("DescribeQuorum", version, Topics=quorum()["Topics"])
+                assert not errors(response), response
+                assert response["Topics"][0]["Partitions"][0]["LeaderId"] == 1
+
+
+@case
+def a_standby_sends_a_forwarded_describe_quorum_on_to_the_active_controller() -> None:
+    cluster = Cluster("standby", 2, 1)
+    cluster.start()
+
+    def envelope_error(node: str) -> Any:
+        with Connection("127.0.0.1", cluster.port(node)) as connection:
+            return Forwarded(connection, "alice").call(
+                "DescribeQuorum", 2, Topics=quorum()["Topics"]).get("EnvelopeErrorCode", 0)
+    wait_for(lambda: sorted(map(envelope_error, cluster.controllers)) == [0, NOT_CONTROLLER], 30,
+             "one controller responds, the other says that it is not the active one")
 
 
 @case
