@@ -1,7 +1,7 @@
 /* DescribeAcls, CreateAcls and DeleteAcls; see acls.h. */
 #include "cli/acls.h"
 
-#include "cli/grow.h"
+#include "base/grow.h"
 
 enum { ACLS_VERSION = 3 };
 

@@ -1,7 +1,7 @@
 /* DescribeConfigs and IncrementalAlterConfigs; see configs.h. */
 #include "cli/configs.h"
 
-#include "cli/grow.h"
+#include "base/grow.h"
 
 enum { DESCRIBE_VERSION = 4, ALTER_VERSION = 1 };
 

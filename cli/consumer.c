@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "cli/progress.h"
 
 enum {

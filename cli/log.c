@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "cli/dump.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "cli/metadata.h"
 
 enum { PATH_BYTES_MAX = 4096, NAMES_MAX = 1000000 };

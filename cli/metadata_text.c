@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "cli/args.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 
 #define HEAD "craft-metadata 1 "
 

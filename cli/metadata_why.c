@@ -2,7 +2,7 @@
  */
 #include "cli/metadata.h"
 
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "metadata/quote.h"
 
 enum { SHOWN_STEPS = 20 };

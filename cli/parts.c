@@ -5,7 +5,7 @@
 
 #include "base/map.h"
 #include "cli/args.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "wire/field.h"
 
 struct part *parts_add(struct parts *parts, struct arena *arena, struct slice topic,

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "wire/aborted.h"
 #include "wire/legacy.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 
 enum {
     FETCH_VERSION = 12,

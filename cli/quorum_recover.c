@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "cli/dump.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "cli/node_settings.h"
 #include "cli/times.h"
 #include "daemon/daemon.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "cli/grow.h"
+#include "base/grow.h"
 
 enum {
     LIST_VERSION = 0,

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/uuid.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "cli/local/local.h"
 #include "cli/programs.h"
 #include "store/store.h"

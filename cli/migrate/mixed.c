@@ -3,7 +3,7 @@
 
 #include "cli/configs.h"
 #include "cli/features.h"
-#include "cli/grow.h"
+#include "base/grow.h"
 #include "cli/quorum.h"
 #include "metadata/format.h"
 #include "metadata/metadata.h"

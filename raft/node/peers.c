@@ -108,7 +108,7 @@ void node_learn_address(struct node *node, int32_t id, struct slice host, int32_
 void node_learn_listener(struct node *node, int32_t id, struct slice name, struct slice host,
                          int32_t port)
 {
-    if (slice_eq_str(name, node->options.listener_name) ||
+    if (node_is_listener(name, node->options.listener_name) ||
         node_address_find(&node->addresses, id) == NULL) {
         node_learn_address(node, id, host, port);
     }

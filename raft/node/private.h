@@ -565,6 +565,9 @@ struct wire_voters_record_voters *node_voters_entry(const struct wire_voters_rec
 const struct wire_voters_record_voters_endpoints *
 node_voters_endpoint(const struct wire_voters_record_voters *voter, const char *listener_name);
 
+/* Whether another node's name of a listener is this one; case does not count. */
+bool node_is_listener(struct slice name, const char *listener_name);
+
 /* The listener of this name of an entry that somebody asks to be written; NULL: it has none, or
  * something in the entry cannot be. */
 const struct wire_voters_record_voters_endpoints *

@@ -86,6 +86,12 @@ static bool endpoint_fits(const struct wire_voters_record_voters_endpoints *endp
            endpoint->host.len <= NODE_HOST_MAX && endpoint->port > 0;
 }
 
+bool node_is_listener(struct slice name, const char *listener_name)
+{
+    return listener_name != NULL && name.len == strlen(listener_name) &&
+           (name.len == 0 || strncasecmp((const char *)name.data, listener_name, name.len) == 0);
+}
+
 const struct wire_voters_record_voters_endpoints *
 node_voters_listener(const struct wire_voters_record_voters *voter, const char *listener_name)
 {
@@ -94,7 +100,7 @@ node_voters_listener(const struct wire_voters_record_voters *voter, const char *
         if (voter->endpoints_count > VOTER_LISTENERS_MAX || !endpoint_fits(&voter->endpoints[i])) {
             return NULL;
         }
-        if (slice_eq_str(voter->endpoints[i].name, listener_name)) {
+        if (node_is_listener(voter->endpoints[i].name, listener_name)) {
             found = &voter->endpoints[i];
         }
     }
@@ -105,7 +111,7 @@ const struct wire_voters_record_voters_endpoints *
 node_voters_endpoint(const struct wire_voters_record_voters *voter, const char *listener_name)
 {
     for (int i = 0; i < voter->endpoints_count; i++) {
-        if (slice_eq_str(voter->endpoints[i].name, listener_name)) {
+        if (node_is_listener(voter->endpoints[i].name, listener_name)) {
             return &voter->endpoints[i];
         }
     }

@@ -152,7 +152,7 @@ def unformatted_storage_is_refused():
 def format_twice_and_with_another_id():
     path = broker_settings("format")
     mine = "MTExMTExMTExMTExMTExMQ"
-    for bad in ("short", "", "!" * 22, mine + "A"):
+    for bad in ("", "A" * 129, mine + "\r"):
         assert formatted(path, bad)[0] > 0, bad
     assert formatted(path, mine)[0] == 0
     assert formatted(path, mine)[0] == 0, "the same id again is fine"

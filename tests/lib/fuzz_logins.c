@@ -1,6 +1,7 @@
 /* See fuzz_logins.h. */
 #include "tests/lib/fuzz_logins.h"
 
+#include "metadata/settings_rows.h"
 #include "metadata/settings_unsupported.h"
 #include "security/sasl/bearer.h"
 #include "security/sasl/bearer_client.h"
@@ -130,7 +131,10 @@ static void read_settings(struct slice text)
     (void)!settings_lines_parse(&lines, text, "f", &why);
     for (size_t i = 0; i < lines.count; i++) {
         find_placeholders(slice_str(lines.items[i].value));
-        (void)!settings_set_line(settings, &lines.items[i], &why);
+        /* The search for the name nearest to an unknown one would take all of the time. */
+        if (settings_find_prefixed(SETTINGS_SERVER, slice_str(lines.items[i].name)) != NULL) {
+            (void)!settings_set_line(settings, &lines.items[i], &why);
+        }
     }
     /* A text is rarely a known name, so it is tried as a value, too. */
     (void)!settings_set(settings, slice_str("listeners"), text, "f", &why);

@@ -148,6 +148,10 @@ START_TEST(variables_of_clients_stay_as_they_are)
                      ERR_INVALID_CONFIG);
     ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "1", "ssl.keystore.password", SET, variable), 0);
     ck_assert(slice_eq_str(VALUE(METADATA_CONFIG_BROKER, "1", "ssl.keystore.password"), variable));
+    ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "1", "advertised.listeners", SET, "A://${e:X}:1"),
+                     ERR_INVALID_CONFIG);
+    ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "", "config.providers.v.class", SET, "x.Vault"),
+                     ERR_INVALID_CONFIG);
     world_fini(&w);
 }
 END_TEST

@@ -1,0 +1,316 @@
+#!/usr/bin/python3
+"""A node starts from the files that sites have for Apache Kafka, or says which line it refuses.
+
+The files are in sites/. Every case has one node with both roles.
+"""
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from lib import BIN, DIR, FATAL_LINES, ROOT, case, free_port_base, main, wait_for
+from wire import Connection
+
+SITES = Path(ROOT, "tests/e2e/sites")
+PROVIDERS = "org.apache.kafka.common.config.provider"
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+SASL_CLIENT = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+ID = "4L6g3nShT-eMCtK--X86sw"
+USAGE = 2
+TOPIC, BROKER = 2, 4
+UNSUPPORTED_VERSION, INVALID_CONFIG = 35, 40
+SET, DELETE = 0, 1
+
+
+class Site:
+    """A directory with the properties and the JAAS file of one kind; `more` lines are appended."""
+
+    def __init__(self, name: str, kind: str, more: str = "") -> None:
+        self.dir = Path(DIR, name)
+        shutil.rmtree(self.dir, ignore_errors=True)
+        self.dir.mkdir(parents=True)
+        base = free_port_base(1, 1)
+        self.port = base + 1
+        self.words = {"DIR": self.dir, "CLIENT": self.port, "CONTROLLER": base + 1001,
+                      "NODES": base + 2001}
+        self.address = f"127.0.0.1:{self.port}"
+        self.log = self.dir / "node.log"
+        self.env = {name: value for name, value in os.environ.items() if name != "KAFKA_OPTS"}
+        self.text = (SITES / f"{kind}.properties").read_text()
+        self.config = self.write("server.properties", self.text + more)
+        if (SITES / f"{kind}.jaas").exists():
+            self.jaas = self.write("jaas.conf", (SITES / f"{kind}.jaas").read_text())
+            self.env["KAFKA_OPTS"] = f"-Djava.security.auth.login.config={self.jaas}"
+
+    def write(self, name: str, text: str) -> str:
+        for word, value in self.words.items():
+            text = text.replace(f"@{word}@", str(value))
+        path = self.dir / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
+        return str(path)
+
+    def run(self, *words: str, status: int = 0, text: str = "") -> str:
+        done = subprocess.run([f"{BIN}/{words[0]}", *words[1:]], env=self.env, input=text,
+                              capture_output=True, text=True, timeout=120)
+        assert done.returncode == status, (words, done.returncode, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def format(self, cluster_id: str = ID, *words: str) -> None:
+        self.run("craft", "format", "--config", self.config, "--cluster-id", cluster_id, *words)
+
+    def refusal(self, *words: str) -> str:
+        return self.run("craft-broker", "--config", self.config, *words, status=USAGE)
+
+    def make_stores(self, password: str) -> None:
+        secure = self.dir / "secure"
+        self.run("craft", "secure", "init", str(secure), "--node", "n=localhost,127.0.0.1")
+        for store, words in (("keystore", ["-in", secure / "n.pem"]),
+                             ("truststore", ["-nokeys", "-in", secure / "ca.pem"])):
+            subprocess.run(["openssl", "pkcs12", "-export", *map(str, words), "-passout",
+                            f"pass:{password}", "-out", f"{self.dir}/cluster.{store}.p12"],
+                           check=True, timeout=120)
+
+    @contextmanager
+    def running(self, *words: str) -> Iterator[None]:
+        with open(self.log, "wb") as log:
+            node = subprocess.Popen([f"{BIN}/craft-broker", "--config", self.config, *words],
+                                    env=self.env, stdout=log, stderr=log)
+
+        def listens() -> bool:
+            assert node.poll() is None, self.log.read_text()[-2000:]
+            with Connection("127.0.0.1", self.port, 120) as connection:
+                return bool(connection.call("ApiVersions", 0)["ApiKeys"])
+        try:
+            wait_for(listens, 240, "the node serves")
+            yield
+        finally:
+            node.terminate()
+            try:
+                node.wait(120)
+            finally:
+                node.kill()
+        assert not FATAL_LINES.search(self.log.read_text()), self.log
+
+    def session(self, user: str, password: str) -> Connection | None:
+        connection = Connection("127.0.0.1", self.port, 120)
+        connection.call("SaslHandshake", 1, Mechanism="PLAIN")
+        response = connection.call("SaslAuthenticate", 2,
+                                   AuthBytes=f"\0{user}\0{password}".encode())
+        if response["ErrorCode"] == 0:
+            return connection
+        connection.socket.close()
+        return None
+
+    def admits(self, user: str, password: str) -> bool:
+        connection = self.session(user, password)
+        if connection is not None:
+            connection.socket.close()
+        return connection is not None
+
+    def admin(self) -> Connection:
+        connection = self.session("admin", "admin-secret")
+        assert connection is not None
+        return connection
+
+
+def alter(admin: Connection, kind: int, name: str,
+          values: dict[str, str | None]) -> tuple[int, str]:
+    configs = [{"Name": key, "ConfigOperation": DELETE if value is None else SET, "Value": value}
+               for key, value in values.items()]
+    [result] = admin.call("IncrementalAlterConfigs", 1, Resources=[
+        {"ResourceType": kind, "ResourceName": name, "Configs": configs}])["Responses"]
+    return result["ErrorCode"], result["ErrorMessage"] or ""
+
+
+def create(admin: Connection, topic: str, values: dict[str, str]) -> int:
+    [result] = admin.call("CreateTopics", 5, timeoutMs=60000, Topics=[
+        {"Name": topic, "NumPartitions": 1, "ReplicationFactor": 1,
+         "Configs": [{"Name": key, "Value": value} for key, value in values.items()]}])["Topics"]
+    return int(result["ErrorCode"])
+
+
+def described(admin: Connection, kind: int, name: str) -> str:
+    return str(admin.call("DescribeConfigs", 4, IncludeSynonyms=True, Resources=[
+        {"ResourceType": kind, "ResourceName": name, "ConfigurationKeys": None}]))
+
+
+@case
+def an_operators_file_with_providers() -> None:
+    site = Site("operator", "operator")
+    site.make_stores("store-secret")
+    site.format()  # as in an init container, which has none of the secrets
+    assert "server.properties:9: broker.rack: ${strimzidir:" in site.refusal()
+    site.write("init/rack.id", "zone-b\n")
+    users = site.write("custom/users.properties", "shop=shop-secret\n")
+    assert "${strimzienv:CERTS_STORE_PASSWORD} cannot be resolved" in site.refusal()
+    site.env |= {"CERTS_STORE_PASSWORD": "store-secret", "ADMIN_PASSWORD": "admin-secret"}
+    client = site.write("client.properties", SASL_CLIENT + (
+        f"config.providers=e\nconfig.providers.e.class={PROVIDERS}.EnvVarConfigProvider\n"
+        f'sasl.jaas.config={PLAIN} username="admin" password="${{e:ADMIN_PASSWORD}}";\n'))
+    with site.running(), site.admin() as admin:
+        assert site.admits("shop", "shop-secret")
+        assert not site.admits("shop", f"${{strimzifile:{users}:shop}}")
+        assert not site.admits("admin", "${strimzienv:ADMIN_PASSWORD}")
+        [broker] = admin.call("Metadata", 12, Topics=[])["Brokers"]
+        assert broker["Rack"] == "zone-b", broker
+        assert "-secret" not in described(admin, BROKER, "0")
+        server = ["--bootstrap-server", site.address, "--command-config", client]
+        site.run("craft", "topic", "create", "t", *server)
+        site.run("kafka-console-producer", "--topic", "t", *server, text="hello\n")
+        assert site.run("kafka-topics", "--list", *server) == "t\n"
+    assert "-secret" not in site.log.read_text()
+
+
+@case
+def an_ansible_roles_file_with_jaas_sections() -> None:
+    site = Site("ansible", "ansible")
+    site.make_stores("store-secret")
+    site.env["KAFKA_OPTS"] += (" -Djdk.tls.ephemeralDHKeySize=2048"
+                               " -javaagent:/opt/jolokia/jolokia.jar=port=7771")
+    site.format("GwADMFzsGCPcwU2D3sfMnl")
+    with site.running(), site.admin() as admin:
+        assert site.admits("shop", "shop-secret")
+        assert not site.admits("controller", "controller-secret"), "a user of another section"
+        assert admin.call("Metadata", 12, Topics=[])["ClusterId"] == "GwADMFzsGCPcwU2D3sfMnl"
+        assert create(admin, "t", {}) == 0
+
+
+@case
+def a_containers_file_with_one_jaas_section() -> None:
+    site = Site("container", "container", "craft.format.cluster.id=MkU3OEVBNTcwNTJENDM2Qk\n")
+    options = site.env.pop("KAFKA_OPTS")
+    said = site.refusal()
+    assert "listener.name.sasl_plaintext.plain.sasl.jaas.config is not set" in said, said
+    assert "craft.jaas.file" in said, said
+    assert "/nowhere cannot be read" in site.refusal("--override", "craft.jaas.file=/nowhere")
+    with site.running("--override", f"craft.jaas.file={site.jaas}"), site.admin() as admin:
+        assert admin.call("Metadata", 12, Topics=[])["ClusterId"] == "MkU3OEVBNTcwNTJENDM2Qk"
+        assert not site.admits("shop", "admin-secret")
+        server = ["--bootstrap-server", site.address, "--command-config",
+                  site.write("client.properties", SASL_CLIENT)]
+        assert "KafkaClient" in site.run("craft", "topic", "list", *server, status=1)
+        site.env["KAFKA_OPTS"] = options
+        site.run("craft", "topic", "create", "t", *server)
+        assert site.run("kafka-topics", "--list", *server) == "t\n"
+        site.write("client.properties", SASL_CLIENT + "sasl.login.class=com.example.Login\n")
+        assert "sasl.login.class is not" in site.run("craft", "topic", "list", *server, status=1)
+        # The file was read at start: a later change of settings does not read it again.
+        os.remove(site.jaas)
+        assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
+        assert site.admits("shop", "shop-secret")
+    assert "ERROR" not in site.log.read_text()
+
+
+@case
+def a_cluster_id_is_kept_letter_by_letter() -> None:
+    for cluster_id in ("my-test-cluster", "-" + "A" * 21, "A" * 22, "a b\\c=d:é offset=1",
+                       "x" * 128):
+        site = Site("ids", "container")
+        site.format(cluster_id)
+        site.format(cluster_id)  # reads it back, and refuses another one
+        if " " in cluster_id:
+            with site.running(), site.admin() as admin:
+                assert admin.call("Metadata", 12, Topics=[])["ClusterId"] == cluster_id
+            text = site.run("craft", "metadata", "export", "--log-dir", str(site.dir / "data"))
+            exported = site.write("exported", text)
+            shutil.rmtree(site.dir / "data")
+            site.format(cluster_id)
+            site.run("craft", "metadata", "import", exported, "--log-dir", str(site.dir / "data"))
+
+
+@case
+def lines_that_kafka_starts_with() -> None:
+    site = Site("lenient", "container", f"""
+listeners=sasl_plaintext://127.0.0.1:@CLIENT@,controller://127.0.0.1:@CONTROLLER@
+inter.broker.listener.name=Sasl_Plaintext
+group.coordinator.rebalance.protocols=classic,share,streams
+max.connections.per.ip=0
+max.connections.per.ip.overrides=localhost:200
+controller.quorum.voters=
+controller.quorum.bootstrap.servers=127.0.0.1:@CONTROLLER@
+listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
+sasl.mechanism.controller.protocol=SCRAM-SHA-256
+listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-256
+listener.name.controller.scram-sha-256.sasl.jaas.config={SCRAM} username="n" password="p";
+listener.name.sasl_plaintext.sasl.server.max.receive.size=200
+""")
+    site.format(ID, "--no-initial-controllers", "--override", f"log.dirs={site.dir}/other")
+    site.format(ID, "--standalone", "--add-scram", "SCRAM-SHA-256=[name=n,password=p]")
+    assert "by SCRAM" in site.refusal(
+        "--override", "controller.quorum.bootstrap.servers=127.0.0.1:1,127.0.0.1:2")
+    with site.running(), site.admin() as admin:
+        assert create(admin, "t", {}) == 0
+        heartbeat = admin.call("ConsumerGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
+        assert heartbeat["ErrorCode"] == UNSUPPORTED_VERSION, heartbeat
+        voter = admin.call("AddRaftVoter", 0, ClusterId=ID, TimeoutMs=1, VoterId=2,
+                           VoterDirectoryId=b"\1" * 16,
+                           Listeners=[{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": 1}])
+        assert "by SCRAM" in voter["ErrorMessage"], voter
+        try:
+            site.admits("shop", "x" * 200)
+        except ConnectionError:
+            pass
+        else:
+            raise AssertionError("a request over the listener's own limit was read")
+    assert "names share or streams" in site.log.read_text()
+
+
+@case
+def nodes_may_spell_a_listener_differently() -> None:
+    both = ("controlled.shutdown.enable=false\ncontroller.quorum.voters=\n"
+            "controller.quorum.bootstrap.servers=127.0.0.1:")
+    topics = [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]
+    first = Site("capitals", "container", both + "@CONTROLLER@\n")
+    first.format(ID, "--standalone")
+    with first.running(), first.admin() as admin:
+        second = Site("small", "container", f"""{both}{first.words["CONTROLLER"]}
+controller.quorum.auto.join.enable=true
+node.id=2
+listeners=sasl_plaintext://127.0.0.1:@CLIENT@,controller://127.0.0.1:@CONTROLLER@
+advertised.listeners=sasl_plaintext://127.0.0.1:@CLIENT@
+controller.listener.names=controller
+inter.broker.listener.name=sasl_plaintext
+""")
+        second.format(ID, "--no-initial-controllers")
+        with second.running():
+            wait_for(lambda: len(admin.call("Metadata", 12, Topics=[])["Brokers"]) == 2, 120,
+                     "both brokers on one listener")
+            wait_for(lambda: len(admin.call("DescribeQuorum", 2, Topics=topics)["Topics"][0]
+                                 ["Partitions"][0]["CurrentVoters"]) == 2, 120, "the second voter")
+
+
+@case
+def a_restriction_is_refused_unless_it_is_named() -> None:
+    handler = "listener.name.sasl_plaintext.plain.sasl.server.callback.handler.class"
+    site = Site("restricted", "container",
+                f"create.topic.policy.class.name=com.example.Policy\n{handler}=com.example.Ldap\n")
+    site.env["KAFKA_OPTS"] += " -Dcom.sun.net.ssl.checkRevocation=true"
+    site.format()
+    said = site.refusal()
+    for name in ("create.topic.policy.class.name", handler, "com.sun.net.ssl.checkRevocation"):
+        assert f"{name} is not supported" in said, said
+    named = f"create.topic.policy.class.name,{handler},com.sun.net.ssl.checkRevocation"
+    tiered = {"remote.storage.enable": "true"}
+    builder: dict[str, str | None] = {"principal.builder.class": "com.example.Names"}
+    lenient = f"craft.ignored.settings={named},remote.storage.enable,principal.builder.class"
+    with site.running("--override", lenient), site.admin() as admin:
+        assert create(admin, "old", tiered) == 0
+        assert alter(admin, BROKER, "1", builder) == (0, "")
+    with site.running("--override", f"craft.ignored.settings={named}"), site.admin() as admin:
+        assert create(admin, "new", tiered) == INVALID_CONFIG
+        assert create(admin, "new", {"remote.storage.enable": "false"}) == 0
+        code, message = alter(admin, TOPIC, "new", {**tiered})
+        assert code == INVALID_CONFIG and "no tiered storage" in message, message
+        assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **tiered}) == (0, "")
+        assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
+        assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
+        assert alter(admin, BROKER, "1", builder)[0] == INVALID_CONFIG
+
+
+main(own_clusters=True)
