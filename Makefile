@@ -45,7 +45,7 @@ ALL_CFLAGS := $(strip -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen $(FLAGS_$(V)) -MM
 LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
 ALL_LDFLAGS := $(strip $(FLAGS_$(V)) $(LINK_$(V)) -pthread -Wl,--as-needed $(LINKER) $(CFLAGS) $(LDFLAGS))
 LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
-          -lzookeeper_mt -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
+          -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
 
 # ---- the house: a library per folder, floors from low to high ----
 FOLDERS := base proto wire raft metadata store security net/os net raft/node daemon \
@@ -228,6 +228,10 @@ $(O)/tests/fuzz/fuzz_$(1): $(O)/obj/tests/fuzz/fuzz_$(1).o $(TESTLIB) $(call lib
 	$$(call link,-fsanitize=fuzzer)
 endef
 $(foreach f,$(FOLDERS),$(eval $(call fuzz_rules,$(f))))
+# Of migrate/ it needs one file, and none of what that folder links.
+$(O)/tests/fuzz/fuzz_zookeeper: $(O)/obj/tests/fuzz/fuzz_zookeeper.o \
+                                $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,security)
+	$(call link,-fsanitize=fuzzer)
 fuzz-programs: $(FUZZ_PROGRAMS)
 	@:
 

@@ -181,7 +181,8 @@ enum err controller_config_read_meta(struct controller_config *config, const str
     if (e == ERR_NOT_FOUND) {
         return refuse(why,
                       "%s has no %s: format it first with `craft format --config FILE "
-                      "--cluster-id ID`, with the same id on all nodes",
+                      "--cluster-id ID`, with the same id on all nodes. If it has a directory "
+                      "retired.*, `craft migrate rollback` has retired this controller",
                       config->dir, STORE_META_FILE);
     }
     if (e != ERR_NONE) {

@@ -23,6 +23,10 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
                              struct buf *why) MUST_USE;
 void migrate_broker_fini(struct migrate_broker *broker);
 
+/* Whether one of its log directories has a metadata log: it has run without ZooKeeper. */
+bool migrate_broker_has_metadata_log(const struct store_fs *fs,
+                                     const struct migrate_broker *broker);
+
 enum migrate_when {
     MIGRATE_BEFORE, /* Apache Kafka has left the directories */
     MIGRATE_AFTER,  /* craft may have used them */

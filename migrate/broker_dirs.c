@@ -30,7 +30,8 @@ static void check_owner(struct checking *c, const char *dir)
     if (e == ERR_NOT_FOUND) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
                      "there is no " STORE_META_FILE ": the volume is not mounted, or it is a new "
-                     "one and the data lie elsewhere");
+                     "one and the data lie elsewhere. If this broker is on another machine, name "
+                     "its file with --zookeeper-config in place of --broker");
         return;
     }
     if (e != ERR_NONE) {
@@ -58,13 +59,24 @@ static void check_owner(struct checking *c, const char *dir)
 
 /* ---- what is there ---- */
 
-/* A log of controllers that is not ours: its broker once followed a migration to KRaft. */
+bool migrate_broker_has_metadata_log(const struct store_fs *fs, const struct migrate_broker *broker)
+{
+    struct arena arena = {0};
+    bool is_found = false;
+    for (char **dir = broker->log_dirs; *dir != NULL; dir++) {
+        is_found |= store_fs_exists(fs, arena_printf(&arena, "%s/" METADATA_LOG "-0", *dir));
+    }
+    arena_fini(&arena);
+    return is_found;
+}
+
+/* A log of controllers that is not of this migration. */
 static void check_metadata_log(struct checking *c, const char *path)
 {
     if (c->when == MIGRATE_BEFORE) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(path),
-                     "a migration to KRaft has left this log of its controllers: remove the "
-                     "directory");
+                     "an earlier migration has left this metadata log. If the broker has run with "
+                     "ZooKeeper since, remove the directory");
     }
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "metadata/metadata.h"
+#include "metadata/redact.h"
 
 struct comparing {
     const struct metadata_image *zookeeper;
@@ -29,22 +30,49 @@ static void find(const struct comparing *c, const char *kind, struct slice name,
     buf_fini(&about);
 }
 
-static void on_topic(void *arg, const struct metadata_topic *before,
-                     const struct metadata_topic *after)
-{
-    if (before == NULL || after == NULL) {
-        find(arg, "topic", before == NULL ? after->name : before->name, what(before, after));
-    }
-}
-
-/* But for who leads, and how often the state was written. */
+/* But for who leads, and how often the state was written. `a` is ZooKeeper's; a release before 2.4
+ * has no field for replicas that are being added or removed. */
 static bool is_same(const struct metadata_partition *a, const struct metadata_partition *b)
 {
     return a->leader_epoch == b->leader_epoch && a->recovering == b->recovering &&
            metadata_ids_equal(metadata_replicas(a), metadata_replicas(b)) &&
            metadata_ids_equal(metadata_isr(a), metadata_isr(b)) &&
-           metadata_ids_equal(metadata_adding_replicas(a), metadata_adding_replicas(b)) &&
-           metadata_ids_equal(metadata_removing_replicas(a), metadata_removing_replicas(b));
+           (a->adding_count + a->removing_count == 0 ||
+            (metadata_ids_equal(metadata_adding_replicas(a), metadata_adding_replicas(b)) &&
+             metadata_ids_equal(metadata_removing_replicas(a), metadata_removing_replicas(b))));
+}
+
+/* But for the directories of the replicas, which ZooKeeper does not know. */
+static bool is_identical(const struct metadata_partition *a, const struct metadata_partition *b)
+{
+    return is_same(a, b) && is_same(b, a) && a->leader == b->leader &&
+           a->partition_epoch == b->partition_epoch;
+}
+
+static bool has_same_partitions(const struct metadata_topic *a, const struct metadata_topic *b)
+{
+    bool is_equal = a->partition_count == b->partition_count;
+    for (int32_t i = 0; is_equal && i < a->partition_count; i++) {
+        is_equal = is_same(metadata_partition(a, i), metadata_partition(b, i));
+    }
+    return is_equal;
+}
+
+static void on_topic(void *arg, const struct metadata_topic *before,
+                     const struct metadata_topic *after)
+{
+    const struct comparing *c = arg;
+    if (before != NULL && after != NULL) {
+        return;
+    }
+    struct slice name = before == NULL ? after->name : before->name;
+    const struct metadata_topic *of_zookeeper = metadata_topic_by_name(c->zookeeper, name);
+    const struct metadata_topic *of_quorum = metadata_topic_by_name(c->quorum, name);
+    if (!c->is_back || of_zookeeper == NULL || of_quorum == NULL) {
+        find(c, "topic", name, what(before, after));
+    } else if (before == NULL && !has_same_partitions(of_zookeeper, of_quorum)) {
+        find(c, "topic", name, what(of_zookeeper, of_quorum));
+    }
 }
 
 static void on_partition(void *arg, const struct metadata_partition_diff *diff)
@@ -57,8 +85,8 @@ static void on_partition(void *arg, const struct metadata_partition_diff *diff)
         metadata_topic_by_id(c->quorum, diff->topic->id) == NULL) {
         return; /* the topic has been told */
     }
-    if (c->is_back && diff->before != NULL && diff->after != NULL &&
-        is_same(diff->before, diff->after)) {
+    if (diff->before != NULL && diff->after != NULL &&
+        (c->is_back ? is_same : is_identical)(diff->before, diff->after)) {
         return;
     }
     buf_printf(&name, "%.*s-%" PRId32, SLICE_ARG(diff->topic->name), diff->index);
@@ -80,18 +108,45 @@ static void on_partition(void *arg, const struct metadata_partition_diff *diff)
     buf_fini(&text);
 }
 
+/* Whether `other` has all settings of `resource` that can be written to ZooKeeper. */
+static bool has_writable(const struct metadata_image *other,
+                         const struct metadata_config_resource *resource)
+{
+    for (size_t i = 0; resource != NULL && i < resource->count; i++) {
+        const struct metadata_config_entry *entry = &resource->entries[i];
+        int8_t type = resource->key.type;
+        bool is_writable = type == METADATA_CONFIG_TOPIC ||
+                           (type == METADATA_CONFIG_BROKER &&
+                            !metadata_config_is_sensitive(METADATA_CONFIG_BROKER, entry->name));
+        if (is_writable &&
+            !slice_eq(entry->value,
+                      metadata_config_get(other, type, resource->key.name, entry->name))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Names of settings are told, values are not. */
 static void on_config(void *arg, const struct metadata_config_resource *before,
                       const struct metadata_config_resource *after)
 {
+    const struct comparing *c = arg;
     const struct metadata_config_resource *any = before == NULL ? after : before;
+    if (c->is_back && has_writable(c->quorum, before) && has_writable(c->zookeeper, after)) {
+        return;
+    }
     find(arg, any->key.type == METADATA_CONFIG_TOPIC ? "settings of topic" : "settings of broker",
          any->key.name.len == 0 ? slice_str("(all)") : any->key.name, what(before, after));
 }
 
 static void on_producer_ids(void *arg, int64_t before, int64_t after)
 {
+    const struct comparing *c = arg;
     struct buf text = {0};
+    if (c->is_back && before > after) {
+        return; /* a broker of Apache Kafka that was started by mistake has taken a block */
+    }
     buf_printf(&text, "ZooKeeper gives out %" PRId64 " next, the quorum %" PRId64, before, after);
     buf_put(&text, "", 1);
     find(arg, "producer", slice_str("ids"), (const char *)text.data);
@@ -182,4 +237,20 @@ void migrate_compare_back(const struct metadata_image *zookeeper,
     struct comparing c = {
         .zookeeper = zookeeper, .quorum = quorum, .findings = findings, .is_back = true};
     compare(&c);
+}
+
+bool migrate_has_later_epoch(const struct metadata_image *a, const struct metadata_image *b)
+{
+    struct metadata_iter it = metadata_topics(a);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        const struct metadata_topic *other = metadata_topic_by_id(b, topic->id);
+        int32_t count = other == NULL ? 0 : other->partition_count;
+        for (int32_t i = 0; i < count && i < topic->partition_count; i++) {
+            if (metadata_partition(topic, i)->leader_epoch >
+                metadata_partition(other, i)->leader_epoch) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

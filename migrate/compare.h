@@ -10,8 +10,13 @@
 void migrate_compare(const struct metadata_image *zookeeper, const struct metadata_image *quorum,
                      struct migrate_findings *findings);
 
-/* The same after a rollback: who leads is decided anew, and ZooKeeper counts its own versions. */
+/* The same after a rollback. Who leads is decided anew, ZooKeeper counts its own versions, and it
+ * may have given out more producer ids. Topics are matched by name, since it may keep no ids. What
+ * migrate_back() reports as lost is no difference. */
 void migrate_compare_back(const struct metadata_image *zookeeper,
                           const struct metadata_image *quorum, struct migrate_findings *findings);
+
+/* Whether a partition has a higher leader epoch in `a` than in `b`. */
+bool migrate_has_later_epoch(const struct metadata_image *a, const struct metadata_image *b);
 
 #endif

@@ -7,7 +7,9 @@
  * becomes the metadata that a quorum of craft begins with (tree/image.h, copy.h); what cannot come
  * along, or stands in the way, is said (tree/findings.h, tree/check.h). The brokers' directories
  * stay as they are; broker.h compares them, and their settings files. How far a migration is stands
- * in one small file (state.h).
+ * in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine remembers the
+ * options (state.h). The way back takes the log that would win an election (retire.h), once no node
+ * listens any more (dial.h).
  *
  * tree/ is pure. `craft migrate` (cli/migrate/) is what people see of all this, docs/migrate.md the
  * way from beginning to end. */
@@ -17,9 +19,11 @@
 #include "migrate/broker.h"
 #include "migrate/compare.h"
 #include "migrate/copy.h"
+#include "migrate/dial.h"
 #include "migrate/guard.h"
 #include "migrate/mixed.h"
 #include "migrate/online.h"
+#include "migrate/retire.h"
 #include "migrate/state.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/check.h"

@@ -9,7 +9,6 @@
 enum { VERSION = 1, STATE_BYTES_MAX = 1 << 20, PATH_BYTES_MAX = 4096 };
 
 #define STATE_FILE "state.json"
-#define TREE_FILE "tree.json"
 
 static const char *const names[] = {
     [MIGRATE_NOT_BEGUN] = "not begun",     [MIGRATE_COPYING] = "copying",
@@ -49,7 +48,10 @@ static bool read_state(const json_t *root, struct arena *arena, struct migrate_s
     struct slice stage = text_of(root, "stage", arena);
     *out = (struct migrate_state){.attempt = text_of(root, "attempt", arena),
                                   .cluster_id = text_of(root, "cluster", arena),
-                                  .zookeeper = text_of(root, "zookeeper", arena)};
+                                  .zookeeper = text_of(root, "zookeeper", arena),
+                                  .config = text_of(root, "zookeeperConfig", arena),
+                                  .jaas = text_of(root, "jaas", arena),
+                                  .login = text_of(root, "zookeeperLogin", arena)};
     out->brokers = texts_of(root, "brokers", arena, &out->broker_count);
     out->controllers = texts_of(root, "controllers", arena, &out->controller_count);
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
@@ -142,6 +144,9 @@ enum err migrate_state_write(const struct store_fs *fs, const char *dir,
         "attempt", text_json(state->attempt), "cluster", text_json(state->cluster_id), "zookeeper",
         text_json(state->zookeeper), "brokers", texts_json(state->brokers, state->broker_count),
         "controllers", texts_json(state->controllers, state->controller_count));
+    json_object_set_new(root, "zookeeperConfig", text_json(state->config));
+    json_object_set_new(root, "jaas", text_json(state->jaas));
+    json_object_set_new(root, "zookeeperLogin", text_json(state->login));
     size_t size = json_dumpb(root, NULL, 0, JSON_INDENT(2));
     struct buf text = {0};
     text.len = json_dumpb(root, (char *)buf_room(&text, size + 1), size, JSON_INDENT(2));
@@ -155,5 +160,5 @@ enum err migrate_state_write(const struct store_fs *fs, const char *dir,
 enum err migrate_state_keep_tree(const struct store_fs *fs, const char *dir, struct slice text,
                                  struct buf *why)
 {
-    return write_file(fs, dir, TREE_FILE, text, why);
+    return write_file(fs, dir, MIGRATE_TREE_FILE, text, why);
 }

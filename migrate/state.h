@@ -1,7 +1,7 @@
-/* How far a migration is: one small file, written atomically after each step.
+/* What one machine knows of a migration: one small file, written atomically after each step.
  *
  * The directory that --state names has it, as state.json, and beside it tree.json: the ZooKeeper as
- * it was before anything was changed (tree/tree_text.h). */
+ * it was before anything was changed (tree/tree_text.h). That has the keys of SCRAM. */
 #ifndef MIGRATE_STATE_H
 #define MIGRATE_STATE_H
 
@@ -10,6 +10,8 @@
 #include "base/err.h"
 
 struct store_fs;
+
+#define MIGRATE_TREE_FILE "tree.json"
 
 enum migrate_stage {
     MIGRATE_NOT_BEGUN,
@@ -27,7 +29,10 @@ struct migrate_state {
     struct slice attempt; /* an id of its own for each copy */
     struct slice cluster_id;
     struct slice zookeeper; /* the connect string; null: a file was read */
-    struct slice *brokers;  /* settings files of the brokers that are on this machine */
+    struct slice config;    /* files with what it takes to connect; null: none */
+    struct slice jaas;
+    struct slice login;
+    struct slice *brokers; /* settings files of the brokers that are on this machine */
     size_t broker_count;
     struct slice *controllers; /* and of the controllers */
     size_t controller_count;

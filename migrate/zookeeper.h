@@ -1,9 +1,13 @@
-/* A session with a ZooKeeper, by its own C client.
+/* A client of ZooKeeper 3.4 and later: plain or over TLS, with SASL (DIGEST-MD5, Kerberos) or the
+ * scheme "digest".
  *
- * It logs in with a digest at most: the client of Debian speaks neither TLS nor SASL. Everything is
- * asked for asynchronously, a thousand requests at a time; from ZooKeeper 3.6 on, most znodes by
- * hundreds with a request. So a hundred thousand partitions take seconds. One thread; errors end
- * the session, which can then only be closed. */
+ * Calls block. Requests are pipelined, and from ZooKeeper 3.6 on most znodes are read by hundreds
+ * with one request, so a hundred thousand partitions take seconds. A lost connection is replaced,
+ * to any server of the ensemble, and unanswered requests are sent again. There are no watches and
+ * no ephemeral znodes, so nothing depends on one session. One thread.
+ *
+ * Errors of all calls, with a sentence in `why`: TIMED_OUT (no server, or no response),
+ * SASL_AUTHENTICATION_FAILED (also when an ACL denies access), MALFORMED, IO. */
 #ifndef MIGRATE_ZOOKEEPER_H
 #define MIGRATE_ZOOKEEPER_H
 
@@ -13,34 +17,56 @@
 #include "migrate/tree/tree.h"
 
 struct migrate_zookeeper;
+struct sasl_login;
+struct tls;
 
+/* Everything is borrowed until the client is closed. */
 struct migrate_zookeeper_options {
     const char *connect; /* "host:port,host:port/chroot", as zookeeper.connect */
-    const char *digest;  /* "user:password", or NULL */
-    int timeout_ms;      /* without any answer */
+    int timeout_ms;      /* without any response */
+    struct tls *tls;     /* NULL: plain text */
+    const char *digest;  /* "user:password" of the scheme "digest", or NULL */
+    const char *service; /* of SASL: "zookeeper" */
+    const char *user;    /* of DIGEST-MD5, or NULL */
+    const char *password;
+    const struct sasl_login *kerberos; /* or NULL */
 };
 
-/* Errors: CONFIG (no such address), TIMED_OUT, CLOSED; `why` has a sentence. */
+/* Connects and authenticates. Further errors: CONFIG (`connect` is no list of addresses). */
 enum err migrate_zookeeper_open(const struct migrate_zookeeper_options *options,
                                 struct migrate_zookeeper **out, struct buf *why) MUST_USE;
-void migrate_zookeeper_close(struct migrate_zookeeper *zookeeper); /* NULL is allowed */
+void migrate_zookeeper_close(struct migrate_zookeeper *z); /* NULL is allowed */
 
-/* Reads all that a Kafka cluster keeps there, but for notifications and the offsets of consumers
- * from before 0.9. Errors: TIMED_OUT, CLOSED, SASL_AUTHENTICATION_FAILED (a znode may not be read),
- * IO. */
-enum err migrate_zookeeper_read(struct migrate_zookeeper *zookeeper, struct migrate_tree *tree,
+/* Whether two connect strings have a server in common. */
+bool migrate_zookeeper_shares_server(const char *connect, const char *other);
+
+/* ---- reading ---- */
+
+/* Reads all that a Kafka cluster keeps there, except notifications. Of consumers that keep their
+ * offsets in ZooKeeper only the names of the groups are read. */
+enum err migrate_zookeeper_read(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                 struct buf *why) MUST_USE;
 
-/* Only which brokers run, and the epoch of the last controller. */
-enum err migrate_zookeeper_glance(struct migrate_zookeeper *zookeeper, struct migrate_tree *tree,
+/* Only which brokers run, /controller, and the epoch of the last controller. */
+enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                   struct buf *why) MUST_USE;
 
-/* ---- changing ---- */
+/* ---- writing ---- */
 
-/* Makes the changes in this order. What was interrupted can be done again. Errors: as for reading,
- * and EXISTS; some changes may have been made. */
-enum err migrate_zookeeper_write(struct migrate_zookeeper *zookeeper,
-                                 const struct migrate_change *changes, size_t count,
-                                 struct buf *why) MUST_USE;
+/* Makes the changes: first the removals and the updates, then the creations, each in their order.
+ * An interrupted call can be repeated.
+ *
+ * A new znode gets the ACL of its parent. One at the top gets that of /brokers, because Kafka
+ * leaves the root open. Below a parent that is open for reading only, znodes with secrets are not
+ * readable by everybody, as in Kafka.
+ *
+ * Further errors: EXISTS (of MIGRATE_MAKE). Some changes may have been made. */
+enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migrate_change *changes,
+                                 size_t count, struct buf *why) MUST_USE;
+
+/* Sets the data of a znode that was read. Further errors: BUSY, without a sentence: it is gone, or
+ * was set since; by this very call, if the connection was lost. */
+enum err migrate_zookeeper_replace(struct migrate_zookeeper *z, const struct migrate_znode *znode,
+                                   struct slice data, struct buf *why) MUST_USE;
 
 #endif

@@ -1,69 +1,45 @@
-/* The session, for the files that ask on it. */
+/* The session, for the files that send requests on it. */
 #ifndef MIGRATE_ZOOKEEPER_PRIVATE_H
 #define MIGRATE_ZOOKEEPER_PRIVATE_H
 
-#include <pthread.h>
-#include <zookeeper/zookeeper.h>
-
+#include "metadata/addresses.h"
 #include "migrate/zookeeper.h"
-
-/* Requests that are under way; the server stops reading from who has more than 1000. */
-enum { ZOOKEEPER_WINDOW = 1000 };
-
-/* A request, to be sent (again) by `send`; embedded in what it is about. */
-struct zookeeper_task {
-    struct zookeeper_task *next;
-    struct migrate_zookeeper *zookeeper;
-    int (*send)(struct zookeeper_task *task);
-};
+#include "migrate/zookeeper_wire.h"
 
 struct migrate_zookeeper {
-    zhandle_t *handle;
-    const char *connect;
-    const char *digest; /* NULL: there is no login */
-    int timeout_ms;
-    struct arena arena; /* of tasks, and of `why` */
-    struct migrate_tree *tree;
-    struct zookeeper_task *leaves; /* data with nothing below, the newest first */
-    size_t leaf_count;
-
-    /* What follows is shared with the threads of the client. */
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
-    bool is_connected;
-    bool is_expired;
-    struct zookeeper_task *first; /* waiting to be sent */
-    struct zookeeper_task *last;
-    int in_flight;
-    uint64_t answers;
-    enum err error; /* of the first answer that ends it all */
-    char why[512];
+    struct migrate_zookeeper_options options;
+    struct arena arena;
+    struct metadata_address *servers;
+    size_t server_count;
+    size_t server;               /* the one that is connected, or is tried next */
+    const char *chroot;          /* "" or "/path" */
+    struct zookeeper_link *link; /* NULL: not connected */
+    int64_t last_zxid;
+    bool lacks_multi_read;
 };
 
-/* The lock is held in all of these. */
-void zookeeper_queue(struct zookeeper_task *task);
-void zookeeper_fail(struct migrate_zookeeper *z, enum err e, const char *path, int rc);
-
-/* At the beginning and end of each completion. False: there is nothing to be looked at; the task is
- * sent again, or it is all over. */
-bool zookeeper_answered(struct zookeeper_task *task, int rc);
-void zookeeper_done(struct migrate_zookeeper *z);
-
-/* Waits until every task is done; without the lock. */
-enum err zookeeper_finish(struct migrate_zookeeper *z, struct buf *why) MUST_USE;
-
-/* The data of many znodes. `take` gets each in this order: `rc` as the C client has it, and data
- * that are borrowed. */
-struct zookeeper_many {
-    const char *chroot; /* "" or "/path", in front of all paths */
-    const char *const *paths;
+/* Requests that do not depend on each other's responses. The server handles them in order. */
+struct zookeeper_batch {
     size_t count;
-    void (*take)(void *arg, size_t at, int rc, struct slice data, const struct Stat *stat);
+    /* Appends request `at` behind its header and returns its operation. After a lost connection it
+     * is called again for those without a response. */
+    enum zookeeper_op (*put)(void *arg, size_t at, struct buf *out);
+    /* Gets each response once, in order. An error ends the batch. */
+    enum err (*take)(void *arg, size_t at, int32_t code, struct reader *body);
     void *arg;
+    /* Few requests are in flight, and a lost connection ends the batch with ERR_CLOSED, because
+     * that is how servers before 3.6 refuse it. */
+    bool is_multi_read;
 };
 
-/* How many from the first on were read; the others are to be asked for in the usual way. Without
- * the lock. */
-size_t zookeeper_read_many(struct migrate_zookeeper *z, const struct zookeeper_many *many);
+enum err zookeeper_run(struct migrate_zookeeper *z, const struct zookeeper_batch *batch,
+                       struct buf *why) MUST_USE;
+
+/* Appends a path with the chroot in front; "" is the chroot itself. */
+void zookeeper_put_path(const struct migrate_zookeeper *z, struct slice path, struct buf *out);
+
+/* Explains an error code for that path, and returns the error. */
+enum err zookeeper_refuse(const struct migrate_zookeeper *z, struct slice path, int32_t code,
+                          struct buf *why) MUST_USE;
 
 #endif

@@ -1,8 +1,12 @@
-/* Reading the tree: from the shape that Kafka's has, each answer telling what to ask next; what has
- * nothing below it comes last. */
+/* Reading the tree, a level at a time, by the shape that Kafka gives it. Znodes with nothing below
+ * them come last. */
+#include "base/mem.h"
 #include "migrate/zookeeper_private.h"
 
-#include <stdlib.h>
+enum {
+    MULTI_READ_MIN = 100, /* fewer znodes are not worth the risk of a new connection */
+    MULTI_READ_ZNODES = 500,
+};
 
 /* What stands below a znode. The row {0} ends a list of them. */
 struct shape {
@@ -43,186 +47,235 @@ static const struct shape root[] = {{"cluster", false, cluster},
                                     {"admin", false, admin},
                                     {"brokers", false, brokers},
                                     {"config", false, config},
+                                    {"consumers", false, names},
                                     {"kafka-acl", false, lists_of_data},
                                     {"kafka-acl-extended", false, prefixed},
                                     {"delegation_token", false, tokens},
                                     {0}};
 
-struct question {
-    struct zookeeper_task task;
-    const char *path;
-    const struct shape *shape; /* of the znode whose data are asked for, or of its children */
+struct query {
+    enum zookeeper_op op; /* GET_DATA or GET_CHILDREN */
+    struct slice path;
+    const struct shape *shape; /* of the znode whose data are read, or of the children */
 };
 
-static void ask(struct migrate_zookeeper *z, const char *path, const struct shape *below);
+struct queries {
+    struct query *items;
+    size_t count;
+    size_t capacity;
+};
 
-/* ---- data ---- */
+struct walk {
+    struct migrate_zookeeper *z;
+    struct migrate_tree *tree;
+    struct buf *why;
+    struct arena arena;
+    struct queries running;
+    struct queries next;
+    struct queries leaves;
+    size_t done; /* of `running`, by multiRead */
+};
 
-/* The lock is held. */
-static void take_data(struct question *q, int rc, struct slice value, const struct Stat *stat)
+/* ---- what to query ---- */
+
+static void add(struct queries *list, struct query query)
 {
-    struct migrate_zookeeper *z = q->task.zookeeper;
-    if (rc == ZOK) {
-        struct migrate_znode *znode = migrate_tree_put(z->tree, slice_str(q->path));
-        znode->is_seen = true;
-        znode->data = slice_is_null(value) ? SLICE_NULL : arena_dup(&z->tree->arena, value);
-        znode->version = stat->version;
-        znode->czxid = stat->czxid;
-        znode->modified_ms = stat->mtime;
-        znode->owner = stat->ephemeralOwner;
-        if (q->shape->below != NULL) {
-            ask(z, q->path, q->shape->below);
-        }
-    } else if (rc != ZNONODE) {
-        zookeeper_fail(z, rc == ZNOAUTH ? ERR_SASL_AUTHENTICATION_FAILED : ERR_IO, q->path, rc);
+    if (list->count == list->capacity) {
+        list->capacity = 2 * list->capacity + 64;
+        list->items = mem_realloc(list->items, list->capacity * sizeof *list->items);
     }
+    list->items[list->count++] = query;
 }
 
-static void on_data(int rc, const char *value, int len, const struct Stat *stat, const void *arg)
+static struct slice child_path(struct walk *w, struct slice parent, struct slice name)
 {
-    struct question *q = (struct question *)arg;
-    if (zookeeper_answered(&q->task, rc)) {
-        take_data(q, rc, len < 0 ? SLICE_NULL : slice_of(value, (size_t)len), stat);
-    }
-    zookeeper_done(q->task.zookeeper);
+    return slice_str(arena_printf(&w->arena, "%.*s/%.*s", SLICE_ARG(parent), SLICE_ARG(name)));
 }
 
-static int send_get(struct zookeeper_task *task)
-{
-    struct question *q = container_of(task, struct question, task);
-    return zoo_aget(task->zookeeper->handle, q->path, 0, on_data, q);
-}
-
-/* ---- names ---- */
-
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
+static void visit_below(struct walk *w, struct slice path, const struct shape *below);
 
 /* A znode of that shape is there, or may be. */
-static void meet(struct migrate_zookeeper *z, const char *path, const struct shape *shape)
+static void visit(struct walk *w, struct slice path, const struct shape *shape)
 {
     if (shape->has_data) {
-        struct question *q = ARENA_NEW(&z->arena, struct question);
-        *q = (struct question){{NULL, z, send_get}, path, shape};
-        if (shape->below == NULL) {
-            q->task.next = z->leaves;
-            z->leaves = &q->task;
-            z->leaf_count++;
-        } else {
-            zookeeper_queue(&q->task);
-        }
+        add(shape->below == NULL ? &w->leaves : &w->next,
+            (struct query){ZOOKEEPER_GET_DATA, path, shape});
     } else if (shape->below != NULL) {
-        ask(z, path, shape->below);
+        visit_below(w, path, shape->below);
     } else {
-        migrate_tree_put(z->tree, slice_str(path))->is_seen = true;
+        migrate_tree_put(w->tree, path)->is_seen = true;
     }
 }
 
-static void on_names(int rc, const struct String_vector *found, const void *arg)
-{
-    struct question *q = (struct question *)arg;
-    struct migrate_zookeeper *z = q->task.zookeeper;
-    if (zookeeper_answered(&q->task, rc)) {
-        if (rc == ZOK) {
-            /* What is there is known, even if nothing is below: it may have to be removed. */
-            (void)migrate_tree_put(z->tree, slice_str(q->path));
-            size_t count = (size_t)found->count;
-            char **sorted = ARENA_ARRAY(&z->arena, count + 1, char *);
-            for (size_t i = 0; i < count; i++) {
-                sorted[i] = found->data[i];
-            }
-            qsort(sorted, count, sizeof *sorted, compare);
-            for (size_t i = 0; i < count; i++) {
-                const char *path = arena_printf(&z->arena, "%s/%s", q->path, sorted[i]);
-                if (!q->shape->has_data) {
-                    (void)migrate_tree_put(z->tree, slice_str(path));
-                }
-                meet(z, path, q->shape);
-            }
-        } else if (rc != ZNONODE) {
-            zookeeper_fail(z, rc == ZNOAUTH ? ERR_SASL_AUTHENTICATION_FAILED : ERR_IO, q->path, rc);
-        }
-    }
-    zookeeper_done(z);
-}
-
-static int send_list(struct zookeeper_task *task)
-{
-    struct question *q = container_of(task, struct question, task);
-    return zoo_aget_children(task->zookeeper->handle, q->path, 0, on_names, q);
-}
-
-/* All that is below `path`. */
-static void ask(struct migrate_zookeeper *z, const char *path, const struct shape *below)
+static void visit_below(struct walk *w, struct slice path, const struct shape *below)
 {
     if (strcmp(below->name, "*") == 0) {
-        struct question *q = ARENA_NEW(&z->arena, struct question);
-        *q = (struct question){{NULL, z, send_list}, path, below};
-        zookeeper_queue(&q->task);
+        add(&w->next, (struct query){ZOOKEEPER_GET_CHILDREN, path, below});
         return;
     }
     for (; below->name != NULL; below++) {
-        meet(z, arena_printf(&z->arena, "%s/%s", path, below->name), below);
+        visit(w, child_path(w, path, slice_str(below->name)), below);
     }
 }
 
-/* ---- leaves ---- */
+/* ---- responses ---- */
 
-/* Most znodes are states of partitions: they are read last, many with a request. */
-enum { MANY = 100 };
-
-static void take_leaf(void *arg, size_t at, int rc, struct slice value, const struct Stat *stat)
+/* /consumers is only reported, so a tree in which it is closed can still be read. */
+static enum err take_error(struct walk *w, const struct query *q, int32_t code)
 {
-    struct question *const *leaves = arg;
-    struct migrate_zookeeper *z = leaves[at]->task.zookeeper;
-    pthread_mutex_lock(&z->lock);
-    take_data(leaves[at], rc, value, stat);
-    pthread_mutex_unlock(&z->lock);
+    bool is_harmless = code == ZOOKEEPER_NO_NODE ||
+                       (code == ZOOKEEPER_NO_AUTH && slice_eq_str(q->path, "/consumers"));
+    return is_harmless ? ERR_NONE : zookeeper_refuse(w->z, q->path, code, w->why);
 }
 
-static const char *chroot_of(const struct migrate_zookeeper *z)
+static enum err take_data(struct walk *w, const struct query *q, const struct zookeeper_data *got)
 {
-    const char *slash = strchr(z->connect, '/');
-    return slash == NULL || slash[1] == '\0' ? "" : slash;
+    if (got->code != ZOOKEEPER_OK) {
+        return take_error(w, q, got->code);
+    }
+    struct migrate_znode *znode = migrate_tree_put(w->tree, q->path);
+    znode->is_seen = true;
+    znode->data = slice_is_null(got->data) ? SLICE_NULL : arena_dup(&w->tree->arena, got->data);
+    znode->version = got->version;
+    znode->czxid = got->czxid;
+    znode->modified_ms = got->modified_ms;
+    znode->owner = got->owner;
+    if (q->shape->below != NULL) {
+        visit_below(w, q->path, q->shape->below);
+    }
+    return ERR_NONE;
 }
 
-static void read_leaves(struct migrate_zookeeper *z)
+static enum err take_children(struct walk *w, const struct query *q, struct reader *body)
 {
-    size_t count = z->leaf_count;
-    struct question **leaves = ARENA_ARRAY(&z->arena, count + 1, struct question *);
-    const char **paths = ARENA_ARRAY(&z->arena, count + 1, const char *);
-    for (size_t i = count; i > 0; i--) {
-        leaves[i - 1] = container_of(z->leaves, struct question, task);
-        paths[i - 1] = leaves[i - 1]->path;
-        z->leaves = z->leaves->next;
+    struct zookeeper_names children = zookeeper_read_names(body, &w->arena);
+    if (body->bad) {
+        return ERR_MALFORMED;
     }
-    z->leaf_count = 0;
-    size_t done = count < MANY
-                      ? 0
-                      : zookeeper_read_many(z, &(struct zookeeper_many){.chroot = chroot_of(z),
-                                                                        .paths = paths,
-                                                                        .count = count,
-                                                                        .take = take_leaf,
-                                                                        .arg = leaves});
-    pthread_mutex_lock(&z->lock);
-    for (; done < count; done++) {
-        zookeeper_queue(&leaves[done]->task);
+    /* A znode is noted even if nothing is below it: it may have to be removed. */
+    (void)migrate_tree_put(w->tree, q->path);
+    for (size_t i = 0; i < children.count; i++) {
+        struct slice path = child_path(w, q->path, children.items[i]);
+        if (!q->shape->has_data) {
+            (void)migrate_tree_put(w->tree, path);
+        }
+        visit(w, path, q->shape);
     }
-    pthread_mutex_unlock(&z->lock);
+    return ERR_NONE;
+}
+
+/* ---- a request for each znode ---- */
+
+static void put_query(const struct walk *w, const struct query *q, struct buf *out)
+{
+    zookeeper_put_path(w->z, q->path, out);
+    buf_put_u8(out, 0); /* no watch */
+}
+
+static enum zookeeper_op put_one(void *arg, size_t at, struct buf *out)
+{
+    const struct walk *w = arg;
+    const struct query *q = &w->running.items[w->done + at];
+    put_query(w, q, out);
+    return q->op;
+}
+
+static enum err take_one(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    struct walk *w = arg;
+    const struct query *q = &w->running.items[w->done + at];
+    if (code != ZOOKEEPER_OK) {
+        return take_error(w, q, code);
+    }
+    if (q->op == ZOOKEEPER_GET_CHILDREN) {
+        return take_children(w, q, body);
+    }
+    struct zookeeper_data got = zookeeper_read_data(body);
+    return body->bad ? ERR_MALFORMED : take_data(w, q, &got);
+}
+
+/* ---- many znodes with one request ---- */
+
+static size_t end_of_many(const struct walk *w, size_t at)
+{
+    return min_size((at + 1) * MULTI_READ_ZNODES, w->running.count);
+}
+
+static enum zookeeper_op put_many(void *arg, size_t at, struct buf *out)
+{
+    const struct walk *w = arg;
+    for (size_t i = at * MULTI_READ_ZNODES; i < end_of_many(w, at); i++) {
+        zookeeper_put_multi_read(out);
+        put_query(w, &w->running.items[i], out);
+    }
+    zookeeper_put_multi_end(out);
+    return ZOOKEEPER_MULTI_READ;
+}
+
+static enum err take_many(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    struct walk *w = arg;
+    if (code != ZOOKEEPER_OK) {
+        return ERR_CLOSED; /* an older server says "unimplemented", and closes */
+    }
+    for (; w->done < end_of_many(w, at); w->done++) {
+        struct zookeeper_data got = zookeeper_read_multi_data(body);
+        TRY(body->bad ? ERR_MALFORMED : take_data(w, &w->running.items[w->done], &got));
+    }
+    return ERR_NONE;
+}
+
+/* Reads as many of the running queries as the server allows. */
+static enum err run_many(struct walk *w)
+{
+    struct zookeeper_batch batch = {.count = (w->running.count + MULTI_READ_ZNODES - 1) /
+                                             MULTI_READ_ZNODES,
+                                    .put = put_many,
+                                    .take = take_many,
+                                    .arg = w,
+                                    .is_multi_read = true};
+    if (w->z->lacks_multi_read || w->running.count < MULTI_READ_MIN) {
+        return ERR_NONE;
+    }
+    enum err e = zookeeper_run(w->z, &batch, w->why);
+    w->z->lacks_multi_read = e == ERR_CLOSED;
+    return e == ERR_CLOSED ? ERR_NONE : e;
+}
+
+/* ---- the whole ---- */
+
+/* Runs and empties that list. */
+static enum err run(struct walk *w, struct queries *list)
+{
+    mem_free(w->running.items);
+    w->running = *list;
+    w->done = 0;
+    *list = (struct queries){.items = NULL};
+    if (list == &w->leaves) {
+        TRY(run_many(w));
+    }
+    struct zookeeper_batch batch = {
+        .count = w->running.count - w->done, .put = put_one, .take = take_one, .arg = w};
+    return zookeeper_run(w->z, &batch, w->why);
 }
 
 static enum err read_shape(struct migrate_zookeeper *z, const struct shape *shape,
                            struct migrate_tree *tree, struct buf *why)
 {
-    pthread_mutex_lock(&z->lock);
-    z->tree = tree;
-    ask(z, "", shape);
-    pthread_mutex_unlock(&z->lock);
-    TRY(zookeeper_finish(z, why));
-    read_leaves(z);
-    return zookeeper_finish(z, why);
+    struct walk w = {.z = z, .tree = tree, .why = why};
+    enum err e = ERR_NONE;
+    visit_below(&w, slice_str(""), shape);
+    while (e == ERR_NONE && w.next.count > 0) {
+        e = run(&w, &w.next);
+    }
+    if (e == ERR_NONE) {
+        e = run(&w, &w.leaves);
+    }
+    mem_free(w.running.items);
+    mem_free(w.next.items);
+    mem_free(w.leaves.items);
+    arena_fini(&w.arena);
+    return e;
 }
 
 enum err migrate_zookeeper_read(struct migrate_zookeeper *z, struct migrate_tree *tree,
@@ -236,6 +289,6 @@ enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tr
 {
     static const struct shape ids[] = {{"ids", false, data}, {0}};
     static const struct shape glance[] = {
-        {"controller_epoch", true, NULL}, {"brokers", false, ids}, {0}};
+        {"controller", true, NULL}, {"controller_epoch", true, NULL}, {"brokers", false, ids}, {0}};
     return read_shape(z, glance, tree, why);
 }

@@ -1,76 +1,259 @@
-/* Changing znodes. ZooKeeper answers the requests of a session in their order, so that a child can
- * be asked for right behind its parent. */
+/* Changing znodes. ZooKeeper handles the requests of a session in order, so a child can be created
+ * right behind its parent. */
+#include "base/map.h"
 #include "migrate/zookeeper_private.h"
 
-struct writing {
-    struct zookeeper_task task;
-    const struct migrate_change *change;
-    const char *path;
-    bool exists; /* it is there: its data are set */
+enum { PERMISSION_READ = 1 };
+
+/* An existing znode whose ACL new ones get. */
+struct source {
+    struct slice path;
+    struct zookeeper_acl acl;
 };
 
-static int send_change(struct zookeeper_task *task);
+struct step {
+    const struct migrate_change *change;
+    struct source *source; /* of its ACL, once it is to be created */
+    bool is_done;
+};
 
-static void finish(struct writing *w, int rc)
+struct writer {
+    struct migrate_zookeeper *z;
+    struct buf *why;
+    struct arena arena;
+    struct step *steps; /* those that are not done, in order */
+    size_t count;
+    struct source **sources;
+    size_t source_count;
+};
+
+/* ---- removals and updates ---- */
+
+static enum zookeeper_op put_update(void *arg, size_t at, struct buf *out)
 {
-    struct migrate_zookeeper *z = w->task.zookeeper;
-    enum migrate_change_kind kind = w->change->kind;
-    if (zookeeper_answered(&w->task, rc)) {
-        if (rc == ZNODEEXISTS && kind == MIGRATE_PUT) {
-            w->exists = true;
-            zookeeper_queue(&w->task);
-        } else if (rc != ZOK && !(rc == ZNONODE && kind == MIGRATE_REMOVE)) {
-            zookeeper_fail(z,
-                           rc == ZNODEEXISTS ? ERR_EXISTS
-                           : rc == ZNOAUTH   ? ERR_SASL_AUTHENTICATION_FAILED
-                                             : ERR_IO,
-                           w->path, rc);
+    const struct writer *w = arg;
+    const struct migrate_change *change = w->steps[at].change;
+    zookeeper_put_path(w->z, change->path, out);
+    if (change->kind == MIGRATE_MAKE) {
+        buf_put_u8(out, 0); /* no watch */
+        return ZOOKEEPER_GET_DATA;
+    }
+    if (change->kind == MIGRATE_PUT) {
+        zookeeper_put_bytes(out, change->data);
+    }
+    buf_put_i32(out, ZOOKEEPER_ANY_VERSION);
+    return change->kind == MIGRATE_PUT ? ZOOKEEPER_SET_DATA : ZOOKEEPER_DELETE;
+}
+
+static enum err take_update(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    struct writer *w = arg;
+    struct step *step = &w->steps[at];
+    (void)body;
+    if (code == ZOOKEEPER_OK && step->change->kind == MIGRATE_MAKE) {
+        code = ZOOKEEPER_NODE_EXISTS;
+    }
+    step->is_done = code == ZOOKEEPER_OK || step->change->kind == MIGRATE_REMOVE;
+    return code == ZOOKEEPER_OK || code == ZOOKEEPER_NO_NODE
+               ? ERR_NONE
+               : zookeeper_refuse(w->z, step->change->path, code, w->why);
+}
+
+/* ---- ACLs ---- */
+
+static struct slice acl_parent(struct slice path)
+{
+    const uint8_t *slash = memrchr(path.data, '/', path.len);
+    return slash == path.data ? slice_str("/brokers")
+                              : slice_of(path.data, (size_t)(slash - path.data));
+}
+
+/* A znode whose parent is created too has the source of its parent. */
+static void find_sources(struct writer *w)
+{
+    struct map known = {0};
+    w->sources = ARENA_ARRAY(&w->arena, w->count + 1, struct source *);
+    w->source_count = 0;
+    for (size_t i = 0; i < w->count; i++) {
+        struct slice parent = acl_parent(w->steps[i].change->path);
+        struct source *source = map_get(&known, parent);
+        if (source == NULL) {
+            source = ARENA_NEW(&w->arena, struct source);
+            source->path = parent;
+            w->sources[w->source_count++] = source;
+            (void)map_put(&known, parent, source);
+        }
+        w->steps[i].source = source;
+        (void)map_put(&known, w->steps[i].change->path, source);
+    }
+    map_fini(&known);
+}
+
+static enum zookeeper_op put_get_acl(void *arg, size_t at, struct buf *out)
+{
+    const struct writer *w = arg;
+    zookeeper_put_path(w->z, w->sources[at]->path, out);
+    return ZOOKEEPER_GET_ACL;
+}
+
+/* To a client without the permission ADMIN, ZooKeeper shows "user:x" in place of a digest. */
+static bool is_masked(const struct zookeeper_grant *grant)
+{
+    return slice_eq_str(grant->scheme, "digest") && grant->id.len >= 2 &&
+           memcmp(grant->id.data + grant->id.len - 2, ":x", 2) == 0;
+}
+
+static enum err take_acl(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    struct writer *w = arg;
+    struct source *source = w->sources[at];
+    if (code != ZOOKEEPER_OK) {
+        return zookeeper_refuse(w->z, source->path, code, w->why);
+    }
+    source->acl = zookeeper_read_acl(body, &w->arena);
+    for (size_t i = 0; i < source->acl.count; i++) {
+        if (is_masked(&source->acl.items[i])) {
+            return zookeeper_refuse(w->z, source->path, ZOOKEEPER_NO_AUTH, w->why);
         }
     }
-    zookeeper_done(z);
+    return body->bad ? ERR_MALFORMED : ERR_NONE;
 }
 
-static void on_made(int rc, const char *path, const void *arg)
+/* Kafka's list of sensitive paths. */
+static bool holds_secrets(struct slice path)
 {
-    (void)path;
-    finish((struct writing *)arg, rc);
-}
-
-static void on_set(int rc, const struct Stat *stat, const void *arg)
-{
-    (void)stat;
-    finish((struct writing *)arg, rc);
-}
-
-static void on_removed(int rc, const void *arg)
-{
-    finish((struct writing *)arg, rc);
-}
-
-static int send_change(struct zookeeper_task *task)
-{
-    struct writing *w = container_of(task, struct writing, task);
-    zhandle_t *handle = task->zookeeper->handle;
-    const char *data = (const char *)w->change->data.data;
-    int len = data == NULL ? -1 : (int)w->change->data.len;
-    if (w->change->kind == MIGRATE_REMOVE) {
-        return zoo_adelete(handle, w->path, -1, on_removed, w);
+    static const char *const roots[] = {"/config/users", "/config/brokers", "/delegation_token"};
+    for (size_t i = 0; i < ARRAY_LEN(roots); i++) {
+        size_t len = strlen(roots[i]);
+        if (path.len >= len && memcmp(path.data, roots[i], len) == 0) {
+            return true;
+        }
     }
-    return w->exists ? zoo_aset(handle, w->path, data, len, -1, on_set, w)
-                     : zoo_acreate(handle, w->path, data, len, &ZOO_OPEN_ACL_UNSAFE, 0, on_made, w);
+    return false;
+}
+
+static struct zookeeper_acl acl_of(struct writer *w, const struct step *step)
+{
+    struct zookeeper_acl all = step->source->acl;
+    if (!holds_secrets(step->change->path)) {
+        return all;
+    }
+    struct zookeeper_acl kept = {ARENA_ARRAY(&w->arena, all.count + 1, struct zookeeper_grant), 0};
+    for (size_t i = 0; i < all.count; i++) {
+        if (!slice_eq_str(all.items[i].scheme, "world") ||
+            all.items[i].permissions != PERMISSION_READ) {
+            kept.items[kept.count++] = all.items[i];
+        }
+    }
+    return kept;
+}
+
+/* ---- creations ---- */
+
+static enum zookeeper_op put_create(void *arg, size_t at, struct buf *out)
+{
+    struct writer *w = arg;
+    const struct step *step = &w->steps[at];
+    zookeeper_put_path(w->z, step->change->path, out);
+    zookeeper_put_bytes(out, step->change->data);
+    zookeeper_put_acl(out, acl_of(w, step));
+    buf_put_i32(out, 0); /* persistent */
+    return ZOOKEEPER_CREATE;
+}
+
+/* A znode exists already if it is put twice, or if the request was sent again. */
+static enum err take_create(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    struct writer *w = arg;
+    struct step *step = &w->steps[at];
+    (void)body;
+    step->is_done = code == ZOOKEEPER_OK;
+    return step->is_done || (code == ZOOKEEPER_NODE_EXISTS && step->change->kind == MIGRATE_PUT)
+               ? ERR_NONE
+               : zookeeper_refuse(w->z, step->change->path, code, w->why);
+}
+
+/* ---- the whole ---- */
+
+/* Runs the batch over the steps, and drops those that are done then. */
+static enum err run_steps(struct writer *w, struct zookeeper_batch batch)
+{
+    size_t kept = 0;
+    batch.count = w->count;
+    batch.arg = w;
+    TRY(zookeeper_run(w->z, &batch, w->why));
+    for (size_t i = 0; i < w->count; i++) {
+        if (!w->steps[i].is_done) {
+            w->steps[kept++] = w->steps[i];
+        }
+    }
+    w->count = kept;
+    return ERR_NONE;
+}
+
+static enum err write_all(struct writer *w)
+{
+    const struct zookeeper_batch updates = {.put = put_update, .take = take_update};
+    TRY(run_steps(w, updates));
+    find_sources(w);
+    struct zookeeper_batch acls = {
+        .count = w->source_count, .put = put_get_acl, .take = take_acl, .arg = w};
+    TRY(zookeeper_run(w->z, &acls, w->why));
+    TRY(run_steps(w, (struct zookeeper_batch){.put = put_create, .take = take_create}));
+    TRY(run_steps(w, updates));
+    return w->count == 0
+               ? ERR_NONE
+               : zookeeper_refuse(w->z, w->steps[0].change->path, ZOOKEEPER_NO_NODE, w->why);
 }
 
 enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migrate_change *changes,
                                  size_t count, struct buf *why)
 {
-    pthread_mutex_lock(&z->lock);
+    struct writer w = {.z = z, .why = why, .count = count};
+    w.steps = ARENA_ARRAY(&w.arena, count + 1, struct step);
     for (size_t i = 0; i < count; i++) {
-        struct writing *w = ARENA_NEW(&z->arena, struct writing);
-        *w = (struct writing){.task = {.zookeeper = z, .send = send_change},
-                              .change = &changes[i],
-                              .path = arena_str(&z->arena, changes[i].path)};
-        zookeeper_queue(&w->task);
+        w.steps[i].change = &changes[i];
     }
-    pthread_mutex_unlock(&z->lock);
-    return zookeeper_finish(z, why);
+    enum err e = write_all(&w);
+    arena_fini(&w.arena);
+    return e;
+}
+
+/* ---- compare and set ---- */
+
+struct replacement {
+    struct migrate_zookeeper *z;
+    const struct migrate_znode *znode;
+    struct slice data;
+    struct buf *why;
+};
+
+static enum zookeeper_op put_replacement(void *arg, size_t at, struct buf *out)
+{
+    const struct replacement *r = arg;
+    (void)at;
+    zookeeper_put_path(r->z, r->znode->path, out);
+    zookeeper_put_bytes(out, r->data);
+    buf_put_i32(out, r->znode->version);
+    return ZOOKEEPER_SET_DATA;
+}
+
+static enum err take_replacement(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    const struct replacement *r = arg;
+    (void)at;
+    (void)body;
+    if (code == ZOOKEEPER_BAD_VERSION || code == ZOOKEEPER_NO_NODE) {
+        return ERR_BUSY;
+    }
+    return code == ZOOKEEPER_OK ? ERR_NONE : zookeeper_refuse(r->z, r->znode->path, code, r->why);
+}
+
+enum err migrate_zookeeper_replace(struct migrate_zookeeper *z, const struct migrate_znode *znode,
+                                   struct slice data, struct buf *why)
+{
+    struct replacement r = {z, znode, data, why};
+    struct zookeeper_batch batch = {
+        .count = 1, .put = put_replacement, .take = take_replacement, .arg = &r};
+    return zookeeper_run(z, &batch, why);
 }

@@ -16,7 +16,7 @@ set -euo pipefail
 # The programs: compilers, the generators of metadata records and messages, the libraries.
 build=(gcc libc6-dev binutils python3 protobuf-c-compiler libprotobuf-c-dev libevent-dev
        libjansson-dev libpcre2-dev libssl-dev libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev
-       libisal-dev libsnappy-dev libxxhash-dev libzookeeper-mt-dev)
+       libisal-dev libsnappy-dev libxxhash-dev)
 # clang with its runtime: the fuzzer. The clients that end-to-end tests speak through, and the
 # codecs of kafka-python. A centre that gives out tickets of Kerberos.
 test=(check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-dev

@@ -105,7 +105,7 @@ PURE_SYSTEM = {"arpa/inet.h", "assert.h", "ctype.h", "errno.h", "inttypes.h", "l
 # Headers of libraries: where they may be included. "tests" may include any of them.
 LIBRARIES = {
     r"event2/": ["net/os/"],
-    r"openssl/": ["net/", "security/"],
+    r"openssl/": ["net/", "security/", "migrate/zookeeper_link"],
     r"jansson\.h": ["store/", "security/", "raft/node/", "migrate/", "controller/", "broker/",
                     "cli/",
                     "jepsen/check/"],
@@ -114,7 +114,6 @@ LIBRARIES = {
     r"xxhash\.h": ["store/clean/", "broker/coordinator/state_records"],
     r"protobuf-c/|proto/\w+\.pb-c\.h": ["metadata/record", "proto/"],
     r"isa-l/": ["base/crc32c"],
-    r"zookeeper/": ["migrate/zookeeper"],
     r"gssapi/": ["security/"],
     r"pcre2\.h": ["metadata/pattern", "security/"],
     r"librdkafka/": ["jepsen/client/"],

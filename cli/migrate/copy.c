@@ -1,7 +1,9 @@
 /* craft migrate copy: the controllers of craft get what ZooKeeper has. */
 #include <stdio.h>
 
-#include "cli/migrate/migration.h"
+#include "base/system.h"
+#include "cli/migrate/access.h"
+#include "cli/migrate/controllers.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
 
@@ -43,16 +45,63 @@ static void check_controller(struct migration *m, const char *file)
     settings_free(settings);
 }
 
-/* What was read the first time stays, whatever is done later. */
-static void keep_tree(struct migration *m)
+/* How the first voters are named; all machines must agree on it. */
+static struct slice quorum_text(struct migration *m, const char *file)
 {
-    struct buf text = {0};
-    migrate_tree_print(&m->tree, &text);
-    if (migrate_state_keep_tree(store_fs_posix(), m->dir, buf_slice(&text), &m->cli->why) !=
-        ERR_NONE) {
-        cli_fail_why(m->cli);
+    struct cli *cli = m->cli;
+    if (cli_has(cli, "standalone")) {
+        return slice_str(
+            arena_printf(&cli->arena, "%" PRId32 " alone", migration_controller_id(m, file)));
     }
-    buf_fini(&text);
+    if (cli_has(cli, "initial-controllers")) {
+        return slice_str(cli_text(cli, "initial-controllers"));
+    }
+    struct settings *settings = migration_controller(m, file);
+    const char *text = "";
+    for (char **voter = settings_list(settings, "controller.quorum.voters", &cli->arena);
+         *voter != NULL; voter++) {
+        text = arena_printf(&cli->arena, "%s%s%s", text, text[0] == '\0' ? "" : ",", *voter);
+    }
+    settings_free(settings);
+    return slice_str(text);
+}
+
+/* Without a state, only the same voters show that this is another machine of the same migration. */
+static void need_same_quorum(struct migration *m, struct slice quorum)
+{
+    if (m->is_joining && !slice_is_null(m->guard.attempt) && !slice_eq(quorum, m->guard.quorum)) {
+        cli_fail(
+            m->cli,
+            "another migration to craft (%.*s) holds this cluster, with the controllers %.*s: go "
+            "on with its --state or with the same controllers, or give it up with `craft "
+            "migrate rollback`",
+            SLICE_ARG(m->guard.attempt),
+            SLICE_ARG(slice_is_null(m->guard.quorum) ? slice_str("of its state")
+                                                     : m->guard.quorum));
+    }
+}
+
+/* A directory that was formatted before is left as it is, so it must be of this copy. */
+static void need_same_metadata(struct migration *m, const struct local_controllers *local)
+{
+    for (size_t i = 0; i < local->count; i++) {
+        const struct local_controller *c = &local->items[i];
+        struct migrate_findings findings = {.items = NULL};
+        migrate_compare(m->image, c->image, &findings);
+        bool is_of_earlier = controller_is_unused(&c->end) || controller_is_stale(m, c) ||
+                             m->state.stage == MIGRATE_ROLLED_BACK;
+        if (findings.stops > 0) {
+            cli_fail(
+                m->cli,
+                is_of_earlier
+                    ? "%s: its log is of an earlier copy, and ZooKeeper has changed since. "
+                      "Remove its log directories and run this again"
+                    : "%s: the controller has run, and its log has changes that ZooKeeper "
+                      "lacks. Keep it; see `craft migrate status` and `craft migrate rollback`",
+                c->file);
+        }
+        migrate_findings_fini(&findings);
+    }
 }
 
 /* A cluster that is copied stays so, whatever becomes of another controller. */
@@ -60,66 +109,60 @@ static void remember(struct migration *m)
 {
     struct cli *cli = m->cli;
     bool is_copied = m->state.stage == MIGRATE_COPIED;
-    const char **files = cli_texts(cli, "controller");
-    size_t count = (size_t)args_times(&cli->args, "controller");
-    if (m->state.stage != MIGRATE_COPYING && !is_copied) {
+    if (m->state.stage != MIGRATE_COPYING && !is_copied && slice_is_null(m->guard.attempt)) {
         m->state.attempt = arena_dup(&cli->arena, slice_str(uuid_text(uuid_random()).text));
     }
     m->state.cluster_id = arena_dup(&cli->arena, metadata_image_cluster_id(m->image));
-    m->state.controllers = ARENA_ARRAY(&cli->arena, count, struct slice);
-    m->state.controller_count = count;
-    for (size_t i = 0; i < count; i++) {
-        m->state.controllers[i] = migration_path(cli, files[i]);
-    }
-    keep_tree(m);
+    m->is_joining = false;
+    migration_keep_tree(m);
     migration_enter(m, is_copied ? MIGRATE_COPIED : MIGRATE_COPYING);
 }
 
-static int32_t controller_id(struct migration *m)
-{
-    struct settings *settings =
-        migration_controller(m, arena_str(&m->cli->arena, m->state.controllers[0]));
-    int32_t id = settings_int(settings, "node.id");
-    settings_free(settings);
-    return id;
-}
-
-/* Has a broker run since the tree was read? It would have become the controller, with an epoch. */
-static bool has_changed(struct migration *m)
-{
-    struct migrate_tree now = {.znodes = {0}};
-    if (migrate_zookeeper_glance(m->zookeeper, &now, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
-    }
-    const struct migrate_znode *before = migrate_tree_at(&m->tree, "/controller_epoch");
-    const struct migrate_znode *after = migrate_tree_at(&now, "/controller_epoch");
-    bool is_same = (before == NULL) == (after == NULL) &&
-                   (before == NULL || before->version == after->version) &&
-                   migrate_first(migrate_tree_at(&now, "/brokers/ids")) == NULL;
-    migrate_tree_fini(&now);
-    return !is_same;
-}
-
-/* From here on no broker of Apache Kafka decides anything. What one may have decided since the tree
- * was read is read now. */
-static void guard(struct migration *m)
+/* From here on no broker of Apache Kafka decides anything. One that has run since the tree was read
+ * has become the controller, with a new epoch; then the tree is read again. */
+static void put_guard(struct migration *m, const char *file)
 {
     struct cli *cli = m->cli;
-    bool is_guarded = slice_eq(migrate_guard(&m->tree, &cli->arena), m->state.attempt);
-    if (m->zookeeper == NULL || is_guarded) {
-        return;
+    m->guard = (struct migrate_guard){.attempt = m->state.attempt,
+                                      .stage = MIGRATE_COPIED,
+                                      .controller_id = migration_controller_id(m, file),
+                                      .since_ms = system_wall_ms(),
+                                      .quorum = quorum_text(m, file)};
+    if (m->state.stage == MIGRATE_COPIED) {
+        m->guard.quorum = SLICE_NULL; /* who else got a copy is not known */
     }
-    if (migrate_guard_put(m->zookeeper, controller_id(m), m->state.attempt, &cli->why) !=
-        ERR_NONE) {
-        cli_fail(cli, "a broker was started meanwhile; stop it and run this again (%.*s)",
-                 SLICE_ARG(buf_slice(&cli->why)));
+    enum err e = migrate_guard_put(m->zookeeper, &m->guard, &cli->why);
+    if (e == ERR_EXISTS) {
+        cli_fail(cli, "a broker or another copy was started meanwhile; stop it and run this again");
     }
-    if (has_changed(m)) {
+    if (e != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    migration_read_guard(m);
+    if (!migrate_has_same_controller_epoch(&m->tree, &m->guard_tree) ||
+        migrate_running(&m->guard_tree, &cli->arena).count > 0) {
         migration_read(m);
         need_stopped(m);
         migration_need_clear(m);
-        keep_tree(m);
+        migration_keep_tree(m);
     }
+}
+
+/* The guard names a controller before it is formatted, so that a rollback knows of every log. */
+static void guard(struct migration *m, const char **files, const struct local_controllers *local)
+{
+    if (slice_is_null(m->guard.attempt)) {
+        put_guard(m, files[0]);
+    }
+    do {
+        controllers_need_unserved(m, local);
+        for (size_t i = 0; files[i] != NULL; i++) {
+            migrate_ids_add(&m->guard.copied, migration_controller_id(m, files[i]), &m->cli->arena);
+        }
+        for (size_t i = 0; i < m->broker_count; i++) {
+            migrate_ids_add(&m->guard.checked, m->brokers[i].id, &m->cli->arena);
+        }
+    } while (!migration_update_guard(m));
 }
 
 static enum daemon_format_quorum quorum_of(const struct cli *cli)
@@ -127,22 +170,6 @@ static enum daemon_format_quorum quorum_of(const struct cli *cli)
     return cli_has(cli, "standalone")            ? DAEMON_FORMAT_STANDALONE
            : cli_has(cli, "initial-controllers") ? DAEMON_FORMAT_INITIAL
                                                  : DAEMON_FORMAT_STATIC;
-}
-
-/* A directory that was formatted before is left as it is: it may be of another attempt. */
-static void check_copied(struct migration *m, const char *file)
-{
-    struct metadata_image *image = migration_quorum(m, file, false);
-    struct migrate_findings findings = {.items = NULL};
-    migrate_compare(m->image, image, &findings);
-    if (findings.stops > 0) {
-        cli_fail(m->cli,
-                 "%s: its log has something else than ZooKeeper, as it is of an earlier copy, or "
-                 "the controller was started since. Remove its log directories and run this again",
-                 file);
-    }
-    migrate_findings_fini(&findings);
-    metadata_image_unref(image);
 }
 
 static void copy_to(struct migration *m, const char *file)
@@ -160,7 +187,6 @@ static void copy_to(struct migration *m, const char *file)
         cli_fail(cli, "%s: %.*s", file, SLICE_ARG(buf_slice(&cli->why)));
     }
     settings_free(settings);
-    check_copied(m, file);
 }
 
 static void run_copy(struct cli *cli)
@@ -178,6 +204,9 @@ static void run_copy(struct cli *cli)
     migration_connect(&m);
     migration_read(&m);
     need_stopped(&m);
+    struct local_controllers local = controllers_read(&m);
+    controllers_need_unserved(&m, &local);
+    need_same_quorum(&m, quorum_text(&m, files[0]));
     for (size_t i = 0; i < m.broker_count && m.image != NULL; i++) {
         (void)migrate_broker_check(store_fs_posix(), &m.brokers[i], m.image, MIGRATE_BEFORE,
                                    &m.findings);
@@ -186,8 +215,13 @@ static void run_copy(struct cli *cli)
         check_controller(&m, files[i]);
     }
     migration_need_clear(&m);
+    need_same_metadata(&m, &local);
     remember(&m);
-    guard(&m);
+    if (m.zookeeper != NULL) {
+        guard(&m, files, &local);
+        need_same_metadata(&m, &local);
+    }
+    controllers_fini(&local);
     for (size_t i = 0; files[i] != NULL; i++) {
         copy_to(&m, files[i]);
     }
@@ -198,9 +232,7 @@ static void run_copy(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("controller", "FILE",
-              "the settings of a controller of craft whose directories are on this\n"
-              "machine; may be repeated"),
+    MIGRATION_CONTROLLER_OPTION,
     ARGS_FLAG("standalone", "this controller is the first voter, others are added later"),
     ARGS_TEXT("initial-controllers", "VOTERS",
               "the first voters, the same on each of them:\nid@host:port:directory-id,…"),

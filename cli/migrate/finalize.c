@@ -1,6 +1,8 @@
 /* craft migrate finalize: the way back is given up. */
 #include <stdio.h>
 
+#include "cli/migrate/access.h"
+#include "cli/migrate/controllers.h"
 #include "cli/migrate/mixed.h"
 #include "cli/migrate/moved.h"
 
@@ -8,7 +10,9 @@ static void need_moved(struct migration *m)
 {
     struct moved moved;
     struct buf out = {0};
-    moved_take(m, &moved);
+    struct local_controllers local = controllers_read(m);
+    moved_take(m, controllers_newest(m, &local)->image, &moved);
+    controllers_fini(&local);
     if (moved.serving < moved.count) {
         moved_print(&moved, &out);
         cli_fail(m->cli,
@@ -21,14 +25,25 @@ static void need_moved(struct migration *m)
 /* Nobody may be left behind on the old side. */
 static void need_left(struct migration *m)
 {
-    migration_read_brokers(m);
-    migration_connect(m);
-    migration_read(m);
     struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
     if (running.count > 0) {
         cli_fail(m->cli, "brokers %s still run with ZooKeeper: stop them first",
                  migration_ids(m, running.ids, running.count));
     }
+}
+
+/* Every machine's rollback reads the guard. */
+static void mark_guard(struct migration *m)
+{
+    do {
+        migration_need_guard(m);
+        if (m->guard.stage == MIGRATE_ROLLING_BACK || m->guard.retired_count > 0) {
+            cli_fail(m->cli,
+                     "a rollback has begun: run `craft migrate rollback` to its end, or with "
+                     "--cancel on the machines of the retired controllers");
+        }
+        m->guard.stage = MIGRATE_FINALIZED;
+    } while (!migration_update_guard(m));
 }
 
 static void run_finalize(struct cli *cli)
@@ -44,8 +59,15 @@ static void run_finalize(struct cli *cli)
         return;
     }
     migration_need_stage(&m, MIGRATE_COPIED);
+    bool was_guarded = m.is_joining || !slice_is_null(m.state.zookeeper);
+    migration_read_brokers(&m);
+    migration_connect(&m);
+    migration_read(&m);
     need_moved(&m);
     need_left(&m);
+    if (m.zookeeper != NULL && (was_guarded || !slice_is_null(m.guard.attempt))) {
+        mark_guard(&m);
+    }
     migration_enter(&m, MIGRATE_FINALIZED);
     puts("There is no way back any more. Next:\n"
          "  raise the features that were kept back: craft feature upgrade --latest\n"
@@ -55,6 +77,7 @@ static void run_finalize(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_FLAG("yes", "do not ask, where --bootstrap-server is given"),
+    MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_STATE_OPTION,
     {0}};

@@ -1,17 +1,27 @@
 /* What the commands of craft migrate share. */
 #include "cli/migrate/migration.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/node_settings.h"
 #include "metadata/metadata.h"
+#include "security/sasl/client.h"
 #include "security/sasl/encoded_password.h"
+#include "security/tls/tls.h"
 #include "store/store.h"
 
-enum { TREE_BYTES_MAX = 1 << 30, LOGIN_BYTES_MAX = 4096, TIMEOUT_S = 10 };
+enum { TREE_BYTES_MAX = 1 << 30, PRIVATE_MASK = S_IRWXG | S_IRWXO };
 
 #define STATE_DIR "craft-migration"
+
+bool migration_names_zookeeper(const struct cli *cli)
+{
+    return cli_has(cli, "broker") || cli_has(cli, "zookeeper") || cli_has(cli, "zookeeper-config");
+}
 
 void migration_begin(struct cli *cli, struct migration *m)
 {
@@ -21,19 +31,33 @@ void migration_begin(struct cli *cli, struct migration *m)
         ERR_NONE) {
         cli_fail_why(cli);
     }
+    m->is_joining =
+        (m->state.stage == MIGRATE_NOT_BEGUN || m->state.stage == MIGRATE_ROLLED_BACK) &&
+        migration_names_zookeeper(cli);
+}
+
+static const char *tree_file(struct migration *m)
+{
+    return arena_printf(&m->cli->arena, "%s/" MIGRATE_TREE_FILE, m->dir);
 }
 
 void migration_enter(struct migration *m, enum migrate_stage stage)
 {
     m->state.stage = stage;
+    if (m->is_joining) {
+        return;
+    }
+    mode_t before = umask(PRIVATE_MASK);
     if (migrate_state_write(store_fs_posix(), m->dir, &m->state, &m->cli->why) != ERR_NONE) {
         cli_fail_why(m->cli);
     }
+    (void)umask(before);
+    (void)chmod(tree_file(m), S_IRUSR | S_IWUSR); /* release cf807b4 left it readable */
 }
 
 void migration_need_stage(struct migration *m, enum migrate_stage stage)
 {
-    if (m->state.stage != stage) {
+    if (m->state.stage != stage && !m->is_joining) {
         cli_fail(m->cli, "the migration in %s is %s; `craft migrate status` says what comes next",
                  m->dir, migrate_stage_name(m->state.stage));
     }
@@ -41,10 +65,13 @@ void migration_need_stage(struct migration *m, enum migrate_stage stage)
 
 void migration_end(struct migration *m)
 {
-    for (size_t i = 0; i < m->broker_count; i++) {
-        migrate_broker_fini(&m->brokers[i]);
-    }
     migrate_zookeeper_close(m->zookeeper);
+    tls_free(m->tls);
+    sasl_login_free(m->kerberos);
+    for (size_t i = 0; i < m->source_count; i++) {
+        migrate_broker_fini(m->sources[i]);
+    }
+    migrate_tree_fini(&m->guard_tree);
     metadata_image_unref(m->image);
     migrate_tree_fini(&m->tree);
     migrate_findings_fini(&m->findings);
@@ -59,26 +86,73 @@ struct slice migration_path(struct cli *cli, const char *file)
     return slice_str(realpath(file, path) == NULL ? file : arena_str(&cli->arena, slice_str(path)));
 }
 
-void migration_read_brokers(struct migration *m)
+/* A state that was carried here names files of another machine. */
+static const char *if_here(struct cli *cli, struct slice file)
+{
+    const char *path = arena_str(&cli->arena, file);
+    return path != NULL && (access(path, F_OK) == 0 || errno != ENOENT) ? path : NULL;
+}
+
+const char *migration_file(struct migration *m, const char *option, struct slice *remembered)
+{
+    const char *given = cli_text(m->cli, option);
+    if (given == NULL) {
+        return if_here(m->cli, *remembered);
+    }
+    *remembered = migration_path(m->cli, given);
+    return given;
+}
+
+static const char **files_of(struct migration *m, const char *option, struct slice **remembered,
+                             size_t *count)
 {
     struct cli *cli = m->cli;
-    const char **files = cli_texts(cli, "broker");
-    if (files[0] != NULL) {
-        size_t count = (size_t)args_times(&cli->args, "broker");
-        m->state.brokers = ARENA_ARRAY(&cli->arena, count, struct slice);
-        m->state.broker_count = count;
-        for (size_t i = 0; i < count; i++) {
-            m->state.brokers[i] = migration_path(cli, files[i]);
+    size_t given = (size_t)args_times(&cli->args, option);
+    if (given > 0) {
+        const char **texts = cli_texts(cli, option);
+        *remembered = ARENA_ARRAY(&cli->arena, given, struct slice);
+        *count = given;
+        for (size_t i = 0; i < given; i++) {
+            (*remembered)[i] = migration_path(cli, texts[i]);
         }
     }
-    m->broker_count = m->state.broker_count;
-    m->brokers = ARENA_ARRAY(&cli->arena, m->broker_count + 1, struct migrate_broker);
-    for (size_t i = 0; i < m->broker_count; i++) {
-        const char *file = arena_str(&cli->arena, m->state.brokers[i]);
-        if (migrate_broker_read(store_fs_posix(), file, &m->brokers[i], &m->findings, &cli->why) !=
-            ERR_NONE) {
-            cli_fail_why(cli);
-        }
+    const char **files = ARENA_ARRAY(&cli->arena, *count + 1, const char *);
+    for (size_t i = 0, found = 0; i < *count; i++) {
+        files[found] =
+            given > 0 ? arena_str(&cli->arena, (*remembered)[i]) : if_here(cli, (*remembered)[i]);
+        found += files[found] != NULL;
+    }
+    return files;
+}
+
+const char **migration_controller_files(struct migration *m)
+{
+    return files_of(m, "controller", &m->state.controllers, &m->state.controller_count);
+}
+
+static void read_source(struct migration *m, const char *file, struct migrate_broker *out,
+                        struct migrate_findings *findings)
+{
+    if (migrate_broker_read(store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    m->sources[m->source_count++] = out;
+}
+
+void migration_read_brokers(struct migration *m)
+{
+    struct arena *arena = &m->cli->arena;
+    const char **files = files_of(m, "broker", &m->state.brokers, &m->state.broker_count);
+    const char *config = migration_file(m, "zookeeper-config", &m->state.config);
+    m->brokers = ARENA_ARRAY(arena, m->state.broker_count + 1, struct migrate_broker);
+    m->sources = ARENA_ARRAY(arena, m->state.broker_count + 1, struct migrate_broker *);
+    if (config != NULL) {
+        struct migrate_findings ignored = {.items = NULL};
+        read_source(m, config, &m->config, &ignored);
+        migrate_findings_fini(&ignored);
+    }
+    for (; *files != NULL; files++) {
+        read_source(m, *files, &m->brokers[m->broker_count++], &m->findings);
     }
 }
 
@@ -89,88 +163,109 @@ struct settings *migration_controller(struct migration *m, const char *file)
     return settings;
 }
 
-/* ---- ZooKeeper ---- */
-
-static const char *connect_string(struct migration *m)
+int32_t migration_controller_id(struct migration *m, const char *file)
 {
-    const char *given = cli_text(m->cli, "zookeeper");
-    if (given != NULL) {
-        return given;
-    }
-    if (!slice_is_null(m->state.zookeeper)) {
-        return arena_str(&m->cli->arena, m->state.zookeeper);
-    }
-    for (size_t i = 0; i < m->broker_count; i++) {
-        const char *of_broker = settings_str(m->brokers[i].settings, "zookeeper.connect");
-        if (of_broker != NULL && of_broker[0] != '\0') {
-            return of_broker;
-        }
-    }
-    return NULL;
+    struct settings *settings = migration_controller(m, file);
+    int32_t id = settings_int(settings, "node.id");
+    settings_free(settings);
+    return id;
 }
 
-static bool wants_tls(const struct migration *m)
-{
-    for (size_t i = 0; i < m->broker_count; i++) {
-        if (settings_bool(m->brokers[i].settings, "zookeeper.ssl.client.enable")) {
-            return true;
-        }
-    }
-    return false;
-}
+/* ---- saved trees ---- */
 
-static const char *digest(struct cli *cli)
+static enum err read_saved(struct cli *cli, const char *file, struct migrate_tree *out)
 {
-    const char *file = cli_text(cli, "zookeeper-login");
-    struct slice text;
-    if (file == NULL) {
-        return NULL;
-    }
-    if (cli_read_file(cli, file, &text) != ERR_NONE || text.len > LOGIN_BYTES_MAX) {
-        cli_fail(cli, "%s cannot be read", file);
-    }
-    return arena_str(&cli->arena, args_trim(text, " \t\r\n"));
-}
-
-void migration_connect(struct migration *m)
-{
-    struct cli *cli = m->cli;
-    if (cli_has(cli, "tree")) {
-        return;
-    }
-    m->connect = connect_string(m);
-    cli_require(cli, m->connect != NULL,
-                "where is ZooKeeper? Give --broker with the server.properties of a broker, or "
-                "--zookeeper HOST:PORT");
-    if (wants_tls(m) && !cli_has(cli, "zookeeper")) {
-        cli_fail(cli, "the brokers speak TLS with ZooKeeper (zookeeper.ssl.client.enable), which "
-                      "this command cannot: name a port without it with --zookeeper HOST:PORT");
-    }
-    struct migrate_zookeeper_options options = {
-        .connect = m->connect,
-        .digest = digest(cli),
-        .timeout_ms = (int)(1000 * cli_number(cli, "timeout", TIMEOUT_S))};
-    if (migrate_zookeeper_open(&options, &m->zookeeper, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
-    m->state.zookeeper = slice_str(m->connect);
-}
-
-static void read_saved(struct migration *m)
-{
-    struct cli *cli = m->cli;
-    const char *file = cli_text(cli, "tree");
     struct store_error problem = {""};
     struct buf text = {0};
     enum err e = store_fs_read_file(store_fs_posix(), file, TREE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
         (void)store_fail_errno(&problem, e, "read", file);
-        cli_fail(cli, "%s", problem.text);
+        buf_put_str(&cli->why, problem.text);
+    } else {
+        buf_printf(&cli->why, "%s: ", file);
+        e = migrate_tree_parse(buf_slice(&text), out, &cli->why);
     }
-    if (migrate_tree_parse(buf_slice(&text), &m->tree, &cli->why) != ERR_NONE) {
-        cli_fail(cli, "%s: %.*s", file, SLICE_ARG(buf_slice(&cli->why)));
+    if (e == ERR_NONE) {
+        buf_reset(&cli->why);
     }
     buf_fini(&text);
+    return e;
+}
+
+void migration_keep_tree(struct migration *m)
+{
+    struct buf text = {0};
+    migrate_tree_print(&m->tree, &text);
+    mode_t before = umask(PRIVATE_MASK);
+    if (migrate_state_keep_tree(store_fs_posix(), m->dir, buf_slice(&text), &m->cli->why) !=
+        ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    (void)umask(before);
+    buf_fini(&text);
+}
+
+bool migration_kafka_has_run(struct migration *m)
+{
+    struct migrate_tree saved = {.znodes = {0}};
+    bool has_run = m->is_joining || read_saved(m->cli, tree_file(m), &saved) != ERR_NONE ||
+                   !migrate_has_same_controller_epoch(&saved, &m->tree);
+    buf_reset(&m->cli->why);
+    migrate_tree_fini(&saved);
+    return has_run;
+}
+
+/* ---- the guard ---- */
+
+void migration_need_own(struct migration *m)
+{
+    struct migrate_findings others = {.items = NULL};
+    struct buf out = {0};
+    if (m->image == NULL) {
+        migration_need_clear(m);
+        UNREACHABLE();
+    }
+    struct slice cluster_id = metadata_image_cluster_id(m->image);
+    if (!m->is_joining && !slice_eq(cluster_id, m->state.cluster_id)) {
+        cli_fail(m->cli, "the migration in %s is of cluster %.*s, but ZooKeeper has %.*s", m->dir,
+                 SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
+    }
+    migrate_check_holder(&m->tree, m->state.attempt, &others);
+    if (migration_print(&others, MIGRATE_STOP, "To be mended first", &out) > 0) {
+        cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
+    }
+    migrate_findings_fini(&others);
+}
+
+void migration_need_guard(struct migration *m)
+{
+    if (slice_is_null(m->guard.attempt) || !slice_eq(m->guard.attempt, m->state.attempt)) {
+        cli_fail(m->cli, "/controller in ZooKeeper is not this migration's: it was rolled back, or "
+                         "has not begun");
+    }
+}
+
+void migration_read_guard(struct migration *m)
+{
+    migrate_tree_fini(&m->guard_tree);
+    m->guard_tree = (struct migrate_tree){.znodes = {0}};
+    if (migrate_zookeeper_glance(m->zookeeper, &m->guard_tree, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    m->guard = migrate_guard_read(&m->guard_tree, &m->cli->arena);
+    migration_need_guard(m);
+}
+
+bool migration_update_guard(struct migration *m)
+{
+    bool is_reread = migrate_tree_at(&m->guard_tree, "/controller") != NULL;
+    enum err e = migrate_guard_update(m->zookeeper, is_reread ? &m->guard_tree : &m->tree,
+                                      &m->guard, &m->cli->why);
+    if (e != ERR_NONE && e != ERR_BUSY) {
+        cli_fail_why(m->cli);
+    }
+    migration_read_guard(m);
+    return e == ERR_NONE;
 }
 
 /* ---- what it becomes ---- */
@@ -180,9 +275,9 @@ static enum err decrypt(void *arg, struct slice text, struct buf *out, struct bu
     static const char *const secrets[] = {"password.encoder.secret", "password.encoder.old.secret"};
     const struct migration *m = arg;
     enum err e = ERR_CONFIG;
-    for (size_t i = 0; i < m->broker_count && e != ERR_NONE; i++) {
+    for (size_t i = 0; i < m->source_count && e != ERR_NONE; i++) {
         for (size_t k = 0; k < ARRAY_LEN(secrets) && e != ERR_NONE; k++) {
-            const char *secret = settings_str(m->brokers[i].settings, secrets[k]);
+            const char *secret = settings_str(m->sources[i]->settings, secrets[k]);
             if (secret != NULL) {
                 buf_reset(why);
                 e = encoded_password_decrypt(text, slice_str(secret), out, why);
@@ -190,7 +285,8 @@ static enum err decrypt(void *arg, struct slice text, struct buf *out, struct bu
         }
     }
     if (e == ERR_CONFIG) {
-        buf_put_str(why, "give --broker with a server.properties that has password.encoder.secret");
+        buf_put_str(why, "give --broker or --zookeeper-config with a server.properties that has "
+                         "password.encoder.secret");
     }
     return e;
 }
@@ -213,14 +309,22 @@ void migration_read(struct migration *m)
     m->tree = (struct migrate_tree){.znodes = {0}};
     metadata_image_unref(m->image);
     m->image = NULL;
-    if (m->zookeeper == NULL) {
-        read_saved(m);
-    } else if (migrate_zookeeper_read(m->zookeeper, &m->tree, &cli->why) != ERR_NONE) {
+    enum err e = m->zookeeper == NULL ? read_saved(cli, cli_text(cli, "tree"), &m->tree)
+                                      : migrate_zookeeper_read(m->zookeeper, &m->tree, &cli->why);
+    if (e != ERR_NONE) {
         cli_fail_why(cli);
     }
+    m->guard = migrate_guard_read(&m->tree, &cli->arena);
+    if (m->is_joining) {
+        m->state.attempt = m->guard.attempt;
+    }
     struct migrate_levels first = levels(m);
-    struct migrate_image_options options = {
-        .features = first.records, .feature_count = first.count, .decrypt = decrypt, .arg = m};
+    struct migrate_image_options options = {.features = first.records,
+                                            .feature_count = first.count,
+                                            .decrypt = decrypt,
+                                            .arg = m,
+                                            .is_unmarked = !slice_is_null(m->guard.attempt) &&
+                                                           slice_is_null(m->guard.quorum)};
     m->image = migrate_image(&m->tree, &options, &m->findings);
     migrate_check(&m->tree, m->state.attempt, &m->findings);
 }

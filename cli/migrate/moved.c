@@ -29,11 +29,9 @@ static void add(struct moved *moved, const struct metadata_image *image, int32_t
     moved->count++;
 }
 
-void moved_take(struct migration *m, struct moved *out)
+void moved_take(struct migration *m, const struct metadata_image *image, struct moved *out)
 {
     struct cli *cli = m->cli;
-    struct metadata_image *image =
-        migration_quorum(m, arena_str(&cli->arena, m->state.controllers[0]), false);
     struct metadata_iter topics = metadata_topics(image);
     const struct metadata_topic *topic;
     *out =
@@ -46,7 +44,6 @@ void moved_take(struct migration *m, struct moved *out)
             }
         }
     }
-    metadata_image_unref(image);
 }
 
 void moved_print(const struct moved *moved, struct buf *out)

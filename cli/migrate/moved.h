@@ -16,8 +16,8 @@ struct moved {
     size_t serving;
 };
 
-/* From the log of the first controller of the state. */
-void moved_take(struct migration *m, struct moved *out);
+/* `image` is from the log of a controller. */
+void moved_take(struct migration *m, const struct metadata_image *image, struct moved *out);
 
 /* A line for each of them. */
 void moved_print(const struct moved *moved, struct buf *out);

@@ -1,7 +1,8 @@
 /* craft migrate plan: one page about what will happen, and what must be mended first. */
 #include <jansson.h>
 
-#include "cli/migrate/migration.h"
+#include "cli/migrate/access.h"
+#include "cli/migrate/controllers.h"
 #include "cli/migrate/mixed.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
@@ -78,6 +79,9 @@ static const char *next_online(const struct migration *m)
 static const char *next_step(struct migration *m)
 {
     struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    if (m->has_served) {
+        return "craft migrate status";
+    }
     if (m->findings.stops > 0) {
         return "mend what stands under \"To be mended first\", then run this again";
     }
@@ -136,6 +140,15 @@ static void print_json(struct migration *m, struct buf *out)
 
 static void check_stopped(struct migration *m)
 {
+    struct local_controllers local = controllers_read(m);
+    const char *served = controllers_served(m, &local);
+    controllers_fini(&local);
+    if (served != NULL) {
+        migrate_findings_fini(&m->findings); /* they are about a cluster that is no more */
+        migrate_find(&m->findings, MIGRATE_STOP, slice_str("/controller"), "%s", served);
+        m->has_served = true;
+        return;
+    }
     for (size_t i = 0; i < m->broker_count; i++) {
         (void)migrate_broker_check(store_fs_posix(), &m->brokers[i], m->image, MIGRATE_BEFORE,
                                    &m->findings);
@@ -168,6 +181,7 @@ static void run_plan(struct cli *cli)
 static const struct args_option options[] = {
     ARGS_FLAG("online", "off ZooKeeper with no stop, by Apache Kafka's own migration: say what\n"
                         "that needs"),
+    MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_STATE_OPTION,
     {0}};

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "migrate/tree/image.h"
 #include "migrate/tree/writing.h"
 
 /* ---- what the release that wrote the tree can read ---- */
@@ -19,6 +20,19 @@ static int version_of_topics(const struct migrate_tree *tree)
         json_decref(root);
     }
     return newest;
+}
+
+/* Apache Kafka 2.8 and later write version 3 without an id while their protocol version is older.
+ */
+static bool has_topic_ids(const struct migrate_tree *tree)
+{
+    const struct migrate_znode *topics = migrate_tree_at(tree, "/brokers/topics");
+    for (const struct migrate_znode *z = migrate_first(topics); z != NULL; z = z->next) {
+        if (migrate_has_topic_id(z)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int32_t controller_epoch(const struct migrate_tree *tree)
@@ -41,6 +55,7 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
                         .changes = changes,
                         .findings = findings,
                         .topic_version = version_of_topics(tree),
+                        .has_topic_ids = has_topic_ids(tree),
                         .controller_epoch = controller_epoch(tree)};
     const struct metadata_visitor visitor = {.arg = &w,
                                              .topic = writing_topic,
@@ -53,5 +68,6 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
                                              .quotas = writing_quotas};
     metadata_diff(before, after, &visitor);
     map_fini(&w.made);
+    map_fini(&w.removed);
     arena_fini(&w.arena);
 }

@@ -12,7 +12,9 @@
 
 /* `before` is what the tree says (migrate_image()), `after` what the quorum says. Partition states
  * get the epoch of the last controller that ZooKeeper knows: the next one refuses states of a
- * higher one. Findings name what Apache Kafka must be told again. */
+ * higher one. A topic that has another id in `before` is removed and created again. That includes
+ * one which an interrupted call wrote without an id. Findings name what Apache Kafka must be told
+ * again. */
 void migrate_back(const struct migrate_tree *tree, const struct metadata_image *before,
                   const struct metadata_image *after, struct migrate_changes *changes,
                   struct migrate_findings *findings);

@@ -48,6 +48,23 @@ static void change_settings(struct writing *w, const char *path, json_t *config,
     }
 }
 
+void writing_new_settings(struct writing *w, struct slice topic)
+{
+    const struct metadata_config_resource *const sides[2] = {
+        NULL, metadata_config_resource(w->after, METADATA_CONFIG_TOPIC, topic)};
+    const char *path = arena_printf(&w->arena, "/config/topics/%.*s", SLICE_ARG(topic));
+    json_t *config = json_object();
+    change_settings(w, path, config, sides);
+    writing_put(w, path, with_config(config));
+}
+
+static bool is_same_topic(const struct writing *w, struct slice name)
+{
+    const struct metadata_topic *before = metadata_topic_by_name(w->before, name);
+    const struct metadata_topic *after = metadata_topic_by_name(w->after, name);
+    return before != NULL && after != NULL && uuid_eq(before->id, after->id);
+}
+
 void writing_settings(void *arg, const struct metadata_config_resource *before,
                       const struct metadata_config_resource *after)
 {
@@ -55,8 +72,8 @@ void writing_settings(void *arg, const struct metadata_config_resource *before,
     const struct metadata_config_resource *any = after == NULL ? before : after;
     const struct metadata_config_resource *const sides[2] = {before, after};
     bool of_topic = any->key.type == METADATA_CONFIG_TOPIC;
-    if (of_topic && metadata_topic_by_name(w->after, any->key.name) == NULL) {
-        return; /* gone with its topic */
+    if (of_topic && !is_same_topic(w, any->key.name)) {
+        return; /* removed or written with its topic */
     }
     if (!of_topic && any->key.type != METADATA_CONFIG_BROKER) {
         migrate_find(w->findings, MIGRATE_LOSS, any->key.name,

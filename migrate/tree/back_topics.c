@@ -39,7 +39,11 @@ void writing_topic(void *arg, const struct metadata_topic *before,
         return;
     }
     if (before == NULL) {
-        writing_put(w, config, json_pack("{s:i, s:{}}", "version", 1, "config"));
+        /* A topic of that name that was being deleted at the copy is in the tree only. */
+        writing_remove(
+            w, arena_printf(&w->arena, "/admin/delete_topics/%.*s", SLICE_ARG(topic->name)));
+        writing_remove(w, path);
+        writing_new_settings(w, topic->name);
     }
     json_t *root = json_object();
     json_object_set_new(root, "version", json_integer(w->topic_version));
@@ -50,7 +54,7 @@ void writing_topic(void *arg, const struct metadata_topic *before,
         json_object_set_new(root, "removing_replicas",
                             lists(w, after, metadata_removing_replicas, true));
     }
-    if (w->topic_version >= 3) {
+    if (w->has_topic_ids) {
         json_object_set_new(root, "topic_id", json_string(uuid_text(after->id).text));
     }
     writing_put(w, path, root);
@@ -62,6 +66,13 @@ void writing_partition(void *arg, const struct metadata_partition_diff *diff)
     const struct metadata_partition *p = diff->after;
     if (p == NULL) {
         return; /* with its topic */
+    }
+    if (w->topic_version < 2 && p->adding_count + p->removing_count > 0) {
+        const char *name =
+            arena_printf(&w->arena, "%.*s-%" PRId32, SLICE_ARG(diff->topic->name), diff->index);
+        migrate_find(
+            w->findings, MIGRATE_LOSS, slice_str(name),
+            "it was being reassigned, and keeps its old and its new replicas: reassign it again");
     }
     json_t *root = json_pack("{s:i, s:i, s:i, s:i, s:o}", "controller_epoch", w->controller_epoch,
                              "leader", p->leader, "version", 1, "leader_epoch", p->leader_epoch,

@@ -1,4 +1,5 @@
-/* Changes of a ZooKeeper, as values: what a rollback has to write, say. */
+/* Changes of a ZooKeeper, as values: what a rollback has to write, say. A znode may be removed and
+ * then put, but not the other way round. */
 #ifndef MIGRATE_TREE_CHANGE_H
 #define MIGRATE_TREE_CHANGE_H
 

@@ -37,6 +37,13 @@ struct migrate_brokers migrate_running(const struct migrate_tree *tree, struct a
     return brokers;
 }
 
+bool migrate_has_same_controller_epoch(const struct migrate_tree *a, const struct migrate_tree *b)
+{
+    const struct migrate_znode *first = migrate_tree_at(a, "/controller_epoch");
+    const struct migrate_znode *second = migrate_tree_at(b, "/controller_epoch");
+    return first == NULL || second == NULL ? first == second : slice_eq(first->data, second->data);
+}
+
 enum migrate_kraft migrate_kraft(const struct migrate_tree *tree)
 {
     const struct migrate_znode *holder = migrate_tree_at(tree, "/controller");
@@ -118,10 +125,16 @@ void migrate_check_requests(const struct migrate_tree *tree, struct migrate_find
                   findings);
 }
 
-void migrate_check(const struct migrate_tree *tree, struct slice attempt,
-                   struct migrate_findings *findings)
+void migrate_check_holder(const struct migrate_tree *tree, struct slice attempt,
+                          struct migrate_findings *findings)
 {
     check_migration(tree, findings);
     check_controller(tree, attempt, findings);
+}
+
+void migrate_check(const struct migrate_tree *tree, struct slice attempt,
+                   struct migrate_findings *findings)
+{
+    migrate_check_holder(tree, attempt, findings);
     migrate_check_requests(tree, findings);
 }

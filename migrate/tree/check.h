@@ -19,6 +19,9 @@ struct migrate_brokers {
 };
 struct migrate_brokers migrate_running(const struct migrate_tree *tree, struct arena *arena);
 
+/* False: Apache Kafka has elected a controller between the two readings. */
+bool migrate_has_same_controller_epoch(const struct migrate_tree *a, const struct migrate_tree *b);
+
 /* How far Apache Kafka's own migration to KRaft is. */
 enum migrate_kraft {
     MIGRATE_KRAFT_NONE,  /* not begun, or something of an old one is left */
@@ -30,7 +33,11 @@ enum migrate_kraft migrate_kraft(const struct migrate_tree *tree);
 /* Requests that tools have left. */
 void migrate_check_requests(const struct migrate_tree *tree, struct migrate_findings *findings);
 
-/* The same, and leftovers of other migrations. `attempt` is our own, or null. */
+/* Leftovers of other migrations. `attempt` is our own, or null. */
+void migrate_check_holder(const struct migrate_tree *tree, struct slice attempt,
+                          struct migrate_findings *findings);
+
+/* Both. */
 void migrate_check(const struct migrate_tree *tree, struct slice attempt,
                    struct migrate_findings *findings);
 

@@ -22,6 +22,9 @@ struct migrate_image_options {
      * nobody can read them, which is a finding. */
     enum err (*decrypt)(void *arg, struct slice text, struct buf *out, struct buf *why);
     void *arg;
+    /* Replicas are not marked as migrating (metadata/way_back.h). All controllers must begin with
+     * the same records, and release cf807b4 wrote no marks. */
+    bool is_unmarked;
 };
 
 /* The image, one reference of it the caller's, without whatever the findings refuse. NULL: the tree
@@ -33,6 +36,9 @@ struct metadata_image *migrate_image(const struct migrate_tree *tree,
 /* The cluster's id, or null and a finding. */
 struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *arena,
                                 struct migrate_findings *findings);
+
+/* Whether the znode of a topic has its id. Releases before 2.8 write none. */
+bool migrate_has_topic_id(const struct migrate_znode *topic);
 
 /* The name behind one that ZooKeeper has: %40 is an at sign. False: it is none. */
 bool migrate_unescape(struct slice name, struct arena *arena, struct slice *out);

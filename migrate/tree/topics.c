@@ -46,6 +46,13 @@ static const struct migrate_znode *state_of(const struct reading *r,
     return migrate_tree_at(r->tree, path);
 }
 
+bool migrate_has_topic_id(const struct migrate_znode *topic)
+{
+    static const char field[] = "\"topic_id\"";
+    return topic->data.len > 0 &&
+           memmem(topic->data.data, topic->data.len, field, sizeof field - 1) != NULL;
+}
+
 /* Releases before 2.8 gave topics no ids; nor does a controller with an older protocol version. */
 static struct uuid id_of(struct doc *doc, const struct migrate_znode *topic)
 {
@@ -87,7 +94,9 @@ static int32_t read_partitions(struct reading *r, struct doc *doc,
         p->isr = p->replicas;
         struct uuid *dirs = ARENA_ARRAY(&r->arena, p->replicas.count, struct uuid);
         for (size_t k = 0; k < p->replicas.count; k++) {
-            dirs[k] = METADATA_DIR_MIGRATING; /* see metadata/way_back.h */
+            dirs[k] = r->options->is_unmarked
+                          ? METADATA_DIR_UNASSIGNED
+                          : METADATA_DIR_MIGRATING; /* see metadata/way_back.h */
         }
         p->directories = (struct metadata_dirs){dirs, p->replicas.count};
         if (p->replicas.count == 0) {

@@ -7,8 +7,9 @@ static void put(struct writing *w, const char *path, struct slice data)
 {
     const char *slash = strrchr(path, '/');
     const char *parent = arena_str(&w->arena, slice_of(path, (size_t)(slash - path)));
-    if (parent[0] != '\0' && migrate_tree_at(w->tree, parent) == NULL &&
-        map_get(&w->made, slice_str(parent)) == NULL) {
+    bool is_in_tree =
+        migrate_tree_at(w->tree, parent) != NULL && map_get(&w->removed, slice_str(parent)) == NULL;
+    if (parent[0] != '\0' && !is_in_tree && map_get(&w->made, slice_str(parent)) == NULL) {
         put(w, parent, SLICE_NULL);
     }
     const char *key = arena_str(&w->arena, slice_str(path));
@@ -29,13 +30,14 @@ static void remove_below(struct writing *w, const struct migrate_znode *znode)
     for (const struct migrate_znode *z = migrate_first(znode); z != NULL; z = z->next) {
         remove_below(w, z);
     }
+    (void)map_put(&w->removed, znode->path, w);
     migrate_changes_add(w->changes, MIGRATE_REMOVE, znode->path, SLICE_NULL);
 }
 
 void writing_remove(struct writing *w, const char *path)
 {
     const struct migrate_znode *znode = migrate_tree_at(w->tree, path);
-    if (znode != NULL) {
+    if (znode != NULL && map_get(&w->removed, znode->path) == NULL) {
         remove_below(w, znode);
     }
 }

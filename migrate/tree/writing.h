@@ -13,7 +13,9 @@ struct writing {
     const struct metadata_image *after;
     struct migrate_changes *changes;
     struct migrate_findings *findings;
-    struct map made;          /* paths that were put already */
+    struct map made;    /* paths that were put already */
+    struct map removed; /* paths of the tree that are gone */
+    bool has_topic_ids;
     int topic_version;        /* the form in which topics are written */
     int32_t controller_epoch; /* of the last controller */
     struct arena arena;
@@ -35,6 +37,9 @@ static inline json_t *writing_text(struct slice text)
 {
     return json_stringn_nocheck((const char *)text.data, text.len);
 }
+
+/* The znode with the settings of a topic that is new to ZooKeeper. */
+void writing_new_settings(struct writing *w, struct slice topic);
 
 /* The visitors of the parts; `arg` is the struct writing. */
 void writing_topic(void *arg, const struct metadata_topic *before,

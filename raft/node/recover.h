@@ -49,7 +49,7 @@ struct node_survey_voters {
 };
 
 /* The voters by the newest record in `log_dir`, in the log or a snapshot, at the addresses of
- * `listener` (or their first). Writes nothing. Errors as node_survey_log(). */
+ * `listener` (or their first). Writes nothing. Errors: NOT_FOUND (no such directory), IO. */
 enum err node_survey_read_voters(const struct store_fs *fs, const char *log_dir,
                                  const char *listener, struct arena *arena,
                                  struct node_survey_voters *out) MUST_USE;

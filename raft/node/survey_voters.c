@@ -84,7 +84,7 @@ enum err node_survey_read_voters(const struct store_fs *fs, const char *log_dir,
     *out = (struct node_survey_voters){0};
     enum err e = node_survey_log(fs, log_dir, &(struct node_survey_visitor){see_batch, &newest},
                                  &survey, &why);
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE || e == ERR_NOT_FOUND) { /* there may be snapshots and no segment */
         e = see_snapshots(fs, log_dir, &newest);
     }
     if (e == ERR_NONE && newest.value.len > 0) {

@@ -6,6 +6,7 @@
  *     scram_user.h a user with a password, as people write him
  *     server.h    the server's end of an exchange
  *     client.h    the client's end
+ *     digest_md5.h the client's end of DIGEST-MD5, for ZooKeeper
  *     jaas.h      the text of sasl.jaas.config
  *     kerberos.h  the keys of a listener of GSSAPI, and the names of its users
  *     gate.h      what a connection may say until it is logged in, and when it must do so again

@@ -104,17 +104,26 @@ def change(moved: Moved) -> None:
         assert code == 0, f"{words}: {out}{err}"
 
 
-def kill_finalize(moved: Moved) -> None:
+def kill_finalize(moved: Moved, server: ZooKeeper) -> None:
     saved = Saved(moved, "craft-migration")
-    steps = at_every_step(moved, ["finalize"], saved.put_back, lambda: None)
-    assert steps > 1, steps
-    assert "finalized" in in_state(moved, "status")
-    saved.put_back()
+    with server.client() as client:
+        guard = client.get("/controller")[0]
+
+        def begin() -> None:
+            saved.put_back()
+            client.set("/controller", guard)
+
+        def check() -> None:
+            assert b'"finalized"' in client.get("/controller")[0]
+        steps = at_every_step(moved, ["finalize"], begin, check)
+        assert steps > 1, steps
+        assert "finalized" in in_state(moved, "status")
+        begin()
 
 
 def kill_rollback(moved: Moved, server: ZooKeeper) -> None:
     log = "broker-1/__cluster_metadata-0"
-    saved, before = Saved(moved, "craft-migration", log), znodes(server)
+    saved, before = Saved(moved, "craft-migration", "controller-1", log), znodes(server)
     words = ["rollback", "--brokers-are-stopped"]
     in_state(moved, *words)
     now = znodes(server)
@@ -146,7 +155,7 @@ def a_kill_at_every_step() -> None:
         moved.cluster.start()
         moved.cluster.wait_until_whole()
         change(moved)
-        kill_finalize(moved)
+        kill_finalize(moved, server)
         moved.cluster.stop()
         kill_rollback(moved, server)
 

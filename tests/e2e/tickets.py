@@ -1,68 +1,18 @@
 """Logins by tickets of Kerberos, as a case of test_security.py: a centre of our own gives them out,
 on a free port and with files of its own."""
 import os
-import shutil
-import socket
 import subprocess
 
-from lib import BIN, DIR, Cluster, case, new_topic, produce_all, wait_for
+import kdc
+from kdc import ENV, HOME, KEYS, MODULE, REALM
+from lib import BIN, Cluster, case, new_topic, produce_all, wait_for
 from logins import MECHANISMS, port_of, run, servers
 from wire import Connection
 
 SASL_AUTHENTICATION_FAILED = 58
-HOME = os.path.join(DIR, "kerberos")
-REALM = "CRAFT.TEST"
 SERVICE = f"kafka/127.0.0.1@{REALM}"
 ALICE = f"alice/admin@{REALM}"
 KINIT = f"kinit -k -t {HOME}/alice.keytab {ALICE}"
-ENV = {**os.environ, "KRB5_CONFIG": f"{HOME}/krb5.conf", "KRB5_KDC_PROFILE": f"{HOME}/kdc.conf",
-       "KRB5CCNAME": f"{HOME}/tickets"}
-CLIENT = """[libdefaults]
-default_realm = {realm}
-dns_lookup_kdc = false
-dns_canonicalize_hostname = false
-rdns = false
-udp_preference_limit = 1
-[realms]
-{realm} = {{
-  kdc = 127.0.0.1:{port}
-}}
-"""
-CENTRE = """[kdcdefaults]
-kdc_listen = 127.0.0.1:{port}
-kdc_tcp_listen = 127.0.0.1:{port}
-[realms]
-{realm} = {{
-  database_name = {home}/principal
-  key_stash_file = {home}/stash
-}}
-"""
-
-
-def command(*words: str) -> None:
-    done = subprocess.run(words, env=ENV, capture_output=True, text=True, timeout=30)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
-def start_centre() -> subprocess.Popen[bytes]:
-    shutil.rmtree(HOME, ignore_errors=True)
-    os.makedirs(HOME)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    for name, text in (("krb5.conf", CLIENT), ("kdc.conf", CENTRE)):
-        with open(f"{HOME}/{name}", "w") as file:
-            file.write(text.format(realm=REALM, port=port, home=HOME))
-    command("/usr/sbin/kdb5_util", "create", "-s", "-r", REALM, "-P", "master")
-    for principal, file_name in ((SERVICE, "node"), (ALICE, "alice")):
-        command("/usr/sbin/kadmin.local", "addprinc", "-randkey", principal)
-        command("/usr/sbin/kadmin.local", "ktadd", "-k", f"{HOME}/{file_name}.keytab", principal)
-    return subprocess.Popen(["/usr/sbin/krb5kdc", "-n"], env=ENV, stdin=subprocess.DEVNULL,
-                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-
-KEYS = f'useKeyTab=true storeKey=true keyTab="{HOME}/%s.keytab" principal="%s"'
-MODULE = "com.sun.security.auth.module.Krb5LoginModule required"
 
 
 def kcat(cluster: Cluster, kinit: str = KINIT) -> subprocess.CompletedProcess[str]:
@@ -121,7 +71,7 @@ def nodes_have_tickets() -> None:
 def who_has_a_ticket_gets_in(cluster: Cluster) -> None:
     topic = new_topic(cluster, "ticket", replicas=1)
     run(cluster, "craft", "acl", "add", "allow", "User:alice", "describe", "topic", topic)
-    centre = start_centre()
+    centre = kdc.start({SERVICE: "node", ALICE: "alice"})
     try:
         for number in range(1, len(cluster.brokers) + 1):
             run(cluster, "craft", "config", "set", "broker", str(number),

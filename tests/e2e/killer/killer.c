@@ -95,13 +95,13 @@ int rmdir(const char *path)
 
 enum { CREATE = 1, DELETE = 2, SET_DATA = 5 };
 
-/* Its client sends the length of a request, then the request: its number, its kind, … */
+/* A request that writes is sent by itself: its length, its number, its kind, … */
 ssize_t send(int file, const void *data, size_t size, int flags)
 {
-    uint32_t head[2];
+    uint32_t head[3];
     if (size > sizeof head) {
         memcpy(head, data, sizeof head);
-        uint32_t kind = ntohl(head[1]);
+        uint32_t kind = ntohl(head[2]);
         if (kind == CREATE || kind == DELETE || kind == SET_DATA) {
             step();
         }

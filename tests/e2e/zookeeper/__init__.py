@@ -24,7 +24,7 @@ import os
 import shutil
 import socket
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any
 
@@ -36,7 +36,9 @@ from lib import Skip, free_port_base, is_free, wait_for
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.join(HERE, "tree.json")
 JARS = ("zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "metrics-core", "snappy-java",
-        "netty-all", "commons-io")
+        "netty-all", "commons-io", "netty-buffer", "netty-codec", "netty-common", "netty-handler",
+        "netty-resolver", "netty-transport", "netty-transport-native-epoll",
+        "netty-transport-native-unix-common")
 JAR_DIR = "/usr/share/java"
 logging.getLogger("kazoo").addHandler(logging.NullHandler())  # it complains of every stop
 
@@ -99,7 +101,8 @@ def committed(bootstrap: str, group: str, offsets: dict[str, int]) -> dict[str, 
 class ZooKeeper:
     """The server of Debian's package on loopback, with data of the archive or none."""
 
-    def __init__(self, directory: str, data: bool = True) -> None:
+    def __init__(self, directory: str, data: bool = True, settings: Iterable[str] = (),
+                 java_options: Iterable[str] = ()) -> None:
         jars = [f"{JAR_DIR}/{name}.jar" for name in JARS]
         java = shutil.which("java")
         if java is None or not all(map(os.path.exists, jars)):
@@ -116,9 +119,11 @@ class ZooKeeper:
             file.write(f"tickTime=500\ndataDir={directory}/zookeeper\nclientPort={self.port}\n"
                        "clientPortAddress=127.0.0.1\nadmin.enableServer=false\n"
                        "forceSync=no\nmaxClientCnxns=0\n")
+            file.writelines(f"{line}\n" for line in settings)
         self.log = open(os.path.join(directory, "server.log"), "w", encoding="utf-8")
-        self.command = [java, "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-                        ":".join(jars), "org.apache.zookeeper.server.ZooKeeperServerMain", config]
+        self.command = [java, "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+                        *java_options, "-cp", ":".join(jars),
+                        "org.apache.zookeeper.server.ZooKeeperServerMain", config]
         self.start()
 
     def __str__(self) -> str:

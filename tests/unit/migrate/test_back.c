@@ -212,6 +212,102 @@ START_TEST(killed_anywhere_it_goes_on)
 }
 END_TEST
 
+/* ---- a release before 2.4 ---- */
+
+static const struct znode_row without_ids[] = {
+    {"/brokers/topics/t", "{\"version\":1,\"partitions\":{\"0\":[1],\"1\":[1]}}", 0},
+    {"/brokers/topics/t/partitions/1/state",
+     "{\"controller_epoch\":7,\"leader\":1,\"version\":1,\"leader_epoch\":3,\"isr\":[1]}", 5},
+    {"/config/topics/t", "{\"version\":1,\"config\":{\"retention.ms\":\"1\"}}", 0},
+    {"/brokers/topics/doomed", "{\"version\":1,\"partitions\":{\"0\":[1]}}", 0},
+    {"/admin/delete_topics/doomed", "", 0},
+    {"/latest_producer_id_block",
+     "{\"version\":1,\"broker\":2,\"block_start\":\"4000\",\"block_end\":\"4999\"}", 1},
+    {0}};
+
+/* Both topics are created anew, t with the same setting; one is being reassigned. Two settings
+ * cannot be written, and ZooKeeper has given out more producer ids. */
+static struct metadata_image *other_cluster(const struct metadata_image *old)
+{
+    static const char *const lines[] = {
+        "TOPIC_RECORD name=t topicId=" TOPIC,
+        "PARTITION_RECORD topicId=" TOPIC
+        " partitionId=0 replicas=[1,2] isr=[1] removingReplicas=[] "
+        "addingReplicas=[2] leader=1 leaderRecoveryState=0 leaderEpoch=1 partitionEpoch=1 "
+        "directories=[]",
+        "TOPIC_RECORD name=doomed topicId=9xp2U3b7Q4q9wP8MMazfoA",
+        "PARTITION_RECORD topicId=9xp2U3b7Q4q9wP8MMazfoA partitionId=0 replicas=[2] isr=[2] "
+        "removingReplicas=[] addingReplicas=[] leader=2 leaderRecoveryState=0 leaderEpoch=4 "
+        "partitionEpoch=6 directories=[]",
+        "CONFIG_RECORD resourceType=2 resourceName=t name=retention.ms value=1",
+        "CONFIG_RECORD resourceType=4 resourceName=1 name=ssl.key.password value=x",
+        "CONFIG_RECORD resourceType=32 resourceName=g name=consumer.session.timeout.ms value=50000",
+        "PRODUCER_IDS_RECORD brokerId=1 brokerEpoch=1 nextProducerId=3000",
+    };
+    struct metadata_image *empty = metadata_image_new(metadata_image_cluster_id(old));
+    struct metadata_delta *delta = metadata_delta_begin(empty);
+    struct arena arena = {0};
+    struct buf why = {0};
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+        struct metadata_record record;
+        enum err e = metadata_record_parse(slice_str(lines[i]), &arena, &record, &why);
+        ck_assert_msg(e == ERR_NONE, "%s: %.*s", lines[i], SLICE_ARG(buf_slice(&why)));
+        replay(delta, &record);
+    }
+    arena_fini(&arena);
+    metadata_image_unref(empty);
+    return metadata_delta_finish(delta);
+}
+
+/* As in ZooKeeper, a znode can be put only below one that exists. */
+static void check_parents(const struct migrate_tree *tree, const struct migrate_changes *changes)
+{
+    for (size_t i = 0; i < changes->count; i++) {
+        struct slice path = changes->items[i].path;
+        struct slice parent = slice_of(
+            path.data, (size_t)((const uint8_t *)memrchr(path.data, '/', path.len) - path.data));
+        bool exists = parent.len == 0 || map_get(&tree->znodes, parent) != NULL;
+        for (size_t k = 0; k < i; k++) {
+            exists = slice_eq(changes->items[k].path, parent)
+                         ? changes->items[k].kind == MIGRATE_PUT
+                         : exists;
+        }
+        ck_assert_msg(exists, "%.*s has no parent", SLICE_ARG(path));
+    }
+}
+
+START_TEST(topics_without_ids_go_back_however_often_it_is_tried)
+{
+    struct arena arena = {0};
+    struct znodes old = znodes_read(without_ids);
+    struct metadata_image *quorum = other_cluster(old.image);
+    const struct znode_row *rows = without_ids;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        struct znodes before = znodes_read(rows);
+        struct migrate_changes changes = {.items = NULL};
+        struct migrate_findings differences = {.items = NULL};
+        migrate_back(&before.tree, before.image, quorum, &changes, &before.findings);
+        ck_assert_ptr_nonnull(znodes_find(&before.findings, "t-0"));
+        check_parents(&before.tree, &changes);
+        rows = apply(rows, &changes, changes.count, &arena);
+        struct znodes after = znodes_read(rows);
+        migrate_compare_back(after.image, quorum, &differences);
+        ck_assert_msg(differences.count == 0, "%.*s", SLICE_ARG(differences.items[0].about));
+        ck_assert_ptr_null(migrate_tree_at(&after.tree, "/brokers/topics/t/partitions/1"));
+        ck_assert_ptr_null(strstr(data_of(rows, "/brokers/topics/t"), "topic_id"));
+        ck_assert_ptr_nonnull(strstr(data_of(rows, "/latest_producer_id_block"), "4999"));
+        migrate_changes_fini(&changes);
+        znodes_fini(&after);
+        znodes_fini(&before);
+    }
+    migrate_compare_back(old.image, quorum, &old.findings);
+    ck_assert_ptr_nonnull(znodes_find(&old.findings, "topic t")); /* the name alone is not enough */
+    metadata_image_unref(quorum);
+    znodes_fini(&old);
+    arena_fini(&arena);
+}
+END_TEST
+
 START_TEST(nothing_changed_writes_nothing)
 {
     struct znodes z = znodes_read(cluster);
@@ -252,4 +348,5 @@ START_TEST(differences_are_named)
 END_TEST
 
 UNIT_MAIN("back", what_changed_is_written_back, killed_anywhere_it_goes_on,
-          nothing_changed_writes_nothing, differences_are_named)
+          topics_without_ids_go_back_however_often_it_is_tried, nothing_changed_writes_nothing,
+          differences_are_named)

@@ -1,0 +1,210 @@
+#!/usr/bin/python3
+"""The way back to ZooKeeper, with three controllers on machines of their own, a secured ZooKeeper,
+and topics without ids."""
+from __future__ import annotations
+
+import atexit
+import functools
+import os
+import shutil
+import stat
+
+from cli_lib import FAILED
+from lib import DIR, case, enter_own_network, main
+from old_site import CLOSED, CONTROLLERS, READABLE, Site, with_passwords, write
+from zookeeper import ZooKeeper
+
+FIRST, SECOND, THIRD = CONTROLLERS
+STATE = "/brokers/topics/old/partitions/0/state"
+
+
+@functools.cache
+def server() -> ZooKeeper:
+    started = with_passwords(os.path.join(DIR, "zookeeper"))
+    atexit.register(started.stop)
+    return started
+
+
+def copied(name: str) -> Site:
+    site = Site(name, server())
+    for node in CONTROLLERS:
+        site.copy(node)
+    return site
+
+
+def is_retired(site: Site, node: int) -> bool:
+    return not os.path.exists(f"{site.data(node)}/meta.properties")
+
+
+def refuses(site: Site, node: int, cause: str, *words: str) -> None:
+    """`rollback` fails with that cause, and changes nothing."""
+    def everything() -> object:
+        return (site.znode("/controller"), site.znode(STATE),
+                [is_retired(site, other) for other in CONTROLLERS])
+    before = everything()
+    said = site.migrate(node, "rollback", *words, status=FAILED)
+    assert cause in said, said
+    assert everything() == before
+
+
+def advice_keeps_the_logs(site: Site) -> None:
+    for said in (site.migrate(1, "plan", status=FAILED), site.copy(SECOND, status=FAILED),
+                 site.copy(FIRST, "--broker", site.old_settings(1), status=FAILED)):
+        assert "has served with craft" in said and "craft migrate rollback" in said, said
+        assert "remove" not in said.lower(), said
+
+
+def change(site: Site) -> None:
+    site.admin("topic", "create", "new", "--assignment", "2,2", "--config",
+               "retention.ms=7")
+    site.admin("user", "add", "carol", text="secret\n")
+    site.admin("quota", "set", "ip", "10.0.0.1", "connection_creation_rate=5")
+
+
+@case
+def the_newest_log_of_a_majority_is_written_back() -> None:
+    with copied("newest") as site:
+        # The first controller has never run; its log says that no broker was started.
+        site.start(SECOND, THIRD, 1, 2)
+        refuses(site, FIRST, "controller 3002 runs at")
+        refuses(site, FIRST, "controller 3002 runs at", "--retire")
+        refuses(site, SECOND, "a node runs in", "--brokers-are-stopped")
+        refuses(site, 1, "a node runs in")
+        advice_keeps_the_logs(site)
+
+        # Then it stops early, and misses that broker 1 leaves the ISR.
+        site.start(FIRST)
+        site.admin("topic", "create", "early", "--assignment", "2")
+        site.wait_for_log(FIRST, "early")
+        site.stop(FIRST, 1)
+        change(site)
+        site.stop(SECOND, THIRD)
+        refuses(site, SECOND, "broker 2 runs at", "--brokers-are-stopped")
+        site.processes[2].kill()
+        site.processes.pop(2).wait(60)
+        refuses(site, FIRST, "--retire` on the machines of the other controllers (3002 and 3003)",
+                "--brokers-are-stopped")
+        refuses(site, 1, "no metadata log of a controller is on this machine")
+        site.migrate(SECOND, "rollback", "--retire")
+        refuses(site, FIRST, "controller 3002 has a newer log", "--brokers-are-stopped")
+        assert site.launch(SECOND).wait(60) != 0 and "retired" in site.log_text(SECOND)
+        site.migrate(FIRST, "rollback", "--retire")
+        refuses(site, SECOND, "say --brokers-are-stopped")
+
+        # A broker of Apache Kafka that was started by mistake has taken producer ids.
+        block = {"version": 1, "broker": 1, "block_start": "7000", "block_end": "7999"}
+        site.set_znode("/latest_producer_id_block", block)
+        site.migrate(SECOND, "rollback", "--brokers-are-stopped")
+        assert site.znode("/controller") is None
+        assert site.znode(STATE)["isr"] == [2]
+        assert site.znode("/latest_producer_id_block")["block_end"] == "7999"
+        assert site.znode("/brokers/topics/new").keys() == {"version", "partitions"}
+        assert site.znode("/config/topics/new")["config"] == {"retention.ms": "7"}
+        assert site.acl("/config/users/carol") == CLOSED
+        for path in ("/brokers/topics/new/partitions/1/state", "/config/ips/10.0.0.1"):
+            assert site.acl(path) == READABLE, path
+        the_other_machines_follow(site)
+
+
+def the_other_machines_follow(site: Site) -> None:
+    """They do not write to ZooKeeper, where Apache Kafka may have gone on."""
+    later = {**site.znode(STATE), "leader_epoch": 99, "isr": [1, 2]}
+    site.set_znode(STATE, later)
+    site.set_znode("/controller_epoch", 5)
+    for node in (FIRST, THIRD, 1, 2):
+        assert "is left as it is" in site.migrate(node, "rollback")
+    assert site.znode(STATE) == later and is_retired(site, THIRD)
+    for node in (1, 2):
+        assert not os.path.exists(f"{site.data(node)}/__cluster_metadata-0")
+        assert not os.path.exists(f"{site.data(node)}/old-0/partition.metadata")
+
+
+@case
+def there_is_no_way_back_after_finalize() -> None:
+    with copied("final") as site:
+        assert site.acl("/controller") == READABLE
+        modes = [os.stat(path).st_mode for path in (site.state(FIRST),
+                                                    f"{site.state(FIRST)}/tree.json")]
+        assert list(map(stat.S_IMODE, modes)) == [0o700, 0o600], modes
+        site.migrate(THIRD, "rollback", "--retire")
+        site.start(FIRST, SECOND, 1, 2)
+        site.admin("topic", "create", "marker", "--assignment", "2")
+        site.wait_for_log(FIRST, "marker")
+        assert "a rollback has begun" in site.migrate(FIRST, "finalize", status=FAILED)
+        site.migrate(THIRD, "rollback", "--cancel")
+        site.start(THIRD)
+        guard = site.znode("/controller")
+        site.migrate(FIRST, "finalize")
+        assert ": finalized" in site.migrate(1, "status")
+        site.admin("feature", "upgrade", "--latest")
+        site.wait_for_log(SECOND, "transaction.version")
+        site.stop(1, 2, *CONTROLLERS)
+        everybody = [word for node in CONTROLLERS for word in ("--controller", site.settings(node))]
+        refuses(site, SECOND, "finalized", *everybody)
+        refuses(site, 1, "finalized")
+        assert "finalized" in site.copy(SECOND, status=FAILED)
+        # Features can be raised without `finalize`.
+        site.set_znode("/controller", guard)
+        refuses(site, SECOND, "was raised", *everybody)
+
+
+@case
+def a_copy_that_nobody_started_is_given_up_at_once() -> None:
+    with Site("unused", server()) as site:
+        site.copy(FIRST)
+        assert "brokers 1 and 2\n" in site.migrate(FIRST, "verify")
+        assert "broker 2\n" in site.migrate(1, "verify")
+        site.migrate(2, "verify")
+        assert "Nobody has checked" not in site.migrate(FIRST, "verify")
+        shutil.rmtree(f"{site.data(2)}/old-0")
+        site.migrate(2, "verify", status=FAILED)
+        assert "broker 2\n" in site.migrate(FIRST, "verify")
+        assert "another migration" in site.copy(SECOND, "--standalone", status=FAILED)
+        site.migrate(FIRST, "rollback")
+        assert site.znode("/controller") is None and is_retired(site, FIRST)
+
+
+def as_release_cf807b4_left_it(site: Site) -> None:
+    """Its guard named the attempt only, and its state was carried to the other machines."""
+    guard = site.znode("/controller")
+    site.set_znode("/controller", {name: guard[name] for name in
+                                   ("version", "brokerid", "timestamp", "craftMigration")})
+    write(f"{site.state(FIRST)}/state.json",
+          f'{{"version": 1, "stage": "copied", "attempt": "{guard["craftMigration"]}", '
+          f'"cluster": "{site.znode("/cluster/id")["id"]}", "zookeeper": "{site.connect}", '
+          f'"brokers": ["{site.dir}/of-another-machine"], '
+          f'"controllers": ["{site.settings(FIRST)}"]}}')
+
+
+@case
+def a_migration_of_an_earlier_release_goes_back() -> None:
+    with copied("earlier") as site:
+        as_release_cf807b4_left_it(site)
+        site.migrate(FIRST, "verify", "--jaas", site.jaas)
+        refuses(site, FIRST, "a majority of the 3 voters", "--jaas", site.jaas)
+        site.migrate(SECOND, "rollback", "--retire")
+        site.migrate(FIRST, "rollback", "--jaas", site.jaas)
+        assert site.znode("/controller") is None
+
+
+@case
+def a_deleted_guard_is_put_back_unless_apache_kafka_has_run() -> None:
+    with Site("deleted", server()) as site:
+        for node in (FIRST, 1, 2):
+            with open(site.settings(node), "a", encoding="utf-8") as file:
+                file.write("controller.quorum.voters=\n"
+                           f"controller.quorum.bootstrap.servers={site.address(FIRST)}\n")
+        site.copy(FIRST, "--standalone")
+        site.start(FIRST, 1, 2)
+        site.stop(1, 2, FIRST)
+        with site.client() as client:
+            client.delete(f"{site.root}/controller")
+        site.set_znode("/controller_epoch", 5)
+        refuses(site, FIRST, "Apache Kafka may have run")
+        site.set_znode("/controller_epoch", 4)
+        site.migrate(FIRST, "rollback")
+        assert site.znode(STATE)["isr"] == [2] and site.znode("/controller") is None
+
+
+enter_own_network()
+main(own_clusters=True)
