@@ -8,6 +8,9 @@
 static const char *const naming[] = {"listeners", "advertised.listeners",
                                      "controller.listener.names", "inter.broker.listener.name"};
 
+/* Each name is compared with all others. No real list is longer; one that is stays as it is. */
+enum { TEXT_BYTES_MAX = 8192 };
+
 static bool next_name(struct slice *rest, struct slice *name)
 {
     if (!settings_next_item(rest, name)) {
@@ -57,6 +60,11 @@ void settings_spell_listeners(struct settings *s, const struct settings *started
 {
     struct arena arena = {0};
     const char *texts[ARRAY_LEN(naming)];
+    for (size_t i = 0; i < ARRAY_LEN(naming); i++) {
+        if (slice_str(settings_str(s, naming[i])).len > TEXT_BYTES_MAX) {
+            return;
+        }
+    }
     for (size_t i = 0; i < ARRAY_LEN(naming); i++) {
         texts[i] = respell(s, started, settings_str(s, naming[i]), &arena);
     }

@@ -6,6 +6,7 @@
 #include "broker/group/records.h"
 #include "broker/replica/dirs.h"
 #include "security/acl/guard.h"
+#include "metadata/settings_unsupported.h"
 
 enum { MS_PER_MINUTE = 60000 };
 
@@ -173,13 +174,17 @@ void broker_groups_publish(struct broker_groups *groups, bool topics_changed)
 /* ---- life ---- */
 
 /* By its short name, or by that of Kafka's class. */
-static const char *first_assignor(const struct settings *s)
+static void read_assignors(const struct settings *s, struct group_config *config)
 {
+    static const char setting[] = "group.consumer.assignors";
     struct arena arena = {0};
-    char **names = settings_list(s, "group.consumer.assignors", &arena);
+    char **names = settings_list(s, setting, &arena);
     bool range = names[0] != NULL && strcasestr(names[0], "range") != NULL;
+    config->consumer_assignor = range ? "range" : "uniform";
+    config->has_one_assignor =
+        names[0] != NULL && names[1] == NULL &&
+        !settings_is_ignored(settings_str(s, SETTINGS_IGNORED), slice_str(setting));
     arena_fini(&arena);
-    return range ? "range" : "uniform";
 }
 
 /* Which ways a group may change its protocol. */
@@ -214,7 +219,7 @@ static struct group_config read_config(const struct settings *s)
     config.consumer_max_heartbeat_interval_ms =
         settings_int(s, "group.consumer.max.heartbeat.interval.ms");
     config.consumer_max_size = settings_int(s, "group.consumer.max.size");
-    config.consumer_assignor = first_assignor(s);
+    read_assignors(s, &config);
     read_migration_policy(s, &config);
     return config;
 }

@@ -82,6 +82,7 @@ struct group_config {
     int32_t consumer_max_heartbeat_interval_ms; /* group.consumer.max.heartbeat.interval.ms */
     int32_t consumer_max_size;                  /* group.consumer.max.size */
     const char *consumer_assignor; /* the first of group.consumer.assignors: "uniform", "range" */
+    bool has_one_assignor;         /* members may not ask for the other one */
     bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
     bool consumer_downgrade;       /* BIDIRECTIONAL, DOWNGRADE */
     bool from_zookeeper;           /* the log may go back to a release on ZooKeeper */

@@ -23,7 +23,7 @@ SASL_CLIENT = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
 ID = "4L6g3nShT-eMCtK--X86sw"
 USAGE = 2
 TOPIC, BROKER = 2, 4
-UNSUPPORTED_VERSION, INVALID_CONFIG = 35, 40
+UNSUPPORTED_VERSION, INVALID_CONFIG, UNSUPPORTED_ASSIGNOR = 35, 40, 112
 SET, DELETE = 0, 1
 
 
@@ -283,6 +283,20 @@ inter.broker.listener.name=sasl_plaintext
                      "both brokers on one listener")
             wait_for(lambda: len(admin.call("DescribeQuorum", 2, Topics=topics)["Topics"][0]
                                  ["Partitions"][0]["CurrentVoters"]) == 2, 120, "the second voter")
+
+
+@case
+def only_the_assignors_of_the_list_are_offered() -> None:
+    site = Site("assignors", "container", "group.consumer.assignors=range\n")
+    site.format()
+    with site.running(), site.admin() as admin:
+        def join(assignor: str) -> int:
+            admin.call("FindCoordinator", 4, CoordinatorKeys=["g"])
+            return int(admin.call("ConsumerGroupHeartbeat", 0, GroupId="g", MemberEpoch=0,
+                                  RebalanceTimeoutMs=60000, SubscribedTopicNames=["t"],
+                                  TopicPartitions=[], ServerAssignor=assignor)["ErrorCode"])
+        wait_for(lambda: join("range") == 0, 120, "a member with the offered assignor")
+        assert join("uniform") == UNSUPPORTED_ASSIGNOR
 
 
 @case

@@ -113,8 +113,8 @@ static bool is_empty_text(struct slice s)
     return !slice_is_null(s) && s.len == 0;
 }
 
-static enum err check_request(const struct group_request *rq, struct arena *arena,
-                              struct slice *why)
+static enum err check_request(const struct group_config *config, const struct group_request *rq,
+                              struct arena *arena, struct slice *why)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
     const char *empty = body->group_id.len == 0            ? "GroupId"
@@ -127,11 +127,14 @@ static enum err check_request(const struct group_request *rq, struct arena *aren
     }
     TRY(check_epoch(rq, why));
     if (!slice_is_null(body->server_assignor) &&
-        consumer_assignor_find(body->server_assignor) == NULL) {
-        *why = slice_str(arena_printf(arena,
-                                      "ServerAssignor %.*s is not supported. Supported "
-                                      "assignors: uniform, range.",
-                                      SLICE_ARG(body->server_assignor)));
+        (config->has_one_assignor ? !slice_eq_str(body->server_assignor, config->consumer_assignor)
+                                  : consumer_assignor_find(body->server_assignor) == NULL)) {
+        *why = slice_str(
+            arena_printf(arena,
+                         "ServerAssignor %.*s is not supported. Supported "
+                         "assignors: %s.",
+                         SLICE_ARG(body->server_assignor),
+                         config->has_one_assignor ? config->consumer_assignor : "uniform, range"));
         return ERR_UNSUPPORTED_ASSIGNOR;
     }
     if (body->subscribed_topic_regex.len > 0) {
@@ -342,7 +345,7 @@ void consumer_heartbeat_handle(struct step *s, const struct group_request *rq)
     struct group nobody = {.id = body->group_id};
     struct consumer_change c;
     consumer_change_begin(&c, s, &nobody);
-    enum err error = check_request(rq, &c.append->arena, &why);
+    enum err error = check_request(&s->shard->config, rq, &c.append->arena, &why);
     if (error == ERR_NONE) {
         error = open_group(&c, body, &why);
     }
