@@ -50,6 +50,7 @@ struct broker_telemetry;
 struct broker_peers;
 struct broker_txn_asks;
 struct broker_txns;
+struct daemon_alterer;
 struct daemon_door;
 struct node;
 struct replica;
@@ -122,6 +123,7 @@ struct broker {
     struct net_bulk *bulk;   /* may be NULL */
     struct acl_guard *guard; /* who may do what; permit.h */
     struct daemon_door *door;
+    struct daemon_alterer *alterer; /* tries changes of settings */
     struct net_server *server;
 
     struct broker_channel *channel;

@@ -6,9 +6,8 @@
 #include "broker/link/lifecycle.h"
 #include "broker/replica/dirs.h"
 #include "broker/replica/replicas.h"
-#include "daemon/logins.h"
+#include "daemon/own_controller.h"
 #include "daemon/providers.h"
-#include "daemon/secure.h"
 
 void broker_dynamic_set_rates(struct broker *broker)
 {
@@ -33,25 +32,44 @@ static void tell_min_isr(const struct broker *broker, const struct settings *bef
     }
 }
 
-static void resolve_placeholders(const struct broker *broker, const struct settings *before)
+/* Returns the settings that were in effect, to be freed when nobody borrows them any more. */
+static struct settings *take_settings(struct broker *broker, struct settings *next)
 {
-    struct buf why = {0};
-    if (providers_resolve_dynamic(broker->dynamic, broker->given, before, &why) != ERR_NONE) {
-        log_error(broker->log, "broker", "a dynamic setting keeps its previous value",
-                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    struct settings *before = broker->dynamic;
+    broker->dynamic = next;
+    broker->settings = broker->dynamic;
+    tell_min_isr(broker, before);
+    return before;
+}
+
+enum err broker_dynamic_start(struct broker *broker, const struct metadata_image *image,
+                              struct buf *why)
+{
+    struct settings *next = settings_in_effect(broker->given, image, broker->id);
+    if (providers_resolve_dynamic(next, broker->given, broker->given, why) != ERR_NONE) {
+        settings_free(next);
+        return ERR_CONFIG;
     }
-    buf_fini(&why);
+    struct settings *before = take_settings(broker, next);
+    bool changed;
+    enum err e = broker_listening_restart(broker, &changed, why);
+    if (changed) {
+        broker_lifecycle_register_again(broker->lifecycle);
+    }
+    settings_free(before);
+    return e;
 }
 
 void broker_dynamic_apply(struct broker *broker)
 {
-    struct settings *before = broker->dynamic;
-    broker->dynamic = settings_in_effect(broker->given, broker->image, broker->id);
-    resolve_placeholders(broker, before == NULL ? broker->given : before);
-    broker->settings = broker->dynamic;
-    tell_min_isr(broker, before);
-    daemon_secure_renew(broker->secure, broker->settings);
-    daemon_logins_renew(broker->logins, broker->settings);
+    struct settings *next = settings_in_effect(broker->given, broker->image, broker->id);
+    struct buf why = {0};
+    if (providers_resolve_dynamic(next, broker->given, broker->settings, &why) != ERR_NONE) {
+        log_error(broker->log, "broker", "a dynamic setting keeps its previous value",
+                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    }
+    buf_fini(&why);
+    struct settings *before = take_settings(broker, next);
     broker_dynamic_set_rates(broker);
     broker_replicas_configure(broker, SLICE_NULL);
     broker_cleaner_configure(broker);
@@ -62,4 +80,56 @@ void broker_dynamic_apply(struct broker *broker)
         broker_lifecycle_register_again(broker->lifecycle);
     }
     settings_free(before);
+}
+
+/* ---- trials ---- */
+
+/* The link to the controllers is set up before the stored settings can be known. */
+static enum err keep_controller_protocol(const struct broker *broker,
+                                         const struct daemon_trial *trial, struct buf *why)
+{
+    struct arena arena = {0};
+    struct buf ignored = {0};
+    const char *name = settings_list(broker->given, "controller.listener.names", &arena)[0];
+    enum metadata_security_protocol now;
+    enum metadata_security_protocol wanted;
+    bool differs =
+        name != NULL && daemon_trial_names(trial, "listener.security.protocol.map") &&
+        metadata_listener_protocol(broker->given, name, &now, &ignored) == ERR_NONE &&
+        metadata_listener_protocol(trial->settings, name, &wanted, &ignored) == ERR_NONE &&
+        now != wanted;
+    if (differs) {
+        buf_printf(why,
+                   "%s is the controllers' listener: its protocol is %s, and is set in the file",
+                   name, metadata_protocol_name(now));
+    }
+    buf_fini(&ignored);
+    arena_fini(&arena);
+    return differs ? ERR_CONFIG : ERR_NONE;
+}
+
+enum err broker_dynamic_try(struct broker *broker, const struct daemon_own_controller *own,
+                            const struct daemon_trial *trial, struct buf *why)
+{
+    if (daemon_trial_names(trial, "cordoned.log.dirs")) {
+        TRY(broker_dirs_check_cordoned(broker, trial->settings, why));
+    }
+    TRY(keep_controller_protocol(broker, trial, why));
+    TRY(broker_listening_try(broker, trial, why));
+    return own == NULL ? ERR_NONE : own->try_change(own->server, trial, why);
+}
+
+struct daemon_alter_route broker_dynamic_route(const struct broker *broker, int32_t id)
+{
+    const struct metadata_broker *other = metadata_broker(broker->image, id);
+    if (id == broker->id) {
+        return (struct daemon_alter_route){.who = DAEMON_ALTER_HERE};
+    }
+    if (other == NULL || other->fenced) {
+        return (struct daemon_alter_route){.who = DAEMON_ALTER_NOBODY};
+    }
+    return (struct daemon_alter_route){
+        .who = DAEMON_ALTER_THERE,
+        .at = broker_endpoint(broker, id, slice_str(broker->inter_broker_listener)),
+        .security = broker->to_brokers};
 }

@@ -211,7 +211,8 @@ static void apply_replicas(struct changes *changes)
     struct metadata_visitor first = {.arg = changes, .config = see_config};
     struct metadata_visitor then = {.arg = changes, .config = see_configured};
     metadata_diff(changes->before, broker->image, &first);
-    if (changes->own_configs || were_set_again(changes)) {
+    bool is_first = metadata_image_offset(changes->before) < 0;
+    if (is_first || changes->own_configs || were_set_again(changes)) {
         broker_dynamic_apply(broker);
     }
     broker_replicas_apply(broker, changes->before, broker->image);

@@ -47,7 +47,8 @@ enum {
      * ones learn it from the answer to their next Produce (KIP-951). They should try again, 100 ms
      * later, when its connections are closed. */
     FAREWELL_MS = 75,
-    PATIENCE_MS = 5000, /* then a wait of the start is worth a line */
+    PATIENCE_MS = 5000,       /* then a wait of the start is worth a line */
+    SETTINGS_RETRY_MS = 1000, /* after stored settings could not be applied */
 };
 
 struct broker_server {
@@ -56,6 +57,9 @@ struct broker_server {
     struct broker_observer *observer;
     struct broker_cluster_id *cluster_id; /* the query for it, where no directory has it */
     struct daemon_door door;
+    struct daemon_alterer alterer;
+    struct net_timer settings_retry;
+    struct buf settings_problem; /* the last one that was logged */
     struct broker_server_options options;
     struct arena arena; /* what was read from the settings */
     bool serving;       /* they are open */
@@ -70,6 +74,7 @@ struct broker_server {
 };
 
 static void leave(void *arg);
+static void on_caught_up(void *arg);
 
 #define REFUSE(why, e, ...) (buf_printf(why, __VA_ARGS__), (e))
 
@@ -131,6 +136,35 @@ static enum err guard_door(struct broker_server *server, struct buf *why)
     broker->guard = &server->door.guard;
     broker->door = &server->door;
     return daemon_door_guard(&server->door, broker->settings, &options, why);
+}
+
+static enum err try_change(void *arg, const struct daemon_trial *trial, struct buf *why)
+{
+    const struct broker_server *server = container_of(arg, struct broker_server, broker);
+    return broker_dynamic_try(arg, server->options.own_controller, trial, why);
+}
+
+static struct daemon_alter_route route_change(void *arg, int32_t node_id, bool forwarded)
+{
+    (void)forwarded;
+    return broker_dynamic_route(arg, node_id);
+}
+
+static void init_alterer(struct broker_server *server)
+{
+    struct broker *broker = &server->broker;
+    server->alterer = (struct daemon_alterer){.loop = broker->loop,
+                                              .log = server->options.log,
+                                              .node_id = broker->id,
+                                              .given = broker->given,
+                                              .to_controllers = broker->to_controllers,
+                                              .insists = true,
+                                              .image = newest_image,
+                                              .route = route_change,
+                                              .try_here = try_change,
+                                              .arg = broker};
+    daemon_alterer_init(&server->alterer);
+    broker->alterer = &server->alterer;
 }
 
 /* Followers only fetch: room for a million partitions to be named at once. */
@@ -249,6 +283,7 @@ static enum err build(struct broker_server *server, struct buf *why)
         server->door.times = options->own_controller->times;
     }
     TRY(guard_door(server, why));
+    init_alterer(server);
     broker->server = new_net_server(server);
     TRY(broker_listening_bind(broker, why));
     return daemon_pages_wanted(broker->settings) ? open_pages(server, why) : ERR_NONE;
@@ -278,6 +313,7 @@ enum err broker_server_new(const struct broker_server_options *options, struct b
     server->broker.tell = broker_news;
     server->broker.epoch = -1;
     net_timer_init(&server->farewell, options->loop, leave, server);
+    net_timer_init(&server->settings_retry, options->loop, on_caught_up, &server->broker);
     broker_waiting_init(&server->waiting, options->loop, options->log, PATIENCE_MS);
     server->broker.incarnation_id = uuid_random();
     enum err e = build(server, why);
@@ -330,6 +366,22 @@ static void give_up(struct broker *broker, struct buf *take_why)
     buf_fini(take_why);
 }
 
+/* The broker waits instead of exiting: the controller in the same process may be the only one that
+ * can store a correction. */
+static void wait_for_settings(struct broker_server *server, struct slice problem)
+{
+    if (!slice_eq(problem, buf_slice(&server->settings_problem))) {
+        log_error(server->broker.log, "server", "stored settings cannot be applied: not serving",
+                  "reason=\"%.*s\" hint=\"provide what is missing, or change the settings through "
+                  "another broker or with --bootstrap-controller\"",
+                  SLICE_ARG(problem));
+        buf_reset(&server->settings_problem);
+        buf_put_slice(&server->settings_problem, problem);
+        broker_waiting_for(&server->waiting, "stored settings that it can apply");
+    }
+    net_timer_set(&server->settings_retry, SETTINGS_RETRY_MS);
+}
+
 static void on_caught_up(void *arg)
 {
     struct broker *broker = arg;
@@ -338,10 +390,16 @@ static void on_caught_up(void *arg)
     if (image == NULL) {
         return; /* the publisher has failed, and the broker ends */
     }
+    if (broker_dynamic_start(broker, metadata_image_stable(image), &why) != ERR_NONE) {
+        wait_for_settings(container_of(broker, struct broker_server, broker), buf_slice(&why));
+        buf_fini(&why);
+        return;
+    }
     if (broker_dirs_take_over(broker, image, &why) != ERR_NONE) {
         give_up(broker, &why);
         return;
     }
+    buf_fini(&why);
     /* To the controller an assigned replica is one that has been served, and that an unclean
      * election need not wait for. */
     broker_assign_hold(broker->assign, broker_dirs_are_migrating(broker, image));
@@ -419,6 +477,7 @@ void broker_server_stop(struct broker_server *server, void (*done)(void *arg), v
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
     server->cluster_id = NULL;
+    net_timer_stop(&server->settings_retry);
     server->stopped = done;
     server->stopped_arg = arg;
     broker_lifecycle_shutdown(server->broker.lifecycle, on_let_go, server);
@@ -441,6 +500,9 @@ void broker_server_free(struct broker_server *server)
     }
     struct broker *broker = &server->broker;
     net_timer_stop(&server->farewell);
+    net_timer_stop(&server->settings_retry);
+    buf_fini(&server->settings_problem);
+    daemon_alterer_fini(&server->alterer);
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
     close_pages(server);

@@ -68,7 +68,7 @@ void configs_add(struct configs_changes *changes, struct slice name, struct slic
 }
 
 /* Brokers of Kafka take the settings of a broker from itself only; one that is not there may be
- * changed nevertheless, by anybody of ours. */
+ * changed nevertheless, by anybody of ours. A logger is set by its node alone. */
 void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes)
 {
     struct wire_incremental_alter_configs_request_resources resource = {
@@ -81,11 +81,13 @@ void configs_alter(struct cli *cli, const char *about, const struct configs_chan
     struct client_call call = {node_for(&changes->resource), WIRE_API_INCREMENTAL_ALTER_CONFIGS,
                                ALTER_VERSION, &request, 0};
     enum err e = ERR_NONE;
-    if (call.node >= 0 && !client_asks_controllers(cli) && !client_has_node(cli, call.node)) {
+    bool is_logger = changes->resource.type == METADATA_CONFIG_BROKER_LOGGER;
+    bool asks_active = client_asks_controllers(cli) && !is_logger;
+    if (call.node >= 0 && !asks_active && !client_has_node(cli, call.node)) {
         e = cluster_learn_nodes(cli);
     }
     ask_need(cli, about, e);
-    if (client_asks_controllers(cli) || !client_has_node(cli, call.node)) {
+    if (asks_active || !client_has_node(cli, call.node)) {
         call.node = ASK_ACTIVE;
     }
     (void)ask_cluster(cli, about, &call);

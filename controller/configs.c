@@ -1,6 +1,31 @@
-/* What follows at once from settings that were altered. */
+/* Around the decision on settings: loggers and trials before it, and what follows from it at once.
+ */
+#include "controller/dispatch.h"
 #include "controller/handlers.h"
 #include "controller/server_struct.h"
+
+static void on_tried(void *arg, struct daemon_alter *alter)
+{
+    struct rpc *rpc = arg;
+    rpc->alter = alter;
+    rpc->body = daemon_alter_rest(alter);
+    if (rpc->body == NULL) {
+        controller_rpc_reply(rpc, NULL);
+    } else {
+        controller_decide(rpc);
+    }
+}
+
+void controller_before_alter_configs(struct rpc *rpc)
+{
+    daemon_alter_begin(&rpc->server->dynamic.alterer,
+                       &(struct daemon_alter_call){.request = rpc->request,
+                                                   .api = rpc->header.api_key,
+                                                   .body = rpc->body,
+                                                   .forwarded = rpc->enveloped,
+                                                   .done = on_tried,
+                                                   .arg = rpc});
+}
 
 void controller_after_alter_configs(struct rpc *rpc, enum err e)
 {

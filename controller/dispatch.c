@@ -80,8 +80,15 @@ void controller_dispatch(struct rpc *rpc)
 {
     if (rpc->api->serve != NULL) {
         serve(rpc);
-        return;
+    } else if (rpc->api->before != NULL) {
+        rpc->api->before(rpc);
+    } else {
+        controller_decide(rpc);
     }
+}
+
+void controller_decide(struct rpc *rpc)
+{
     rpc->news = rpc->server->survivors.news;
     rpc->op.unconfirmed = rpc->api->unconfirmed;
     rpc->op.cause = controller_rpc_cause(rpc);

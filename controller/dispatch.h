@@ -7,4 +7,7 @@
 /* Hands it to its API: for requests from the wire and from inside an Envelope. */
 void controller_dispatch(struct rpc *rpc);
 
+/* The part of it that has the request decided. */
+void controller_decide(struct rpc *rpc);
+
 #endif

@@ -46,7 +46,8 @@ void controller_decide_create_acls(struct rpc *rpc, const struct decide_input *i
 void controller_decide_delete_acls(struct rpc *rpc, const struct decide_input *in,
                                    struct decision *out);
 
-/* configs.c: what follows from altered settings. */
+/* configs.c: what comes before settings are altered, and what follows from it. */
+void controller_before_alter_configs(struct rpc *rpc);
 void controller_after_alter_configs(struct rpc *rpc, enum err e);
 
 /* describe_brokers.c */

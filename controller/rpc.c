@@ -2,6 +2,7 @@
 #include "controller/rpc.h"
 
 #include "controller/refuse.h"
+#include "daemon/alter.h"
 #include "daemon/door.h"
 
 struct rpc *controller_rpc_new(struct controller_server *server, const struct rpc_api *api,
@@ -52,6 +53,9 @@ static void reply_enveloped(struct rpc *rpc, const void *response, enum err e)
 static void answer(struct rpc *rpc, const void *response, enum err e)
 {
     struct arena decided = rpc->decided; /* the rpc is gone after the reply */
+    if (rpc->alter != NULL) {
+        response = daemon_alter_response(rpc->alter, response);
+    }
     if (rpc->enveloped) {
         if (rpc->pass != NULL) {
             response = acl_guard_leave(&rpc->door->guard, rpc->pass,

@@ -13,6 +13,7 @@
 struct acl_pass;
 struct rpc;
 struct controller_server;
+struct daemon_alter;
 struct daemon_door;
 
 /* One line of the table of APIs (api.c). */
@@ -36,6 +37,10 @@ struct rpc_api {
      * this request asks nothing that can be old. */
     bool reads;
     bool (*standby)(const struct rpc *rpc);
+
+    /* Called before `decide`, on any controller; may be NULL. Answers, or calls
+     * controller_decide(). */
+    void (*before)(struct rpc *rpc);
 
     /* As in struct controller_op. */
     void (*decide)(struct rpc *rpc, const struct decide_input *in, struct decision *out);
@@ -64,6 +69,7 @@ struct rpc {
     uint64_t news;                /* of survivors.h, when it was decided */
     struct list waiting;          /* there, to be decided again */
     struct acl_pass *pass; /* of an enveloped request: what ACLs leave to its answer; or NULL */
+    struct daemon_alter *alter; /* has a part of the answer, and `body` is the rest; or NULL */
     enum decide_broker_state next_state; /* BrokerHeartbeat: what was decided */
 };
 

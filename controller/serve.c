@@ -1,6 +1,7 @@
 /* APIs that are answered from what this node knows, and those of the quorum itself. */
 #include "controller/handlers.h"
 #include "controller/server_struct.h"
+#include "daemon/loggers.h"
 #include "metadata/describe_configs.h"
 #include "metadata/describe_quotas.h"
 #include "raft/node/change.h"
@@ -47,6 +48,8 @@ void controller_serve_describe_configs(struct rpc *rpc)
     wire_init(&wire_msg_describe_configs_response, &response);
     metadata_describe_configs(&view, rpc->body, rpc->header.api_version, controller_rpc_arena(rpc),
                               &response);
+    daemon_loggers_describe(rpc->server->options.log, view.broker_id, controller_rpc_arena(rpc),
+                            &response);
     controller_rpc_reply(rpc, &response);
 }
 
@@ -65,7 +68,8 @@ bool controller_standby_describes_configs(const struct rpc *rpc)
     struct slice self =
         decide_text(controller_rpc_arena(rpc), "%" PRId32, rpc->server->config.node_id);
     for (int32_t i = 0; i < request->resources_count; i++) {
-        if (request->resources[i].resource_type != METADATA_CONFIG_BROKER ||
+        int8_t type = request->resources[i].resource_type;
+        if ((type != METADATA_CONFIG_BROKER && type != METADATA_CONFIG_BROKER_LOGGER) ||
             !slice_eq(request->resources[i].resource_name, self)) {
             return false;
         }

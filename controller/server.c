@@ -154,6 +154,7 @@ static void committed(void *arg)
     struct controller_server *s = arg;
     controller_registration_poke(&s->registration);
     controller_survivors_look(&s->survivors);
+    controller_dynamic_poke(&s->dynamic);
 }
 
 static void decided(void *arg, const struct decision *decision)
@@ -443,6 +444,7 @@ enum err controller_server_new(const struct controller_server_options *options,
         goto out;
     }
     make_controller(s);
+    controller_dynamic_init(&s->dynamic, s);
     e = make_node(s, why);
     if (e != ERR_NONE) {
         goto out;
@@ -470,7 +472,9 @@ struct daemon_own_controller controller_server_own(struct controller_server *ser
                                           .times = server->door.times,
                                           .gather = controller_metrics_gather,
                                           .unready = controller_metrics_unready,
-                                          .arg = &server->metrics};
+                                          .arg = &server->metrics,
+                                          .try_change = controller_dynamic_try,
+                                          .server = server};
 }
 
 void controller_server_start(struct controller_server *server)
@@ -491,6 +495,7 @@ void controller_server_free(struct controller_server *server)
     if (server == NULL) {
         return;
     }
+    controller_dynamic_stop(&server->dynamic);
     daemon_pages_free(server->pages);
     controller_metrics_fini(&server->metrics);
     if (server->registration.loop != NULL) {
@@ -514,6 +519,7 @@ void controller_server_free(struct controller_server *server)
     mem_free(server->apis);
     daemon_logins_free(server->logins);
     daemon_secure_free(server->secure);
+    controller_dynamic_fini(&server->dynamic);
     controller_config_fini(&server->config);
     mem_free(server);
 }

@@ -4,6 +4,7 @@
 
 #include "controller/config.h"
 #include "controller/controller.h"
+#include "controller/dynamic.h"
 #include "controller/heartbeats.h"
 #include "controller/metrics.h"
 #include "controller/periodic.h"
@@ -36,6 +37,7 @@ struct controller_server {
     struct periodic periodic;
     struct survivors survivors;
     struct registration registration;
+    struct controller_dynamic dynamic;
     struct controller_metrics metrics;
     struct daemon_pages *pages; /* NULL: nobody may ask */
     int32_t leader_id;          /* of the quorum; -1: not known */

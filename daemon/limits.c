@@ -47,3 +47,20 @@ enum err daemon_limits_apply(struct net_server *server, const struct settings *s
     }
     return e;
 }
+
+enum err daemon_limits_try(struct slice name, const char *value, struct buf *why)
+{
+    size_t len = strlen(per_ip_overrides);
+    if (name.len < len || memcmp(name.data + name.len - len, per_ip_overrides, len) != 0) {
+        return ERR_NONE;
+    }
+    struct net_server *unused = net_server_new(&(struct net_server_options){0});
+    struct net_error error;
+    enum err e = net_server_set_limits(
+        unused, &(struct net_connection_limits){.per_ip_overrides = value}, &error);
+    if (e != ERR_NONE) {
+        buf_put_str(why, error.text);
+    }
+    net_server_free(unused);
+    return e;
+}

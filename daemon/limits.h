@@ -20,4 +20,7 @@ struct net_connection_limits daemon_limits_of_listener(const struct settings *se
 enum err daemon_limits_apply(struct net_server *server, const struct settings *settings,
                              struct buf *why) MUST_USE;
 
+/* Could a setting have this value, if it is one of these limits? Errors as above. */
+enum err daemon_limits_try(struct slice name, const char *value, struct buf *why) MUST_USE;
+
 #endif

@@ -57,11 +57,9 @@ static enum err read_tls(const struct login_place *at, struct arena *arena, char
     enum err e = login_jaas(at, arena, &entry, &problem);
     *out = e == ERR_NONE ? issuer_tls_read(&entry) : NULL;
     if (*out != NULL) {
-        struct tls *tls;
         buf_printf(&problem, "listener.name.%s.oauthbearer.sasl.jaas.config: ", at->listener);
-        e = tls_new(&(struct tls_from){issuer_tls_setting, *out, TLS_CLIENT, false}, &tls,
+        e = tls_try(NULL, &(struct tls_from){issuer_tls_setting, *out, TLS_CLIENT, false},
                     &problem);
-        tls_free(tls);
     } else if (!settings_listener_is_set(at->settings, at->listener,
                                          "oauthbearer.sasl.jaas.config")) {
         e = ERR_NONE;

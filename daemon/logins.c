@@ -19,6 +19,7 @@ struct listener_login {
     struct list link;
     struct daemon_logins *all;
     char *name;
+    bool is_released;
     struct arena arena; /* what was read from the settings */
     struct net_login net;
     struct sasl_rules rules;
@@ -198,6 +199,20 @@ static void listener_free(struct listener_login *l)
     mem_free(l);
 }
 
+static enum err renew(struct listener_login *l, struct buf *why);
+
+static struct listener_login *find(const struct daemon_logins *logins, const char *listener)
+{
+    LIST_EACH(node, &logins->listeners)
+    {
+        struct listener_login *l = LIST_ENTRY(node, struct listener_login, link);
+        if (strcasecmp(l->name, listener) == 0) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
 enum err daemon_logins_listener(struct daemon_logins *logins, const char *listener,
                                 const struct net_login **out, struct buf *why)
 {
@@ -207,15 +222,13 @@ enum err daemon_logins_listener(struct daemon_logins *logins, const char *listen
     if (!metadata_protocol_has_sasl(protocol)) {
         return ERR_NONE;
     }
-    LIST_EACH(node, &logins->listeners)
-    {
-        struct listener_login *l = LIST_ENTRY(node, struct listener_login, link);
-        if (strcasecmp(l->name, listener) == 0) {
-            *out = &l->net;
-            return ERR_NONE;
-        }
+    struct listener_login *l = find(logins, listener);
+    if (l != NULL) {
+        TRY(l->is_released ? renew(l, why) : ERR_NONE);
+        *out = &l->net;
+        return ERR_NONE;
     }
-    struct listener_login *l = MEM_NEW(struct listener_login);
+    l = MEM_NEW(struct listener_login);
     l->all = logins;
     l->name = mem_strdup(listener);
     enum err e = read_listener(l, why);
@@ -257,12 +270,31 @@ void daemon_logins_renew(struct daemon_logins *logins, const struct settings *se
     {
         struct listener_login *l = LIST_ENTRY(node, struct listener_login, link);
         struct buf why = {0};
-        if (renew(l, &why) != ERR_NONE) {
+        if (!l->is_released && renew(l, &why) != ERR_NONE) {
             log_error(logins->options.log, "login", "settings of logins stay as they were",
                       "listener=%s reason=\"%.*s\"", l->name, SLICE_ARG(buf_slice(&why)));
         }
         buf_fini(&why);
     }
+}
+
+void daemon_logins_release(struct daemon_logins *logins, const char *listener)
+{
+    struct listener_login *l = find(logins, listener);
+    if (l != NULL) {
+        l->is_released = true;
+    }
+}
+
+enum err daemon_logins_try(const struct settings *settings, const char *listener, struct buf *why)
+{
+    struct daemon_logins nobody = {.options = {.settings = settings}};
+    struct listener_login *l = MEM_NEW(struct listener_login);
+    l->all = &nobody;
+    l->name = mem_strdup(listener);
+    enum err e = read_listener(l, why);
+    listener_free(l);
+    return e;
 }
 
 /* ---- life ---- */

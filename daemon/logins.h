@@ -39,9 +39,18 @@ struct daemon_logins *daemon_logins_new(const struct daemon_logins_options *opti
 void daemon_logins_free(struct daemon_logins *logins);
 
 /* For struct net_listener_options, of the listener of that name; NULL if its protocol has no SASL.
- * Asked again, the answer is the same. Errors: ERR_CONFIG with a sentence in `why`. */
+ * The answer stays the same until it is released. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err daemon_logins_listener(struct daemon_logins *logins, const char *listener,
                                 const struct net_login **out, struct buf *why) MUST_USE;
+
+/* The listener is closed. The next call for its name starts from the settings of that time. What
+ * was handed out stays valid. */
+void daemon_logins_release(struct daemon_logins *logins, const char *listener);
+
+/* Could a listener with SASL work by these settings? An issuer is not asked for its keys. Errors as
+ * above. */
+enum err daemon_logins_try(const struct settings *settings, const char *listener,
+                           struct buf *why) MUST_USE;
 
 /* Other settings count from now on, for connections that are open, too. What is wrong is told and
  * changes nothing. */

@@ -66,12 +66,7 @@ static enum err read_mechanism(const struct settings *settings, const char *list
 enum err daemon_node_login(const struct settings *settings, const char *listener,
                            struct sasl_login **out, struct buf *why)
 {
-    enum metadata_security_protocol protocol;
     *out = NULL;
-    TRY(metadata_listener_protocol(settings, listener, &protocol, why));
-    if (!metadata_protocol_has_sasl(protocol)) {
-        return ERR_NONE;
-    }
     struct arena arena = {0};
     struct jaas_entry entry;
     struct login_place at = {settings, listener, SASL_PLAIN};

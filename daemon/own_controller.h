@@ -8,7 +8,11 @@
 #ifndef DAEMON_OWN_CONTROLLER_H
 #define DAEMON_OWN_CONTROLLER_H
 
+#include "base/err.h"
+
+struct buf;
 struct daemon_times;
+struct daemon_trial;
 struct metrics_page;
 struct node;
 
@@ -20,6 +24,9 @@ struct daemon_own_controller {
     void (*gather)(void *arg, struct metrics_page *page);
     const char *(*unready)(void *arg);
     void *arg;
+    /* Dynamic settings of the node are the controller's, too: as in struct daemon_alterer. */
+    enum err (*try_change)(void *server, const struct daemon_trial *trial, struct buf *why);
+    void *server;
 };
 
 #endif

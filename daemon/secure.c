@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "daemon/node_login.h"
+#include "daemon/trial.h"
 #include "metadata/addresses.h"
 #include "net/net.h"
 #include "net/tokens.h"
@@ -12,14 +13,23 @@
 
 enum { LOOK_MS = 1000 };
 
-/* One side of one listener name. */
+/* A login of this node. One that was replaced is kept: clients may be waiting for its tokens. */
+struct own_login {
+    struct sasl_login *login;
+    struct own_login *earlier;
+};
+
+/* One side of one listener name with one protocol. It is never freed before the node ends, since
+ * connections on other threads outlive their listener. */
 struct side {
     struct list link;
     char *listener;
+    enum metadata_security_protocol protocol;
     bool is_pages; /* a listener of Kafka's may have the same name */
+    bool is_released;
     enum tls_side which;
     struct tls *tls;              /* NULL: without TLS */
-    struct sasl_login *login;     /* of a client; NULL: without SASL */
+    struct own_login *logins;     /* of a client, newest first; NULL: without SASL */
     struct net_security security; /* of a client */
 };
 
@@ -36,17 +46,8 @@ struct daemon_secure {
 struct source {
     const struct settings *settings;
     const char *listener;
-    bool is_pages;
+    bool has_logins;
 };
-
-static bool has_logins(const struct source *source)
-{
-    enum metadata_security_protocol protocol;
-    struct buf why = {0};
-    enum err e = metadata_listener_protocol(source->settings, source->listener, &protocol, &why);
-    buf_fini(&why);
-    return source->is_pages || (e == ERR_NONE && metadata_protocol_has_sasl(protocol));
-}
 
 /* Where people log in they are asked for certificates only if the listener's own setting says so:
  * that of all listeners is for those where a certificate is the only name. */
@@ -55,21 +56,79 @@ static const char *setting(void *arg, const char *name)
     const struct source *source = arg;
     bool is_for_others = strcmp(name, "ssl.client.auth") == 0 &&
                          !settings_listener_is_set(source->settings, source->listener, name) &&
-                         has_logins(source);
+                         source->has_logins;
     return is_for_others ? NULL : settings_listener_str(source->settings, source->listener, name);
 }
 
-static struct side *find(const struct daemon_secure *secure, const char *listener,
-                         enum tls_side which)
+static struct source source_of(const struct side *side, const struct settings *settings)
+{
+    return (struct source){settings, side->listener, metadata_protocol_has_sasl(side->protocol)};
+}
+
+static bool is_side(const struct side *side, const char *listener, enum tls_side which)
+{
+    return side->which == which && !side->is_pages && strcasecmp(side->listener, listener) == 0;
+}
+
+static struct side *find_in_use(const struct daemon_secure *secure, const char *listener,
+                                enum tls_side which)
 {
     LIST_EACH(node, &secure->sides)
     {
         struct side *side = LIST_ENTRY(node, struct side, link);
-        if (side->which == which && !side->is_pages && strcmp(side->listener, listener) == 0) {
+        if (is_side(side, listener, which) && !side->is_released) {
             return side;
         }
     }
     return NULL;
+}
+
+static struct tls_from from_of(const struct daemon_secure *secure, const struct side *side,
+                               struct source *source)
+{
+    /* Nodes are at both ends of a listener that this one dials, too. */
+    bool between_nodes = find_in_use(secure, side->listener, TLS_CLIENT) != NULL;
+    return (struct tls_from){setting, source, side->which, between_nodes};
+}
+
+/* ---- reading a side ---- */
+
+static bool logs_in(const struct side *side)
+{
+    return side->which == TLS_CLIENT && metadata_protocol_has_sasl(side->protocol);
+}
+
+static enum err read_login(const struct daemon_secure *secure, struct side *side, struct buf *why)
+{
+    struct sasl_login *login;
+    TRY(daemon_node_login(secure->settings, side->listener, &login, why));
+    if (side->logins != NULL && sasl_login_equal(side->logins->login, login)) {
+        sasl_login_free(login);
+        return ERR_NONE;
+    }
+    login->tokens = net_tokens_new(login);
+    struct own_login *newest = MEM_NEW(struct own_login);
+    *newest = (struct own_login){login, side->logins};
+    side->logins = newest;
+    side->security.login = login;
+    return ERR_NONE;
+}
+
+/* Reads the settings as if the side were new. */
+static enum err read_side(struct daemon_secure *secure, struct side *side, struct buf *why)
+{
+    struct source source = source_of(side, secure->settings);
+    struct tls_from from = {setting, &source, side->which, false};
+    if (side->tls != NULL && !tls_is_current(side->tls, &from)) {
+        TRY(tls_replace(side->tls, &from, why));
+    } else if (side->tls == NULL && metadata_protocol_has_tls(side->protocol)) {
+        TRY(tls_new(&from, &side->tls, why));
+        side->security.tls = side->tls;
+        if (!net_timer_is_set(&secure->look)) {
+            net_timer_set(&secure->look, LOOK_MS);
+        }
+    }
+    return logs_in(side) ? read_login(secure, side, why) : ERR_NONE;
 }
 
 /* ---- renewal ---- */
@@ -81,10 +140,8 @@ static const char *name_of(const struct side *side)
 
 static void renew(struct daemon_secure *secure, struct side *side)
 {
-    struct source source = {secure->settings, side->listener, side->is_pages};
-    /* Nodes are at both ends of a listener that this one dials, too. */
-    bool between_nodes = find(secure, side->listener, TLS_CLIENT) != NULL;
-    struct tls_from from = {setting, &source, side->which, between_nodes};
+    struct source source = source_of(side, secure->settings);
+    struct tls_from from = from_of(secure, side, &source);
     struct buf text = {0};
     if (tls_is_current(side->tls, &from)) {
         return;
@@ -107,10 +164,28 @@ void daemon_secure_renew(struct daemon_secure *secure, const struct settings *se
     LIST_EACH(node, &secure->sides)
     {
         struct side *side = LIST_ENTRY(node, struct side, link);
-        if (side->tls != NULL) {
+        struct buf why = {0};
+        if (!side->is_released && side->tls != NULL) {
             renew(secure, side);
         }
+        if (!side->is_released && logs_in(side) && read_login(secure, side, &why) != ERR_NONE) {
+            log_error(secure->log, "login", "the node's own login stays as it was",
+                      "listener=%s reason=\"%.*s\"", side->listener, SLICE_ARG(buf_slice(&why)));
+        }
+        buf_fini(&why);
     }
+}
+
+enum err daemon_secure_restart(struct daemon_secure *secure, const struct settings *settings,
+                               struct buf *why)
+{
+    secure->settings = settings;
+    LIST_EACH(node, &secure->sides)
+    {
+        struct side *side = LIST_ENTRY(node, struct side, link);
+        TRY(side->is_released ? ERR_NONE : read_side(secure, side, why));
+    }
+    return ERR_NONE;
 }
 
 static void look(void *arg)
@@ -119,11 +194,55 @@ static void look(void *arg)
     LIST_EACH(node, &secure->sides)
     {
         struct side *side = LIST_ENTRY(node, struct side, link);
-        if (side->tls != NULL && tls_files_changed(side->tls)) {
+        if (!side->is_released && side->tls != NULL && tls_files_changed(side->tls)) {
             renew(secure, side);
         }
     }
     net_timer_set(&secure->look, LOOK_MS);
+}
+
+/* ---- trials ---- */
+
+enum err daemon_secure_try_new(const struct settings *settings, const char *listener,
+                               struct buf *why)
+{
+    enum metadata_security_protocol protocol;
+    TRY(metadata_listener_protocol(settings, listener, &protocol, why));
+    struct source source = {settings, listener, metadata_protocol_has_sasl(protocol)};
+    struct tls_from from = {setting, &source, TLS_SERVER, false};
+    return metadata_protocol_has_tls(protocol) ? tls_try(NULL, &from, why) : ERR_NONE;
+}
+
+static enum err try_side(const struct daemon_secure *secure, const struct side *side,
+                         const struct daemon_trial *trial, struct buf *why)
+{
+    if (side->tls != NULL && daemon_trial_touches(trial, side->listener, "ssl.")) {
+        struct source source = source_of(side, trial->settings);
+        struct tls_from from = from_of(secure, side, &source);
+        TRY(tls_try(side->tls, &from, why));
+    }
+    if (logs_in(side) && daemon_trial_touches(trial, side->listener, "sasl.")) {
+        struct sasl_login *login;
+        TRY(daemon_node_login(trial->settings, side->listener, &login, why));
+        sasl_login_free(login);
+    }
+    return ERR_NONE;
+}
+
+enum err daemon_secure_try(const struct daemon_secure *secure, const struct daemon_trial *trial,
+                           char **leaving, struct buf *why)
+{
+    LIST_EACH(node, &secure->sides)
+    {
+        const struct side *side = LIST_ENTRY(node, struct side, link);
+        bool leaves = side->which == TLS_SERVER && !side->is_pages && leaving != NULL &&
+                      metadata_names_contain(leaving, side->listener);
+        size_t before = why->len;
+        buf_printf(why, "listener %s: ", side->listener);
+        TRY(side->is_released || leaves ? ERR_NONE : try_side(secure, side, trial, why));
+        why->len = before; /* nothing to complain about */
+    }
+    return ERR_NONE;
 }
 
 /* ---- sides ---- */
@@ -131,91 +250,97 @@ static void look(void *arg)
 static void free_side(struct side *side)
 {
     tls_free(side->tls);
-    if (side->login != NULL) {
-        net_tokens_free(side->login->tokens);
+    while (side->logins != NULL) {
+        struct own_login *newest = side->logins;
+        side->logins = newest->earlier;
+        net_tokens_free(newest->login->tokens);
+        sasl_login_free(newest->login);
+        mem_free(newest);
     }
-    sasl_login_free(side->login);
     mem_free(side->listener);
     mem_free(side);
 }
 
-static enum err make_tls(struct daemon_secure *secure, struct source *source, enum tls_side which,
-                         struct tls **out, struct buf *why)
-{
-    TRY(tls_new(&(struct tls_from){setting, source, which, false}, out, why));
-    if (!net_timer_is_set(&secure->look)) {
-        net_timer_set(&secure->look, LOOK_MS);
-    }
-    return ERR_NONE;
-}
-
 static struct side *new_side(struct daemon_secure *secure, const char *listener,
-                             enum tls_side which, struct tls *tls)
+                             enum tls_side which, enum metadata_security_protocol protocol)
 {
     struct side *side = MEM_NEW(struct side);
     side->listener = mem_strdup(listener);
     side->which = which;
-    side->tls = tls;
+    side->protocol = protocol;
+    side->is_released = true;
     list_add_tail(&secure->sides, &side->link);
     return side;
 }
 
-static enum err add(struct daemon_secure *secure, const char *listener, enum tls_side which,
-                    struct side **out, struct buf *why)
+/* The side that is in use, else one by the present settings. */
+static enum err acquire(struct daemon_secure *secure, const char *listener, enum tls_side which,
+                        struct side **out, struct buf *why)
 {
     enum metadata_security_protocol protocol;
-    struct tls *tls = NULL;
-    TRY(metadata_listener_protocol(secure->settings, listener, &protocol, why));
-    if (metadata_protocol_has_tls(protocol)) {
-        struct source source = {secure->settings, listener, false};
-        TRY(make_tls(secure, &source, which, &tls, why));
+    *out = find_in_use(secure, listener, which);
+    if (*out != NULL) {
+        return ERR_NONE;
     }
-    struct sasl_login *login = NULL;
-    if (which == TLS_CLIENT) {
-        enum err e = daemon_node_login(secure->settings, listener, &login, why);
-        if (e != ERR_NONE) {
-            tls_free(tls);
-            return e;
+    TRY(metadata_listener_protocol(secure->settings, listener, &protocol, why));
+    LIST_EACH(node, &secure->sides)
+    {
+        struct side *side = LIST_ENTRY(node, struct side, link);
+        if (is_side(side, listener, which) && side->protocol == protocol) {
+            *out = side;
         }
     }
-    struct side *side = new_side(secure, listener, which, tls);
-    side->login = login;
-    side->security = (struct net_security){.tls = tls, .login = login};
-    if (login != NULL) {
-        login->tokens = net_tokens_new(login);
+    if (*out == NULL) {
+        *out = new_side(secure, listener, which, protocol);
     }
-    *out = side;
+    TRY(read_side(secure, *out, why));
+    (*out)->is_released = false;
     return ERR_NONE;
 }
 
 enum err daemon_secure_listener(struct daemon_secure *secure, const char *listener,
                                 struct tls **out, struct buf *why)
 {
-    struct side *side = find(secure, listener, TLS_SERVER);
-    if (side == NULL) {
-        TRY(add(secure, listener, TLS_SERVER, &side, why));
-    }
+    struct side *side;
+    TRY(acquire(secure, listener, TLS_SERVER, &side, why));
     *out = side->tls;
     return ERR_NONE;
 }
 
 enum err daemon_secure_pages(struct daemon_secure *secure, struct tls **out, struct buf *why)
 {
-    struct source source = {secure->settings, "https", true};
-    TRY(make_tls(secure, &source, TLS_SERVER, out, why));
-    new_side(secure, source.listener, TLS_SERVER, *out)->is_pages = true;
+    struct side *side = new_side(secure, "https", TLS_SERVER, METADATA_SASL_SSL);
+    side->is_pages = true;
+    TRY(read_side(secure, side, why));
+    side->is_released = false;
+    *out = side->tls;
     return ERR_NONE;
 }
 
 enum err daemon_secure_client(struct daemon_secure *secure, const char *listener,
                               const struct net_security **out, struct buf *why)
 {
-    struct side *side = find(secure, listener, TLS_CLIENT);
-    if (side == NULL) {
-        TRY(add(secure, listener, TLS_CLIENT, &side, why));
-    }
+    struct side *side;
+    TRY(acquire(secure, listener, TLS_CLIENT, &side, why));
     *out = &side->security;
     return ERR_NONE;
+}
+
+static void release(struct side *side)
+{
+    if (side != NULL) {
+        side->is_released = true;
+    }
+}
+
+void daemon_secure_release_listener(struct daemon_secure *secure, const char *listener)
+{
+    release(find_in_use(secure, listener, TLS_SERVER));
+}
+
+void daemon_secure_release_client(struct daemon_secure *secure, const char *listener)
+{
+    release(find_in_use(secure, listener, TLS_CLIENT));
 }
 
 /* ---- its life ---- */

@@ -19,6 +19,7 @@
 #include "base/log.h"
 
 struct daemon_secure;
+struct daemon_trial;
 struct net_loop;
 struct net_security;
 struct settings;
@@ -31,8 +32,8 @@ struct daemon_secure *daemon_secure_new(struct net_loop *loop, const struct log 
 /* After the listeners and clients that use it. NULL is allowed. */
 void daemon_secure_free(struct daemon_secure *secure);
 
-/* What a listener of this node needs, by its name; `*out` is NULL if its protocol has no TLS. Asked
- * again, the answer is the same. Errors: ERR_CONFIG with a sentence in `why`. */
+/* What a listener of this node needs, by its name; `*out` is NULL if its protocol has no TLS. The
+ * answer stays the same until it is released. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err MUST_USE daemon_secure_listener(struct daemon_secure *secure, const char *listener,
                                          struct tls **out, struct buf *why);
 
@@ -45,7 +46,27 @@ enum err MUST_USE daemon_secure_pages(struct daemon_secure *secure, struct tls *
 enum err MUST_USE daemon_secure_client(struct daemon_secure *secure, const char *listener,
                                        const struct net_security **out, struct buf *why);
 
+/* The listener is closed, or is not dialled any more. The next call for its name starts from the
+ * settings of that time, protocol included. What was handed out stays valid. */
+void daemon_secure_release_listener(struct daemon_secure *secure, const char *listener);
+void daemon_secure_release_client(struct daemon_secure *secure, const char *listener);
+
 /* Reads everything again, files too, by the settings that count from now on. */
 void daemon_secure_renew(struct daemon_secure *secure, const struct settings *settings);
+
+/* The same for a node that learns its stored settings when it starts: their certificates need not
+ * fit those of its file, which may be long out of use. Errors as above. */
+enum err MUST_USE daemon_secure_restart(struct daemon_secure *secure,
+                                        const struct settings *settings, struct buf *why);
+
+/* Would daemon_secure_renew() succeed for all that the change touches? `leaving` is NULL, or a
+ * NULL-terminated list of listeners that the change closes. Errors as above. */
+enum err MUST_USE daemon_secure_try(const struct daemon_secure *secure,
+                                    const struct daemon_trial *trial, char **leaving,
+                                    struct buf *why);
+
+/* Would daemon_secure_listener() succeed for a new listener? Errors as above. */
+enum err MUST_USE daemon_secure_try_new(const struct settings *settings, const char *listener,
+                                        struct buf *why);
 
 #endif

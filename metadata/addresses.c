@@ -1,6 +1,8 @@
 /* Listeners and controllers, read from the settings. */
 #include "metadata/addresses.h"
 
+#include "metadata/settings_rows.h"
+
 enum { PORT_DIGITS_MAX = 5, QUORUM_MAX = 15, SERVERS_MAX = 32 };
 
 /* Where the setting is, its name, and what is wrong with it. */
@@ -279,6 +281,46 @@ enum err metadata_listeners_read(const struct settings *settings, struct arena *
         }
     }
     return ERR_NONE;
+}
+
+static enum err check_form(struct slice name, char *text, struct arena *arena, struct buf *why)
+{
+    char **names = ARENA_ARRAY(arena, strlen(text) + 2, char *);
+    struct slice item;
+    size_t count = 0;
+    for (struct slice rest = slice_str(text); settings_next_item(&rest, &item); count++) {
+        struct metadata_address address;
+        char *listener;
+        const char *fault = NULL;
+        if (!parse_listener(arena, arena_str(arena, item), &listener, &address)) {
+            fault = "is not of the form NAME://host:port";
+        } else if (metadata_names_contain(names, listener)) {
+            fault = "has a name that is given twice";
+        } else if (!slice_eq_str(name, "listeners") && is_every_address(address.host)) {
+            fault = "is an address that no client can reach";
+        }
+        if (fault != NULL) {
+            buf_printf(why, "%.*s: \"%.*s\" %s", SLICE_ARG(name), SLICE_ARG(item), fault);
+            return ERR_CONFIG;
+        }
+        names[count] = listener;
+    }
+    if (count == 0) {
+        buf_printf(why, "%.*s is empty: name at least one listener", SLICE_ARG(name));
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
+enum err metadata_addresses_check(struct slice name, struct slice value, struct buf *why)
+{
+    if (!slice_eq_str(name, "listeners") && !slice_eq_str(name, "advertised.listeners")) {
+        return ERR_NONE;
+    }
+    struct arena arena = {0};
+    enum err e = check_form(name, arena_str(&arena, value), &arena, why);
+    arena_fini(&arena);
+    return e;
 }
 
 /* Moves the listener that nodes dial to the front: the first of controller.listener.names. */

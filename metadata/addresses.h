@@ -63,6 +63,10 @@ enum err MUST_USE metadata_controller_listeners_read(const struct settings *sett
                                                      struct metadata_listener **out, int *count,
                                                      struct buf *why);
 
+/* Checks a value of `listeners` or `advertised.listeners` as far as that is possible without the
+ * node's other settings. Any other `name` passes. Errors: ERR_CONFIG with a sentence in `why`. */
+enum err MUST_USE metadata_addresses_check(struct slice name, struct slice value, struct buf *why);
+
 struct metadata_quorum_address {
     int32_t id; /* −1: of controller.quorum.bootstrap.servers */
     struct metadata_address address;

@@ -169,10 +169,9 @@ static enum err check_resource(struct describing *d)
         d->scope = SETTINGS_GROUP;
         return check_group(d);
     default:
-        return refuse(
-            d, ERR_INVALID_REQUEST,
-            "Unsupported resource type: there are settings of topics (2), brokers (4) and "
-            "groups (32).");
+        return refuse(d, ERR_INVALID_REQUEST,
+                      "Unsupported resource type: there are settings of topics (2), brokers (4), "
+                      "loggers (8) and groups (32).");
     }
 }
 

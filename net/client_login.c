@@ -33,6 +33,7 @@ struct client_step {
     enum sasl_status status;
 };
 
+/* Its owner may replace it at any time; an exchange that has begun goes on with `own_login`. */
 static const struct sasl_login *login_of(const struct net_client *client)
 {
     return client->options.security->login;
@@ -156,7 +157,7 @@ static void step_taken(void *arg)
 /* Takes the server's answer. */
 static void step(struct net_client *client, struct slice answer, int64_t lifetime_ms)
 {
-    if (!sasl_mechanism_may_wait(login_of(client)->mechanism)) {
+    if (!sasl_mechanism_may_wait(client->own_login->mechanism)) {
         struct buf token = {0};
         enum sasl_status status = sasl_client_step(client->exchange, answer, &token);
         go_on(client, status, buf_slice(&token), lifetime_ms);
@@ -224,7 +225,7 @@ static void shaken(void *arg, enum err e, const void *body, struct net_response 
     }
     char reason[CLIENT_FAILURE_MAX];
     int len = snprintf(reason, sizeof reason, "the server does not take %s, but",
-                       sasl_mechanism_name(login_of(client)->mechanism));
+                       sasl_mechanism_name(client->own_login->mechanism));
     for (int32_t i = 0; i < response->mechanisms_count && len < (int)sizeof reason; i++) {
         len += snprintf(reason + len, sizeof reason - (size_t)len, " %.*s",
                         SLICE_ARG(response->mechanisms[i]));
@@ -246,13 +247,17 @@ static void shake(struct net_client *client)
     call(client, WIRE_API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &request, shaken);
 }
 
+static void begin(struct net_client *client);
+
 /* There is an answer of who gives tokens. */
 static void token_ready(void *arg)
 {
     struct net_client *client = arg;
     const struct net_tokens *tokens = login_of(client)->tokens;
-    const char *problem = tokens_problem(tokens);
-    if (client->again && problem != NULL) {
+    const char *problem = tokens == NULL ? NULL : tokens_problem(tokens);
+    if (tokens == NULL || (problem == NULL && tokens_login(tokens) == NULL)) {
+        begin(client); /* the answer was for a login that has been replaced */
+    } else if (client->again && problem != NULL) {
         client->again = false;
         net_timer_set(&client->login_again, TOKEN_AGAIN_MS);
     } else if (tokens_login(tokens) == NULL) {

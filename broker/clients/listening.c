@@ -6,6 +6,7 @@
 #include "daemon/limits.h"
 #include "daemon/logins.h"
 #include "daemon/secure.h"
+#include "daemon/trial.h"
 
 enum { LISTENERS_MAX = 8, BACKLOG = 1024 };
 
@@ -67,10 +68,10 @@ static enum err choose_inter_broker(const struct settings *settings,
 
 /* A listener on every address that does not say by which it is reached (PLAINTEXT://:9092) tells
  * the name of the machine. */
-static enum err read_listeners(const struct broker *broker, struct broker_listening *l,
+static enum err read_listeners(const struct settings *settings, struct broker_listening *l,
                                struct buf *why)
 {
-    TRY(metadata_listeners_read(broker->settings, &l->arena, &l->listeners, &l->count, why));
+    TRY(metadata_listeners_read(settings, &l->arena, &l->listeners, &l->count, why));
     for (int i = 0; i < l->count; i++) {
         if (l->listeners[i].advertised.host[0] != '\0') {
             continue;
@@ -78,7 +79,7 @@ static enum err read_listeners(const struct broker *broker, struct broker_listen
         if (l->own_host[0] == '\0') {
             system_host_name(l->own_host);
         }
-        l->listeners[i].advertised.host = l->own_host;
+        l->listeners[i].advertised.host = arena_str(&l->arena, slice_str(l->own_host));
     }
     return ERR_NONE;
 }
@@ -94,7 +95,7 @@ enum err broker_listening_read(struct broker *broker, struct buf *why)
 {
     struct broker_listening *l = MEM_NEW(struct broker_listening);
     broker->listening = l;
-    TRY(read_listeners(broker, l, why));
+    TRY(read_listeners(broker->settings, l, why));
     const char *wanted;
     TRY(choose_inter_broker(broker->settings, l, &wanted, why));
     l->inter_broker = mem_strdup(wanted);
@@ -137,6 +138,8 @@ static enum err bind_socket(struct broker *broker, const struct broker_listening
         .receive_buffer_bytes = settings_int_or(settings, "socket.receive.buffer.bytes", 0)};
     TRY(daemon_secure_listener(broker->secure, l->name, &options.tls, why));
     TRY(daemon_logins_listener(broker->logins, l->name, &options.login, why));
+    ASSERT((options.tls != NULL) == metadata_protocol_has_tls(l->protocol));
+    ASSERT((options.login != NULL) == metadata_protocol_has_sasl(l->protocol));
     struct net_error error;
     enum err e = net_listen(broker->loop, &options, out, &error);
     if (e != ERR_NONE) {
@@ -172,7 +175,9 @@ void broker_listening_open(struct broker *broker)
     struct broker_listening *l = broker->listening;
     l->open = true;
     for (int i = 0; i < l->count; i++) {
-        net_listener_open(l->sockets[i]);
+        if (l->sockets[i] != NULL) {
+            net_listener_open(l->sockets[i]);
+        }
     }
 }
 
@@ -216,40 +221,32 @@ static bool same_address(const struct metadata_address *a, const struct metadata
     return a->port == b->port && strcmp(a->host, b->host) == 0;
 }
 
-/* The socket that is there for the listener already, by its place; −1: none. */
-static int find_socket(const struct broker_listening *l, const struct metadata_listener *wanted)
+/* The index of the listener of that name; −1: there is none. */
+static int find_name(const struct broker_listening *l, const char *name)
 {
     for (int i = 0; i < l->count; i++) {
-        if (strcmp(l->listeners[i].name, wanted->name) == 0 &&
-            same_address(&l->listeners[i].bind, &wanted->bind)) {
+        if (strcmp(l->listeners[i].name, name) == 0) {
             return i;
         }
     }
     return -1;
 }
 
-/* Sockets for all of `next`: those of `now` where they fit, else new ones, which are closed again
- * when one of them cannot be had. */
-static enum err bind_next(struct broker *broker, struct broker_listening *next, bool *kept,
-                          struct buf *why)
+/* The index of the socket that can go on serving as `wanted`; −1: none. */
+static int find_socket(const struct broker_listening *l, const struct metadata_listener *wanted)
 {
-    const struct broker_listening *now = broker->listening;
-    struct net_listener *made[LISTENERS_MAX] = {NULL};
-    enum err e = ERR_NONE;
-    for (int i = 0; i < next->count && e == ERR_NONE; i++) {
-        int at = find_socket(now, &next->listeners[i]);
-        if (at >= 0) {
-            next->sockets[i] = now->sockets[at];
-            kept[at] = true;
-            continue;
-        }
-        e = bind_socket(broker, next, &next->listeners[i], &made[i], why);
-        next->sockets[i] = made[i];
-    }
-    for (int i = 0; e != ERR_NONE && i < next->count; i++) {
-        net_listener_free(made[i]);
-    }
-    return e;
+    int at = find_name(l, wanted->name);
+    bool fits = at >= 0 && l->sockets[at] != NULL &&
+                l->listeners[at].protocol == wanted->protocol &&
+                same_address(&l->listeners[at].bind, &wanted->bind);
+    return fits ? at : -1;
+}
+
+/* Is there a listener of that name and protocol, at whatever address? */
+static bool has_alike(const struct broker_listening *l, const struct metadata_listener *wanted)
+{
+    int at = find_name(l, wanted->name);
+    return at >= 0 && l->listeners[at].protocol == wanted->protocol;
 }
 
 static bool tells_the_same(const struct broker_listening *a, const struct broker_listening *b)
@@ -257,46 +254,167 @@ static bool tells_the_same(const struct broker_listening *a, const struct broker
     bool same = a->count == b->count;
     for (int i = 0; same && i < a->count; i++) {
         same = strcmp(a->listeners[i].name, b->listeners[i].name) == 0 &&
+               a->listeners[i].protocol == b->listeners[i].protocol &&
                same_address(&a->listeners[i].advertised, &b->listeners[i].advertised);
     }
     return same;
 }
 
-static enum err follow(struct broker *broker, struct broker_listening *next, struct buf *why)
+/* Listeners by other settings, without sockets; `next` is to be discarded or adopted. */
+static enum err read_next(const struct broker_listening *now, const struct settings *settings,
+                          struct broker_listening *next, struct buf *why)
 {
-    bool kept[LISTENERS_MAX] = {false};
-    struct broker_listening *now = broker->listening;
+    *next = (struct broker_listening){.inter_broker = now->inter_broker, .open = now->open};
     memcpy(next->own_host, now->own_host, sizeof next->own_host);
-    TRY(read_listeners(broker, next, why));
-    TRY(check(next, why));
-    for (int i = 0; i < next->count; i++) {
-        int at = find_socket(now, &next->listeners[i]);
-        if (at >= 0 && now->listeners[at].protocol != next->listeners[i].protocol) {
-            buf_printf(why, "%s is open and keeps its protocol, %s: add a listener for another one",
-                       next->listeners[i].name,
-                       metadata_protocol_name(now->listeners[at].protocol));
-            return ERR_CONFIG;
+    TRY(read_listeners(settings, next, why));
+    return check(next, why);
+}
+
+static enum err check_protocol(const struct broker_listening *now,
+                               const struct metadata_listener *wanted, struct buf *why)
+{
+    int at = find_name(now, wanted->name);
+    if (at < 0 || now->listeners[at].protocol == wanted->protocol) {
+        return ERR_NONE;
+    }
+    buf_printf(why,
+               "Security protocol cannot be updated for existing listener %s, which is %s: add "
+               "another listener, or remove this one first",
+               wanted->name, metadata_protocol_name(now->listeners[at].protocol));
+    return ERR_CONFIG;
+}
+
+/* Other brokers, and this one's own fetchers, would go on dialling by the old protocol. */
+static enum err check_inter_broker(const struct broker_listening *now,
+                                   const struct broker_listening *next, struct buf *why)
+{
+    return check_protocol(now, &next->listeners[find_name(next, next->inter_broker)], why);
+}
+
+static bool frees_port(const struct broker_listening *now, const struct broker_listening *next,
+                       int port)
+{
+    for (int i = 0; i < now->count; i++) {
+        int at = find_name(next, now->listeners[i].name);
+        if (now->sockets[i] != NULL && net_listener_port(now->sockets[i]) == port &&
+            (at < 0 || find_socket(now, &next->listeners[at]) < 0)) {
+            return true;
         }
     }
-    TRY(bind_next(broker, next, kept, why));
+    return false;
+}
+
+/* Of a port that the change frees, only the host can be tried. */
+static enum err try_port(const struct broker *broker, const struct broker_listening *next,
+                         const struct metadata_listener *l, struct net_listener **probe,
+                         struct buf *why)
+{
+    bool is_ours = frees_port(broker->listening, next, l->bind.port);
+    for (const struct metadata_listener *other = next->listeners; is_ours && other < l; other++) {
+        is_ours = !same_address(&other->bind, &l->bind);
+    }
+    struct net_listener_options options = {.name = l->name,
+                                           .host = l->bind.host,
+                                           .port = is_ours ? 0 : l->bind.port,
+                                           .server = broker->server,
+                                           .paused = true};
+    struct net_error error;
+    enum err e = net_listen(broker->loop, &options, probe, &error);
+    if (e != ERR_NONE) {
+        buf_put_str(why, error.text);
+    }
+    return e;
+}
+
+static enum err try_security(const struct settings *settings, const struct metadata_listener *l,
+                             struct buf *why)
+{
+    TRY(daemon_secure_try_new(settings, l->name, why));
+    return metadata_protocol_has_sasl(l->protocol) ? daemon_logins_try(settings, l->name, why)
+                                                   : ERR_NONE;
+}
+
+/* Could the listeners of `next` be opened that are not there yet? */
+static enum err try_new_ones(const struct broker *broker, const struct settings *settings,
+                             const struct broker_listening *next, struct buf *why)
+{
+    struct net_listener *probes[LISTENERS_MAX] = {NULL};
+    enum err e = ERR_NONE;
+    for (int i = 0; i < next->count && e == ERR_NONE; i++) {
+        const struct metadata_listener *l = &next->listeners[i];
+        size_t before = why->len;
+        buf_printf(why, "listener %s: ", l->name);
+        e = has_alike(broker->listening, l) ? ERR_NONE : try_security(settings, l, why);
+        if (e == ERR_NONE && find_socket(broker->listening, l) < 0) {
+            e = try_port(broker, next, l, &probes[i], why);
+        }
+        why->len = e == ERR_NONE ? before : why->len;
+    }
     for (int i = 0; i < next->count; i++) {
-        if (find_socket(now, &next->listeners[i]) < 0) {
-            settle_port(broker, &next->listeners[i], next->sockets[i]);
-            if (next->open) {
-                net_listener_open(next->sockets[i]);
-            }
-        } else if (next->listeners[i].advertised.port == 0) {
+        net_listener_free(probes[i]);
+    }
+    return e;
+}
+
+static void release(struct broker *broker, const char *listener)
+{
+    daemon_secure_release_listener(broker->secure, listener);
+    daemon_logins_release(broker->logins, listener);
+}
+
+/* `next` takes the place of the present listeners and the sockets that fit; the others are closed.
+ * True: clients are to be told other addresses. */
+static bool adopt(struct broker *broker, struct broker_listening *next)
+{
+    struct broker_listening *now = broker->listening;
+    for (int i = 0; i < next->count; i++) {
+        int at = find_socket(now, &next->listeners[i]);
+        if (at >= 0) {
+            next->sockets[i] = now->sockets[at];
+            now->sockets[at] = NULL;
+        }
+        if (at >= 0 && next->listeners[i].advertised.port == 0) {
             next->listeners[i].advertised.port = net_listener_port(next->sockets[i]);
         }
     }
     for (int i = 0; i < now->count; i++) {
-        if (!kept[i]) {
+        if (now->sockets[i] != NULL) {
             log_info(broker->log, "server", "listening no more", "listener=%s",
                      now->listeners[i].name);
             net_listener_free(now->sockets[i]);
         }
+        if (!has_alike(next, &now->listeners[i])) {
+            release(broker, now->listeners[i].name);
+        }
     }
-    return ERR_NONE;
+    bool changed = !tells_the_same(now, next);
+    arena_fini(&now->arena);
+    *now = *next;
+    next->arena = (struct arena){0};
+    publish(broker);
+    return changed;
+}
+
+/* A listener that cannot be bound stays without a socket until the next change. */
+static enum err bind_new_ones(struct broker *broker, struct buf *why)
+{
+    struct broker_listening *l = broker->listening;
+    enum err result = ERR_NONE;
+    for (int i = 0; i < l->count; i++) {
+        if (l->sockets[i] != NULL) {
+            continue;
+        }
+        enum err e = bind_socket(broker, l, &l->listeners[i], &l->sockets[i], why);
+        if (e != ERR_NONE) {
+            result = e;
+            continue;
+        }
+        settle_port(broker, &l->listeners[i], l->sockets[i]);
+        if (l->open) {
+            net_listener_open(l->sockets[i]);
+        }
+    }
+    return result;
 }
 
 static void set_limits(struct broker *broker)
@@ -307,7 +425,8 @@ static void set_limits(struct broker *broker)
     for (int i = 0; i < l->count && e == ERR_NONE; i++) {
         struct net_connection_limits limits = limits_of(broker, l, &l->listeners[i]);
         struct net_error error;
-        e = net_listener_set_limits(l->sockets[i], &limits, &error);
+        e = l->sockets[i] == NULL ? ERR_NONE
+                                  : net_listener_set_limits(l->sockets[i], &limits, &error);
         if (e != ERR_NONE) {
             buf_printf(&why, "%s: %s", l->listeners[i].name, error.text);
         }
@@ -319,29 +438,110 @@ static void set_limits(struct broker *broker)
     buf_fini(&why);
 }
 
+static enum err read_and_try(const struct broker *broker, const struct settings *settings,
+                             struct broker_listening *next, struct buf *why)
+{
+    TRY(read_next(broker->listening, settings, next, why));
+    TRY(check_inter_broker(broker->listening, next, why));
+    return try_new_ones(broker, settings, next, why);
+}
+
 bool broker_listening_update(struct broker *broker)
 {
-    struct broker_listening *now = broker->listening;
-    if (now->closed) {
-        return false;
-    }
-    struct broker_listening *next = MEM_NEW(struct broker_listening);
+    struct broker_listening next = {0};
     struct buf why = {0};
-    bool changed = false;
-    next->inter_broker = now->inter_broker;
-    next->open = now->open;
-    if (follow(broker, next, &why) == ERR_NONE) {
-        changed = !tells_the_same(now, next);
-        broker->listening = next;
-        publish(broker);
-        next = now;
-    } else {
+    bool is_closed = broker->listening->closed;
+    enum err e = is_closed ? ERR_CLOSED : read_and_try(broker, broker->settings, &next, &why);
+    bool changed = e == ERR_NONE && adopt(broker, &next);
+    daemon_secure_renew(broker->secure, broker->settings);
+    daemon_logins_renew(broker->logins, broker->settings);
+    if (e == ERR_NONE && bind_new_ones(broker, &why) != ERR_NONE) {
+        log_error(broker->log, "server", "a listener cannot be opened", "reason=\"%.*s\"",
+                  SLICE_ARG(buf_slice(&why)));
+    } else if (e != ERR_NONE && !is_closed) {
         log_error(broker->log, "server", "listeners stay as they were", "reason=\"%.*s\"",
                   SLICE_ARG(buf_slice(&why)));
     }
-    arena_fini(&next->arena);
-    mem_free(next);
+    arena_fini(&next.arena);
     buf_fini(&why);
-    set_limits(broker);
+    if (!is_closed) {
+        set_limits(broker);
+    }
     return changed;
+}
+
+/* ---- the start ---- */
+
+static enum err restart(struct broker *broker, struct broker_listening *next, bool *changed,
+                        struct buf *why)
+{
+    const struct broker_listening *l = broker->listening;
+    for (int i = 0; i < l->count; i++) {
+        release(broker, l->listeners[i].name);
+    }
+    daemon_secure_release_client(broker->secure, l->inter_broker);
+    daemon_logins_renew(broker->logins, broker->settings);
+    TRY(daemon_secure_restart(broker->secure, broker->settings, why));
+    TRY(daemon_secure_client(broker->secure, l->inter_broker, &broker->to_brokers, why));
+    TRY(read_next(l, broker->settings, next, why));
+    *changed = adopt(broker, next);
+    for (int i = 0; i < l->count; i++) {
+        /* A socket that is kept has these pointers already. */
+        struct tls *tls;
+        const struct net_login *login;
+        TRY(daemon_secure_listener(broker->secure, l->listeners[i].name, &tls, why));
+        TRY(daemon_logins_listener(broker->logins, l->listeners[i].name, &login, why));
+    }
+    return bind_new_ones(broker, why);
+}
+
+enum err broker_listening_restart(struct broker *broker, bool *changed, struct buf *why)
+{
+    struct broker_listening next = {0};
+    ASSERT(!broker->listening->open);
+    *changed = false;
+    enum err e = restart(broker, &next, changed, why);
+    arena_fini(&next.arena);
+    return e;
+}
+
+/* ---- trials ---- */
+
+/* The listeners `next` would take the place of the present ones. */
+static enum err try_staying(const struct broker *broker, const struct broker_listening *next,
+                            const struct daemon_trial *trial, struct buf *why)
+{
+    const struct broker_listening *now = broker->listening;
+    char *leaving[LISTENERS_MAX + 1] = {NULL};
+    int count = 0;
+    for (int i = 0; i < now->count; i++) {
+        const struct metadata_listener *l = &now->listeners[i];
+        int at = find_name(next, l->name);
+        /* On the same address clients would not notice that it is another listener. */
+        if (at >= 0 && same_address(&l->bind, &next->listeners[at].bind)) {
+            TRY(check_protocol(now, &next->listeners[at], why));
+        }
+        if (!has_alike(next, l)) {
+            leaving[count++] = l->name;
+        } else if (metadata_protocol_has_sasl(l->protocol) &&
+                   daemon_trial_touches(trial, l->name, "sasl.")) {
+            TRY(daemon_logins_try(trial->settings, l->name, why));
+        }
+    }
+    return daemon_secure_try(broker->secure, trial, leaving, why);
+}
+
+enum err broker_listening_try(const struct broker *broker, const struct daemon_trial *trial,
+                              struct buf *why)
+{
+    if (!daemon_trial_moves_listeners(trial)) {
+        return try_staying(broker, broker->listening, trial, why);
+    }
+    struct broker_listening next;
+    enum err e = read_next(broker->listening, trial->settings, &next, why);
+    e = e == ERR_NONE ? check_inter_broker(broker->listening, &next, why) : e;
+    e = e == ERR_NONE ? try_staying(broker, &next, trial, why) : e;
+    e = e == ERR_NONE ? try_new_ones(broker, trial->settings, &next, why) : e;
+    arena_fini(&next.arena);
+    return e;
 }

@@ -19,6 +19,8 @@ struct forwarded {
     struct list node;
     struct broker_forward *forward;
     struct net_request *req;
+    broker_forward_complete *complete; /* NULL: the whole request was forwarded */
+    void *arg;
 };
 
 struct creation {
@@ -59,6 +61,20 @@ static enum err unwrap(const struct wire_envelope_response *envelope, int16_t ap
     return ERR_NONE;
 }
 
+static enum err reply(const struct forwarded *f, struct slice body)
+{
+    struct net_request *req = f->req;
+    if (f->complete == NULL) {
+        daemon_door_reply_raw(f->forward->broker->door, req, body);
+        return ERR_NONE;
+    }
+    const struct wire_message *message = wire_response(req->header.api_key);
+    void *response = wire_new(message, &req->arena);
+    TRY(wire_decode(message, req->header.api_version, body, &req->arena, response));
+    net_reply(req, f->complete(f->arg, response));
+    return ERR_NONE;
+}
+
 static void on_answer(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
@@ -68,8 +84,9 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
         e = unwrap(response, f->req->header.api_key, f->req->header.api_version, &body);
     }
     if (e == ERR_NONE) {
-        daemon_door_reply_raw(f->forward->broker->door, f->req, body);
-    } else {
+        e = reply(f, body);
+    }
+    if (e != ERR_NONE) {
         const struct wire_api_info *api = wire_api(f->req->header.api_key);
         log_warn(f->forward->broker->log, "forward", "the controller did not answer",
                  "api=%s client=%s error=%s", api->name, net_conn_peer(f->req->conn), err_name(e));
@@ -131,20 +148,42 @@ static bool send_enveloped(struct broker *broker, const struct net_conn *client,
     return true;
 }
 
-void broker_forward(struct broker_forward *forward, struct net_request *req)
+static void send_frame(const struct forwarded *what, struct slice frame)
 {
+    struct broker_forward *forward = what->forward;
+    struct net_request *req = what->req;
     struct forwarded *f = MEM_NEW(struct forwarded);
-    f->forward = forward;
-    f->req = req;
+    *f = *what;
     list_add_tail(&forward->requests, &f->node);
     struct broker_channel_call call = {
         .timeout_ms = settings_int(forward->broker->settings, "request.timeout.ms"),
         .done = on_answer,
         .arg = f};
-    if (!send_enveloped(forward->broker, req->conn, req->frame, call)) {
+    if (!send_enveloped(forward->broker, req->conn, frame, call)) {
         net_request_close(req);
         forwarded_free(f);
     }
+}
+
+void broker_forward(struct broker_forward *forward, struct net_request *req)
+{
+    send_frame(&(struct forwarded){.forward = forward, .req = req}, req->frame);
+}
+
+void broker_forward_part(struct broker_forward *forward, struct net_request *req, const void *part,
+                         broker_forward_complete *complete, void *arg)
+{
+    struct buf frame = {0};
+    const struct wire_header *header = &req->header;
+    if (wire_header_encode(header, &frame) == ERR_NONE &&
+        wire_encode(wire_request(header->api_key), header->api_version, part, &frame) == ERR_NONE) {
+        send_frame(
+            &(struct forwarded){.forward = forward, .req = req, .complete = complete, .arg = arg},
+            buf_slice(&frame));
+    } else {
+        net_request_close(req);
+    }
+    buf_fini(&frame);
 }
 
 /* ---- topics that are created automatically ---- */

@@ -14,6 +14,12 @@ void broker_forward_free(struct broker_forward *forward);
  * closed, which it takes as a reason to try again. */
 void broker_forward(struct broker_forward *forward, struct net_request *req);
 
+/* The same for a `part` of the request, which is a body of its API. `complete` makes the client's
+ * response out of the controller's. */
+typedef const void *broker_forward_complete(void *arg, const void *response);
+void broker_forward_part(struct broker_forward *forward, struct net_request *req, const void *part,
+                         broker_forward_complete *complete, void *arg);
+
 /* Creates a topic in the name of the sender of `client` (auto.create.topics.enable), so that its
  * ACLs and quotas apply; with NULL in this broker's own name (the coordinators' topics).
  * Requests for a name that is being created already are dropped. Nobody is told the outcome: it

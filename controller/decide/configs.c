@@ -9,8 +9,6 @@
 #include "metadata/settings_rows.h"
 #include "metadata/settings_unsupported.h"
 
-enum alter_op { OP_SET = 0, OP_DELETE = 1, OP_APPEND = 2, OP_SUBTRACT = 3 };
-
 /* What is being configured. */
 struct resource {
     int8_t type; /* enum metadata_config_type */
@@ -87,35 +85,6 @@ static enum err check_resource(const struct decide_input *in, struct resource *r
 
 /* ---- values ---- */
 
-/* Addresses are checked here, as the broker that they are for hears of them when it is too late to
- * refuse. */
-static enum err check_addresses(struct arena *arena, struct slice name, struct slice value,
-                                struct slice *why)
-{
-    static const char *const checked[] = {"listeners", "advertised.listeners"};
-    bool is_advertised = slice_eq_str(name, checked[1]);
-    if (!slice_eq_str(name, checked[0]) && !is_advertised) {
-        return ERR_NONE;
-    }
-    struct settings *settings = settings_new();
-    struct buf message = {0};
-    struct metadata_listener *listeners;
-    int count;
-    enum err e = ERR_NONE;
-    for (int i = 0; i <= (is_advertised ? 1 : 0) && e == ERR_NONE; i++) {
-        e = settings_set(settings, slice_str(checked[i]), value, "", &message);
-    }
-    if (e == ERR_NONE) {
-        e = metadata_listeners_read(settings, arena, &listeners, &count, &message);
-    }
-    if (e != ERR_NONE) {
-        *why = arena_dup(arena, buf_slice(&message));
-    }
-    buf_fini(&message);
-    settings_free(settings);
-    return e == ERR_NONE ? ERR_NONE : ERR_INVALID_CONFIG;
-}
-
 /* What is of the right type, and still would not do what it says. */
 static enum err check_supported(const struct decide_input *in, enum settings_scope scope,
                                 struct slice name, struct slice value, struct buf *message)
@@ -155,12 +124,15 @@ enum err decide_config_check(const struct decide_input *in, enum settings_scope 
     enum err e =
         settings_validate(scope, row == NULL ? name : slice_str(row->name), value, &message);
     e = e == ERR_NONE ? check_supported(in, scope, name, value, &message) : e;
+    if (e == ERR_NONE && scope == SETTINGS_SERVER &&
+        metadata_addresses_check(name, value, &message) != ERR_NONE) {
+        e = ERR_INVALID_CONFIG;
+    }
     if (e != ERR_NONE) {
         *why = arena_dup(arena, buf_slice(&message));
     }
     buf_fini(&message);
-    TRY(e);
-    return scope == SETTINGS_SERVER ? check_addresses(arena, name, value, why) : ERR_NONE;
+    return e;
 }
 
 /* Settings that came with a level of metadata.version. */
@@ -205,6 +177,9 @@ static enum err check_mode(const struct decide_input *in, const struct resource 
 static struct slice value_in_effect(const struct decide_input *in, const struct resource *resource,
                                     const struct setting *row, struct slice name)
 {
+    if (resource->scope == SETTINGS_SERVER) {
+        return metadata_config_list_start(in->image, resource->name, name);
+    }
     struct slice own = metadata_config_get(in->image, resource->type, resource->name, name);
     if (!slice_is_null(own)) {
         return own;
@@ -214,103 +189,37 @@ static struct slice value_in_effect(const struct decide_input *in, const struct 
         return slice_str(
             settings_topic_effective(&view, resource->name, row->name, in->arena).value);
     }
-    struct slice all = metadata_config_get(in->image, resource->type, slice_str(""), name);
-    return slice_is_null(all) ? slice_str(row->default_text) : all;
-}
-
-/* The next item of a comma-separated list, trimmed; false at the end. */
-static bool next_item(struct slice *rest, struct slice *item)
-{
-    if (rest->len == 0) {
-        return false;
-    }
-    const uint8_t *comma = memchr(rest->data, ',', rest->len);
-    size_t len = comma == NULL ? rest->len : (size_t)(comma - rest->data);
-    *item = slice_of(rest->data, len);
-    size_t used = comma == NULL ? len : len + 1;
-    *rest = slice_of(rest->data + used, rest->len - used);
-    while (item->len > 0 && item->data[0] == ' ') {
-        *item = slice_of(item->data + 1, item->len - 1);
-    }
-    while (item->len > 0 && item->data[item->len - 1] == ' ') {
-        item->len--;
-    }
-    return true;
-}
-
-static bool list_has(struct slice list, struct slice wanted)
-{
-    struct slice item;
-    while (next_item(&list, &item)) {
-        if (slice_eq(item, wanted)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Appends the items of `list` that are (or are not) in `filter`. */
-static void put_items(struct buf *out, struct slice list, struct slice filter, bool wanted)
-{
-    struct slice item;
-    while (next_item(&list, &item)) {
-        if (item.len == 0 || list_has(filter, item) != wanted || list_has(buf_slice(out), item)) {
-            continue;
-        }
-        if (out->len > 0) {
-            buf_put(out, ",", 1);
-        }
-        buf_put_slice(out, item);
-    }
-}
-
-static struct slice change_list(struct arena *arena, enum alter_op op, struct slice now,
-                                struct slice items)
-{
-    struct buf text = {0};
-    if (op == OP_APPEND) {
-        put_items(&text, now, SLICE_NULL, false);
-        put_items(&text, items, SLICE_NULL, false);
-    } else {
-        put_items(&text, now, items, false);
-    }
-    struct slice value = arena_dup(arena, buf_slice(&text));
-    buf_fini(&text);
-    return value;
+    return slice_str(row->default_text);
 }
 
 /* ---- one key ---- */
 
-struct alteration {
-    struct slice name;
-    int8_t op; /* enum alter_op, as it came */
-    struct slice value;
-};
-
 /* The new value; null: the key is deleted. */
 static enum err new_value(const struct decide_input *in, const struct resource *resource,
-                          const struct alteration *a, struct slice *value, struct slice *why)
+                          const struct metadata_config_change *a, struct slice *value,
+                          struct slice *why)
 {
     *value = SLICE_NULL;
-    if (a->op == OP_DELETE) {
+    if (a->op == METADATA_CONFIG_DELETE) {
         return ERR_NONE;
     }
     if (slice_is_null(a->value)) {
         *why = decide_text(in->arena, "Null value not supported for : %.*s", SLICE_ARG(a->name));
         return ERR_INVALID_REQUEST;
     }
-    if (a->op == OP_SET) {
+    if (a->op == METADATA_CONFIG_SET) {
         *value = a->value;
         return ERR_NONE;
     }
-    if (a->op != OP_APPEND && a->op != OP_SUBTRACT) {
+    if (a->op != METADATA_CONFIG_APPEND && a->op != METADATA_CONFIG_SUBTRACT) {
         *why = decide_text(in->arena, "Unknown operation %d for %.*s.", a->op, SLICE_ARG(a->name));
         return ERR_INVALID_REQUEST;
     }
     const struct setting *row = settings_find_prefixed(resource->scope, a->name);
     if (row == NULL || row->type != SETTINGS_LIST) {
         *why = decide_text(in->arena, "Can't %s to key %.*s because its type is not LIST.",
-                           a->op == OP_APPEND ? "APPEND" : "SUBTRACT", SLICE_ARG(a->name));
+                           a->op == METADATA_CONFIG_APPEND ? "APPEND" : "SUBTRACT",
+                           SLICE_ARG(a->name));
         return ERR_INVALID_CONFIG;
     }
     if (a->value.len > DECIDE_CONFIG_BYTES_MAX) {
@@ -318,7 +227,7 @@ static enum err new_value(const struct decide_input *in, const struct resource *
         return ERR_INVALID_CONFIG;
     }
     struct slice now = value_in_effect(in, resource, row, a->name);
-    *value = change_list(in->arena, (enum alter_op)a->op, now, a->value);
+    *value = metadata_config_change_list(a, now, in->arena);
     return ERR_NONE;
 }
 
@@ -360,7 +269,8 @@ static bool is_read_again(const struct resource *resource, struct slice name)
 }
 
 static enum err alter_key(const struct decide_input *in, const struct resource *resource,
-                          const struct alteration *a, struct decision *out, struct slice *why)
+                          const struct metadata_config_change *a, struct decision *out,
+                          struct slice *why)
 {
     struct slice value;
     TRY(check_mode(in, resource, a->name, why));
@@ -403,7 +313,7 @@ static void maybe_clear_elr(const struct decide_input *in, const struct resource
 /* ---- one resource ---- */
 
 struct alterations {
-    struct alteration *items;
+    struct metadata_config_change *items;
     size_t count;
 };
 
@@ -483,11 +393,11 @@ void decide_incremental_alter_configs(const struct decide_input *in,
             &request->resources[i];
         struct alterations list = {0};
         list.count = (size_t)max_i64(wanted->configs_count, 0);
-        list.items = ARENA_ARRAY(in->arena, list.count, struct alteration);
+        list.items = ARENA_ARRAY(in->arena, list.count, struct metadata_config_change);
         for (size_t k = 0; k < list.count; k++) {
-            list.items[k] =
-                (struct alteration){wanted->configs[k].name, wanted->configs[k].config_operation,
-                                    wanted->configs[k].value};
+            list.items[k] = (struct metadata_config_change){wanted->configs[k].name,
+                                                            wanted->configs[k].config_operation,
+                                                            wanted->configs[k].value};
         }
         struct resource resource = {wanted->resource_type, wanted->resource_name, SETTINGS_SERVER};
         struct outcome outcome = alter(in, resource, list, &seen, out);
@@ -519,8 +429,8 @@ static void add_deletions(const struct decide_input *in, const struct resource *
         bool is_kept = resource->type == METADATA_CONFIG_BROKER &&
                        decide_elr_keeps(in->image, resource->name, now->entries[i].name);
         if (!named && !is_kept) {
-            list->items[list->count++] =
-                (struct alteration){now->entries[i].name, OP_DELETE, SLICE_NULL};
+            list->items[list->count++] = (struct metadata_config_change){
+                now->entries[i].name, METADATA_CONFIG_DELETE, SLICE_NULL};
         }
     }
 }
@@ -544,10 +454,10 @@ void decide_alter_configs(const struct decide_input *in,
         struct alterations list = {0};
         size_t given = (size_t)max_i64(wanted->configs_count, 0);
         size_t room = given + (now == NULL ? 0 : now->count);
-        list.items = ARENA_ARRAY(in->arena, room, struct alteration);
+        list.items = ARENA_ARRAY(in->arena, room, struct metadata_config_change);
         for (size_t k = 0; k < given; k++) {
-            list.items[list.count++] =
-                (struct alteration){wanted->configs[k].name, OP_SET, wanted->configs[k].value};
+            list.items[list.count++] = (struct metadata_config_change){
+                wanted->configs[k].name, METADATA_CONFIG_SET, wanted->configs[k].value};
         }
         add_deletions(in, &resource, &list);
         struct outcome outcome = alter(in, resource, list, &seen, out);

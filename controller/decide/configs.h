@@ -3,10 +3,10 @@
 #define CONTROLLER_DECIDE_CONFIGS_H
 
 #include "controller/decide/decision.h"
+#include "metadata/config_change.h"
 #include "wire/messages.h"
 
-/* Kafka's bound for one value. */
-enum { DECIDE_CONFIG_BYTES_MAX = 32767 };
+enum { DECIDE_CONFIG_BYTES_MAX = METADATA_CONFIG_BYTES_MAX };
 
 /* Is that value allowed? Errors: ERR_INVALID_CONFIG with a sentence in *why. */
 enum err MUST_USE decide_config_check(const struct decide_input *in, enum settings_scope scope,

@@ -39,6 +39,9 @@ struct sasl_login {
 /* A copy on the heap; NULL for NULL. */
 struct sasl_login *sasl_login_dup(const struct sasl_login *login);
 
+/* `tokens` is not compared. */
+bool sasl_login_equal(const struct sasl_login *a, const struct sasl_login *b);
+
 /* Wipes and frees; NULL is allowed. */
 void sasl_login_free(struct sasl_login *login);
 

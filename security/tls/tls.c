@@ -155,6 +155,31 @@ static const char *own_setting(void *arg, const char *name)
     return NULL;
 }
 
+/* What would take the place of `tls`, if it may. */
+static enum err make_successor(const struct tls *tls, const struct tls_from *from, struct tls **out,
+                               struct buf *why)
+{
+    TRY(tls_new(from, out, why));
+    const struct state *next = &(*out)->now;
+    enum err e = tls->now.settings.side == TLS_CLIENT
+                     ? ERR_NONE
+                     : tls_check_change(&next->settings, SSL_CTX_get0_certificate(tls->now.ctx),
+                                        SSL_CTX_get0_certificate(next->ctx), why);
+    if (e == ERR_NONE && next->settings.between_nodes) {
+        e = tls_try_change(&next->settings, tls->now.ctx, next->ctx, why);
+    }
+    return e;
+}
+
+static void swap(struct tls *tls, struct tls *next)
+{
+    struct state before = tls->now;
+    pthread_mutex_lock(&tls->lock);
+    tls->now = next->now;
+    pthread_mutex_unlock(&tls->lock);
+    next->now = before;
+}
+
 enum err tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why)
 {
     struct tls_from same = {own_setting, tls, tls->now.settings.side,
@@ -163,23 +188,29 @@ enum err tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why
     /* A file that was refused is not looked at again until it changes again. */
     look_at_all(&tls->now.settings, tls->now.looks);
     tls->now.refused = true;
-    TRY(tls_new(from == NULL ? &same : from, &next, why));
-    enum err e = tls->now.settings.side == TLS_CLIENT
-                     ? ERR_NONE
-                     : tls_check_change(&next->now.settings, SSL_CTX_get0_certificate(tls->now.ctx),
-                                        SSL_CTX_get0_certificate(next->now.ctx), why);
-    if (e == ERR_NONE && next->now.settings.between_nodes) {
-        e = tls_try_change(&next->now.settings, tls->now.ctx, next->now.ctx, why);
-    }
+    enum err e = make_successor(tls, from == NULL ? &same : from, &next, why);
     if (e == ERR_NONE) {
-        struct state before = tls->now;
-        pthread_mutex_lock(&tls->lock);
-        tls->now = next->now;
-        pthread_mutex_unlock(&tls->lock);
-        next->now = before;
+        swap(tls, next);
     }
     tls_free(next);
     return e;
+}
+
+enum err tls_try(const struct tls *tls, const struct tls_from *from, struct buf *why)
+{
+    struct tls *next;
+    enum err e = tls == NULL ? tls_new(from, &next, why) : make_successor(tls, from, &next, why);
+    tls_free(next);
+    return e;
+}
+
+enum err tls_replace(struct tls *tls, const struct tls_from *from, struct buf *why)
+{
+    struct tls *next;
+    TRY(tls_new(from, &next, why));
+    swap(tls, next);
+    tls_free(next);
+    return ERR_NONE;
 }
 
 /* ---- sessions ---- */

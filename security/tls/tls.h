@@ -44,6 +44,12 @@ void tls_free(struct tls *tls); /* NULL is allowed; sessions live on */
  * sentence in `why`, everything stays as it was. */
 enum err MUST_USE tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why);
 
+/* What tls_renew(), or with a NULL `tls` what tls_new(), would return. Nothing changes. */
+enum err MUST_USE tls_try(const struct tls *tls, const struct tls_from *from, struct buf *why);
+
+/* As tls_renew(), but the new certificates need not fit the present ones. */
+enum err MUST_USE tls_replace(struct tls *tls, const struct tls_from *from, struct buf *why);
+
 /* Would tls_renew() find the same settings and files that were taken before? */
 bool tls_is_current(const struct tls *tls, const struct tls_from *from);
 

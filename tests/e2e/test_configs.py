@@ -313,9 +313,9 @@ def listeners_come_and_go(cluster):
         extra = wait_for(lambda: Raw(f"127.0.0.1:{second}", 5), 10, "the new listener accepts")
         assert extra.describe_configs(BROKER, "3", ["node.id"])[1] == 0
         # Not without the one that brokers use: it stays as it is, and says why.
-        admin.set_config(BROKER, "3", "listeners", f"EXTRA://127.0.0.1:{second}")
-        wait_for(lambda: "listeners stay as they were" in cluster.log_text("broker-3"), 10,
-                 "the log says so")
+        error, why = admin.alter_configs(BROKER, "3",
+                                         [("listeners", SET, f"EXTRA://127.0.0.1:{second}")])
+        assert error == INVALID_REQUEST and "PLAINTEXT is not one of" in why, (error, why)
         assert extra.describe_configs(BROKER, "3", ["node.id"])[1] == 0
         admin.set_config(BROKER, "3", "listeners", None)
         wait_for(lambda: not is_open(second), 10, "nobody listens there")
