@@ -39,7 +39,8 @@ static void apply(void *arg)
     dynamic->settings = settings_in_effect(s->options.settings, controller_committed(s->controller),
                                            s->config.node_id);
     const struct settings *given = s->options.settings;
-    if (providers_resolve_dynamic(dynamic->settings, given, before == NULL ? given : before, &why) != ERR_NONE) {
+    if (providers_resolve_dynamic(dynamic->settings, given, before == NULL ? given : before,
+                                  &why) != ERR_NONE) {
         log_error(s->options.log, "controller", "a dynamic setting keeps its previous value",
                   "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
         buf_reset(&why);

@@ -249,7 +249,8 @@ static enum err resolve(const struct daemon_alterer *alterer, const struct resou
         }
     }
     struct buf ignored = {0};
-    struct settings *now = settings_in_effect(given, alterer->image(alterer->arg), alterer->node_id);
+    struct settings *now =
+        settings_in_effect(given, alterer->image(alterer->arg), alterer->node_id);
     bool was_broken = providers_resolve_dynamic(now, given, given, &ignored) != ERR_NONE;
     settings_free(now);
     buf_fini(&ignored);

@@ -13,7 +13,7 @@ struct http_target {
     const char *host;
 };
 
-/* For OpenSSL, with the target as its argument: puts TLS on the connection, and takes it off. */
+/* For OpenSSL, with the target as its argument: puts TLS on the connection. */
 BIO *http_secure(BIO *bio, void *target, int connecting, int detail);
 
 /* By `options` (security/sasl/issuer_tls.h); without a truststore it trusts whom this system

@@ -13,13 +13,8 @@ BIO *http_secure(BIO *bio, void *arg, int connecting, int detail)
 {
     (void)detail;
     const struct http_target *target = arg;
-    if (target->tls == NULL) {
-        return bio;
-    }
-    if (!connecting) {
-        BIO *tls = bio;
-        bio = BIO_pop(tls);
-        BIO_free(tls);
+    /* OpenSSL "disconnects" before the body is read: TLS stays on, and is freed with the answer. */
+    if (target->tls == NULL || !connecting) {
         return bio;
     }
     BIO *tls = BIO_new(BIO_f_ssl());

@@ -1,6 +1,7 @@
 /* See net/tokens.h. */
 #include "net/tokens.h"
 
+#include <openssl/crypto.h>
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -193,6 +194,9 @@ struct net_tokens *net_tokens_new(const struct sasl_login *login)
     if (login == NULL || login->mechanism != SASL_OAUTHBEARER) {
         return NULL;
     }
+    /* A tool may exit while a thread is asking, so OpenSSL must not free its tables then. This
+     * counts only before its first use, which in the tools is here. */
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     struct net_tokens *tokens = MEM_NEW(struct net_tokens);
     tokens->login = sasl_login_dup(login);
     list_init(&tokens->waiting);

@@ -196,7 +196,7 @@ class PrivateIssuer(TokenEndpoint):
         self.send_response(200)
         self.end_headers()
         with open(KEYS, "rb") as keys:
-            self.wfile.write(keys.read())
+            self.wfile.write(b" " * 200000 + keys.read())  # many records of TLS
 
 
 @case
