@@ -5,7 +5,7 @@ import itertools
 
 from lib import case, enter_own_network, main, wait_for
 from quorum_lib import free_port
-from sites import Node, Site, listeners, must, site, tool
+from own_nodes import Node, Site, listeners, must, site, tool
 
 IDS = [3001, 3002, 3003]
 

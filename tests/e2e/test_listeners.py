@@ -8,7 +8,7 @@ from typing import Any
 from lib import case, enter_own_network, main, wait_for
 from quorum_lib import free_port
 from raw import APPEND, BROKER, BROKER_LOGGER, DELETE, SET, TOPIC
-from sites import Node, Site, listeners, must, site, tool
+from own_nodes import Node, Site, listeners, must, site, tool
 
 CLUSTER_AUTHORIZATION_FAILED, INVALID_CONFIG, INVALID_REQUEST = 31, 40, 42
 SOURCE_BROKER, SOURCE_LOGGER = 2, 6
