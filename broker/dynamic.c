@@ -8,6 +8,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "daemon/providers.h"
+#include "metadata/settings_unsupported.h"
 
 void broker_dynamic_set_rates(struct broker *broker)
 {
@@ -32,6 +33,23 @@ static void tell_min_isr(const struct broker *broker, const struct settings *bef
     }
 }
 
+/* Stored values are never refused, but the operator should not rely on them. */
+static void warn_of_unsupported(const struct broker *broker)
+{
+    struct arena arena = {0};
+    struct settings_lines lines = settings_lines_of(broker->settings, &arena);
+    for (size_t i = 0; i < lines.count; i++) {
+        const struct settings_line *line = &lines.items[i];
+        const char *reason = settings_unsupported_reason(SETTINGS_SERVER, slice_str(line->name),
+                                                         slice_str(line->value));
+        if (line->is_dynamic && reason != NULL) {
+            log_warn(broker->log, "broker", "a stored setting is not supported",
+                     "name=%s reason=\"%s\"", line->name, reason);
+        }
+    }
+    arena_fini(&arena);
+}
+
 /* Returns the settings that were in effect, to be freed when nobody borrows them any more. */
 static struct settings *take_settings(struct broker *broker, struct settings *next)
 {
@@ -51,6 +69,7 @@ enum err broker_dynamic_start(struct broker *broker, const struct metadata_image
         return ERR_CONFIG;
     }
     struct settings *before = take_settings(broker, next);
+    warn_of_unsupported(broker);
     bool changed;
     enum err e = broker_listening_restart(broker, &changed, why);
     if (changed) {

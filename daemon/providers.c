@@ -458,7 +458,10 @@ static enum err resolve_dynamic(struct resolver *r, struct settings *s, struct s
                                 struct buf *why)
 {
     const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(line->name));
-    if (row == NULL || !settings_takes_dynamic_placeholder(row)) {
+    if (row == NULL || !row->has_effect) {
+        return ERR_NONE; /* nothing reads it */
+    }
+    if (!settings_takes_dynamic_placeholder(row)) {
         return REFUSE(why, "%s: only dynamic values of ssl.… and sasl.… may have placeholders",
                       line->name);
     }

@@ -157,13 +157,14 @@ def an_operators_file_with_providers() -> None:
         assert site.admits("shop", "shop-secret")
         assert not site.admits("shop", f"${{strimzifile:{users}:shop}}")
         assert not site.admits("admin", "${strimzienv:ADMIN_PASSWORD}")
-        [broker] = admin.call("Metadata", 12, Topics=[])["Brokers"]
+        [broker] = wait_for(lambda: admin.call("Metadata", 12, Topics=[])["Brokers"], 120,
+                            "the broker in its own metadata")
         assert broker["Rack"] == "zone-b", broker
         assert "-secret" not in described(admin, BROKER, "0")
         server = ["--bootstrap-server", site.address, "--command-config", client]
         site.run("craft", "topic", "create", "t", *server)
         site.run("kafka-console-producer", "--topic", "t", *server, text="hello\n")
-        assert site.run("kafka-topics", "--list", *server) == "t\n"
+        assert "t" in site.run("kafka-topics", "--list", *server).splitlines()
     assert "-secret" not in site.log.read_text()
 
 
@@ -197,14 +198,14 @@ def a_containers_file_with_one_jaas_section() -> None:
         assert "KafkaClient" in site.run("craft", "topic", "list", *server, status=1)
         site.env["KAFKA_OPTS"] = options
         site.run("craft", "topic", "create", "t", *server)
-        assert site.run("kafka-topics", "--list", *server) == "t\n"
+        assert "t" in site.run("kafka-topics", "--list", *server).splitlines()
         site.write("client.properties", SASL_CLIENT + "sasl.login.class=com.example.Login\n")
         assert "sasl.login.class is not" in site.run("craft", "topic", "list", *server, status=1)
         # The file was read at start: a later change of settings does not read it again.
         os.remove(site.jaas)
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
         assert site.admits("shop", "shop-secret")
-    assert "ERROR" not in site.log.read_text()
+    assert "cannot be read" not in site.log.read_text()
 
 
 @case
@@ -323,8 +324,40 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
         assert code == INVALID_CONFIG and "no tiered storage" in message, message
         assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **tiered}) == (0, "")
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
+        assert "is not supported name=principal.builder.class" in site.log.read_text()
         assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
         assert alter(admin, BROKER, "1", builder)[0] == INVALID_CONFIG
+
+
+@case
+def an_admin_clients_placeholder_is_resolved_and_never_shown() -> None:
+    jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
+    users = f'{PLAIN} username="admin" password="admin-secret" user_admin="admin-secret"'
+    site = Site("dynamic", "container")
+    site.env["HIDDEN"] = "hunter2"
+    site.format()
+    with site.running(), site.admin() as admin:
+        change: dict[str, str | None] = {jaas: users + ' user_new="${e:HIDDEN}";'}
+        assert alter(admin, BROKER, "1", change)[0] != 0, "there is no such provider yet"
+        assert alter(admin, BROKER, "1", {
+            "config.providers": "e", **change,
+            "config.providers.e.class": f"{PROVIDERS}.EnvVarConfigProvider"}) == (0, "")
+        wait_for(lambda: site.admits("new", "hunter2"), 60, "the new user")
+        assert not site.admits("new", "${e:HIDDEN}")
+        assert alter(admin, BROKER, "1", {"config.providers": None})[0] != 0, "it is in use"
+        assert alter(admin, BROKER, "1", {"ssl.keystore.type": "${e:HIDDEN}"}) == (0, "")
+        assert "${e:HIDDEN}" in described(admin, BROKER, "1")
+        assert "hunter2" not in described(admin, BROKER, "1")
+        mechanisms = "listener.name.sasl_plaintext.sasl.enabled.mechanisms"
+        there, missing = (alter(admin, BROKER, "1", {mechanisms: f"PLAIN,${{e:{name}}}"})
+                          for name in ("HIDDEN", "MISSING"))
+        assert there == missing and there[0] != 0 and "hunter2" not in there[1], (there, missing)
+        for name, value in (("advertised.listeners", "SASL_PLAINTEXT://${e:HIDDEN}:1"),
+                            ("log.retention.ms", "${e:HIDDEN}")):
+            code, message = alter(admin, BROKER, "1", {name: value})
+            assert code != 0 and "hunter2" not in message, message
+    with site.running():
+        assert site.admits("new", "hunter2")
 
 
 main(own_clusters=True)

@@ -299,6 +299,7 @@ START_TEST(an_admin_client_stays_within_the_files_limits)
     site_init(&s);
     ck_assert_int_eq(load(&s, ""), ERR_NONE);
     expect_dynamic(&s, OWN PASSWORD "${x:SECRET}", "hunter2", NULL);
+    expect_dynamic(&s, "metric.reporters=${x:SECRET}", NULL, NULL);
     expect_dynamic(&s, PASSWORD "${x:SECRET}", NULL, "config.providers.x.class names no");
     expect_dynamic(&s, OWN "advertised.listeners=A://${x:SECRET}:1\n" PASSWORD "${x:SECRET}",
                    "hunter2", "only dynamic values of ssl.");
