@@ -201,6 +201,9 @@ def a_containers_file_with_one_jaas_section() -> None:
         assert "t" in site.run("kafka-topics", "--list", *server).splitlines()
         site.write("client.properties", SASL_CLIENT + "sasl.login.class=com.example.Login\n")
         assert "sasl.login.class is not" in site.run("craft", "topic", "list", *server, status=1)
+        site.write("client.properties", "security.protocol=SSL\n")
+        site.env["KAFKA_OPTS"] = "-Djavax.net.ssl.trustStore=/etc/own.jks"
+        assert "ssl.truststore.location" in site.run("craft", "topic", "list", *server, status=1)
         # The file was read at start: a later change of settings does not read it again.
         os.remove(site.jaas)
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
