@@ -46,8 +46,10 @@ static void stop_kind(struct local *l, enum kind kind)
     struct running running = running_new(l);
     find_running(l, kind, &running);
     for (int i = 0; i < running.count; i++) {
+        /* A paused process takes no other signal. SIGCONT goes first: at the exit it would discard
+         * the SIGSTOP that LeakSanitizer waits for. */
+        kill(running.pids[i], SIGCONT);
         kill(running.pids[i], SIGTERM);
-        kill(running.pids[i], SIGCONT); /* a paused process takes no other signal */
     }
     if (local_wait_gone(running.pids, running.count, STOP_DEADLINE_S)) {
         return;
