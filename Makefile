@@ -461,7 +461,7 @@ e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and
 	    tests/clients/companions.py connect mirrormaker kafka-ui; }
 
 .PHONY: e2e-migrate
-e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java and Maven Central)
+e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Maven Central, and Java 8 or conda-forge)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/kafka_migrate.py $(RELEASE)

@@ -22,6 +22,8 @@ LEVELS = ("read_committed", "read_uncommitted")
 
 
 class Past:
+    keys_config: dict[str, Any] = {}
+
     def __init__(self, cluster: Nodes) -> None:
         self.cluster: Any = cluster
         self.topics = [f"topic-{number}" for number in range(TOPICS)]
@@ -36,19 +38,26 @@ class Past:
         for future in client.create_topics(topics).values():
             future.result(60)
         create_topic(cluster, KEYS, cleanup_policy="compact", segment_bytes=1 << 20,
-                     min_cleanable_dirty_ratio=0.01)
+                     min_cleanable_dirty_ratio=0.01, **self.keys_config)
         cluster.lasting.add(KEYS)
         produce_all(cluster, KEYS, ({"key": f"{n % 50}", "value": f"{n:1000}"}
                                     for n in range(KEYS_WRITTEN)))
         cluster.craft("acl", "add", "allow", "User:alice", "read,describe", "topic", "topic-1")
         cluster.craft("acl", "add", "deny", "User:eve", "write", "topic", "topic-*")
+        self.configure()
+        wait_for(lambda: len(read_all(cluster, KEYS)[0]) < KEYS_WRITTEN, 120, "a compaction")
+        self.write("Apache Kafka")
+
+    def configure(self) -> None:
+        cluster = self.cluster
         cluster.tool("kafka-configs", "--bootstrap-server", cluster.bootstrap, "--alter",
                      "--entity-type", "users", "--entity-name", "alice", "--add-config",
                      "SCRAM-SHA-256=[password=a password]")  # on ZooKeeper it finds who takes it
         cluster.craft("quota", "set", "user", "alice", "producer_byte_rate=1048576")
         cluster.craft("config", "set", "defaults", "log.cleaner.threads=2")
-        wait_for(lambda: len(read_all(cluster, KEYS)[0]) < KEYS_WRITTEN, 120, "a compaction")
-        self.write("Apache Kafka")
+
+    def wait_for_markers(self) -> None:
+        wait_for(lambda: "CompleteCommit" in self.cluster.craft("txn", "list"), 60, "its markers")
 
     def change(self) -> None:
         """Something of each kind, by craft: the way back must take it along."""
@@ -78,7 +87,7 @@ class Past:
         offsets = [TopicPartition(topic, 0, n + len(who)) for n, topic in enumerate(self.topics)]
         wait_for(lambda: consumer.commit(offsets=offsets, asynchronous=False), 60, "a commit")
         consumer.close()
-        wait_for(lambda: "CompleteCommit" in self.cluster.craft("txn", "list"), 60, "its markers")
+        self.wait_for_markers()
         self.seen = self.read()
         assert all(self.seen[f"{topic} offset"] == n + len(who)
                    and 0 < 2 * self.seen[f"{topic} {LEVELS[0]}"]["records"]
