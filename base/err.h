@@ -161,7 +161,8 @@ enum err_class { ERR_CLASS_OK, ERR_CLASS_RETRY, ERR_CLASS_CLIENT, ERR_CLASS_FATA
     X(TIMED_OUT, 1009, 7, RETRY, "no answer before the deadline") \
     X(CONFIG, 1010, 40, FATAL, "a setting is wrong") \
     X(UNSUPPORTED, 1011, 35, CLIENT, "this is not supported") \
-    X(ADDRESS_IN_USE, 1012, -1, FATAL, "the address is in use")
+    X(ADDRESS_IN_USE, 1012, -1, FATAL, "the address is in use") \
+    X(WOULD_BLOCK, 1013, 56, RETRY, "it would have to wait for a disk")
 
 enum err {
 #define ERR_ENUM(name, value, wire, class, text) ERR_##name = value,

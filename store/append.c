@@ -44,11 +44,12 @@ static enum err look_at(struct slice part, int64_t *expected, struct incoming *i
 }
 
 /* How long the active segment has gone on, by its batches' clock if they have one. */
-static enum err segment_age(struct segment *seg, const struct incoming *in, int64_t now_ms,
+static enum err segment_age(struct store_log *log, const struct incoming *in, int64_t now_ms,
                             int64_t *age)
 {
+    struct segment *seg = log_active(log);
     int64_t first = -1;
-    TRY(segment_first_timestamp(seg, &first));
+    TRY(segment_first_timestamp(log, seg, &first));
     *age =
         first >= 0 && in->max_timestamp >= 0 ? in->max_timestamp - first : now_ms - seg->created_ms;
     return ERR_NONE;
@@ -71,7 +72,7 @@ static enum err should_roll(struct store_log *log, const struct incoming *in, in
         return ERR_NONE;
     }
     int64_t age = 0;
-    TRY(segment_age(seg, in, now_ms, &age));
+    TRY(segment_age(log, in, now_ms, &age));
     *out = seg->size + in->bytes > (uint64_t)log->config.segment_bytes ||
            age > log->config.segment_ms - log->config.segment_jitter_ms || indexes_full(log, seg);
     return ERR_NONE;

@@ -21,7 +21,7 @@ static enum err describe(struct store_log *log, uint32_t i, const struct clean_w
         out->newest_ms = segment_newest_ms(seg);
     }
     if (is_dirty && wishes->max_lag_ms < INT64_MAX) {
-        TRY(segment_first_timestamp(seg, &out->first_ms));
+        TRY(segment_first_timestamp(log, seg, &out->first_ms));
     }
     return ERR_NONE;
 }
@@ -203,27 +203,43 @@ static struct segment new_segment(struct store_log *log, struct clean_output *ou
     return seg;
 }
 
+/* Makes the segments [first, first + removed) `added` slots, which the caller fills. Compaction
+ * goes from the oldest on and mostly merges, so the front is what moves. */
+static void resize_range(struct store_log *log, uint32_t first, uint32_t removed, uint32_t added)
+{
+    uint32_t behind = log->segment_count - first - removed;
+    uint32_t count = first + added + behind;
+    if (added < removed) {
+        uint32_t gone = removed - added;
+        memmove(log->segments + gone, log->segments, first * sizeof *log->segments);
+        log->segments += gone;
+        log->segments_dropped += gone;
+        log->segment_cap -= gone;
+    } else if (added > removed) {
+        struct segment *segments = mem_zalloc(count, sizeof *segments);
+        memcpy(segments, log->segments, first * sizeof *segments);
+        memcpy(segments + count - behind, log->segments + first + removed,
+               behind * sizeof *segments);
+        segments_free(log);
+        log->segments = segments;
+        log->segment_cap = count;
+    }
+    log->segment_count = count;
+}
+
 /* Segments [first, first + group_count) become the outputs. */
 static void exchange_segments(struct store_cleaning *c, struct store_log *log, uint32_t first)
 {
-    uint32_t old_end = first + (uint32_t)c->group_count;
-    uint32_t behind = log->segment_count - old_end;
-    uint32_t count = first + (uint32_t)c->outputs_count + behind;
-    struct segment *segments = mem_zalloc(count, sizeof *segments);
-    for (uint32_t i = first; i < old_end; i++) {
+    for (uint32_t i = first; i < first + c->group_count; i++) {
         log->size -= log->segments[i].size;
         segment_fini(&log->segments[i]);
     }
+    resize_range(log, first, (uint32_t)c->group_count, (uint32_t)c->outputs_count);
     for (uint32_t i = 0; i < c->outputs_count; i++) {
-        segments[first + i] = new_segment(log, &c->outputs[i]);
+        struct segment made = new_segment(log, &c->outputs[i]); /* may move the array */
+        log->segments[first + i] = made;
         clean_output_fini(&c->outputs[i]);
     }
-    memcpy(segments, log->segments, first * sizeof *segments);
-    memcpy(segments + count - behind, log->segments + old_end, behind * sizeof *segments);
-    mem_free(log->segments);
-    log->segments = segments;
-    log->segment_count = count;
-    log->segment_cap = count;
     c->outputs_count = 0;
 }
 

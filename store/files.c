@@ -16,6 +16,7 @@ struct store_files {
     uint32_t open_max;
     uint32_t open_count;
     uint32_t file_count;
+    uint64_t serials;
     uint32_t round; /* of store_files_close_idle() */
 };
 
@@ -25,6 +26,7 @@ struct store_file {
     const char *const *dir;
     const char *suffix;
     int64_t base;
+    uint64_t serial;
     int fd; /* −1: closed */
     uint32_t pins;
     uint32_t used; /* the round of its last unpin */
@@ -89,6 +91,7 @@ struct store_file *store_file_new(struct store_files *files, const char *const *
     file->fd = -1;
     pthread_mutex_lock(&files->lock);
     files->file_count++;
+    file->serial = ++files->serials;
     pthread_mutex_unlock(&files->lock);
     return file;
 }
@@ -161,7 +164,12 @@ static enum err open_file(struct store_file *file, uint32_t flags, int *fd)
     }
 }
 
-enum err store_file_pin(struct store_file *file, uint32_t flags)
+uint64_t store_file_serial(const struct store_file *file)
+{
+    return file->serial;
+}
+
+static bool pin_if_open(struct store_file *file)
 {
     struct store_files *files = file->files;
     pthread_mutex_lock(&files->lock);
@@ -172,7 +180,21 @@ enum err store_file_pin(struct store_file *file, uint32_t flags)
         list_remove(&file->node);
     }
     pthread_mutex_unlock(&files->lock);
-    if (is_open) {
+    return is_open;
+}
+
+enum err store_file_pin_to_read(struct store_file *file, bool nowait)
+{
+    if (nowait) {
+        return pin_if_open(file) ? ERR_NONE : ERR_WOULD_BLOCK;
+    }
+    return store_file_pin(file, STORE_OPEN_WRITE);
+}
+
+enum err store_file_pin(struct store_file *file, uint32_t flags)
+{
+    struct store_files *files = file->files;
+    if (pin_if_open(file)) {
         return ERR_NONE;
     }
     int fd = -1;
@@ -261,6 +283,13 @@ enum err store_file_pread(struct store_file *file, struct store_room into, uint6
     size_t got = 0;
     TRY(store_fs_pread(file->files->fs, store_file_fd(file), into, position, &got));
     return got == into.len ? ERR_NONE : ERR_CORRUPT;
+}
+
+enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
+                         bool nowait)
+{
+    return nowait ? store_fs_pread_nowait(file->files->fs, store_file_fd(file), into, position)
+                  : store_file_pread(file, into, position);
 }
 
 const struct store_fs *store_file_fs(const struct store_file *file)

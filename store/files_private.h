@@ -19,6 +19,15 @@ struct store_file *store_file_new(struct store_files *files, const char *const *
 /* Opens it if need be (`flags` of store_fs_open, then) and pins it. Only by the owner. */
 enum err store_file_pin(struct store_file *file, uint32_t flags) MUST_USE;
 
+/* store_file_pin() and store_file_pread(); with `nowait`, ERR_WOULD_BLOCK for a file that is not
+ * open, since its inode may have to be read, and for bytes that are not cached. */
+enum err store_file_pin_to_read(struct store_file *file, bool nowait) MUST_USE;
+enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
+                         bool nowait) MUST_USE;
+
+/* A number that no other file of the set has or had. */
+uint64_t store_file_serial(const struct store_file *file);
+
 /* The owner needs it no more; closed and freed with the last pin. NULL is allowed. */
 void store_file_drop(struct store_file *file);
 

@@ -26,9 +26,23 @@ static bool indexes_want_sync(const struct segment *seg)
     return !seg->index_synced && seg->loaded && seg->offsets.exact && seg->times.exact;
 }
 
+/* For VERIFY alone. */
+static __attribute__((unused)) bool are_synced(const struct store_log *log, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct segment *seg = &log->segments[i];
+        if (!seg->cut_synced || indexes_want_sync(seg) || !seg->txn_index_synced) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum err gather(struct store_log *log, struct store_flush *flush)
 {
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    uint32_t first = log_segment_floor(log, min_i64(log->flushed_below, log->recovery_point));
+    VERIFY(are_synced(log, first));
+    for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
         bool is_new = log_segment_end(log, i) > log->recovery_point && seg->size > 0;
         if (is_new || !seg->cut_synced) {
@@ -44,7 +58,8 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
     }
     /* Only now, as a failure above leaves nothing pending. If a sync fails the log goes offline, so
      * that this is true or does not matter. */
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    log->flushed_below = log_active(log)->base;
+    for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
         seg->index_synced = seg->index_synced || indexes_want_sync(seg);
         seg->txn_index_synced = true;

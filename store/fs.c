@@ -52,6 +52,29 @@ enum err store_fs_pread(const struct store_fs *fs, int fd, struct store_room int
     return fs->ops->pread(fs->state, fd, into, offset, got);
 }
 
+enum err store_fs_pread_nowait(const struct store_fs *fs, int fd, struct store_room into,
+                               uint64_t offset)
+{
+    if (fs->ops->pread_nowait != NULL) {
+        return fs->ops->pread_nowait(fs->state, fd, into, offset);
+    }
+    size_t got = 0;
+    TRY(store_fs_pread(fs, fd, into, offset, &got));
+    return got == into.len ? ERR_NONE : ERR_WOULD_BLOCK;
+}
+
+const char *store_fs_nowait_method(const struct store_fs *fs, const char *path)
+{
+    int fd = -1;
+    if (fs->ops->nowait_method == NULL ||
+        store_fs_open(fs, path, STORE_OPEN_READ, &fd) != ERR_NONE) {
+        return NULL;
+    }
+    const char *method = fs->ops->nowait_method(fs->state, fd);
+    store_fs_close(fs, fd);
+    return method;
+}
+
 enum err store_fs_pwritev(const struct store_fs *fs, int fd, const struct slice *parts,
                           size_t count, uint64_t offset)
 {

@@ -81,6 +81,9 @@ struct store_fs_ops {
     enum err (*space)(void *state, const char *path, struct store_space *out);
     /* NULL: writes would not be cheaper for it. */
     enum err (*reserve)(void *state, int fd, uint64_t from, uint64_t bytes);
+    /* NULL, both: reads never wait. */
+    enum err (*pread_nowait)(void *state, int fd, struct store_room into, uint64_t offset);
+    const char *(*nowait_method)(void *state, int fd);
 };
 
 struct store_fs {
@@ -108,6 +111,15 @@ void store_fs_close(const struct store_fs *fs, int fd);
 /* Reads until `into` is full or the file ends; `*got` says how many bytes. */
 enum err store_fs_pread(const struct store_fs *fs, int fd, struct store_room into, uint64_t offset,
                         size_t *got) MUST_USE;
+
+/* Fills `into` from the page cache. ERR_WOULD_BLOCK: not all of it is there, or the file ends
+ * before; store_fs_pread() tells which. */
+enum err store_fs_pread_nowait(const struct store_fs *fs, int fd, struct store_room into,
+                               uint64_t offset) MUST_USE;
+
+/* How reads that would wait are detected on the file system of a file that is not empty, as a
+ * phrase for the log; NULL if there is nothing to say. */
+const char *store_fs_nowait_method(const struct store_fs *fs, const char *path);
 
 /* Writes all parts one behind the other, in one system call where the system lets us. On an error
  * any part of the bytes may have been written, beyond the old end of the file too. */

@@ -13,6 +13,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/page_cache.h"
+
 /* Parts of one pwritev; well below IOV_MAX, and small enough for the stack. */
 enum { PARTS_MAX = 128 };
 
@@ -81,6 +83,22 @@ static enum err posix_pread(void *state, int fd, struct store_room into, uint64_
         *got += (size_t)n;
     }
     return ERR_NONE;
+}
+
+static enum err posix_pread_nowait(void *state, int fd, struct store_room into, uint64_t offset)
+{
+    (void)state;
+    ssize_t n = page_cache_read(fd, into.data, into.len, (int64_t)offset);
+    if (n < 0 && errno != EAGAIN) {
+        return of_errno();
+    }
+    return n == (ssize_t)into.len ? ERR_NONE : ERR_WOULD_BLOCK;
+}
+
+static const char *posix_nowait_method(void *state, int fd)
+{
+    (void)state;
+    return page_cache_method(fd);
 }
 
 /* Writes all of `iov`, going on behind a short write. */
@@ -290,6 +308,8 @@ static const struct store_fs_ops posix_ops = {
     .lock = posix_lock,
     .space = posix_space,
     .reserve = posix_reserve,
+    .pread_nowait = posix_pread_nowait,
+    .nowait_method = posix_nowait_method,
 };
 
 static const struct store_fs posix = {.ops = &posix_ops};

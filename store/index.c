@@ -24,6 +24,27 @@ void index_fini(struct index *x)
     *x = (struct index){0};
 }
 
+struct index index_copy(const struct index *x)
+{
+    struct index copy = *x;
+    size_t bytes = (size_t)x->in_tail * x->entry_size;
+    copy.file = NULL;
+    copy.nowait = NULL;
+    copy.tail = bytes == 0 ? NULL : memcpy(mem_alloc(bytes), x->tail, bytes);
+    copy.tail_cap = x->in_tail;
+    return copy;
+}
+
+void index_take(struct index *x, struct index *from)
+{
+    mem_free(x->tail);
+    struct index taken = *from;
+    taken.file = x->file;
+    taken.nowait = x->nowait;
+    *x = taken;
+    from->tail = NULL;
+}
+
 void index_clear(struct index *x)
 {
     x->in_file = 0;
@@ -36,9 +57,10 @@ void index_clear(struct index *x)
 /* Reads entries of the file. */
 static enum err read_entries(struct index *x, uint32_t from, uint32_t count, uint8_t *out)
 {
-    TRY(store_file_pin(x->file, STORE_OPEN_WRITE));
-    enum err e = store_file_pread(x->file, store_room(out, (size_t)count * x->entry_size),
-                                  (uint64_t)from * x->entry_size);
+    bool nowait = x->nowait != NULL && *x->nowait;
+    TRY(store_file_pin_to_read(x->file, nowait));
+    enum err e = store_file_read(x->file, store_room(out, (size_t)count * x->entry_size),
+                                 (uint64_t)from * x->entry_size, nowait);
     store_file_unpin(x->file);
     return e;
 }

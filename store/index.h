@@ -13,7 +13,8 @@ enum { INDEX_OFFSET_ENTRY = 8, INDEX_TIME_ENTRY = 12, INDEX_TAIL_MAX = 64 };
 
 struct index {
     struct store_file *file;
-    uint8_t *tail; /* entries behind those in the file */
+    const bool *nowait; /* its log's; NULL: reads may always wait */
+    uint8_t *tail;      /* entries behind those in the file */
     uint32_t in_file;
     uint32_t in_tail;
     uint32_t tail_cap;
@@ -26,6 +27,10 @@ struct index {
 
 void index_init(struct index *x, struct store_file *take_file, uint8_t entry_size);
 void index_fini(struct index *x);
+
+/* A copy without a file; and the way back: `x` takes over what `from` knows. */
+struct index index_copy(const struct index *x);
+void index_take(struct index *x, struct index *from);
 
 /* Finds out how many entries the file has. ERR_NOT_FOUND: no file; ERR_CORRUPT: not an index. */
 enum err index_load(struct index *x) MUST_USE;

@@ -93,7 +93,7 @@ static enum err locate_on_disk(struct store_log *log, uint32_t i, int64_t offset
     TRY(segment_position_floor(log, seg, offset, &from));
     struct walk walk;
     struct store_batch batch;
-    TRY(walk_begin(&walk, seg->file, from, seg->size));
+    TRY(walk_segment(&walk, log, seg, from));
     enum err e;
     while ((e = walk_next(&walk, &batch, found)) == ERR_NONE && *found) {
         if (batch.last_offset >= offset) {

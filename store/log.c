@@ -67,7 +67,8 @@ void store_log_configure(struct store_log *log, const struct store_log_config *c
 size_t store_log_memory(const struct store_log *log)
 {
     size_t bytes = sizeof *log + strlen(log->dir) + 1;
-    bytes += log->segment_cap * sizeof *log->segments + log->epochs.cap * sizeof *log->epochs.at;
+    bytes += (log->segments_dropped + log->segment_cap) * sizeof *log->segments;
+    bytes += log->epochs.cap * sizeof *log->epochs.at;
     for (uint32_t i = 0; i < log->segment_count; i++) {
         const struct segment *seg = &log->segments[i];
         bytes += (seg->txns.file == NULL ? 3 : 4) * store_file_memory();

@@ -37,7 +37,8 @@ struct store_log_config {
     int32_t index_interval_bytes; /* index.interval.bytes: 4096 */
     int32_t index_bytes_max;      /* segment.index.bytes: 10 MiB */
     int64_t flush_messages;       /* flush.messages: INT64_MAX; see store_log_flush_due() */
-    int32_t ahead_bytes;          /* room written ahead (ahead.h), at most 256 KiB: 0, none */
+    uint32_t removals_max; /* segments that one call removes: 0, no limit; see store_log_trim() */
+    int32_t ahead_bytes;   /* room written ahead (ahead.h), at most 256 KiB: 0, none */
 };
 
 #define STORE_LOG_CONFIG_DEFAULT \
@@ -196,6 +197,11 @@ enum err store_log_truncate_fully(struct store_log *log, int64_t offset) MUST_US
  * The active segment stays. The caller writes the checkpoint. */
 enum err store_log_set_start(struct store_log *log, int64_t offset) MUST_USE;
 
+/* Are there segments wholly below the log start offset, because of removals_max or a crash? And
+ * removing as many of them as removals_max allows. */
+bool store_log_needs_trim(const struct store_log *log);
+enum err store_log_trim(struct store_log *log) MUST_USE;
+
 struct store_retention {
     int64_t bytes;          /* retention.bytes, −1: no limit */
     int64_t ms;             /* retention.ms, −1: no limit */
@@ -204,7 +210,8 @@ struct store_retention {
 };
 
 /* Removes old segments as cleanup.policy=delete does and raises the log start offset with it; rolls
- * the active segment first when it has expired too. `*removed` may be NULL. */
+ * the active segment first when it has expired too. `*removed` may be NULL. With ERR_WOULD_BLOCK
+ * (view.h) the segments before the one that was missed are removed. */
 enum err store_log_retain(struct store_log *log, const struct store_retention *retention,
                           uint32_t *removed) MUST_USE;
 

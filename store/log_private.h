@@ -64,6 +64,8 @@ struct store_log {
     struct segment *segments; /* in order of base; the last one is active; never none */
     uint32_t segment_count;
     uint32_t segment_cap;
+    uint32_t segments_dropped; /* the allocation begins so many in front of `segments` */
+    int64_t flushed_below;     /* no segment that ends below it has anything to sync */
     int64_t start;
     int64_t end;
     int64_t recovery_point;
@@ -75,7 +77,11 @@ struct store_log {
     uint32_t dir_version; /* counts names made in the directory */
     uint32_t dir_synced;  /* the version that is durable */
     uint32_t flushes;     /* under way */
-    bool writing;         /* between store_log_write_begin() and its end */
+    uint32_t index_rebuilds;
+    int64_t missed; /* base of the segment that a read without waiting last stopped at */
+    bool nowait;    /* view.h */
+    bool is_view;   /* a copy for another thread: it writes nothing */
+    bool writing;   /* between store_log_write_begin() and its end */
     bool offline;
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
     bool gapless;
@@ -101,6 +107,12 @@ static inline int64_t log_segment_end(const struct store_log *log, uint32_t i)
     return i + 1 < log->segment_count ? log->segments[i + 1].base : log->end;
 }
 
+/* A segment other than the active one has something new to sync. */
+static inline void log_note_unsynced(struct store_log *log, const struct segment *seg)
+{
+    log->flushed_below = min_i64(log->flushed_below, seg->base);
+}
+
 /* ---- log.c ---- */
 
 /* Refuses everything from now on; returns ERR_IO. */
@@ -111,6 +123,9 @@ enum err log_go_offline(struct store_log *log, const char *what, enum err e);
 /* Makes the structure, no file. The pointer is valid until the next call. */
 struct segment *segment_push(struct store_log *log, int64_t base);
 void segment_fini(struct segment *seg);
+
+/* Frees the array, whose segments are finished or have moved. */
+void segments_free(struct store_log *log);
 
 /* Makes an empty active segment with its .log file. */
 enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms) MUST_USE;
@@ -140,7 +155,7 @@ enum err segment_finish(struct segment *seg) MUST_USE;
 enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size) MUST_USE;
 
 /* Timestamp of the first batch, −1: none. */
-enum err segment_first_timestamp(struct segment *seg, int64_t *out) MUST_USE;
+enum err segment_first_timestamp(struct store_log *log, struct segment *seg, int64_t *out) MUST_USE;
 
 /* Removes the files of a segment that is not in the list any more. */
 enum err segment_unlink(struct store_log *log, int64_t base) MUST_USE;
@@ -152,6 +167,9 @@ enum err segment_load(struct store_log *log, struct segment *seg) MUST_USE;
 
 /* Loads it from its batches, whatever its index files say. ERR_CORRUPT: it stays unloaded. */
 enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg) MUST_USE;
+
+/* Takes note of indexes that were rebuilt in memory, and writes those of a closed segment. */
+enum err segment_store_rebuilt(struct store_log *log, struct segment *seg) MUST_USE;
 
 /* Takes the largest timestamp from the last entry of the time index. */
 enum err segment_load_newest(struct segment *seg) MUST_USE;
@@ -188,11 +206,16 @@ struct walk {
     uint32_t chunk_at;
     uint32_t chunk_len;
     uint32_t want; /* how much to read at once */
+    bool nowait;
     uint8_t chunk[WALK_CHUNK];
 };
 
 enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t position,
                     uint32_t end) MUST_USE;
+
+/* From `position` to the end of a segment; without waiting if the log says so. */
+enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,
+                      uint32_t position) MUST_USE;
 void walk_end(struct walk *walk);
 
 /* `*got` false: the end. ERR_CORRUPT: no whole batch at the position. */

@@ -13,7 +13,7 @@ static void free_log(struct store_log *log)
     }
     store_trash_empty(store_log_take_trash(log));
     epochs_fini(&log->epochs);
-    mem_free(log->segments);
+    segments_free(log);
     mem_free((char *)(uintptr_t)log->dir);
     mem_free(log);
 }
@@ -72,6 +72,11 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     }
     if (e == ERR_NONE) {
         e = txn_indexes_load(log);
+    }
+    if (e == ERR_NONE && log_active(log)->size > 0) {
+        /* The first append needs it, and should not wait for a disk. It meets any error again. */
+        int64_t first_ms;
+        (void)!segment_first_timestamp(log, log_active(log), &first_ms);
     }
     if (e == ERR_CORRUPT && log->recovery.reason != NULL && log->end < log->promised_end) {
         return store_fail(why, e,

@@ -1,5 +1,6 @@
 /* Reading: an offset becomes a piece of a segment file; nothing is copied. */
 #include "store/log_private.h"
+#include "store/view.h"
 
 static enum err check_range(const struct store_log *log, int64_t offset)
 {
@@ -25,23 +26,15 @@ static enum err find_limit(struct store_log *log, uint32_t i, int64_t end_offset
     return ERR_NONE;
 }
 
-static enum err hand_out(struct store_log *log, const struct place *place, uint32_t length,
-                         struct store_read *out)
+/* store_log_find_span() without the bound; `*segment` is where it lies. */
+static enum err find_span(struct store_log *log, const struct store_read_query *query,
+                          struct store_span *out, uint32_t *segment)
 {
-    struct store_file *file = log->segments[place->segment].file;
-    TRY(store_file_pin(file, STORE_OPEN_WRITE));
-    *out = (struct store_read){file, place->position, length, place->base_offset};
-    return ERR_NONE;
-}
-
-enum err store_log_read(struct store_log *log, const struct store_read_query *query,
-                        struct store_read *out)
-{
-    *out = (struct store_read){.base_offset = query->offset};
-    TRY(check_range(log, query->offset));
     struct place place;
     bool found = false;
     uint32_t limit = 0;
+    out->length = 0;
+    TRY(check_range(log, query->offset));
     if (query->offset >= query->end_offset) {
         return ERR_NONE;
     }
@@ -53,14 +46,61 @@ enum err store_log_read(struct store_log *log, const struct store_read_query *qu
     if (limit <= place.position) {
         return ERR_CORRUPT;
     }
-    uint32_t length = (uint32_t)min_size(query->max_bytes, limit - place.position);
-    if (length < place.size) {
-        if (!query->min_one) {
-            return ERR_NONE;
-        }
-        length = place.size;
+    size_t length = max_size(min_size(query->max_bytes, limit - place.position), place.size);
+    *out = (struct store_span){.base_offset = place.base_offset,
+                               .position = place.position,
+                               .length = (uint32_t)length,
+                               .first_size = place.size};
+    *segment = place.segment;
+    return ERR_NONE;
+}
+
+static enum err hand_out(struct store_log *log, uint32_t segment, const struct store_span *span,
+                         const struct store_read_query *query, struct store_read *out)
+{
+    if (span->length == 0 || (query->max_bytes < span->first_size && !query->min_one)) {
+        return ERR_NONE;
     }
-    return hand_out(log, &place, length, out);
+    size_t length = max_size(min_size(query->max_bytes, span->length), span->first_size);
+    struct store_file *file = log->segments[segment].file;
+    TRY(store_file_pin_to_read(file, log->nowait));
+    *out = (struct store_read){file, span->position, (uint32_t)length, span->base_offset};
+    return ERR_NONE;
+}
+
+enum err store_log_read(struct store_log *log, const struct store_read_query *query,
+                        struct store_read *out)
+{
+    struct store_span span;
+    uint32_t segment = 0;
+    *out = (struct store_read){.base_offset = query->offset};
+    TRY(find_span(log, query, &span, &segment));
+    return hand_out(log, segment, &span, query, out);
+}
+
+enum err store_log_find_span(struct store_log *log, const struct store_read_query *query,
+                             bool with_bound, struct store_span *out)
+{
+    uint32_t segment = 0;
+    *out = (struct store_span){0};
+    TRY(find_span(log, query, out, &segment));
+    struct store_read read = {NULL, out->position, out->length, out->base_offset};
+    return with_bound && out->length > 0 ? store_log_read_bound(log, &read, &out->bound) : ERR_NONE;
+}
+
+enum err store_log_read_span(struct store_log *log, const struct store_span *span,
+                             const struct store_read_query *query, struct store_read *out)
+{
+    *out = (struct store_read){.base_offset = query->offset};
+    TRY(check_range(log, query->offset));
+    uint32_t segment = log_segment_floor(log, span->base_offset);
+    const struct index *offsets = &log->segments[segment].offsets;
+    /* With the index open, the reader's next request may need no thread. */
+    if (span->length > 0 && offsets->in_file > 0 &&
+        store_file_pin(offsets->file, STORE_OPEN_WRITE) == ERR_NONE) {
+        store_file_unpin(offsets->file);
+    }
+    return hand_out(log, segment, span, query, out);
 }
 
 enum err store_log_read_bound(struct store_log *log, const struct store_read *read, int64_t *offset)
@@ -72,8 +112,8 @@ enum err store_log_read_bound(struct store_log *log, const struct store_read *re
     uint32_t low = 0;
     uint32_t high = index_count(&seg->offsets);
     *offset = log_segment_end(log, i);
-    while (low < high) {
-        uint32_t middle = (low + high) / 2;
+    /* The last entry first: for a reader at the end of the log it is in memory, and decides. */
+    for (uint32_t middle = high - 1; low < high; middle = (low + high) / 2) {
         TRY(index_get(&seg->offsets, middle, entry));
         if (load_u32(entry + 4) >= read->position + read->length) {
             *offset = seg->base + load_u32(entry);

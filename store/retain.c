@@ -9,6 +9,7 @@ struct store_trash {
     const struct store_fs *fs;
     char **paths;
     uint32_t count;
+    uint32_t cap;
 };
 
 static void trash_add(struct store_log *log, const char *path)
@@ -18,7 +19,10 @@ static void trash_add(struct store_log *log, const char *path)
         log->trash->fs = log->fs;
     }
     struct store_trash *trash = log->trash;
-    trash->paths = mem_realloc(trash->paths, (trash->count + 1) * sizeof *trash->paths);
+    if (trash->count == trash->cap) {
+        trash->cap = 2 * trash->cap + 4;
+        trash->paths = mem_realloc(trash->paths, trash->cap * sizeof *trash->paths);
+    }
     trash->paths[trash->count++] = mem_strdup(path);
 }
 
@@ -92,10 +96,32 @@ static enum err drop_oldest(struct store_log *log, uint32_t count)
         log->size -= log->segments[0].size;
         segment_fini(&log->segments[0]);
         log->segment_count--;
-        memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
+        log->segments++;
+        log->segments_dropped++;
+        log->segment_cap--;
         log_info(log->log, "store", "removed segment", "dir=%s base=%" PRId64, log->dir, base);
     }
     return ERR_NONE;
+}
+
+static uint32_t removals_max(const struct store_log *log)
+{
+    return log->config.removals_max == 0 ? UINT32_MAX : log->config.removals_max;
+}
+
+bool store_log_needs_trim(const struct store_log *log)
+{
+    return log->segment_count > 1 && log->segments[1].base <= log->start;
+}
+
+enum err store_log_trim(struct store_log *log)
+{
+    if (log->offline) {
+        return ERR_IO;
+    }
+    uint32_t below = log_segment_floor(log, log->start);
+    enum err e = drop_oldest(log, (uint32_t)min_size(below, removals_max(log)));
+    return e == ERR_NONE ? e : log_go_offline(log, "remove old segments", e);
 }
 
 enum err store_log_set_start(struct store_log *log, int64_t offset)
@@ -111,12 +137,7 @@ enum err store_log_set_start(struct store_log *log, int64_t offset)
     }
     log->start = offset;
     epochs_cut_start(&log->epochs, offset);
-    uint32_t below = 0;
-    while (below + 1 < log->segment_count && log->segments[below + 1].base <= offset) {
-        below++;
-    }
-    enum err e = drop_oldest(log, below);
-    return e == ERR_NONE ? e : log_go_offline(log, "remove old segments", e);
+    return store_log_trim(log);
 }
 
 /* Has the newest record of the segment gone past its time? */
@@ -150,7 +171,7 @@ static enum err count_removable(struct store_log *log, const struct store_retent
     }
     bool by_size = true;
     *out = 0;
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    for (uint32_t i = 0; i < log->segment_count && i < removals_max(log); i++) {
         struct segment *seg = &log->segments[i];
         bool is_needed = i + 1 == log->segment_count && (seg->size == 0 || log->writing);
         if (is_needed || log_segment_end(log, i) > r->high_watermark) {
@@ -181,9 +202,9 @@ enum err store_log_retain(struct store_log *log, const struct store_retention *r
         return ERR_IO;
     }
     uint32_t count = 0;
-    TRY(count_removable(log, retention, &count));
-    if (count == 0) {
-        return ERR_NONE;
+    enum err e = count_removable(log, retention, &count);
+    if (count == 0 || (e != ERR_NONE && e != ERR_WOULD_BLOCK)) {
+        return e;
     }
     if (count == log->segment_count) {
         TRY(log_roll(log, log->end, retention->now_ms));
@@ -192,5 +213,5 @@ enum err store_log_retain(struct store_log *log, const struct store_retention *r
     if (removed != NULL) {
         *removed = count;
     }
-    return ERR_NONE;
+    return e;
 }

@@ -3,11 +3,25 @@
 
 #include "base/mem.h"
 
+void segments_free(struct store_log *log)
+{
+    if (log->segments != NULL) {
+        mem_free(log->segments - log->segments_dropped);
+    }
+    log->segments = NULL;
+    log->segments_dropped = 0;
+}
+
 struct segment *segment_push(struct store_log *log, int64_t base)
 {
     if (log->segment_count == log->segment_cap) {
         log->segment_cap = log->segment_cap == 0 ? 1 : log->segment_cap * 2;
-        log->segments = mem_realloc(log->segments, log->segment_cap * sizeof *log->segments);
+        struct segment *larger = mem_alloc(log->segment_cap * sizeof *larger);
+        if (log->segment_count > 0) {
+            memcpy(larger, log->segments, log->segment_count * sizeof *larger);
+        }
+        segments_free(log);
+        log->segments = larger;
     }
     struct segment *seg = &log->segments[log->segment_count++];
     *seg = (struct segment){.base = base, .first_timestamp = TIMESTAMP_UNKNOWN};
@@ -16,6 +30,8 @@ struct segment *segment_push(struct store_log *log, int64_t base)
                INDEX_OFFSET_ENTRY);
     index_init(&seg->times, store_file_new(log->files, &log->dir, base, SEGMENT_TIMEINDEX),
                INDEX_TIME_ENTRY);
+    seg->offsets.nowait = &log->nowait;
+    seg->times.nowait = &log->nowait;
     seg->max_timestamp = -1;
     seg->max_timestamp_offset = base;
     seg->last_time = -1;
@@ -108,13 +124,17 @@ enum err segment_finish(struct segment *seg)
     return index_finish(&seg->times);
 }
 
-enum err segment_first_timestamp(struct segment *seg, int64_t *out)
+enum err segment_first_timestamp(struct store_log *log, struct segment *seg, int64_t *out)
 {
+    if (seg->first_timestamp == TIMESTAMP_UNKNOWN && seg->size == 0) {
+        *out = -1;
+        return ERR_NONE;
+    }
     if (seg->first_timestamp == TIMESTAMP_UNKNOWN) {
         struct walk walk;
         struct store_batch batch = {.max_timestamp = -1};
         bool got = false;
-        TRY(walk_begin(&walk, seg->file, 0, seg->size));
+        TRY(walk_segment(&walk, log, seg, 0));
         enum err e = walk_next(&walk, &batch, &got);
         walk_end(&walk);
         TRY(e);

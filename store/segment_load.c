@@ -38,6 +38,15 @@ static enum err load_indexes(struct segment *seg)
     return segment_load_newest(seg);
 }
 
+enum err segment_store_rebuilt(struct store_log *log, struct segment *seg)
+{
+    log->recovery.indexes_rebuilt++;
+    log->index_rebuilds++;
+    seg->index_synced = false;
+    log_note_unsynced(log, seg);
+    return seg == log_active(log) ? ERR_NONE : segment_finish(seg);
+}
+
 enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg)
 {
     struct segment_scan scan = {.epoch = -1};
@@ -51,14 +60,17 @@ enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg)
         seg->times.loaded = false;
         return e;
     }
-    log->recovery.indexes_rebuilt++;
-    return seg == log_active(log) ? ERR_NONE : segment_finish(seg);
+    return log->is_view ? ERR_NONE : segment_store_rebuilt(log, seg);
 }
 
 enum err segment_load(struct store_log *log, struct segment *seg)
 {
     if (seg->loaded) {
         return ERR_NONE;
+    }
+    if (log->nowait) {
+        log->missed = seg->base;
+        return ERR_WOULD_BLOCK;
     }
     enum err e = load_indexes(seg);
     if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {

@@ -114,6 +114,7 @@ static enum err drop_newest(struct store_log *log, uint32_t keep)
 static void cut_state(struct store_log *log, int64_t end)
 {
     log->generation++;
+    log->flushed_below = 0;
     log->dir_version++;
     log->end = end;
     log->start = min_i64(log->start, end);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "store/log_private.h"
+#include "store/view.h"
 
 enum {
     ENTRY_BYTES = 34,
@@ -38,13 +39,13 @@ struct block_entries {
 };
 
 /* Reads a block of a pinned file that has `entries` in all. */
-static enum err read_block(struct store_file *file, uint32_t entries, uint32_t block,
+static enum err read_block(struct store_file *file, uint32_t entries, uint32_t block, bool nowait,
                            struct block_entries *out)
 {
     uint8_t bytes[BLOCK_BYTES];
     out->count = (uint32_t)min_size(entries - block * BLOCK_ENTRIES, BLOCK_ENTRIES);
-    TRY(store_file_pread(file, store_room(bytes, (size_t)out->count * ENTRY_BYTES),
-                         (uint64_t)block * BLOCK_BYTES));
+    TRY(store_file_read(file, store_room(bytes, (size_t)out->count * ENTRY_BYTES),
+                        (uint64_t)block * BLOCK_BYTES, nowait));
     for (size_t i = 0; i < out->count; i++) {
         if (!decode(bytes + i * ENTRY_BYTES, &out->at[i])) {
             return ERR_CORRUPT;
@@ -53,10 +54,11 @@ static enum err read_block(struct store_file *file, uint32_t entries, uint32_t b
     return ERR_NONE;
 }
 
-static enum err load_block(const struct txn_index *x, uint32_t block, struct block_entries *out)
+static enum err load_block(const struct txn_index *x, uint32_t block, bool nowait,
+                           struct block_entries *out)
 {
-    TRY(store_file_pin(x->file, STORE_OPEN_WRITE));
-    enum err e = read_block(x->file, x->count, block, out);
+    TRY(store_file_pin_to_read(x->file, nowait));
+    enum err e = read_block(x->file, x->count, block, nowait, out);
     store_file_unpin(x->file);
     return e;
 }
@@ -208,6 +210,7 @@ enum err store_log_add_aborted(struct store_log *log, const struct store_aborted
     TRY(e);
     summarize(x, txn);
     seg->txn_index_synced = false;
+    log_note_unsynced(log, seg);
     log->last_aborted = max_i64(log->last_aborted, txn->last_offset);
     return ERR_NONE;
 }
@@ -222,7 +225,7 @@ enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t 
     uint32_t block = find_block(x, offset);
     if (block < block_count(x)) {
         struct block_entries entries;
-        TRY(load_block(x, block, &entries));
+        TRY(load_block(x, block, false, &entries));
         x->count = block * BLOCK_ENTRIES;
         for (uint32_t i = 0; i < entries.count && entries.at[i].last_offset < offset; i++) {
             summarize(x, &entries.at[i]);
@@ -238,24 +241,38 @@ enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t 
 
 /* ---- for a fetch ---- */
 
+struct block_place {
+    int64_t base;
+    uint32_t entries;
+    uint32_t block;
+};
+
 struct search {
     int64_t from;
     int64_t to;
     store_aborted_fn *each;
     void *arg;
-    bool done; /* all later transactions start at or behind `to` */
+    bool nowait;
+    struct buf *blocks; /* not NULL: they are listed here, as struct block_place, and not read */
+    bool done;          /* all later transactions start at or behind `to` */
 };
 
-static enum err search_index(const struct txn_index *x, struct search *s)
+static enum err search_index(const struct segment *seg, struct search *s)
 {
+    const struct txn_index *x = &seg->txns;
     uint32_t blocks = block_count(x);
     for (uint32_t b = find_block(x, s->from); b < blocks && !s->done; b++) {
         s->done = x->blocks[b].stable_offset >= s->to;
         if (x->blocks[b].lowest_first >= s->to) {
             continue;
         }
+        if (s->blocks != NULL) {
+            buf_put(s->blocks, &(struct block_place){seg->base, x->count, b},
+                    sizeof(struct block_place));
+            continue;
+        }
         struct block_entries entries;
-        TRY(load_block(x, b, &entries));
+        TRY(load_block(x, b, s->nowait, &entries));
         for (uint32_t i = 0; i < entries.count; i++) {
             if (entries.at[i].last_offset >= s->from && entries.at[i].first_offset < s->to) {
                 s->each(s->arg, &entries.at[i]);
@@ -271,18 +288,42 @@ static uint32_t segments_end(const struct store_log *log, int64_t offset)
     return offset > log->last_aborted ? 0 : log_segment_floor(log, log->last_aborted) + 1;
 }
 
-enum err store_log_aborted(struct store_log *log, int64_t from, int64_t to, store_aborted_fn *each,
-                           void *arg)
+static enum err search_log(const struct store_log *log, struct search *s)
 {
-    struct search search = {.from = from, .to = to, .each = each, .arg = arg};
     if (log->offline) {
         return ERR_IO;
     }
-    uint32_t end = segments_end(log, from);
-    for (uint32_t i = log_segment_floor(log, from); i < end && !search.done; i++) {
-        TRY(search_index(&log->segments[i].txns, &search));
+    uint32_t end = segments_end(log, s->from);
+    for (uint32_t i = log_segment_floor(log, s->from); i < end && !s->done; i++) {
+        TRY(search_index(&log->segments[i], s));
     }
     return ERR_NONE;
+}
+
+enum err store_log_aborted(struct store_log *log, int64_t from, int64_t to, store_aborted_fn *each,
+                           void *arg)
+{
+    struct search search = {
+        .from = from, .to = to, .each = each, .arg = arg, .nowait = log->nowait};
+    return search_log(log, &search);
+}
+
+enum err store_log_aborted_blocks(const struct store_log *log, int64_t from, int64_t to,
+                                  struct buf *blocks)
+{
+    return search_log(log, &(struct search){.from = from, .to = to, .blocks = blocks});
+}
+
+void store_log_prefetch_aborted(struct store_log *copy, const struct buf *blocks)
+{
+    const struct block_place *places = (const void *)blocks->data;
+    for (size_t i = 0; i < blocks->len / sizeof *places; i++) {
+        struct txn_index x = {.count = places[i].entries};
+        struct block_entries entries;
+        txn_index_attach(&x, copy, places[i].base);
+        (void)!load_block(&x, places[i].block, false, &entries);
+        txn_index_fini(&x);
+    }
 }
 
 /* ---- for a copy of the log ---- */
@@ -321,7 +362,7 @@ enum err store_aborted_piece_read(const struct store_aborted_piece *piece, int64
 {
     for (uint32_t b = piece->first_block; b * BLOCK_ENTRIES < piece->entries_end; b++) {
         struct block_entries entries;
-        TRY(read_block(piece->file, piece->entries_end, b, &entries));
+        TRY(read_block(piece->file, piece->entries_end, b, false, &entries));
         for (uint32_t i = 0; i < entries.count; i++) {
             if (entries.at[i].last_offset >= end) {
                 return ERR_NONE;

@@ -1,9 +1,11 @@
 /* Reading batch headers one after the other, a page at a time where batches are small. */
 #include "store/log_private.h"
 
-enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end)
+static enum err begin(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end,
+                      bool nowait)
 {
-    TRY(store_file_pin(file, STORE_OPEN_WRITE));
+    TRY(store_file_pin_to_read(file, nowait));
+    walk->nowait = nowait;
     walk->file = file;
     walk->position = position;
     walk->end = end;
@@ -11,6 +13,18 @@ enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t positio
     walk->chunk_len = 0;
     walk->want = WALK_CHUNK;
     return ERR_NONE;
+}
+
+enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end)
+{
+    return begin(walk, file, position, end, false);
+}
+
+enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,
+                      uint32_t position)
+{
+    log->missed = seg->base;
+    return begin(walk, seg->file, position, seg->size, log->nowait);
 }
 
 void walk_end(struct walk *walk)
@@ -28,7 +42,8 @@ static enum err fill(struct walk *walk)
     }
     walk->chunk_at = walk->position;
     walk->chunk_len = (uint32_t)min_size(walk->want, walk->end - walk->position);
-    return store_file_pread(walk->file, store_room(walk->chunk, walk->chunk_len), walk->chunk_at);
+    return store_file_read(walk->file, store_room(walk->chunk, walk->chunk_len), walk->chunk_at,
+                           walk->nowait);
 }
 
 enum err walk_next(struct walk *walk, struct store_batch *batch, bool *got)

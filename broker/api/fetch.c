@@ -2,12 +2,16 @@
  *
  * A pass over the session's entries that are due reads (as file ranges, nothing is copied) and adds
  * up the bytes. Enough, an error, or no time left: answer. Otherwise the request is parked and the
- * pass is made again when one of its partitions has news. */
+ * pass is made again when one of its partitions has news.
+ *
+ * A position that cannot be found without a disk is looked up by a thread (replica_read.h). The
+ * request waits for all its lookups, beyond max.wait if need be, and then makes the pass again. */
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
+#include "broker/replica/replica_read.h"
 #include "broker/replica/replica_txn.h"
 #include "daemon/door.h"
 
@@ -154,10 +158,25 @@ static int64_t limit_of(const struct fetch *fetch, const struct fetch_result *re
     return fetch->committed ? result->stable_offset : part->high_watermark;
 }
 
-static enum err read_log(struct fetch_result *result, const struct store_read_query *query)
+static void lookup_done(void *arg);
+
+static enum err read_log(struct fetch *fetch, struct fetch_result *result,
+                         const struct store_read_query *query)
 {
     struct replica *r = result->replica;
-    enum err e = store_log_read(r->log, query, &result->read);
+    struct replica_read read = {
+        .query = *query,
+        .aborted = fetch->committed ? &result->aborted : NULL,
+        .urgent = fetch_is_follower(fetch),
+        .ready = lookup_done,
+        .arg = fetch,
+        .lookup = fetch->lookups.count == 0 ? NULL : map_get(&fetch->lookups, result->entry->key)};
+    enum err e = replica_read(r, &read, &result->read);
+    if (e == ERR_WOULD_BLOCK) {
+        map_put(&fetch->lookups, result->entry->key, read.lookup);
+        fetch->lookups_running++;
+        return ERR_NONE;
+    }
     r->traffic->counts.failed_fetches += e != ERR_NONE;
     if (e != ERR_NONE && replica_is_disk_error(r, e)) {
         replica_offline(r, err_text(e));
@@ -221,7 +240,7 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     if (query.max_bytes == 0 && !query.min_one) {
         return ERR_NONE;
     }
-    return read_log(result, &query);
+    return read_log(fetch, result, &query);
 }
 
 /* Whether nothing is to be said of the entry, or done about it, until something happens to the
@@ -251,7 +270,23 @@ static void drop_reads(struct fetch *fetch)
             store_read_done(&result->read);
             result->read = (struct store_read){0};
         }
+        if (result->aborted.data != NULL) {
+            buf_fini(&result->aborted);
+        }
     }
+}
+
+static void drop_lookups(struct fetch *fetch)
+{
+    size_t at = 0;
+    if (fetch->lookups.count == 0) {
+        return;
+    }
+    for (struct replica_lookup *lookup = map_next(&fetch->lookups, &at); lookup != NULL;
+         lookup = map_next(&fetch->lookups, &at)) {
+        replica_lookup_free(lookup);
+    }
+    map_fini(&fetch->lookups);
 }
 
 static void retry(void *arg);
@@ -262,6 +297,7 @@ static void finish(struct fetch *fetch)
         net_undefer(fetch->broker->loop, retry, fetch);
     }
     drop_reads(fetch);
+    drop_lookups(fetch);
     mem_free(fetch->results);
     mem_free(fetch);
 }
@@ -297,8 +333,8 @@ static void answer(struct fetch *fetch)
 
 static bool read_all(struct fetch *fetch, bool first_pass);
 
-/* The wait is over: with what there is now, as the reads of the last pass were given back and
- * replicas may have gone since. */
+/* The session is needed: with what can be read at once, as the reads of the last pass were given
+ * back and replicas may have gone since. */
 static void answer_late(void *arg)
 {
     read_all(arg, false);
@@ -312,16 +348,6 @@ static void on_gone(void *arg)
     net_request_close(fetch->req);
     broker_session_done(fetch->broker->sessions, fetch->session);
     finish(fetch);
-}
-
-static void on_timer(void *arg)
-{
-    struct fetch *fetch = arg;
-    if (fetch->sent_away) {
-        net_conn_close(fetch->req->conn);
-    } else {
-        answer_late(fetch);
-    }
 }
 
 /* Will the consumer go to another leader after this? That one may not know yet that it leads. */
@@ -342,30 +368,71 @@ static void linger(struct fetch *fetch)
     net_timer_set(&fetch->timer, BROKER_CLIENT_SEEK_DELAY_MS);
 }
 
+static void on_woken(void *arg)
+{
+    struct fetch *fetch = arg;
+    if (fetch->lookups_running > 0) {
+        fetch->woken_meanwhile = true;
+    } else if (!fetch->retry_deferred) {
+        fetch->retry_deferred = true;
+        net_defer(fetch->broker->loop, retry, fetch);
+    }
+}
+
+static void lookup_done(void *arg)
+{
+    struct fetch *fetch = arg;
+    if (--fetch->lookups_running == 0) {
+        on_woken(fetch);
+    }
+}
+
+/* After a pass, which found enough if `ready`. True: the request is answered, and freed. */
+static bool maybe_answer(struct fetch *fetch, bool ready)
+{
+    bool complete = fetch->lookups_running == 0;
+    if (complete && (fetch->timed_out || (ready && !must_linger(fetch)))) {
+        answer(fetch);
+        return true;
+    }
+    drop_reads(fetch);
+    if (!complete) {
+        return false;
+    }
+    drop_lookups(fetch);
+    if (ready) {
+        linger(fetch);
+    } else if (fetch->woken_meanwhile) {
+        fetch->woken_meanwhile = false;
+        on_woken(fetch);
+    }
+    return false;
+}
+
+static void maybe_pass(struct fetch *fetch)
+{
+    if (fetch->lookups_running > 0) {
+        fetch->woken_meanwhile = true;
+    } else if (fetch->timed_out || !fetch->lingers) {
+        (void)maybe_answer(fetch, read_all(fetch, false));
+    }
+}
+
 static void retry(void *arg)
 {
     struct fetch *fetch = arg;
     fetch->retry_deferred = false;
-    if (fetch->lingers) {
-        return;
-    }
-    bool ready = read_all(fetch, false);
-    if (ready && !must_linger(fetch)) {
-        answer(fetch);
-        return;
-    }
-    drop_reads(fetch);
-    if (ready) {
-        linger(fetch);
-    }
+    maybe_pass(fetch);
 }
 
-static void on_woken(void *arg)
+static void on_timer(void *arg)
 {
     struct fetch *fetch = arg;
-    if (!fetch->retry_deferred) {
-        fetch->retry_deferred = true;
-        net_defer(fetch->broker->loop, retry, fetch);
+    if (fetch->sent_away) {
+        net_conn_close(fetch->req->conn);
+    } else {
+        fetch->timed_out = true;
+        maybe_pass(fetch);
     }
 }
 
@@ -480,17 +547,15 @@ void broker_api_fetch(void *arg, struct net_request *req)
     }
     int32_t wait_ms = request->max_wait_ms;
     bool closing = request->session_epoch < 0 && request->session_id != 0;
-    bool ready = read_all(fetch, true) || wait_ms <= 0 || closing || session->count == 0;
-    if (ready && !must_linger(fetch)) {
-        answer(fetch);
+    if (wait_ms <= 0 || closing || session->count == 0) {
+        fetch->min_bytes = 0;
+    }
+    if (maybe_answer(fetch, read_all(fetch, true))) {
         return;
     }
-    drop_reads(fetch);
     net_request_drop_body(req);
     net_request_on_close(req, on_gone, fetch);
-    if (ready) {
-        linger(fetch);
-    } else {
+    if (!fetch->lingers && fetch->min_bytes > 0) {
         net_timer_set(&fetch->timer, wait_ms);
     }
 }

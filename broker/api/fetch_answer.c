@@ -105,47 +105,18 @@ static void fill_leader(const struct fetch *fetch, const struct fetch_result *re
     }
 }
 
-/* ---- aborted transactions ---- */
-
-struct aborted {
-    struct arena *arena;
-    struct wire_fetch_response_responses_partitions_aborted_transactions *items;
-    int32_t count;
-    int32_t room;
-};
-
-static void add_aborted(void *arg, const struct store_aborted_txn *txn)
-{
-    struct aborted *list = arg;
-    if (list->count == list->room) {
-        int32_t room = 2 * list->room + 4;
-        struct wire_fetch_response_responses_partitions_aborted_transactions *items =
-            arena_array(list->arena, (size_t)room, sizeof *items);
-        for (int32_t i = 0; i < list->count; i++) {
-            items[i] = list->items[i];
-        }
-        list->items = items;
-        list->room = room;
-    }
-    list->items[list->count++] =
-        (struct wire_fetch_response_responses_partitions_aborted_transactions){
-            .producer_id = txn->producer_id, .first_offset = txn->first_offset};
-}
-
 /* The consumer leaves out what these wrote, up to their markers. */
-static enum err fill_aborted(const struct fetch *fetch, const struct fetch_result *result,
-                             ANSWER *out)
+static void fill_aborted(const struct fetch *fetch, const struct fetch_result *result, ANSWER *out)
 {
-    struct aborted list = {.arena = &fetch->req->arena};
-    struct store_log *log = result->replica->log;
-    if (result->read.length > 0) {
-        int64_t end;
-        TRY(store_log_read_bound(log, &result->read, &end));
-        TRY(store_log_aborted(log, result->entry->fetch_offset, end, add_aborted, &list));
+    const struct store_aborted_txn *txns = (const void *)result->aborted.data;
+    size_t count = result->read.length > 0 ? result->aborted.len / sizeof *txns : 0;
+    out->aborted_transactions =
+        arena_array(&fetch->req->arena, count, sizeof *out->aborted_transactions);
+    out->aborted_transactions_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        out->aborted_transactions[i].producer_id = txns[i].producer_id;
+        out->aborted_transactions[i].first_offset = txns[i].first_offset;
     }
-    out->aborted_transactions = list.items;
-    out->aborted_transactions_count = list.count;
-    return ERR_NONE;
 }
 
 static void fill_partition(const struct fetch *fetch, struct fetch_result *result, ANSWER *out,
@@ -160,12 +131,7 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
     out->aborted_transactions_count = -1;
     out->records = slice_of("", 0);
     if (fetch->committed && result->error == ERR_NONE) {
-        result->error = fill_aborted(fetch, result, out);
-        out->error_code = err_wire(result->error);
-        if (result->error != ERR_NONE) {
-            store_read_done(&result->read);
-            result->read = (struct store_read){0};
-        }
+        fill_aborted(fetch, result, out);
     }
     entry->answered_error = result->error != ERR_NONE;
     if (result->error != ERR_NONE) {

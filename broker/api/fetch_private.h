@@ -14,6 +14,7 @@ struct fetch_result {
     bool diverging;
     struct store_epoch_end diverging_end;
     struct store_read read;
+    struct buf aborted;    /* for read_committed: the struct store_aborted_txn of `read` */
     int64_t stable_offset; /* when it was read */
     int32_t read_at;       /* the follower that the consumer should ask, or BROKER_READ_AT_LEADER */
 };
@@ -30,6 +31,10 @@ struct fetch {
     struct fetch_result *results; /* of the last pass, one for each entry that was due */
     size_t count;
     size_t room;
+    struct map lookups; /* struct replica_lookup, by entry key: kept until a pass needs no more */
+    size_t lookups_running;
+    bool woken_meanwhile; /* so their results may be too short */
+    bool timed_out;
     bool retry_deferred;
     bool lingers;   /* a leader has moved: the answer waits a moment for it */
     bool sent_away; /* then the connection closes in place of an answer */

@@ -1,11 +1,10 @@
 /* ListOffsets: the earliest, the latest, the one with the largest timestamp, or the first at or
- * after a time. */
+ * after a time. The last two take threads, and the response waits for them. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
+#include "broker/api/time_search.h"
 #include "broker/replica/replica_txn.h"
-#include "wire/batch.h"
-#include "wire/legacy.h"
 #include "wire/list_offsets.h"
 #include "wire/wire.h"
 
@@ -15,7 +14,6 @@ enum { REPLICA_CONSUMER = -1, REPLICA_DEBUGGING = -2 };
 enum { READ_COMMITTED = 1 };
 
 enum {
-    UNFOLDED_BYTES_MAX = 128 << 20,
     LIST_VERSION_LEADER_EPOCH = 4,
     LIST_VERSION_NOT_AVAILABLE = 5,
     LIST_VERSION_MAX_TIMESTAMP = 7,
@@ -24,84 +22,11 @@ enum {
     LIST_VERSION_PENDING_UPLOAD = 11
 };
 
+/* Of one request, so that one for all partitions does not fill the queue ahead of others. */
+enum { SEARCHES_MAX = 4 };
+
 #define QUESTION struct wire_list_offsets_request_topics_partitions
 #define ANSWER struct wire_list_offsets_response_topics_partitions
-
-/* The first record from `start` on that is not older than `timestamp`; for
- * WIRE_OFFSETS_MAX_TIMESTAMP the first with the largest timestamp. */
-struct search {
-    int64_t timestamp;
-    int64_t start;
-};
-
-static bool is_better(const struct search *search, const struct wire_record *record,
-                      const ANSWER *out)
-{
-    return record->offset >= search->start &&
-           (search->timestamp == WIRE_OFFSETS_MAX_TIMESTAMP
-                ? record->timestamp > out->timestamp
-                : out->offset < 0 && record->timestamp >= search->timestamp);
-}
-
-static enum err find_in_records(struct slice bytes, const struct search *search, ANSWER *out)
-{
-    struct arena arena = {0};
-    struct wire_batch batch;
-    struct wire_records records;
-    struct wire_record record;
-    bool got = true;
-    enum err e = wire_any_batch_parse(bytes, UNFOLDED_BYTES_MAX, &arena, &batch);
-    if (e == ERR_NONE) {
-        e = wire_records_open(&records, &batch, UNFOLDED_BYTES_MAX, &arena);
-    }
-    while (e == ERR_NONE && got) {
-        e = wire_record_next(&records, &record, &got);
-        if (e == ERR_NONE && got && is_better(search, &record, out)) {
-            out->timestamp = record.timestamp;
-            out->offset = record.offset;
-        }
-    }
-    arena_fini(&arena);
-    return e;
-}
-
-/* Gives the piece back. */
-static enum err find_in_batch(struct store_read *read, const struct search *search, ANSWER *out)
-{
-    uint8_t *bytes = mem_alloc(read->length);
-    enum err e = store_read_copy(read, bytes);
-    if (e == ERR_NONE) {
-        e = find_in_records(slice_of(bytes, read->length), search, out);
-    }
-    mem_free(bytes);
-    store_read_done(read);
-    return e;
-}
-
-static enum err find_by_time(struct replica *r, int64_t timestamp, ANSWER *out)
-{
-    const struct search search = {timestamp, r->part.log_start_offset};
-    struct store_batch batch;
-    struct store_read read;
-    bool found;
-    if (timestamp == WIRE_OFFSETS_MAX_TIMESTAMP) {
-        TRY(store_log_find_max_timestamp(r->log, &batch, &read, &found));
-        return found ? find_in_batch(&read, &search, out) : ERR_NONE;
-    }
-    int64_t from = search.start;
-    do {
-        TRY(store_log_find_timestamp_from(r->log, from, timestamp, &batch, &read));
-        if (read.file == NULL) {
-            return ERR_NONE;
-        }
-        TRY(find_in_batch(&read, &search, out));
-        from = batch.last_offset + 1;
-        /* The log may begin inside of the batch, behind the record that was meant. Where a
-         * message of an old format begins, its header does not say. */
-    } while (out->offset < 0 &&
-             (batch.base_offset < search.start || batch.magic < WIRE_BATCH_MAGIC));
-    return ERR_NONE;
-}
 
 /* A time, or a word that this version has. */
 static bool is_supported(int64_t timestamp, int16_t version)
@@ -125,12 +50,12 @@ static bool is_supported(int64_t timestamp, int16_t version)
 
 /* A new leader's consumers may not be told what could still be lost: not until the high watermark
  * has reached the start of its epoch. */
-static enum err find_offset(struct replica *r, int64_t timestamp, bool consumer, int64_t limit,
-                            ANSWER *out)
+static enum err find_offset(struct replica *r, struct time_search *search, bool consumer,
+                            int64_t limit, ANSWER *out)
 {
     enum err hidden =
         consumer && !partition_offsets_known(&r->part) ? ERR_OFFSET_NOT_AVAILABLE : ERR_NONE;
-    switch (timestamp) {
+    switch (search->timestamp) {
     case WIRE_OFFSETS_LATEST:
         out->offset = hidden == ERR_NONE ? limit : -1;
         return hidden;
@@ -144,13 +69,14 @@ static enum err find_offset(struct replica *r, int64_t timestamp, bool consumer,
     default:
         break;
     }
-    TRY(find_by_time(r, timestamp, out));
-    if (out->offset >= 0 && out->offset < limit) {
-        return ERR_NONE;
+    struct time_found found;
+    TRY(time_search_step(search, r, &found));
+    if (found.offset < 0 || found.offset >= limit) {
+        return hidden;
     }
-    out->offset = -1;
-    out->timestamp = -1;
-    return hidden;
+    out->offset = found.offset;
+    out->timestamp = found.timestamp;
+    return ERR_NONE;
 }
 
 /* How far who asks may read. */
@@ -173,6 +99,19 @@ struct listing {
     struct broker *broker;
     struct net_request *req;
     struct map asked; /* struct asked, by name and index */
+    struct wire_list_offsets_response response;
+    int next_topic; /* the first partition that was not begun */
+    int next_partition;
+    int searches; /* that wait for a thread */
+};
+
+/* A partition that was begun. */
+struct lookup {
+    struct listing *listing;
+    struct slice topic;
+    const QUESTION *question;
+    ANSWER *answer;
+    struct time_search search;
 };
 
 static char *asked_key(struct listing *l, struct slice topic, int32_t index)
@@ -201,9 +140,13 @@ static bool is_repeated(struct listing *l, struct slice topic, int32_t index)
     return asked->times > 1;
 }
 
-static enum err answer_partition(struct listing *l, struct slice topic, const QUESTION *question,
-                                 ANSWER *out)
+/* Again after each step of a search: the leader may have changed meanwhile. */
+static enum err answer_partition(struct lookup *lookup)
 {
+    struct listing *l = lookup->listing;
+    struct slice topic = lookup->topic;
+    const QUESTION *question = lookup->question;
+    ANSWER *out = lookup->answer;
     struct replica *r;
     const struct wire_list_offsets_request *request = l->req->body;
     if (is_repeated(l, topic, question->partition_index)) {
@@ -216,7 +159,7 @@ static enum err answer_partition(struct listing *l, struct slice topic, const QU
     TRY(request->replica_id == REPLICA_DEBUGGING
             ? partition_check_epoch(&r->part, question->current_leader_epoch)
             : replica_check_leader(r, question->current_leader_epoch));
-    TRY(find_offset(r, question->timestamp, request->replica_id == REPLICA_CONSUMER,
+    TRY(find_offset(r, &lookup->search, request->replica_id == REPLICA_CONSUMER,
                     limit_of(r, request), out));
     if (out->offset >= 0) {
         out->leader_epoch = out->offset >= r->part.log_end_offset
@@ -226,43 +169,84 @@ static enum err answer_partition(struct listing *l, struct slice topic, const QU
     return ERR_NONE;
 }
 
-static void answer_topic(struct listing *l, const struct wire_list_offsets_request_topics *topic,
-                         struct wire_list_offsets_response_topics *out)
+/* Frees the lookup when the partition's response is complete. */
+static void step(struct lookup *lookup)
 {
+    struct listing *l = lookup->listing;
     int16_t version = l->req->header.api_version;
-    out->name = topic->name;
-    out->partitions = wire_new_array(&wire_msg_list_offsets_response_topics_partitions,
-                                     &l->req->arena, topic->partitions_count);
-    out->partitions_count = topic->partitions_count;
-    for (int i = 0; i < topic->partitions_count; i++) {
-        ANSWER *answer = &out->partitions[i];
-        answer->partition_index = topic->partitions[i].partition_index;
-        enum err e = answer_partition(l, topic->name, &topic->partitions[i], answer);
-        if (e == ERR_OFFSET_NOT_AVAILABLE && version < LIST_VERSION_NOT_AVAILABLE) {
-            e = ERR_LEADER_NOT_AVAILABLE; /* the older clients' word for "ask again" */
+    enum err e = net_request_cancelled(l->req) ? ERR_CLOSED : answer_partition(lookup);
+    if (e == ERR_WOULD_BLOCK) {
+        l->searches++;
+        return;
+    }
+    if (e == ERR_OFFSET_NOT_AVAILABLE && version < LIST_VERSION_NOT_AVAILABLE) {
+        e = ERR_LEADER_NOT_AVAILABLE; /* the older clients' word for "ask again" */
+    }
+    lookup->answer->error_code = err_wire(e);
+    if (version < LIST_VERSION_LEADER_EPOCH) {
+        lookup->answer->leader_epoch = -1; /* the field is not ignorable */
+    }
+    time_search_fini(&lookup->search);
+    mem_free(lookup);
+}
+
+static void go_on(struct listing *l);
+
+static void search_ready(void *arg)
+{
+    struct listing *l = ((struct lookup *)arg)->listing;
+    l->searches--;
+    step(arg);
+    go_on(l);
+}
+
+/* Begins further partitions, and replies when all are done. */
+static void go_on(struct listing *l)
+{
+    const struct wire_list_offsets_request *request = l->req->body;
+    while (l->next_topic < request->topics_count && l->searches < SEARCHES_MAX) {
+        const struct wire_list_offsets_request_topics *topic = &request->topics[l->next_topic];
+        int i = l->next_partition++;
+        if (i >= topic->partitions_count) {
+            l->next_topic++;
+            l->next_partition = 0;
+            continue;
         }
-        answer->error_code = err_wire(e);
-        if (version < LIST_VERSION_LEADER_EPOCH) {
-            answer->leader_epoch = -1; /* the field is not ignorable */
-        }
+        struct lookup *lookup = MEM_NEW(struct lookup);
+        lookup->listing = l;
+        lookup->topic = topic->name;
+        lookup->question = &topic->partitions[i];
+        lookup->answer = &l->response.topics[l->next_topic].partitions[i];
+        lookup->answer->partition_index = lookup->question->partition_index;
+        lookup->search.timestamp = lookup->question->timestamp;
+        lookup->search.ready = search_ready;
+        lookup->search.arg = lookup;
+        step(lookup);
+    }
+    if (l->searches == 0) {
+        map_fini(&l->asked);
+        net_reply(l->req, &l->response);
     }
 }
 
 void broker_api_list_offsets(void *broker, struct net_request *req)
 {
     const struct wire_list_offsets_request *request = req->body;
-    struct wire_list_offsets_response response;
-    struct listing listing = {.broker = broker, .req = req};
-    wire_init(wire_response(WIRE_API_LIST_OFFSETS), &response);
-    response.topics =
+    struct listing *l = ARENA_NEW(&req->arena, struct listing);
+    l->broker = broker;
+    l->req = req;
+    wire_init(wire_response(WIRE_API_LIST_OFFSETS), &l->response);
+    l->response.topics =
         wire_new_array(&wire_msg_list_offsets_response_topics, &req->arena, request->topics_count);
-    response.topics_count = request->topics_count;
+    l->response.topics_count = request->topics_count;
     for (int t = 0; t < request->topics_count; t++) {
-        count_questions(&listing, &request->topics[t]);
+        const struct wire_list_offsets_request_topics *topic = &request->topics[t];
+        struct wire_list_offsets_response_topics *out = &l->response.topics[t];
+        count_questions(l, topic);
+        out->name = topic->name;
+        out->partitions = wire_new_array(&wire_msg_list_offsets_response_topics_partitions,
+                                         &req->arena, topic->partitions_count);
+        out->partitions_count = topic->partitions_count;
     }
-    for (int t = 0; t < request->topics_count; t++) {
-        answer_topic(&listing, &request->topics[t], &response.topics[t]);
-    }
-    map_fini(&listing.asked);
-    net_reply(req, &response);
+    go_on(l);
 }

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/coordinator/state_records.h"
 #include "broker/replica/dirs.h"
+#include "broker/replica/replica_read.h"
 
 /* The larger a piece, the more of its records are replaced by others. */
 enum { LOAD_BYTES = 16 << 20, LOAD_RETRY_MS = 500, REPLAY_MAX = 2000 /* records, some ms */ };
@@ -125,15 +126,31 @@ static void replay_some(struct state_log *log)
     }
 }
 
+static void lookup_done(void *log)
+{
+    next_step(log, 0);
+}
+
 /* Always gets on: when nothing is left to be read, it is the end (KAFKA-9065). */
 static enum err load_piece(struct state_log *log, struct replica *r)
 {
-    struct store_read_query query = {.offset = log->load_at,
-                                     .end_offset = log->load_end,
-                                     .max_bytes = LOAD_BYTES,
-                                     .min_one = true};
+    struct replica_read asked = {.query = {.offset = log->load_at,
+                                           .end_offset = log->load_end,
+                                           .max_bytes = LOAD_BYTES,
+                                           .min_one = true},
+                                 .urgent = true,
+                                 .ready = lookup_done,
+                                 .arg = log,
+                                 .lookup = log->lookup};
     struct store_read read;
-    TRY(store_log_read(r->log, &query, &read));
+    enum err e = replica_read(r, &asked, &read);
+    if (e == ERR_WOULD_BLOCK) {
+        log->lookup = asked.lookup;
+        return ERR_NONE;
+    }
+    replica_lookup_free(log->lookup);
+    log->lookup = NULL;
+    TRY(e);
     if (read.length == 0) {
         log->load_at = log->load_end;
         next_step(log, 0);
@@ -211,6 +228,8 @@ void state_log_close(struct state_log *log)
         log->piece->log = NULL;
         log->piece = NULL;
     }
+    replica_lookup_free(log->lookup);
+    log->lookup = NULL;
     free_piece(log->ready);
     log->ready = NULL;
     list_remove(&log->epoch_ack.node);

@@ -31,11 +31,12 @@ struct state_log {
     int64_t load_at; /* next offset to replay */
     int64_t load_end;
     int64_t load_began_ms;
-    struct net_timer load_timer;  /* set while loading: the next step */
-    struct state_piece *piece;    /* a thread reads it, or NULL */
-    struct state_piece *ready;    /* it was read and is being replayed, or NULL */
-    struct replica_ack epoch_ack; /* waits until everything before this epoch is committed */
-    struct list appends;          /* struct state_append */
+    struct net_timer load_timer;   /* set while loading: the next step */
+    struct replica_lookup *lookup; /* for the position of the next piece, or NULL */
+    struct state_piece *piece;     /* a thread reads it, or NULL */
+    struct state_piece *ready;     /* it was read and is being replayed, or NULL */
+    struct replica_ack epoch_ack;  /* waits until everything before this epoch is committed */
+    struct list appends;           /* struct state_append */
 };
 
 /* Begins to load, some at a time, which a thread reads. */

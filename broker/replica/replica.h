@@ -6,6 +6,7 @@
  *   replica_place.h  in which directory a replica is, and should be
  *   replica_move.h   moving it to another one
  *   replica_trim.h   the beginning of its log: DeleteRecords, the low watermark
+ *   replica_read.h   reading its log without waiting for a disk
  *   replica_txn.h    transactions in its log
  *   replica_compact.h  its compaction
  *   replica_cut.h    for the fetchers: cutting a log that has other records than its leader's,
@@ -93,6 +94,7 @@ struct replica {
     bool flush_waits;      /* it was due while the log was busy */
     int64_t leader_hw;     /* of the leader's last answer; its records may not count yet */
     int64_t noted_end;     /* the producers of everything below are known */
+    bool preloading;       /* replica_preload() is under way */
     bool append_fails;     /* the last append did; told once */
     bool never_opened;     /* there was no log yet */
     bool no_room;          /* for want of space or descriptors: to be tried again */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/replica_job.h"
 #include "broker/replica/replica_log.h"
+#include "broker/replica/replica_read.h"
 #include "broker/replica/replica_txn.h"
 
 /* ---- claims ---- */
@@ -46,7 +47,14 @@ enum err replica_compact_range(struct replica *r, struct clean_range *range)
                                   .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
                                   .min_ratio = settings_topic_double(&view, slice_str(r->topic),
                                                                      "min.cleanable.dirty.ratio")};
-    return store_log_clean_range(r->log, &wishes, range);
+    store_log_nowait_begin(r->log);
+    enum err e = store_log_clean_range(r->log, &wishes, range);
+    int64_t missed = store_log_nowait_end(r->log);
+    if (e == ERR_WOULD_BLOCK) {
+        replica_preload(r, missed, INT64_MAX, NULL);
+        return ERR_NONE; /* not due yet; the cleaner asks again */
+    }
+    return e;
 }
 
 static struct clean_producer *active_producers(const struct producers *ps, size_t *count)

@@ -114,6 +114,7 @@ struct store_log_config replica_log_config(const struct replica *r)
     config.index_interval_bytes = (int32_t)replica_log_setting(r, "index.interval.bytes");
     config.index_bytes_max = (int32_t)replica_log_setting(r, "segment.index.bytes");
     config.flush_messages = replica_log_setting(r, "flush.messages");
+    config.removals_max = REPLICA_REMOVALS_MAX;
     return config;
 }
 

@@ -85,6 +85,7 @@ static void move_free(struct replica_move *move)
     move->view.to->logs--;
     net_timer_stop(&move->timer);
     list_remove(&move->node);
+    replica_lookup_free(move->lookup);
     mem_free(move);
     start_waiting(broker);
 }
@@ -217,6 +218,30 @@ static void copy_piece(void *arg)
     store_aborted_piece_done(&move->aborted);
 }
 
+static void lookup_done(void *arg)
+{
+    struct replica_move *move = arg;
+    if (!move->closed && move->replica != NULL) {
+        move_step_soon(move);
+    }
+}
+
+/* ERR_WOULD_BLOCK: the next step comes when a thread has found the position. */
+static enum err read_nowait(struct replica_move *move, const struct store_read_query *query)
+{
+    struct replica_read read = {
+        .query = *query, .ready = lookup_done, .arg = move, .lookup = move->lookup};
+    move->lookup_end = move->lookup == NULL ? query->end_offset : move->lookup_end;
+    enum err e = replica_read(move->replica, &read, &move->read);
+    move->lookup = read.lookup;
+    if (e != ERR_WOULD_BLOCK) {
+        move->end_seen = min_i64(move->end_seen, move->lookup_end);
+        replica_lookup_free(move->lookup);
+        move->lookup = NULL;
+    }
+    return e;
+}
+
 /* Records that wait for a flush to count are copied like others: there may never be a moment
  * without them. */
 static enum err find_records(struct replica_move *move)
@@ -231,7 +256,8 @@ static enum err find_records(struct replica_move *move)
     if (move->view.end_offset == move->end_seen) {
         return ERR_NONE; /* only aborted transactions are missing */
     }
-    TRY(store_log_read(r->log, &query, &move->read));
+    TRY(move->broker->waits != NULL ? store_log_read(r->log, &query, &move->read)
+                                    : read_nowait(move, &query));
     move->unflushed_bytes += move->read.length;
     /* There is something between here and the log end. */
     return move->read.length == 0 ? ERR_CORRUPT : ERR_NONE;
@@ -411,7 +437,7 @@ static void copy_on(struct replica_move *move)
     enum err e = read_piece(move);
     if (e == ERR_NONE) {
         work(move, copy_piece, work_done);
-    } else {
+    } else if (e != ERR_WOULD_BLOCK) {
         failed(move, e, true);
     }
 }

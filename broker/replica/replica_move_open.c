@@ -278,6 +278,7 @@ void replica_moves_free(struct broker *broker)
         store_flush_drop(&move->flush);
         store_log_abandon(move->log);
         list_remove(&move->node);
+        replica_lookup_free(move->lookup);
         mem_free(move);
     }
     buf_fini(&replicas->futures);

@@ -3,6 +3,7 @@
 #define BROKER_REPLICA_MOVE_PRIVATE_H
 
 #include "broker/replica/replica_move.h"
+#include "broker/replica/replica_read.h"
 #include "broker/replica/replicas_private.h"
 
 enum {
@@ -36,6 +37,8 @@ struct replica_move {
     bool backfilled;    /* some were added below its recovery point, so it needs another flush */
     struct net_timer timer;
     /* The work under way. */
+    struct replica_lookup *lookup; /* for the position of the next piece, or NULL */
+    int64_t lookup_end;            /* the log end when it was started */
     struct store_read read;
     struct store_aborted_piece aborted;
     struct store_flush flush;

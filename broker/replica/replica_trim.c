@@ -3,7 +3,18 @@
 
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_move.h"
+#include "broker/replica/replica_read.h"
 #include "broker/replica/replicas_private.h"
+
+/* Makes retention.c come back soon for segments beyond REPLICA_REMOVALS_MAX. */
+static void remove_more_soon(struct broker *broker)
+{
+    struct broker_replicas *replicas = broker->replicas;
+    replicas->retention_again = true;
+    if (replicas->retention_at == 0) {
+        net_timer_set(&replicas->retention_timer, 0);
+    }
+}
 
 /* The log begins elsewhere. Segments that lie wholly below are renamed already; to unlink large
  * files takes long, and somebody may just be reading them. */
@@ -16,6 +27,9 @@ static enum err note_start(struct replica *r, enum err e)
     r->part.high_watermark = max_i64(r->part.high_watermark, r->part.log_start_offset);
     replica_move_changed(r);
     replicas_checkpoints_hurry(r->broker);
+    if (store_log_needs_trim(r->log)) {
+        remove_more_soon(r->broker);
+    }
     return ERR_NONE;
 }
 
@@ -63,18 +77,41 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
     return raise_start(r, leader_start);
 }
 
-void replica_retain(struct replica *r)
+/* Segments whose timestamps are still on the disk follow when a thread has loaded them. */
+static enum err remove_expired(struct replica *r)
 {
-    if (!r->config.delete || !replica_is_online(r) || r->compacting) {
-        return;
-    }
     struct store_retention retention = {.bytes = replica_log_setting(r, "retention.bytes"),
                                         .ms = replica_log_setting(r, "retention.ms"),
                                         .high_watermark = r->part.high_watermark,
                                         .now_ms = net_wall_ms(r->broker->loop)};
+    uint32_t removed = 0;
+    store_log_nowait_begin(r->log);
+    enum err e = store_log_retain(r->log, &retention, &removed);
+    int64_t missed = store_log_nowait_end(r->log);
+    if (e == ERR_WOULD_BLOCK) {
+        int64_t until_ms = retention.ms < 0 ? INT64_MIN : retention.now_ms - retention.ms;
+        replica_preload(r, missed, until_ms, replica_retain);
+        return ERR_NONE;
+    }
+    if (removed == REPLICA_REMOVALS_MAX) {
+        remove_more_soon(r->broker);
+    }
+    return e;
+}
+
+void replica_retain(struct replica *r)
+{
+    if (!replica_is_online(r) || r->compacting) {
+        return;
+    }
+    bool trims = store_log_needs_trim(r->log);
+    if (!trims && !r->config.delete) {
+        return;
+    }
     int64_t start = store_log_start_offset(r->log);
-    enum err e = store_log_retain(r->log, &retention, NULL);
-    if (e == ERR_NONE && store_log_start_offset(r->log) == start) {
+    enum err e = trims ? store_log_trim(r->log) : remove_expired(r);
+    bool moved = store_log_start_offset(r->log) != start;
+    if (e == ERR_NONE && !trims && !moved) {
         return;
     }
     e = note_start(r, e);
@@ -83,6 +120,9 @@ void replica_retain(struct replica *r)
             replica_offline(r, err_text(e));
         }
         return; /* the next look finds it again */
+    }
+    if (!moved) {
+        return;
     }
     log_info(r->broker->log, "replica", "old records deleted",
              "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index, start,

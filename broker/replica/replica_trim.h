@@ -21,7 +21,8 @@ enum err replica_trim(struct replica *r, int64_t *offset) MUST_USE;
 enum err replica_follow_start(struct replica *r, int64_t leader_start) MUST_USE;
 
 /* Removes segments that are older or more than the topic's settings allow, on leaders and followers
- * alike; nothing for a topic whose cleanup.policy has no "delete". */
+ * alike; nothing for a topic whose cleanup.policy has no "delete". One call removes a bounded
+ * number and waits for no disk; the rest follows by itself. */
 void replica_retain(struct replica *r);
 
 /* The low watermark of a partition led here; −1 while a live follower has not told. */

@@ -8,6 +8,7 @@
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_move.h"
 #include "broker/replica/replica_open.h"
+#include "broker/replica/replica_read.h"
 #include "broker/replica/replica_submit.h"
 #include "broker/replica/replica_trim.h"
 #include "broker/replica/replica_write.h"
@@ -503,6 +504,18 @@ static void expire_producers(void *arg)
 
 /* ---- start and end ---- */
 
+static void log_nowait_method(const struct broker_dir *dir)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/%s%c", dir->path, STORE_META_FILE, '\0');
+    const char *method = store_fs_nowait_method(dir->broker->fs, (const char *)path.data);
+    if (method != NULL) {
+        log_info(dir->broker->log, "replica", "file system", "dir=%s uncached_reads=\"%s\"",
+                 dir->path, method);
+    }
+    buf_fini(&path);
+}
+
 static void start_dir(struct broker_dir *dir)
 {
     const struct broker *broker = dir->broker;
@@ -517,6 +530,7 @@ static void start_dir(struct broker_dir *dir)
         broker_dir_fail(dir, err_text(e));
         return;
     }
+    log_nowait_method(dir);
     replicas_remove_deleted(dir);
 }
 
@@ -541,6 +555,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);
+    replica_reads_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         if (broker->dirs->items[i]->online) {
             start_dir(broker->dirs->items[i]);
@@ -654,6 +669,7 @@ void broker_replicas_free(struct broker *broker)
     give_up_appends(broker);
     replica_flushes_detach(broker);
     end_queues(broker);
+    replica_reads_stop(broker);
     net_work_queue_free(replicas->queue);
     replicas_checkpoints_stop(broker);
     net_timer_stop(&replicas->expiry_timer);

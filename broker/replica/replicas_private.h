@@ -21,6 +21,9 @@ struct replica_preference {
     struct broker_dir *dir;
 };
 
+/* Segments that the main loop removes from a log at once. Each takes five renames. */
+enum { REPLICA_REMOVALS_MAX = 64 };
+
 /* What the checkpoint files said about a partition at start. */
 struct replicas_checkpoint {
     char *name;   /* "<topic>-<partition>" */
@@ -57,6 +60,8 @@ struct broker_replicas {
     struct broker *broker;
     struct map by_key; /* struct replica */
     struct traffic traffic;
+    struct net_work_queue *lookups; /* replica_read.h */
+    struct net_work_queue *urgent_lookups;
     struct histogram flushes_took; /* from the wish to have records on the disk to the deed */
     struct store_files *files;
     struct idle_files idle_files;
@@ -85,7 +90,8 @@ struct broker_replicas {
     struct list checkpoint_waits; /* struct replicas_checkpoint_wait */
     struct net_timer expiry_timer;
     struct net_timer retention_timer;
-    size_t retention_at;           /* how far a look for old segments has come */
+    bool retention_again; /* a log has more segments to remove: the next sweep begins at once */
+    size_t retention_at;  /* how far a look for old segments has come */
     struct net_timer reopen_timer; /* set while logs, or all of them, could not be opened for now */
     struct list flushes;           /* struct replica_flush under way */
     struct list removals;          /* directories that wait for file.delete.delay.ms */

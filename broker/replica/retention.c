@@ -7,19 +7,41 @@
 /* Some microseconds each on the loop, with room for other work between the rounds. */
 enum { LOGS_MAX = 64, PAUSE_MS = 10 };
 
+static uint32_t segments_of(const struct replica *r)
+{
+    return replica_is_online(r) ? store_log_segment_count(r->log) : 0;
+}
+
+/* Returns how many segments it has removed. */
+static int64_t retain(struct replica *r)
+{
+    int64_t before = segments_of(r);
+    replica_retain(r);
+    return max_i64(before - segments_of(r), 0);
+}
+
 static void look(void *arg)
 {
     struct broker *broker = arg;
     struct broker_replicas *replicas = broker->replicas;
-    for (int i = 0; i < LOGS_MAX; i++) {
+    int64_t removed = 0;
+    replicas->retention_again = replicas->retention_again && replicas->retention_at > 0;
+    for (int i = 0; i < LOGS_MAX && removed < REPLICA_REMOVALS_MAX; i++) {
+        size_t before = replicas->retention_at;
         struct replica *r = broker_replicas_next(broker, &replicas->retention_at);
         if (r == NULL) {
+            int64_t interval_ms =
+                settings_long(broker->settings, "log.retention.check.interval.ms");
             replicas->retention_at = 0;
             net_timer_set(&replicas->retention_timer,
-                          settings_long(broker->settings, "log.retention.check.interval.ms"));
+                          replicas->retention_again ? PAUSE_MS : interval_ms);
             return;
         }
-        replica_retain(r);
+        int64_t count = retain(r);
+        removed += count;
+        if (count >= REPLICA_REMOVALS_MAX) {
+            replicas->retention_at = before; /* it may have more */
+        }
     }
     net_timer_set(&replicas->retention_timer, PAUSE_MS);
 }

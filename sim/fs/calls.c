@@ -167,6 +167,19 @@ static enum err call_pread(void *state, int fd, struct store_room into, uint64_t
     return sim_fs_read(disk->fs, fd, into, offset, got);
 }
 
+/* Nothing is cached of a slow disk, and of a fast one now and then something is missing. */
+static enum err call_pread_nowait(void *state, int fd, struct store_room into, uint64_t offset)
+{
+    enum { COLD_ONE_IN = 8 };
+    struct sim_disk *disk = state;
+    size_t got = 0;
+    if (disk->us_max > 0 || prng_chance(&disk->prng, 1, COLD_ONE_IN)) {
+        return ERR_WOULD_BLOCK;
+    }
+    TRY(sim_fs_read(disk->fs, fd, into, offset, &got));
+    return got == into.len ? ERR_NONE : ERR_WOULD_BLOCK;
+}
+
 /* Some first bytes of all parts. */
 static void write_some(struct sim_disk *disk, struct sim_inode *file, const struct slice *parts,
                        size_t count, uint64_t offset)
@@ -429,6 +442,7 @@ const struct store_fs_ops sim_disk_ops = {
     .open = call_open,
     .close = call_close,
     .pread = call_pread,
+    .pread_nowait = call_pread_nowait,
     .pwritev = call_pwritev,
     .sync = call_sync,
     .truncate = call_truncate,

@@ -155,6 +155,11 @@ void sim_disk_set_speed(struct sim_disk *disk, int64_t us_min, int64_t us_max)
     disk->us_max = us_max;
 }
 
+void sim_disk_set_slow_path(struct sim_disk *disk, const char *path)
+{
+    disk->slow_path = path;
+}
+
 /* ---- damage ---- */
 
 struct victim {

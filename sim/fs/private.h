@@ -40,6 +40,7 @@ struct sim_disk {
     uint64_t struck;
     int64_t us_min;
     int64_t us_max;
+    const char *slow_path;     /* NULL: any */
     int64_t sync_us;           /* of syncs alone */
     int64_t write_bytes_per_s; /* 0: writes take no time */
     uint32_t halt_after;

@@ -121,7 +121,7 @@ static enum err ask_rules(struct sim_disk *disk, enum sim_op op, const char *pat
     return ERR_NONE;
 }
 
-static void spend(struct sim_disk *disk, enum sim_op op)
+static void spend(struct sim_disk *disk, enum sim_op op, const char *path)
 {
     const struct sim_fs_options *o = &disk->fs->options;
     bool syncs = (op & (SIM_OP_SYNC | SIM_OP_SYNC_DIR)) != 0;
@@ -129,7 +129,8 @@ static void spend(struct sim_disk *disk, enum sim_op op)
         o->spend(o->arg, disk->sync_us, true);
         sim_fault(disk, SIM_FAULT_SLOW);
     }
-    if (disk->us_max > 0 && (op & SIM_OPS_SLOW) != 0 && o->spend != NULL) {
+    bool is_slow = disk->slow_path == NULL || strstr(path, disk->slow_path) != NULL;
+    if (disk->us_max > 0 && is_slow && (op & SIM_OPS_SLOW) != 0 && o->spend != NULL) {
         o->spend(o->arg, prng_range(&disk->prng, disk->us_min, disk->us_max), syncs);
         sim_fault(disk, SIM_FAULT_SLOW);
     }
@@ -140,7 +141,7 @@ enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path)
     if (disk->observed) {
         return ERR_NONE;
     }
-    spend(disk, op);
+    spend(disk, op, path);
     if (disk->halts && (op & SIM_OPS_CHANGING) != 0 && --disk->halt_after == 0) {
         sim_disk_halt(disk);
         disk->fs->died[__builtin_ctz(op)]++;

@@ -158,6 +158,9 @@ bool sim_spot_spoil(const struct sim_spot *spot);
 /* Each sync and each read takes between the two. */
 void sim_disk_set_speed(struct sim_disk *disk, int64_t us_min, int64_t us_max);
 
+/* That holds only for paths that contain `path`, which is borrowed; NULL: for all. */
+void sim_disk_set_slow_path(struct sim_disk *disk, const char *path);
+
 /* Each sync takes so long, while the page cache is as fast as ever: a disk that is slow, or hangs.
  */
 void sim_disk_set_sync_time(struct sim_disk *disk, int64_t us);

@@ -169,6 +169,11 @@ void sim_host_set_turn(struct sim_host *host, int64_t us)
     }
 }
 
+void sim_host_set_cold(struct sim_host *host, uint32_t ppm)
+{
+    host->cold_ppm = ppm;
+}
+
 void sim_host_set_work(struct sim_host *host, struct sim_delay work)
 {
     host->work = work;

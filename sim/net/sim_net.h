@@ -177,6 +177,7 @@ void sim_host_jump_wall(struct sim_host *host, int64_t by_ms);
 /* From now on; what has passed stays. */
 void sim_host_set_drift(struct sim_host *host, int32_t ppm);
 void sim_host_set_turn(struct sim_host *host, int64_t us);
+void sim_host_set_cold(struct sim_host *host, uint32_t ppm);
 void sim_host_set_work(struct sim_host *host, struct sim_delay work);
 
 /* The handlers of net_signal() are called on its loops' next turn. */

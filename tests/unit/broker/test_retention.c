@@ -124,6 +124,53 @@ START_TEST(the_broker_looks_again_and_again)
 }
 END_TEST
 
+enum { MANY = 2 * REPLICA_REMOVALS_MAX + 10 };
+
+static void follow_many(struct replica_fixture *f, const char *setting)
+{
+    fixture_start(f, FIXTURE_OTHER, setting);
+    for (int i = 0; i < MANY; i++) {
+        fixture_replicate(f, i, 1, 0);
+        ck_assert_int_eq(store_log_roll(f->r->log, 0), ERR_NONE);
+        fixture_settle(f);
+    }
+}
+
+/* The check interval is five minutes: the rest must not wait for it. */
+static void assert_removed_in_steps(struct replica_fixture *f)
+{
+    uint32_t count = MANY + 1;
+    int64_t deadline_ms = net_now_ms(f->broker.loop) + 20000;
+    while (count > 1) {
+        ck_assert_uint_le(count - store_log_segment_count(f->r->log), REPLICA_REMOVALS_MAX);
+        ck_assert_int_lt(net_now_ms(f->broker.loop), deadline_ms);
+        count = store_log_segment_count(f->r->log);
+        net_loop_step(f->broker.loop, 10);
+    }
+    ck_assert_int_eq(f->r->part.log_start_offset, MANY);
+}
+
+START_TEST(many_expired_segments_go_a_few_at_a_time)
+{
+    struct replica_fixture f;
+    follow_many(&f, NULL);
+    replica_retain(f.r);
+    assert_removed_in_steps(&f);
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(the_log_start_moves_at_once_and_its_segments_follow)
+{
+    struct replica_fixture f;
+    follow_many(&f, "log.retention.ms=-1");
+    ck_assert_int_eq(replica_follow_start(f.r, MANY), ERR_NONE);
+    ck_assert_int_eq(f.r->part.log_start_offset, MANY);
+    assert_removed_in_steps(&f);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(a_very_long_flush_interval_does_not_postpone_an_earlier_flush)
 {
     struct replica_fixture f;
@@ -138,4 +185,6 @@ END_TEST
 
 UNIT_MAIN("retention", what_is_too_old_goes, what_is_too_much_goes, what_is_not_committed_stays,
           compacted_topics_keep_their_keys, the_broker_looks_again_and_again,
+          many_expired_segments_go_a_few_at_a_time,
+          the_log_start_moves_at_once_and_its_segments_follow,
           a_very_long_flush_interval_does_not_postpone_an_earlier_flush)

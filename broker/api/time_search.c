@@ -1,0 +1,161 @@
+/* Searching a log by time; see time_search.h. */
+#include "broker/api/time_search.h"
+
+#include "base/mem.h"
+#include "wire/batch.h"
+#include "wire/legacy.h"
+#include "wire/list_offsets.h"
+
+enum { UNFOLDED_BYTES_MAX = 128 << 20, VOID_VIEWS_MAX = 16 };
+
+/* ---- on a thread ---- */
+
+/* The first record from `start` on that is not older than `timestamp`; for
+ * WIRE_OFFSETS_MAX_TIMESTAMP the first with the largest timestamp. */
+struct search {
+    int64_t timestamp;
+    int64_t start;
+};
+
+static bool is_better(const struct search *search, const struct wire_record *record,
+                      const struct time_found *out)
+{
+    return record->offset >= search->start &&
+           (search->timestamp == WIRE_OFFSETS_MAX_TIMESTAMP
+                ? record->timestamp > out->timestamp
+                : out->offset < 0 && record->timestamp >= search->timestamp);
+}
+
+static enum err find_in_records(struct slice bytes, const struct search *search,
+                                struct time_found *out)
+{
+    struct arena arena = {0};
+    struct wire_batch batch;
+    struct wire_records records;
+    struct wire_record record;
+    bool got = true;
+    enum err e = wire_any_batch_parse(bytes, UNFOLDED_BYTES_MAX, &arena, &batch);
+    if (e == ERR_NONE) {
+        e = wire_records_open(&records, &batch, UNFOLDED_BYTES_MAX, &arena);
+    }
+    while (e == ERR_NONE && got) {
+        e = wire_record_next(&records, &record, &got);
+        if (e == ERR_NONE && got && is_better(search, &record, out)) {
+            out->timestamp = record.timestamp;
+            out->offset = record.offset;
+        }
+    }
+    arena_fini(&arena);
+    return e;
+}
+
+/* Gives the piece back. */
+static enum err find_in_batch(struct store_read *read, const struct search *search,
+                              struct time_found *out)
+{
+    uint8_t *bytes = mem_alloc(read->length);
+    enum err e = store_read_copy(read, bytes);
+    if (e == ERR_NONE) {
+        e = find_in_records(slice_of(bytes, read->length), search, out);
+    }
+    mem_free(bytes);
+    store_read_done(read);
+    return e;
+}
+
+static enum err find_by_time(struct store_log *log, int64_t timestamp, struct time_found *out)
+{
+    const struct search search = {timestamp, store_log_start_offset(log)};
+    struct store_batch batch;
+    struct store_read read;
+    bool found;
+    if (timestamp == WIRE_OFFSETS_MAX_TIMESTAMP) {
+        TRY(store_log_find_max_timestamp(log, &batch, &read, &found));
+        return found ? find_in_batch(&read, &search, out) : ERR_NONE;
+    }
+    int64_t from = search.start;
+    do {
+        TRY(store_log_find_timestamp_from(log, from, timestamp, &batch, &read));
+        if (read.file == NULL) {
+            return ERR_NONE;
+        }
+        TRY(find_in_batch(&read, &search, out));
+        from = batch.last_offset + 1;
+        /* The log may begin inside of the batch, behind the record that was meant. Where a
+         * message of an old format begins, its header does not say. */
+    } while (out->offset < 0 &&
+             (batch.base_offset < search.start || batch.magic < WIRE_BATCH_MAGIC));
+    return ERR_NONE;
+}
+
+static void search_view(void *arg, struct store_log *copy)
+{
+    struct time_search *search = container_of(arg, struct time_search, job);
+    search->last = (struct time_found){-1, -1};
+    search->result = find_by_time(copy, search->timestamp, &search->last);
+}
+
+/* ---- on the main loop ---- */
+
+static void view_searched(struct replica_view_job *job, struct replica *r)
+{
+    struct time_search *search = container_of(job, struct time_search, job);
+    search->counts = r != NULL;
+    search->ready(search->arg);
+}
+
+static void begin(struct time_search *search, const struct store_log *log)
+{
+    search->begun = true;
+    search->job = (struct replica_view_job){.read = search_view, .done = view_searched};
+    search->to = store_log_end_offset(log);
+    search->best = (struct time_found){-1, -1};
+    search->at_least = search->timestamp == WIRE_OFFSETS_MAX_TIMESTAMP
+                           ? max_i64(store_log_known_timestamp(log), 0)
+                           : search->timestamp;
+}
+
+static enum err take_last(struct time_search *search)
+{
+    if (!search->counts) {
+        return ++search->void_views < VOID_VIEWS_MAX ? ERR_NONE : ERR_OFFSET_NOT_AVAILABLE;
+    }
+    TRY(search->result);
+    search->void_views = 0;
+    search->from = store_view_end(search->job.view);
+    if (search->last.offset < 0 || search->last.timestamp <= search->best.timestamp) {
+        return ERR_NONE;
+    }
+    search->best = search->last;
+    if (search->timestamp == WIRE_OFFSETS_MAX_TIMESTAMP && search->best.timestamp < INT64_MAX) {
+        search->at_least = max_i64(search->at_least, search->best.timestamp + 1);
+    } else {
+        search->from = search->to;
+    }
+    return ERR_NONE;
+}
+
+enum err time_search_step(struct time_search *search, struct replica *r, struct time_found *out)
+{
+    if (search->begun) {
+        TRY(take_last(search));
+    } else {
+        begin(search, r->log);
+    }
+    search->to = min_i64(search->to, store_log_end_offset(r->log));
+    search->from = max_i64(search->from, store_log_start_offset(r->log));
+    if (search->from < search->to) {
+        search->from = store_log_skip_older(r->log, search->from, search->at_least);
+    }
+    if (search->from >= search->to) {
+        *out = search->best;
+        return ERR_NONE;
+    }
+    replica_view_start(r, &search->job, search->from, REPLICA_VIEW_SEGMENTS);
+    return ERR_WOULD_BLOCK;
+}
+
+void time_search_fini(struct time_search *search)
+{
+    store_view_free(search->job.view);
+}
