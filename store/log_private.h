@@ -195,6 +195,9 @@ struct store_reserve reserve_plan(const struct store_log *log, size_t appended);
 void reserve_run(struct store_reserve *reserve, const struct store_fs *fs, int fd);
 void reserve_note(const struct store_reserve *reserve, struct store_log *log);
 
+/* After a crash: the active segment may have space preallocated, which closing it must free. */
+void reserve_assume(struct store_log *log);
+
 /* ---- walk.c: batch headers one after the other ---- */
 
 enum { WALK_CHUNK = 4096 };

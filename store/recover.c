@@ -136,6 +136,7 @@ enum err log_recover(struct store_log *log, int64_t recovery_point)
     epochs_cut_end(&log->epochs, log->segments[first].base);
     enum err e = recover_from(log, first, &known);
     epochs_fini(&known);
+    reserve_assume(log);
     return e;
 }
 

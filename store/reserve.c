@@ -37,6 +37,15 @@ void reserve_note(const struct store_reserve *reserve, struct store_log *log)
     }
 }
 
+void reserve_assume(struct store_log *log)
+{
+    struct segment *seg = log_active(log);
+    /* Half, as the process may have died before the write that it was set aside for. */
+    if (seg->size >= SHARE * BYTES_MIN / 2) {
+        seg->reserved = seg->size + BYTES_MAX;
+    }
+}
+
 bool store_log_append_allocates(const struct store_log *log, size_t bytes)
 {
     return reserve_plan(log, bytes).to > 0;

@@ -136,12 +136,36 @@ START_TEST(a_refusal_is_no_failure_and_heard_once)
 }
 END_TEST
 
+START_TEST(what_a_killed_process_set_aside_is_given_back)
+{
+    struct log_bench b;
+    start(&b, ERR_NONE);
+    while (store_log_size(b.log) < 20 * MB) {
+        append(&b);
+    }
+    uint64_t size = store_log_size(b.log);
+    ck_assert_uint_gt(disk.to, size);
+    b.fs = &disk.fs;
+    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    struct store_read read;
+    ck_assert_int_eq(store_log_read(b.log, &(struct store_read_query){0, 100, 1, true}, &read),
+                     ERR_NONE);
+    disk.fd = store_file_fd(read.file);
+    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+    ck_assert_uint_eq(disk.to, size);
+    store_read_done(&read);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("reserve");
     TCase *tc = tcase_create("reserve");
     tcase_add_test(tc, room_follows_the_size);
     tcase_add_test(tc, a_closed_segment_gives_it_back);
+    tcase_add_test(tc, what_a_killed_process_set_aside_is_given_back);
     tcase_add_test(tc, a_segment_keeps_its_bound);
     tcase_add_loop_test(tc, a_refusal_is_no_failure_and_heard_once, 0, 2);
     suite_add_tcase(suite, tc);
