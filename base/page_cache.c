@@ -2,7 +2,9 @@
 #include "base/page_cache.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -29,10 +31,20 @@ static bool flag_is_refused(ssize_t result)
     return result < 0 && (errno == EOPNOTSUPP || errno == ENOSYS);
 }
 
+/* SystemCallFilter=@system-service does not contain mincore(), and systemd kills a process for a
+ * call outside of its filter. Container runtimes allow it. */
+static bool is_filtered_by_systemd(void)
+{
+    return getenv("INVOCATION_ID") != NULL && prctl(PR_GET_SECCOMP, 0, 0, 0, 0) > 0;
+}
+
 /* Of the first MAPPED_BYTES_MAX of the range. No page is touched, so nothing is read. */
 static enum residence residence_of(int fd, int64_t pos, size_t len)
 {
     unsigned char pages[MAPPED_BYTES_MAX / PAGE_BYTES_MIN + 1];
+    if (is_filtered_by_systemd()) {
+        return ABSENT;
+    }
     size_t page = (size_t)sysconf(_SC_PAGESIZE);
     size_t before = (size_t)pos % page;
     size_t mapped = before + min_size(len, MAPPED_BYTES_MAX);
@@ -83,7 +95,7 @@ const char *page_cache_method(int fd)
 {
     static const char *const without_flag[] = {
         [RESIDENT] = "detected by mincore",
-        [ABSENT] = "assumed: the file system has its own cache, so every read takes a thread",
+        [ABSENT] = "assumed: the page cache does not tell, so every read takes a thread",
         [UNKNOWN] = "not detected: a consumer of old data can delay other clients",
     };
     uint8_t byte;

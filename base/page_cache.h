@@ -1,8 +1,9 @@
 /* Reading files without waiting for a disk. For the real system behind net/os/ and store/fs.h.
  *
  * RWF_NOWAIT does it where the file system has that flag (ext4, XFS, btrfs). Where it has not
- * (overlayfs, tmpfs, ZFS, FUSE), mincore() tells whether the pages are in memory. A file that
- * cannot be mapped either counts as cached, and reading it waits. Any thread. */
+ * (overlayfs, tmpfs, ZFS, FUSE), mincore() tells whether the pages are in memory. Under a system
+ * call filter of systemd, such a file counts as not cached. One that cannot be mapped counts as
+ * cached, and reading it waits. Any thread. */
 #ifndef BASE_PAGE_CACHE_H
 #define BASE_PAGE_CACHE_H
 

@@ -2,7 +2,10 @@
  * threads. The functions of libc that would show it are replaced in this program. */
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -101,6 +104,28 @@ START_TEST(cached_files_need_no_thread_without_the_flag)
 }
 END_TEST
 
+/* As SystemCallFilter=@system-service does, for this test's own process. */
+static void forbid_mincore(void)
+{
+    struct sock_filter filter[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_mincore, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+    struct sock_fprog program = {ARRAY_LEN(filter), filter};
+    ck_assert_int_eq(setenv("INVOCATION_ID", "0", 1), 0);
+    ck_assert_int_eq(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+    ck_assert_int_eq(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program), 0);
+}
+
+START_TEST(a_service_of_systemd_is_not_killed_for_asking)
+{
+    forbid_mincore();
+    fetch_from(FS_OVERLAY_CACHED, 2, 100000);
+    ck_assert_int_eq(kernel.waits_on_loop, 0);
+}
+END_TEST
+
 START_TEST(the_method_is_named)
 {
     struct fix f = {0};
@@ -191,11 +216,13 @@ END_TEST
 
 int main(void)
 {
+    unsetenv("INVOCATION_ID"); /* the tests may run in a service */
     Suite *suite = suite_create("kernel");
     TCase *tc = tcase_create("kernel");
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, a_loop_never_waits_for_a_file, FS_LINUX_5_10, FS_OVERLAY_COLD + 1);
     tcase_add_test(tc, cached_files_need_no_thread_without_the_flag);
+    tcase_add_test(tc, a_service_of_systemd_is_not_killed_for_asking);
     tcase_add_test(tc, the_method_is_named);
     tcase_add_loop_test(tc, errors_of_the_file_are_not_blamed_on_the_peer, 0,
                         ARRAY_LEN(sendfile_errors));
