@@ -514,6 +514,7 @@ void controller_server_free(struct controller_server *server)
         net_listener_free(server->listeners[i]);
     }
     mem_free(server->listeners);
+    token_index_fini(&server->tokens);
     net_server_free(server->net);
     daemon_door_fini(&server->door);
     mem_free(server->apis);

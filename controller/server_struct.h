@@ -18,6 +18,7 @@
 #include "daemon/secure.h"
 #include "daemon/snapshots.h"
 #include "net/net.h"
+#include "security/sasl/token_index.h"
 
 struct controller_server {
     struct controller_server_options options;
@@ -38,6 +39,7 @@ struct controller_server {
     struct survivors survivors;
     struct registration registration;
     struct controller_dynamic dynamic;
+    struct token_index tokens;
     struct controller_metrics metrics;
     struct daemon_pages *pages; /* NULL: nobody may ask */
     int32_t leader_id;          /* of the quorum; -1: not known */

@@ -10,6 +10,7 @@ struct token_request {
     struct slice requester; /* "User:alice"; null: nobody who could be told from others */
     bool by_token;          /* he has only a token, and gets no other by it */
     const char *secret;     /* NULL: there are no tokens here */
+    struct token_index *index;
     int64_t now_ms;
 };
 
@@ -19,6 +20,7 @@ static struct token_request read_request(const struct rpc *rpc)
     return (struct token_request){.requester = rpc->origin.principal,
                                   .by_token = rpc->by_token,
                                   .secret = token_secret(settings),
+                                  .index = &rpc->server->tokens,
                                   .now_ms = net_wall_ms(rpc->server->options.loop)};
 }
 
@@ -128,23 +130,6 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
 
 /* ---- one that is there ---- */
 
-/* A request names a token by its proof, which is made anew for each: there is no index that could
- * outlive a token (KAFKA-7742). */
-static const struct metadata_token *find(const struct metadata_image *image, const char *secret,
-                                         struct slice proof)
-{
-    struct metadata_iter it = metadata_tokens(image);
-    const struct metadata_token *token;
-    while ((token = metadata_token_next(&it)) != NULL) {
-        struct scram_key hmac;
-        token_hmac(slice_str(secret), token->id, &hmac);
-        if (secret_eq(scram_key_slice(&hmac), proof)) {
-            return token;
-        }
-    }
-    return NULL;
-}
-
 static bool may_change(const struct metadata_token *token, struct slice who)
 {
     for (size_t i = 0; i < token->renewers.count; i++) {
@@ -159,7 +144,7 @@ static enum err find_to_change(const struct token_request *r, const struct decid
                                struct slice proof, const struct metadata_token **out)
 {
     TRY(check(r, in));
-    *out = find(in->image, r->secret, proof);
+    *out = token_index_find(r->index, in->image, slice_str(r->secret), proof);
     if (*out == NULL) {
         return ERR_DELEGATION_TOKEN_NOT_FOUND;
     }

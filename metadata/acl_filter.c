@@ -58,6 +58,61 @@ bool metadata_acl_filter_has(const struct metadata_acl_filter *f, const struct m
            has_number(f->operation, acl->operation) && has_number(f->permission, acl->permission);
 }
 
+/* ---- searching ---- */
+
+struct search {
+    const struct metadata_image *image;
+    const struct metadata_acl_filter *filter;
+    struct buf *found;
+    size_t examined;
+};
+
+static void examine(struct search *s, const struct metadata_stored_acl *stored)
+{
+    s->examined++;
+    if (metadata_acl_filter_has(s->filter, &stored->acl)) {
+        buf_put(s->found, &stored, sizeof stored);
+    }
+}
+
+/* Of the patterns that cover a name, those with that very name come first. */
+static void search_by_name(struct search *s, int8_t type)
+{
+    const struct metadata_acl_filter *f = s->filter;
+    struct metadata_acl_cover it =
+        metadata_acls_covering(s->image, f->principal, type, f->resource_name);
+    const struct metadata_stored_acl *stored;
+    while ((stored = metadata_acl_cover_next(&it)) != NULL &&
+           (f->pattern_type == METADATA_PATTERN_MATCH ||
+            slice_eq(stored->acl.resource_name, f->resource_name))) {
+        examine(s, stored);
+    }
+}
+
+size_t metadata_acl_filter_collect(const struct metadata_image *image,
+                                   const struct metadata_acl_filter *filter, struct buf *found)
+{
+    struct search s = {.image = image, .filter = filter, .found = found};
+    if (slice_is_null(filter->resource_name)) {
+        struct metadata_iter it = slice_is_null(filter->principal)
+                                      ? metadata_acls_by_resource(image)
+                                      : metadata_acls_of(image, filter->principal);
+        const struct metadata_stored_acl *stored;
+        while ((stored = metadata_acl_next(&it)) != NULL &&
+               has_text(filter->principal, stored->acl.principal)) {
+            examine(&s, stored);
+        }
+    } else if (filter->resource_type != ANY) {
+        search_by_name(&s, filter->resource_type);
+    } else {
+        for (int8_t type = metadata_acl_type_after(image, INT8_MIN); type != INT8_MIN;
+             type = metadata_acl_type_after(image, type)) {
+            search_by_name(&s, type);
+        }
+    }
+    return s.examined;
+}
+
 /* ---- DescribeAcls ---- */
 
 #define RESOURCE struct wire_describe_acls_response_resources
@@ -82,24 +137,6 @@ static struct metadata_acl_filter filter_of(const struct wire_describe_acls_requ
     };
 }
 
-/* Those that the filter has, in their order. */
-static const struct metadata_stored_acl **collect(const struct metadata_image *image,
-                                                  const struct metadata_acl_filter *filter,
-                                                  struct arena *arena, size_t *count)
-{
-    const struct metadata_stored_acl **found =
-        ARENA_ARRAY(arena, metadata_acl_count(image), const struct metadata_stored_acl *);
-    struct metadata_iter it = metadata_acls_by_resource(image);
-    const struct metadata_stored_acl *stored;
-    *count = 0;
-    while ((stored = metadata_acl_next(&it)) != NULL) {
-        if (metadata_acl_filter_has(filter, &stored->acl)) {
-            found[(*count)++] = stored;
-        }
-    }
-    return found;
-}
-
 static void add_entry(RESOURCE *resource, const struct metadata_acl *acl)
 {
     resource->acls[resource->acls_count++] = (struct wire_describe_acls_response_resources_acls){
@@ -115,13 +152,15 @@ void metadata_describe_acls(const struct metadata_image *image,
                             struct wire_describe_acls_response *response)
 {
     struct metadata_acl_filter filter = filter_of(request);
-    size_t count;
+    struct buf list = {0};
     if (!metadata_acl_filter_known(&filter)) {
         response->error_code = ERR_INVALID_REQUEST;
         response->error_message = slice_str("The filter has a type that is not known here.");
         return;
     }
-    const struct metadata_stored_acl **found = collect(image, &filter, arena, &count);
+    (void)metadata_acl_filter_collect(image, &filter, &list);
+    const struct metadata_stored_acl *const *found = (const void *)list.data;
+    size_t count = list.len / sizeof *found;
     RESOURCE *resources = ARENA_ARRAY(arena, count, RESOURCE);
     struct wire_describe_acls_response_resources_acls *entries =
         ARENA_ARRAY(arena, count, struct wire_describe_acls_response_resources_acls);
@@ -138,4 +177,5 @@ void metadata_describe_acls(const struct metadata_image *image,
         }
         add_entry(&resources[response->resources_count - 1], acl);
     }
+    buf_fini(&list);
 }

@@ -3,6 +3,7 @@
 #ifndef METADATA_ACL_FILTER_H
 #define METADATA_ACL_FILTER_H
 
+#include "base/buf.h"
 #include "metadata/acls.h"
 #include "wire/messages.h"
 
@@ -23,6 +24,12 @@ bool metadata_acl_filter_known(const struct metadata_acl_filter *filter);
 
 bool metadata_acl_filter_has(const struct metadata_acl_filter *filter,
                              const struct metadata_acl *acl);
+
+/* Appends to `found` a pointer to each struct metadata_stored_acl that the filter has, those of one
+ * resource together. Returns how many it has examined: all of them if the filter names neither a
+ * resource nor a principal. */
+size_t metadata_acl_filter_collect(const struct metadata_image *image,
+                                   const struct metadata_acl_filter *filter, struct buf *found);
 
 /* The ACLs of the image that `request` means, by resource. */
 void metadata_describe_acls(const struct metadata_image *image,

@@ -61,6 +61,18 @@ static const void *id_key(const void *item)
     return &((const struct metadata_stored_acl *)item)->id;
 }
 
+static int twin_compare(const void *key, const void *item)
+{
+    const struct metadata_stored_acl *stored = key;
+    int order = resource_compare(&stored->acl, item);
+    return order != 0 ? order : id_compare(&stored->id, item);
+}
+
+static const void *twin_key(const void *item)
+{
+    return item;
+}
+
 static void acl_ref(void *item)
 {
     ref_get(&((struct metadata_stored_acl *)item)->refs);
@@ -76,6 +88,7 @@ static void acl_unref(void *item)
 const struct pmap_ops metadata_acl_id_ops = {id_compare, id_key, acl_ref, acl_unref};
 const struct pmap_ops metadata_acl_resource_ops = {resource_compare, acl_key, acl_ref, acl_unref};
 const struct pmap_ops metadata_acl_principal_ops = {principal_compare, acl_key, acl_ref, acl_unref};
+const struct pmap_ops metadata_acl_twin_ops = {twin_compare, twin_key, acl_ref, acl_unref};
 
 /* ---- reading ---- */
 
@@ -118,17 +131,30 @@ const struct metadata_stored_acl *metadata_acl_next(struct metadata_iter *it)
     return pmap_next(&it->at, &item) ? item : NULL;
 }
 
+int8_t metadata_acl_type_after(const struct metadata_image *image, int8_t type)
+{
+    /* Longer names come first, so no name at all is behind every ACL of the type. */
+    struct metadata_acl last = {.resource_type = type};
+    struct metadata_iter it = {.image = image, .at = pmap_seek(&image->acls_by_resource, &last)};
+    const struct metadata_stored_acl *stored;
+    do {
+        stored = metadata_acl_next(&it);
+    } while (stored != NULL && stored->acl.resource_type == type);
+    return stored == NULL ? INT8_MIN : stored->acl.resource_type;
+}
+
+struct metadata_iter metadata_acl_twins(const struct metadata_image *image,
+                                        const struct metadata_stored_acl *of)
+{
+    struct metadata_stored_acl first = {.id = UUID_ZERO, .acl = of->acl};
+    return (struct metadata_iter){.image = image, .at = pmap_seek(&image->acl_twins, &first)};
+}
+
 const struct metadata_stored_acl *metadata_acl_twin_next(struct metadata_iter *it,
                                                          const struct metadata_stored_acl *of)
 {
-    const struct metadata_stored_acl *stored = NULL;
-    if (it->image->acls.count > it->image->acls_by_resource.count) {
-        do {
-            stored = metadata_acl_next(it);
-        } while (stored != NULL &&
-                 (uuid_eq(stored->id, of->id) || !metadata_acl_equal(&stored->acl, &of->acl)));
-    }
-    return stored;
+    const struct metadata_stored_acl *stored = metadata_acl_next(it);
+    return stored != NULL && resource_compare(&of->acl, stored) == 0 ? stored : NULL;
 }
 
 /* ---- what covers a name ---- */

@@ -34,6 +34,9 @@ struct metadata_iter metadata_acls_by_resource(const struct metadata_image *imag
 struct metadata_iter metadata_acls_of(const struct metadata_image *image, struct slice principal);
 const struct metadata_stored_acl *metadata_acl_next(struct metadata_iter *it);
 
+/* The next higher resource type that has an ACL; INT8_MIN: none. */
+int8_t metadata_acl_type_after(const struct metadata_image *image, int8_t type);
+
 /* ACLs whose pattern covers the name: LITERAL and equal, LITERAL "*", PREFIXED and a beginning of
  * it. `principal` null: anybody's. The image, the name and the principal must outlive it. */
 struct metadata_acl_cover {

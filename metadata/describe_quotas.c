@@ -1,6 +1,7 @@
 /* DescribeClientQuotas; see describe_quotas.h. */
 #include "metadata/describe_quotas.h"
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "metadata/network.h"
 
@@ -88,6 +89,38 @@ static bool is_wanted(const struct wanted *wanted, struct metadata_quota_entity 
     return true;
 }
 
+/* The part by which the wanted entities follow each other in the image's order; −1: none does. */
+static int leading_part(const struct wanted *wanted)
+{
+    int i = wanted->parts[2] != NULL ? 2 : wanted->parts[0] != NULL || !wanted->strict ? 0 : 1;
+    return wanted->parts[i] != NULL && wanted->parts[i]->match_type != MATCH_ANY ? i : -1;
+}
+
+/* Appends a pointer to each struct metadata_quotas that is wanted. */
+static void collect(const struct metadata_image *image, const struct wanted *wanted,
+                    struct buf *found)
+{
+    struct metadata_quota_entity first = {0};
+    struct wanted section = {0};
+    int leading = leading_part(wanted);
+    if (leading >= 0) {
+        *part_at(&first, leading) =
+            (struct metadata_quota_part){true, wanted->parts[leading]->match};
+        section.parts[leading] = wanted->parts[leading];
+    }
+    struct metadata_iter it = metadata_quotas_from(image, &first);
+    const struct metadata_quotas *quotas;
+    while ((quotas = metadata_quotas_next(&it)) != NULL) {
+        struct metadata_quota_entity entity = quotas->entity;
+        if (!is_wanted(&section, &entity)) {
+            break;
+        }
+        if (is_wanted(wanted, &entity)) {
+            buf_put(found, &quotas, sizeof quotas);
+        }
+    }
+}
+
 #define ENTRY struct wire_describe_client_quotas_response_entries
 
 static void fill_entry(const struct metadata_quotas *quotas, struct arena *arena, ENTRY *entry)
@@ -128,14 +161,14 @@ void metadata_describe_quotas(const struct metadata_image *image, const REQUEST 
         response->entries_count = -1;
         return;
     }
-    response->entries = ARENA_ARRAY(arena, metadata_quota_count(image), ENTRY);
-    response->entries_count = 0;
-    struct metadata_iter it = metadata_quotas(image);
-    const struct metadata_quotas *quotas;
-    while ((quotas = metadata_quotas_next(&it)) != NULL) {
-        struct metadata_quota_entity entity = quotas->entity;
-        if (is_wanted(&wanted, &entity)) {
-            fill_entry(quotas, arena, &response->entries[response->entries_count++]);
-        }
+    struct buf list = {0};
+    collect(image, &wanted, &list);
+    const struct metadata_quotas *const *found = (const void *)list.data;
+    size_t count = list.len / sizeof *found;
+    response->entries = ARENA_ARRAY(arena, count, ENTRY);
+    response->entries_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        fill_entry(found[i], arena, &response->entries[i]);
     }
+    buf_fini(&list);
 }

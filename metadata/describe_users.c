@@ -1,6 +1,8 @@
 /* See describe_users.h. */
 #include "metadata/describe_users.h"
 
+#include "base/map.h"
+
 enum { MECHANISMS = 2 };
 
 static void add_credential(const struct metadata_scram *scram, struct arena *arena,
@@ -38,18 +40,6 @@ static void describe_all(const struct metadata_image *image, struct arena *arena
     }
 }
 
-/* The result for that user so far, or NULL. */
-static struct wire_describe_user_scram_credentials_response_results *
-find(struct wire_describe_user_scram_credentials_response *out, struct slice user)
-{
-    for (int32_t i = 0; i < out->results_count; i++) {
-        if (slice_eq(out->results[i].user, user)) {
-            return &out->results[i];
-        }
-    }
-    return NULL;
-}
-
 static void refuse(struct wire_describe_user_scram_credentials_response_results *out, enum err e,
                    const char *text)
 {
@@ -69,9 +59,11 @@ void metadata_describe_users(const struct metadata_image *image,
     }
     out->results = wire_new_array(&wire_msg_describe_user_scram_credentials_response_results, arena,
                                   request->users_count);
+    struct map by_user = {0};
     for (int32_t i = 0; i < request->users_count; i++) {
         struct slice user = request->users[i].name;
-        struct wire_describe_user_scram_credentials_response_results *result = find(out, user);
+        struct wire_describe_user_scram_credentials_response_results *result =
+            map_get(&by_user, user);
         if (result != NULL) {
             refuse(result, ERR_DUPLICATE_RESOURCE,
                    "Cannot describe SCRAM credentials for the same user twice in a single request");
@@ -79,6 +71,7 @@ void metadata_describe_users(const struct metadata_image *image,
         }
         result = &out->results[out->results_count++];
         result->user = user;
+        map_put(&by_user, user, result);
         for (int8_t mechanism = METADATA_SCRAM_SHA_256; mechanism <= METADATA_SCRAM_SHA_512;
              mechanism++) {
             const struct metadata_scram *scram = metadata_scram(image, user, mechanism);
@@ -91,4 +84,5 @@ void metadata_describe_users(const struct metadata_image *image,
                    "Attempt to describe a user credential that does not exist");
         }
     }
+    map_fini(&by_user);
 }

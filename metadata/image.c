@@ -21,6 +21,7 @@
     X(acls, metadata_acl_id_ops) \
     X(acls_by_resource, metadata_acl_resource_ops) \
     X(acls_by_principal, metadata_acl_principal_ops) \
+    X(acl_twins, metadata_acl_twin_ops) \
     X(quotas, metadata_quota_ops)
 
 struct metadata_image *metadata_image_new(struct slice cluster_id)

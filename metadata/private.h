@@ -43,7 +43,8 @@ struct metadata_image {
     struct pmap acls;           /* by id: struct metadata_stored_acl, as in the next two */
     struct pmap acls_by_resource;
     struct pmap acls_by_principal;
-    struct pmap quotas; /* by entity: struct metadata_quotas */
+    struct pmap acl_twins; /* those of `acls` that are not in these two: by content, then id */
+    struct pmap quotas;    /* by entity: struct metadata_quotas */
 };
 
 /* Partitions come by the thousand, and name the same few things: what was looked up for the last
@@ -125,6 +126,7 @@ extern const struct pmap_ops metadata_quota_ops;  /* quotas.c */
 extern const struct pmap_ops metadata_acl_id_ops; /* acls.c */
 extern const struct pmap_ops metadata_acl_resource_ops;
 extern const struct pmap_ops metadata_acl_principal_ops;
+extern const struct pmap_ops metadata_acl_twin_ops;
 
 /* ---- partitions (partition.c) ---- */
 

@@ -97,6 +97,12 @@ struct metadata_iter metadata_quotas(const struct metadata_image *image)
     return (struct metadata_iter){.image = image, .at = pmap_first(&image->quotas)};
 }
 
+struct metadata_iter metadata_quotas_from(const struct metadata_image *image,
+                                          const struct metadata_quota_entity *entity)
+{
+    return (struct metadata_iter){.image = image, .at = pmap_seek(&image->quotas, entity)};
+}
+
 const struct metadata_quotas *metadata_quotas_next(struct metadata_iter *it)
 {
     void *item;

@@ -31,6 +31,9 @@ struct metadata_quotas {
 size_t metadata_quota_count(const struct metadata_image *image); /* entities that have some */
 
 struct metadata_iter metadata_quotas(const struct metadata_image *image); /* by entity */
+/* From that entity on. The order is by address, user, client id; parts that are not set first. */
+struct metadata_iter metadata_quotas_from(const struct metadata_image *image,
+                                          const struct metadata_quota_entity *entity);
 const struct metadata_quotas *metadata_quotas_next(struct metadata_iter *it);
 
 /* The offset at which quotas last changed, −1: never. */

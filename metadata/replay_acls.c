@@ -1,4 +1,4 @@
-/* Replay of ACLs: each is in the image's three maps of them. */
+/* Replay of ACLs: each is in the image's map by id, and in its two orders or among the twins. */
 #include "metadata/private.h"
 
 #include "base/mem.h"
@@ -42,15 +42,16 @@ static void put_in_orders(struct metadata_image *image, struct metadata_stored_a
 static void forget(struct metadata_image *image, const struct uuid *id)
 {
     struct metadata_stored_acl *stored = pmap_get(&image->acls, id);
-    struct metadata_iter all = metadata_acls(image);
-    const struct metadata_stored_acl *twin = metadata_acl_twin_next(&all, stored);
     ref_get(&stored->refs); /* it holds the keys */
     pmap_remove(&image->acls, &stored->id);
-    if (pmap_get(&image->acls_by_resource, &stored->acl) == stored) {
+    if (!pmap_remove(&image->acl_twins, stored)) {
+        struct metadata_iter twins = metadata_acl_twins(image, stored);
+        const struct metadata_stored_acl *twin = metadata_acl_twin_next(&twins, stored);
         pmap_remove(&image->acls_by_resource, &stored->acl);
         pmap_remove(&image->acls_by_principal, &stored->acl);
         if (twin != NULL) {
             put_in_orders(image, (struct metadata_stored_acl *)twin);
+            pmap_remove(&image->acl_twins, twin);
         }
     }
     metadata_acl_id_ops.unref(stored);
@@ -68,6 +69,9 @@ enum err metadata_replay_acl(struct metadata_delta *d,
     struct metadata_stored_acl *stored = stored_new(r);
     if (pmap_get(&image->acls_by_resource, &r->acl) == NULL) {
         put_in_orders(image, stored);
+    } else {
+        ref_get(&stored->refs);
+        pmap_put(&image->acl_twins, stored);
     }
     pmap_put(&image->acls, stored);
     image->acls_offset = d->offset;

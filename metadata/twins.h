@@ -4,7 +4,9 @@
 
 #include "metadata/acls.h"
 
-/* From metadata_acls() on: the next one that says the same as `of`; NULL: there is none. */
+/* The other ids of the ACL that metadata_acl_find() returns, in order; NULL: there are no more. */
+struct metadata_iter metadata_acl_twins(const struct metadata_image *image,
+                                        const struct metadata_stored_acl *of);
 const struct metadata_stored_acl *metadata_acl_twin_next(struct metadata_iter *it,
                                                          const struct metadata_stored_acl *of);
 

@@ -49,6 +49,15 @@ size_t metadata_token_count(const struct metadata_image *image)
     return image->tokens.count;
 }
 
+void metadata_tokens_follow(struct pmap *seen, const struct metadata_image *image,
+                            void (*visit)(void *arg, void *before, void *after), void *arg)
+{
+    seen->ops = &metadata_token_ops;
+    pmap_diff(seen, &image->tokens, visit, arg);
+    pmap_fini(seen);
+    *seen = pmap_copy(&image->tokens);
+}
+
 /* ---- replay ---- */
 
 static struct slice put_text(uint8_t **at, struct slice text)

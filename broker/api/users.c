@@ -52,19 +52,28 @@ static bool is_of(const struct metadata_token *token, struct slice who)
     return slice_eq(token->owner, who) || slice_eq(token->requester, who);
 }
 
-/* Null: everybody's; an empty list: nobody's. */
-static bool is_wanted(const struct wire_describe_delegation_token_request *request,
-                      const struct metadata_token *token, struct arena *arena)
+/* The principals that the request names, as keys. */
+static struct map read_owners(struct net_request *req)
 {
+    const struct wire_describe_delegation_token_request *request = req->body;
+    struct map owners = {0};
     for (int32_t i = 0; i < request->owners_count; i++) {
         const char *owner =
-            arena_printf(arena, "%.*s:%.*s", SLICE_ARG(request->owners[i].principal_type),
+            arena_printf(&req->arena, "%.*s:%.*s", SLICE_ARG(request->owners[i].principal_type),
                          SLICE_ARG(request->owners[i].principal_name));
-        if (is_of(token, slice_str(owner))) {
+        map_put(&owners, slice_str(owner), req);
+    }
+    return owners;
+}
+
+static bool is_of_any(const struct metadata_token *token, const struct map *owners)
+{
+    for (size_t i = 0; i < token->renewers.count; i++) {
+        if (map_get(owners, token->renewers.items[i]) != NULL) {
             return true;
         }
     }
-    return request->owners_count < 0;
+    return map_get(owners, token->owner) != NULL || map_get(owners, token->requester) != NULL;
 }
 
 /* The response has each token's password. The requester and the renewers of a token for another
@@ -131,13 +140,18 @@ void broker_api_describe_delegation_token(void *arg, struct net_request *req)
     wire_init(wire_response(WIRE_API_DESCRIBE_DELEGATION_TOKEN), &response);
     response.tokens = wire_new_array(&wire_msg_describe_delegation_token_response_tokens,
                                      &req->arena, (int32_t)metadata_token_count(broker->image));
+    /* Null: everybody's; an empty list: nobody's. */
+    const struct wire_describe_delegation_token_request *request = req->body;
+    bool of_all = request->owners_count < 0;
+    struct map owners = read_owners(req);
     struct metadata_iter it = metadata_tokens(broker->image);
     const struct metadata_token *token;
     while ((token = metadata_token_next(&it)) != NULL) {
-        if (is_wanted(req->body, token, &req->arena) && may_describe(broker, req, token)) {
+        if ((of_all || is_of_any(token, &owners)) && may_describe(broker, req, token)) {
             describe(req, token, secret, &response.tokens[response.tokens_count++]);
         }
     }
+    map_fini(&owners);
     net_reply(req, &response);
 }
 

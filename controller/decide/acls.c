@@ -185,12 +185,18 @@ static void tell_match(MATCH *match, const struct metadata_acl *acl)
     };
 }
 
+/* A filter that names neither a resource nor a principal examines every ACL. No further filter of a
+ * request is begun after so many: about 0.1 s. */
+enum { EXAMINED_MAX = 2000000 };
+
 /* Each ACL is removed once, however many filters have it. */
 struct removing {
     const struct decide_input *in;
     struct decision *out;
     struct map removed; /* by id */
     int32_t told;       /* in all results */
+    size_t examined;
+    struct buf found; /* by one filter */
 };
 
 /* Apache Kafka's controllers forget the ACL with its first id, and stop at the removal of another
@@ -198,7 +204,7 @@ struct removing {
 static void remove_twins(struct decision *out, const struct metadata_image *image,
                          const struct metadata_stored_acl *stored)
 {
-    struct metadata_iter it = metadata_acls(image);
+    struct metadata_iter it = metadata_acl_twins(image, stored);
     const struct metadata_stored_acl *twin;
     while ((twin = metadata_acl_twin_next(&it, stored)) != NULL) {
         decision_add(out, METADATA_RECORD_ACCESS_CONTROL_ENTRY)->access_control_entry =
@@ -246,18 +252,16 @@ static bool remove_matches(struct removing *r, const struct metadata_acl_filter 
         result->matching_acls = ARENA_NEW(r->in->arena, MATCH);
         return stored == NULL || remove_one(r, stored, result);
     }
-    size_t count = 0;
-    for (struct metadata_iter it = metadata_acls_by_resource(image);
-         (stored = metadata_acl_next(&it)) != NULL;) {
-        count += metadata_acl_filter_has(filter, &stored->acl);
-    }
+    buf_reset(&r->found);
+    r->examined += metadata_acl_filter_collect(image, filter, &r->found);
+    const struct metadata_stored_acl *const *found = (const void *)r->found.data;
+    size_t count = r->found.len / sizeof *found;
     if (count > (size_t)(DECIDE_RECORDS_MAX - r->told)) {
         return false;
     }
     result->matching_acls = ARENA_ARRAY(r->in->arena, count, MATCH);
-    for (struct metadata_iter it = metadata_acls_by_resource(image);
-         (stored = metadata_acl_next(&it)) != NULL;) {
-        if (metadata_acl_filter_has(filter, &stored->acl) && !remove_one(r, stored, result)) {
+    for (size_t i = 0; i < count; i++) {
+        if (!remove_one(r, found[i], result)) {
             return false;
         }
     }
@@ -285,6 +289,10 @@ void decide_delete_acls(const struct decide_input *in,
         struct metadata_acl_filter filter = filter_of(&request->filters[i]);
         if (!metadata_acl_filter_known(&filter)) {
             refuse_result(&response->filter_results[i], "Unknown patternFilter or entryFilter.");
+        } else if (removing.examined >= EXAMINED_MAX) {
+            refuse_result(&response->filter_results[i],
+                          "The filters before this one have searched too many ACLs. Send fewer "
+                          "in one request, or name a resource or a principal in each.");
         } else {
             fits = remove_matches(&removing, &filter, &response->filter_results[i]);
         }
@@ -294,6 +302,7 @@ void decide_delete_acls(const struct decide_input *in,
     }
     decision_atomic_end(out);
     map_fini(&removing.removed);
+    buf_fini(&removing.found);
     for (int32_t i = 0; i < count && !fits; i++) {
         refuse_result(&response->filter_results[i],
                       "Cannot remove more than 10000 acls in a single delete operation.");

@@ -30,5 +30,6 @@ void growth_begin(void);
 void growth_end(void);
 
 extern const struct growth_case growth_segments[];
+extern const struct growth_case growth_tenants[];
 
 #endif

@@ -18,6 +18,7 @@
 
 static const struct growth_case *const subjects[] = {
     growth_segments,
+    growth_tenants,
     NULL,
 };
 

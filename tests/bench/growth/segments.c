@@ -1,9 +1,10 @@
 /* A log of many segments, each with one batch of one record, on the real file system. */
 #include "store/store.h"
+#include "store/view.h"
 #include "tests/bench/growth/growth.h"
 #include "tests/lib/batches.h"
 
-enum { SEGMENTS = 100000, OPERATIONS = 100, OPEN_FILES_MAX = 512 };
+enum { SEGMENTS = 100000, OPERATIONS = 100, BATCH = 64, OPEN_FILES_MAX = 512 };
 
 struct many {
     struct store_files *files;
@@ -55,7 +56,107 @@ static void read_old(uint32_t size)
     many_close(&m);
 }
 
+static void find_span(void *span, struct store_log *copy)
+{
+    struct store_read_query query = {store_log_start_offset(copy), INT64_MAX, 1 << 20, true};
+    ASSERT(store_log_find_span(copy, &query, true, span) == ERR_NONE);
+}
+
+/* What is left to the main loop when a thread finds the position. */
+static void read_cold(uint32_t size)
+{
+    struct many m = many_open(size);
+    for (int64_t i = 0; i < OPERATIONS; i++) {
+        struct store_read_query query = {i * (size / OPERATIONS), size, 1 << 20, true};
+        struct store_read read;
+        struct store_span span;
+        growth_begin();
+        struct store_view *view = store_log_view(m.log, query.offset, 1);
+        growth_end();
+        store_view_run(view, find_span, &span);
+        growth_begin();
+        ASSERT(store_log_view_done(m.log, view));
+        ASSERT(store_log_read_span(m.log, &span, &query, &read) == ERR_NONE && read.length > 0);
+        store_read_done(&read);
+        store_view_free(view);
+        growth_end();
+    }
+    many_close(&m);
+}
+
+/* A search by time passes the segments in memory; a thread does the rest. */
+static void choose_by_time(uint32_t size)
+{
+    struct many m = many_open(size);
+    growth_begin();
+    ASSERT(store_log_skip_older(m.log, 0, store_log_known_timestamp(m.log)) == size - 1);
+    growth_end();
+    many_close(&m);
+}
+
+/* The syncs, which a thread makes, are left out. */
+static void flush(struct store_log *log)
+{
+    struct store_flush pending;
+    ASSERT(store_log_flush_begin(log, &pending) == ERR_NONE);
+    ASSERT(store_log_flush_done(log, &pending) == ERR_NONE);
+}
+
+/* A log of constant length: a new segment, a flush, and the oldest segment expires. */
+static void roll_flush_expire(uint32_t size)
+{
+    struct many m = many_open(0);
+    for (uint32_t i = 0; i < size; i++) {
+        ASSERT(append_segment(m.log) == ERR_NONE);
+        if (i % BATCH == 0) {
+            flush(m.log); /* a flush holds all its files open */
+        }
+    }
+    flush(m.log);
+    growth_begin();
+    for (int64_t i = 0; i < OPERATIONS; i++) {
+        struct store_retention retention = {-1, 0, INT64_MAX, i + 1};
+        uint32_t removed = 0;
+        ASSERT(append_segment(m.log) == ERR_NONE);
+        flush(m.log);
+        ASSERT(store_log_retain(m.log, &retention, &removed) == ERR_NONE && removed == 1);
+    }
+    growth_end();
+    many_close(&m);
+}
+
+/* One step of DeleteRecords for the whole log, as a broker configures it. */
+static void delete_step(uint32_t size)
+{
+    struct many m = many_open(size);
+    struct store_log_config config = STORE_LOG_CONFIG_DEFAULT;
+    config.removals_max = BATCH;
+    store_log_configure(m.log, &config);
+    growth_begin();
+    ASSERT(store_log_set_start(m.log, size) == ERR_NONE);
+    ASSERT(store_log_trim(m.log) == ERR_NONE);
+    growth_end();
+    many_close(&m);
+}
+
+static void check_cleanable(uint32_t size)
+{
+    struct many m = many_open(size);
+    struct clean_wishes wishes = {
+        .cleaned_to = -1, .last_stable_offset = size, .max_lag_ms = INT64_MAX};
+    struct clean_range range;
+    growth_begin();
+    ASSERT(store_log_clean_range(m.log, &wishes, &range) == ERR_NONE);
+    growth_end();
+    many_close(&m);
+}
+
 const struct growth_case growth_segments[] = {
     {"segments/read", SEGMENTS, GROWTH_FLAT, read_old},
+    {"segments/read-cold", SEGMENTS, GROWTH_FLAT, read_cold},
+    {"segments/roll-flush-expire", SEGMENTS, GROWTH_FLAT, roll_flush_expire},
+    {"segments/delete-step", SEGMENTS, GROWTH_FLAT, delete_step},
+    {"segments/choose-by-time", SEGMENTS, GROWTH_LINEAR, choose_by_time},
+    {"segments/check-cleanable", SEGMENTS, GROWTH_LINEAR, check_cleanable},
     {0},
 };

@@ -2,6 +2,7 @@
 #include "tests/unit/controller/world.h"
 
 #include "controller/decide/acls.h"
+#include "tests/lib/tenants.h"
 
 #define CREATION struct wire_create_acls_request_creations
 #define FILTER struct wire_delete_acls_request_filters
@@ -269,7 +270,29 @@ START_TEST(more_than_one_operation_can_hold_is_refused_whole)
 }
 END_TEST
 
-UNIT_MAIN("acls", an_acl_with_two_ids_is_removed_as_kafka_can_read_it,
-          what_cannot_be_stored_is_refused, they_are_written_once, nodes_of_the_level_know_them,
-          filters_have_what_they_mean, two_filters_may_have_the_same,
-          more_than_one_operation_can_hold_is_refused_whole)
+START_TEST(filters_that_search_all_acls_are_bounded)
+{
+    enum { ACLS = 5000, FILTERS = 410 };
+    static FILTER filters[FILTERS];
+    struct arena arena = {0};
+    struct decision out;
+    struct decide_input in = {.image = tenants_image(ACLS, TENANTS_ACLS), .arena = &arena};
+    for (int i = 0; i < FILTERS; i++) {
+        filters[i] = everything;
+        filters[i].resource_type_filter = METADATA_RESOURCE_GROUP;
+    }
+    struct wire_delete_acls_request request = {.filters = filters, .filters_count = FILTERS};
+    decision_init(&out, &arena);
+    decide_delete_acls(&in, &request, &out);
+    const struct wire_delete_acls_response *response = out.response;
+    ck_assert_int_eq(response->filter_results[399].error_code, ERR_NONE);
+    ck_assert_int_eq(response->filter_results[400].error_code, ERR_INVALID_REQUEST);
+    metadata_image_unref(in.image);
+    arena_fini(&arena);
+}
+END_TEST
+
+UNIT_MAIN("acls", filters_that_search_all_acls_are_bounded,
+          an_acl_with_two_ids_is_removed_as_kafka_can_read_it, what_cannot_be_stored_is_refused,
+          they_are_written_once, nodes_of_the_level_know_them, filters_have_what_they_mean,
+          two_filters_may_have_the_same, more_than_one_operation_can_hold_is_refused_whole)
