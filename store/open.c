@@ -48,6 +48,12 @@ static enum err settle_start(struct store_log *log, const struct store_log_optio
     return store_log_truncate_fully(log, log->start);
 }
 
+static bool note_epoch(void *arg, const struct store_batch *batch)
+{
+    *(bool *)arg = batch->leader_epoch >= 0;
+    return false;
+}
+
 static enum err open_existing(struct store_log *log, const struct store_log_options *options,
                               struct store_error *why)
 {
@@ -64,6 +70,10 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     log->parent_synced = options->clean && log->size > 0;
     log->dir_version += log->parent_synced ? 0 : 1;
     e = options->clean ? log_trust(log) : log_recover(log, options->recovery_point);
+    /* Only a log that ends in an old message format has no epochs; else their file was removed. */
+    if (e == ERR_NONE && !epochs_lost && log->epochs.count == 0 && log->size > 0) {
+        e = store_log_scan(log, log->end - 1, note_epoch, &epochs_lost);
+    }
     if (e == ERR_NONE && epochs_lost && log->size > 0) {
         e = log_rebuild_epochs(log);
     }

@@ -61,16 +61,17 @@ static bool note_epoch(void *arg, const struct store_batch *batch)
     return false;
 }
 
-/* A follower has records but no leader epoch: they are of format 0 or 1. It has diverged if they
- * reach into our batches that have an epoch. The batch is asked, as old releases of Apache Kafka
- * noted epochs for such messages, too. */
+/* A follower has records but no leader epoch. Where our log begins with messages of format 0 or 1,
+ * it has diverged if its own reach into our batches that have an epoch. The batch is read, as old
+ * releases of Apache Kafka noted epochs for such messages, too. */
 static enum err check_without_epoch(struct fetch_result *result)
 {
     const struct fetch_entry *entry = result->entry;
     struct store_log *log = result->replica->log;
     struct store_epoch_end end = store_log_epoch_end(log, 0);
     if (entry->log_start_offset < 0 || entry->fetch_offset <= entry->log_start_offset ||
-        end.end_offset < 0 || entry->fetch_offset <= end.end_offset) {
+        end.end_offset <= store_log_start_offset(log) || entry->fetch_offset <= end.end_offset ||
+        store_log_epoch_at(log, end.end_offset - 1) >= 0) {
         return ERR_NONE;
     }
     bool has_epoch = true; /* behind the log end, too */

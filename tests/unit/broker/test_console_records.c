@@ -1,5 +1,6 @@
 /* Records as the console tells them: what is text, what is cut, where a search ends. */
 #include "broker/console/records.h"
+#include "store/store.h"
 #include "tests/unit/unit.h"
 #include "wire/batch.h"
 
@@ -129,6 +130,21 @@ START_TEST(damage_is_told_with_what_was_before_it)
 }
 END_TEST
 
+/* 24 records in every codec; the search begins inside of a compressed message. */
+START_TEST(messages_of_format_0_are_shown)
+{
+    struct buf old = {0};
+    const char *path = "tests/unit/store/fixtures/old-formats/v0-0/00000000000000000000.log";
+    ck_assert_int_eq(store_fs_read_file(store_fs_posix(), path, 1 << 20, &old), ERR_NONE);
+    struct console_records r = {.next = 8, .until = INT64_MAX, .count_max = 100};
+    ck_assert_int_eq(read_all(&r, &old), ERR_NONE);
+    ck_assert_int_eq(r.count, 16);
+    ck_assert_int_eq(r.next, 24);
+    buf_fini(&r.out);
+    buf_fini(&old);
+}
+END_TEST
+
 UNIT_MAIN("console_records", bytes_are_text_or_hex, text_is_cut_between_characters,
           a_search_ends_where_it_has_enough, one_value_comes_whole,
-          damage_is_told_with_what_was_before_it)
+          damage_is_told_with_what_was_before_it, messages_of_format_0_are_shown)

@@ -258,6 +258,21 @@ START_TEST(a_compressed_old_message_is_truncated_whole)
 }
 END_TEST
 
+/* Old releases of Apache Kafka removed the file, and so did their operators. */
+START_TEST(missing_leader_epochs_are_rebuilt_after_a_clean_stop)
+{
+    struct log_bench b;
+    log_bench_init(&b, 1);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 2, 3, 6000), ERR_NONE);
+    log_bench_close(&b);
+    ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/leader-epoch-checkpoint"), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(store_log_latest_epoch(b.log), 3);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("load");
@@ -270,6 +285,7 @@ int main(void)
     tcase_add_test(tc, preallocated_indexes_are_rebuilt);
     tcase_add_test(tc, old_formats_can_be_read_over);
     tcase_add_loop_test(tc, a_compressed_old_message_is_truncated_whole, 0, 2);
+    tcase_add_test(tc, missing_leader_epochs_are_rebuilt_after_a_clean_stop);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

@@ -174,6 +174,30 @@ START_TEST(compacted_logs_have_the_same_last_records)
 }
 END_TEST
 
+static void put_old_segment(const struct pair *pair, int broker, const char *format)
+{
+    struct buf log = {0};
+    char path[256];
+    snprintf(path, sizeof path,
+             "tests/unit/store/fixtures/old-formats/%s-0/00000000000000000000.log", format);
+    ck_assert_int_eq(store_fs_read_file(store_fs_posix(), path, 1 << 20, &log), ERR_NONE);
+    write_file(pair->roots[broker], "t0-1/00000000000000000000.log", buf_slice(&log));
+    buf_fini(&log);
+}
+
+START_TEST(messages_of_old_formats_are_compared)
+{
+    struct pair pair;
+    make(&pair, "t0-1");
+    put_old_segment(&pair, 0, "v0");
+    put_old_segment(&pair, 1, "v0");
+    ck_assert_int_eq(judge(&pair), VERDICT_VALID);
+    put_old_segment(&pair, 1, "v1");
+    ck_assert_int_eq(judge(&pair), VERDICT_ANOMALIES);
+    fini(&pair);
+}
+END_TEST
+
 UNIT_MAIN("jepsen-check replicas", the_same_bytes_are_valid, a_flipped_bit_is_found,
           a_log_that_ends_too_early_is_found, what_is_not_committed_may_differ,
-          compacted_logs_have_the_same_last_records)
+          compacted_logs_have_the_same_last_records, messages_of_old_formats_are_compared)
