@@ -66,6 +66,7 @@ enum broker_news {
     BROKER_NEWS_GOES,      /* it is about to be freed */
     BROKER_NEWS_ISR,       /* it wants another ISR */
     BROKER_NEWS_PLACE,     /* the directory that it is in, or should be, may be another */
+    BROKER_NEWS_SPACE,     /* its disk is full, or no longer */
     BROKER_NEWS_HEARTBEAT, /* the next heartbeat tells something that should not wait */
     BROKER_NEWS_DIRS_LOST  /* log directories have failed: the logs in them are to be given up */
 };

@@ -53,7 +53,8 @@ enum {
 
 struct broker_server {
     struct broker broker;
-    struct store_fs fs; /* that of the options, which knows when nobody may wait */
+    struct store_fs fs;          /* that of the options, which knows when nobody may wait */
+    struct store_fs metadata_fs; /* that of the options, with the disk reserves */
     struct broker_observer *observer;
     struct broker_cluster_id *cluster_id; /* the query for it, where no directory has it */
     struct daemon_door door;
@@ -117,7 +118,20 @@ static enum err open_dirs(struct broker_server *server, struct buf *why)
     if (dirs[0] == NULL) {
         return REFUSE(why, ERR_CONFIG, "log.dirs is not set: name the directories for the data");
     }
-    return broker_dirs_open(broker, dirs, settings_str(settings, "metadata.log.dir"), why);
+    const char *metadata_dir = settings_str(settings, "metadata.log.dir");
+    size_t count = 0;
+    while (dirs[count] != NULL) {
+        count++;
+    }
+    const char **all = ARENA_ARRAY(&server->arena, count + 2, const char *);
+    memcpy(all, dirs, count * sizeof *all);
+    all[count] = metadata_dir;
+    daemon_space_use_reserves(&server->fs, settings, all);
+    server->metadata_fs = server->fs;
+    server->metadata_fs.may_wait = server->options.fs->may_wait;
+    server->metadata_fs.arg = server->options.fs->arg;
+    server->options.fs = &server->metadata_fs;
+    return broker_dirs_open(broker, dirs, metadata_dir, why);
 }
 
 /* ---- serving ---- */
@@ -274,6 +288,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     TRY(broker_observer_new(broker, options, &server->observer, why));
     broker_replicas_start(broker);
     server->files = store_files_share(broker_replicas_files(broker));
+    broker_dirs_watch_space(broker);
     broker_cleaner_start(broker);
     if (!broker_dirs_suffice(broker)) {
         return REFUSE(why, ERR_IO, "log.dirs cannot be used; the lines before say why");
@@ -506,6 +521,7 @@ void broker_server_free(struct broker_server *server)
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
     close_pages(server);
+    broker_dirs_unwatch_space(broker);
     broker_sessions_free(broker->sessions); /* answers parked fetches */
     broker_listening_free(broker);
     broker_observer_free(server->observer);

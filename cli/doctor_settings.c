@@ -122,7 +122,7 @@ static void judge_topic(struct doctor *d, const struct wire_metadata_response_to
                           " replicas: without one broker it takes no writes with acks=all",
                           min_isr, replicas);
     f.advice =
-        arena_printf(&d->cli->arena, "craft config set --topic %s min.insync.replicas=%" PRId32,
+        arena_printf(&d->cli->arena, "craft config set topic %s min.insync.replicas=%" PRId32,
                      f.target, replicas - 1);
     doctor_add(d, &f);
     all->text = NULL;

@@ -28,6 +28,8 @@ struct quorum {
     int voter_count;
     struct quorum_replica *observers;
     int observer_count;
+    const int32_t *full_disks; /* ids of members whose metadata log is on a full disk */
+    int full_disks_count;
     bool is_leaderless;  /* somebody answered, but no leader did */
     const char *silence; /* why not, if it was asked for; NULL: nobody knew where one is */
 };

@@ -62,6 +62,9 @@ void controller_decide_heartbeat(struct rpc *rpc, const struct decide_input *in,
                                                     request->current_metadata_offset,
                                                     committed_offset(rpc), rpc->request->conn});
         controller_survivors_hear(&rpc->server->survivors, request);
+        size_t full_count = (size_t)max_i64(request->full_log_dirs_count, 0);
+        decide_full_note(&rpc->server->full, request->broker_id,
+                         (struct metadata_dirs){request->full_log_dirs, full_count});
     }
     if (request->want_shut_down) {
         soft = controller_heartbeats_soft(heartbeats, request->broker_id);

@@ -329,6 +329,7 @@ void controller_submit(struct controller *c, struct controller_op *op)
         .arena = op->arena,
         .prng = &c->prng,
         .unclean = c->options.unclean,
+        .full = c->options.full,
         .next_offset = c->options.raft.end_offset(c->options.raft.arg),
         .node_id = c->options.node_id,
         .api_version = op->api_version,

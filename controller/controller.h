@@ -82,6 +82,7 @@ struct controller_options {
     struct slice cluster_id;
     const struct settings *settings;
     const struct metadata_supported *supported;
+    const struct decide_full *full;       /* for decisions; may be NULL */
     const struct decide_unclean *unclean; /* what decisions read; NULL: replicas are not asked */
     uint64_t seed;                        /* of placement and topic ids; must differ between runs */
     const struct log *log;

@@ -119,6 +119,9 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
 const char *controller_metrics_unready(void *metrics_of)
 {
     const struct controller_metrics *m = metrics_of;
+    if (daemon_space_state(m->server->space).full) {
+        return "the disk of the metadata log is full";
+    }
     struct node_glance quorum;
     node_glance(m->server->node, &quorum);
     if (quorum.leader_id < 0) {

@@ -145,6 +145,7 @@ static void deactivated(void *arg)
 {
     struct controller_server *s = arg;
     controller_heartbeats_clear(&s->heartbeats);
+    decide_full_clear(&s->full);
     controller_periodic_stop(&s->periodic);
     controller_survivors_clear(&s->survivors);
 }
@@ -227,6 +228,7 @@ static void make_controller(struct controller_server *s)
                  log_has_kafka_voter},
         .hooks = {s, activated, deactivated, committed, fail, decided},
         .unclean = &s->survivors.unclean,
+        .full = &s->full,
         .wall_ms = wall_ms,
     });
     s->heartbeats = (struct heartbeats){
@@ -348,11 +350,34 @@ static enum err make_listeners(struct controller_server *s, struct buf *why)
     return ERR_NONE;
 }
 
+static void on_space_changed(void *arg)
+{
+    struct controller_server *s = arg;
+    node_set_disk_full(s->node, daemon_space_state(s->space).full);
+}
+
+static void watch_space(struct controller_server *s)
+{
+    char **roles = settings_list(s->options.settings, "process.roles", &s->config.arena);
+    if (!metadata_names_contain(roles, "broker")) {
+        s->space = daemon_space_new(&(struct daemon_space_options){.loop = s->options.loop,
+                                                                   .fs = &s->fs,
+                                                                   .log = s->options.log,
+                                                                   .dir = s->config.dir,
+                                                                   .changed = on_space_changed,
+                                                                   .arg = s});
+        on_space_changed(s);
+    }
+}
+
 static enum err make_node(struct controller_server *s, struct buf *why)
 {
+    s->fs = *s->options.fs;
+    s->reserve_dirs[0] = s->config.dir;
+    daemon_space_use_reserves(&s->fs, s->options.settings, s->reserve_dirs);
     struct node_options options = {
         .loop = s->options.loop,
-        .fs = s->options.fs,
+        .fs = &s->fs,
         .dir = s->config.dir,
         .node_id = s->config.node_id,
         .directory_id = s->config.directory_id,
@@ -449,6 +474,7 @@ enum err controller_server_new(const struct controller_server_options *options,
     if (e != ERR_NONE) {
         goto out;
     }
+    watch_space(s);
     e = make_listeners(s, why);
     if (e != ERR_NONE) {
         goto out;
@@ -497,6 +523,7 @@ void controller_server_free(struct controller_server *server)
     }
     controller_dynamic_stop(&server->dynamic);
     daemon_pages_free(server->pages);
+    daemon_space_free(server->space);
     controller_metrics_fini(&server->metrics);
     if (server->registration.loop != NULL) {
         controller_registration_fini(&server->registration);
@@ -513,6 +540,7 @@ void controller_server_free(struct controller_server *server)
     for (int i = 0; server->listeners != NULL && i < server->config.listener_count; i++) {
         net_listener_free(server->listeners[i]);
     }
+    decide_full_clear(&server->full);
     mem_free(server->listeners);
     token_index_fini(&server->tokens);
     net_server_free(server->net);

@@ -4,6 +4,7 @@
 
 #include "controller/config.h"
 #include "controller/controller.h"
+#include "controller/decide/full.h"
 #include "controller/dynamic.h"
 #include "controller/heartbeats.h"
 #include "controller/metrics.h"
@@ -17,6 +18,7 @@
 #include "daemon/pages.h"
 #include "daemon/secure.h"
 #include "daemon/snapshots.h"
+#include "daemon/space.h"
 #include "net/net.h"
 #include "security/sasl/token_index.h"
 
@@ -25,6 +27,9 @@ struct controller_server {
     struct controller_config config;
     struct controller *controller;
     struct node *node;
+    struct store_fs fs; /* that of the options, with the disk reserve */
+    const char *reserve_dirs[2];
+    struct daemon_space *space; /* NULL: the broker in this process watches the directory */
     struct daemon_snapshots snapshots;
     struct daemon_door door;
     struct daemon_logins *logins;
@@ -34,6 +39,7 @@ struct controller_server {
     struct net_api *apis;
     struct net_listener **listeners; /* one per config.listeners */
     struct heartbeats heartbeats;
+    struct decide_full full;
     struct settle settle;
     struct periodic periodic;
     struct survivors survivors;

@@ -7,7 +7,7 @@
  * of their metadata with snapshots.h. The TLS of their listeners and clients is secure.h, who may
  * log in logins.h, how many connections there may be limits.h. What they tell over HTTP is pages.h
  * and metrics.h. A process that is both has own_controller.h. Changes of settings by admin clients
- * pass alter.h, with trial.h and loggers.h.
+ * pass alter.h, with trial.h and loggers.h. Full disks are found by space.h.
  */
 #ifndef DAEMON_DAEMON_H
 #define DAEMON_DAEMON_H

@@ -129,6 +129,7 @@ static enum err set_all(struct node *n, int port, struct buf *why)
         {"transaction.state.log.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.min.isr", replicas > 1 ? "2" : "1"},
         {"group.initial.rebalance.delay.ms", "0"},
+        {"craft.disk.reserve.bytes", "1048576"},
     };
     enum err e = ERR_NONE;
     for (size_t i = 0; i < ARRAY_LEN(rows) && e == ERR_NONE; i++) {

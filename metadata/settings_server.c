@@ -91,6 +91,9 @@ const struct setting settings_server_rows[] = {
          "With craft.http.listener: how often clients are asked to push their own metrics "
          "(KIP-714), "
          "which /metrics then shows; 0: never."),
+    ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
+         "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
+         "disk, so that the node can run and start when the disk is full; 0: none."),
     ACTS_INTERNAL(
         "craft.features.max", STRING, "", NULL, READ_ONLY, NULL,
         "For tests of upgrades: FEATURE=LEVEL,… this node supports no higher levels than these, "

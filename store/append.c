@@ -109,8 +109,10 @@ enum err store_log_roll(struct store_log *log, int64_t now_ms)
  * too, nobody knows what the file has. */
 static enum err take_back(struct store_log *log, struct segment *seg, enum err e)
 {
-    log_warn(log->log, "store", "append failed", "dir=%s segment=%" PRId64 " error=%s", log->dir,
-             seg->base, err_name(e));
+    if (e != ERR_NO_SPACE) { /* the owner says that once */
+        log_warn(log->log, "store", "append failed", "dir=%s segment=%" PRId64 " error=%s",
+                 log->dir, seg->base, err_name(e));
+    }
     enum err back = store_fs_truncate(log->fs, store_file_fd(seg->file), seg->size);
     seg->file_size = seg->size;
     seg->reserved = 0;
@@ -273,6 +275,7 @@ enum err store_log_write_begin(struct store_log *log, struct slice batches, int6
     *write = (struct store_write){.file = seg->file,
                                   .batches = batches,
                                   .position = seg->size,
+                                  .disk_reserve = log->config.disk_reserve,
                                   .reserve = reserve_plan(log, batches.len)};
     log->writing = true;
     return ERR_NONE;
@@ -283,7 +286,8 @@ void store_write_run(struct store_write *write)
     const struct store_fs *fs = store_file_fs(write->file);
     int fd = store_file_fd(write->file);
     reserve_run(&write->reserve, fs, fd);
-    write->result = store_fs_pwrite(fs, fd, write->batches, write->position);
+    struct store_bulk data = {&write->batches, 1, write->disk_reserve};
+    write->result = store_fs_pwrite_bulk(fs, fd, data, write->position);
 }
 
 void store_write_drop(struct store_write *write)

@@ -38,8 +38,10 @@ static enum err write_pending(struct clean_output *out)
         return ERR_NONE;
     }
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    enum err e = store_fs_pwrite(out->fs, store_file_fd(seg->file), buf_slice(&out->pending),
-                                 seg->size - out->pending.len);
+    struct slice bytes = buf_slice(&out->pending);
+    enum err e = store_fs_pwrite_bulk(out->fs, store_file_fd(seg->file),
+                                      (struct store_bulk){&bytes, 1, STORE_RESERVE_NONE},
+                                      seg->size - bytes.len);
     out->unsynced += out->pending.len;
     buf_reset(&out->pending);
     if (e == ERR_NONE && out->unsynced >= SYNC_BYTES) {

@@ -139,14 +139,15 @@ static enum err sync_file(const struct store_fs *fs, const char *dir, const char
 
 /* Written and then synced, both here: this may take as long as the disk likes. Without room for it
  * the file before stays, and a later flush writes it anew. */
-static enum err write_epochs(const struct store_flush *flush)
+static enum err write_epochs(struct store_flush *flush)
 {
     struct buf path = {0};
     buf_printf(&path, "%s/%s%c", flush->dir, EPOCHS_FILE, '\0');
     enum err e =
         store_fs_write_file(flush->fs, (const char *)path.data, buf_slice(&flush->epochs), false);
     buf_fini(&path);
-    TRY(e == ERR_NO_SPACE ? ERR_BUSY : e);
+    flush->no_space = e == ERR_NO_SPACE; /* unlike a sync that fails for it, this loses nothing */
+    TRY(e);
     return sync_file(flush->fs, flush->dir, EPOCHS_FILE);
 }
 
@@ -162,7 +163,7 @@ static enum err sync_parent(const struct store_fs *fs, const char *dir)
     return e;
 }
 
-static enum err run(const struct store_flush *flush)
+static enum err run(struct store_flush *flush)
 {
     for (uint32_t i = 0; i < flush->count; i++) {
         TRY(store_fs_sync(flush->fs, store_file_fd(flush->files[i])));
@@ -206,10 +207,10 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
     bool had_epochs = flush->epochs.len > 0;
     store_flush_drop(flush);
     log->flushes--;
-    if (flush->result == ERR_BUSY) {
+    if (flush->result == ERR_BUSY || flush->no_space) {
         /* No descriptor or no room for the epochs, after the data were synced. */
         log->epochs.unsynced = log->epochs.unsynced || had_epochs;
-        return ERR_BUSY;
+        return flush->result;
     }
     if (flush->result != ERR_NONE) {
         return log_go_offline(log, "flush", flush->result);

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "store/disk_reserve.h"
 
 enum err store_fail(struct store_error *why, enum err e, const char *fmt, ...)
 {
@@ -35,9 +36,19 @@ static __attribute__((unused)) bool may_wait(const struct store_fs *fs)
     return fs->may_wait == NULL || fs->may_wait(fs->arg);
 }
 
+/* Has the call failed for lack of space, and is there more now? */
+static bool found_space(const struct store_fs *fs, enum err e, enum store_reserve_use use)
+{
+    return e == ERR_NO_SPACE && store_disk_reserve_release(fs, use);
+}
+
 enum err store_fs_open(const struct store_fs *fs, const char *path, uint32_t flags, int *fd)
 {
-    return fs->ops->open(fs->state, path, flags, fd);
+    enum err e;
+    do {
+        e = fs->ops->open(fs->state, path, flags, fd);
+    } while (found_space(fs, e, STORE_RESERVE_ALL));
+    return e;
 }
 
 void store_fs_close(const struct store_fs *fs, int fd)
@@ -75,15 +86,26 @@ const char *store_fs_nowait_method(const struct store_fs *fs, const char *path)
     return method;
 }
 
+enum err store_fs_pwrite_bulk(const struct store_fs *fs, int fd, struct store_bulk data,
+                              uint64_t offset)
+{
+    enum err e;
+    do {
+        e = fs->ops->pwritev(fs->state, fd, data.parts, data.count, offset);
+    } while (found_space(fs, e, data.reserve));
+    return e;
+}
+
 enum err store_fs_pwritev(const struct store_fs *fs, int fd, const struct slice *parts,
                           size_t count, uint64_t offset)
 {
-    return fs->ops->pwritev(fs->state, fd, parts, count, offset);
+    return store_fs_pwrite_bulk(fs, fd, (struct store_bulk){parts, count, STORE_RESERVE_ALL},
+                                offset);
 }
 
 enum err store_fs_pwrite(const struct store_fs *fs, int fd, struct slice data, uint64_t offset)
 {
-    return fs->ops->pwritev(fs->state, fd, &data, 1, offset);
+    return store_fs_pwritev(fs, fd, &data, 1, offset);
 }
 
 enum err store_fs_sync(const struct store_fs *fs, int fd)
@@ -127,12 +149,16 @@ bool store_fs_exists(const struct store_fs *fs, const char *path)
 enum err store_fs_rename(const struct store_fs *fs, const char *from, const char *to)
 {
     VERIFY(may_wait(fs));
-    return fs->ops->rename(fs->state, from, to);
+    return store_fs_rename_away(fs, from, to);
 }
 
 enum err store_fs_rename_away(const struct store_fs *fs, const char *from, const char *to)
 {
-    return fs->ops->rename(fs->state, from, to);
+    enum err e;
+    do {
+        e = fs->ops->rename(fs->state, from, to);
+    } while (found_space(fs, e, STORE_RESERVE_ALL));
+    return e;
 }
 
 enum err store_fs_unlink(const struct store_fs *fs, const char *path)
@@ -142,7 +168,11 @@ enum err store_fs_unlink(const struct store_fs *fs, const char *path)
 
 enum err store_fs_mkdir(const struct store_fs *fs, const char *path)
 {
-    return fs->ops->mkdir(fs->state, path);
+    enum err e;
+    do {
+        e = fs->ops->mkdir(fs->state, path);
+    } while (found_space(fs, e, STORE_RESERVE_ALL));
+    return e;
 }
 
 enum err store_fs_rmdir(const struct store_fs *fs, const char *path)
@@ -163,7 +193,11 @@ enum err store_fs_sync_dir(const struct store_fs *fs, const char *path)
 
 enum err store_fs_lock(const struct store_fs *fs, const char *path, int *fd)
 {
-    return fs->ops->lock(fs->state, path, fd);
+    enum err e;
+    do {
+        e = fs->ops->lock(fs->state, path, fd);
+    } while (found_space(fs, e, STORE_RESERVE_ALL));
+    return e;
 }
 
 enum err store_fs_space(const struct store_fs *fs, const char *path, struct store_space *out)

@@ -84,7 +84,12 @@ struct store_fs_ops {
     /* NULL, both: reads never wait. */
     enum err (*pread_nowait)(void *state, int fd, struct store_room into, uint64_t offset);
     const char *(*nowait_method)(void *state, int fd);
+    /* Makes a file of `from` bytes longer, with all its blocks. NULL: there is no disk reserve. */
+    enum err (*allocate)(void *state, int fd, uint64_t from, uint64_t to);
 };
+
+/* How much of the disk reserve (disk_reserve.h) a write may use up. */
+enum store_reserve_use { STORE_RESERVE_NONE, STORE_RESERVE_HALF, STORE_RESERVE_ALL };
 
 struct store_fs {
     const struct store_fs_ops *ops;
@@ -94,6 +99,10 @@ struct store_fs {
      * the program when it is false. NULL: everybody may. */
     bool (*may_wait)(void *arg);
     void *arg;
+    /* Directories with a disk reserve of so many bytes; the list ends with NULL. Calls that need
+     * space use all of it, unless they say otherwise. NULL: there are none. */
+    const char *const *reserve_dirs;
+    uint64_t reserve_bytes;
 };
 
 /* A longer read is one that may_wait() is asked about. */
@@ -127,6 +136,15 @@ enum err store_fs_pwritev(const struct store_fs *fs, int fd, const struct slice 
                           size_t count, uint64_t offset) MUST_USE;
 enum err store_fs_pwrite(const struct store_fs *fs, int fd, struct slice data,
                          uint64_t offset) MUST_USE;
+
+/* The same for bulk data, which must not use up the disk reserve. */
+struct store_bulk {
+    const struct slice *parts;
+    size_t count;
+    enum store_reserve_use reserve;
+};
+enum err store_fs_pwrite_bulk(const struct store_fs *fs, int fd, struct store_bulk data,
+                              uint64_t offset) MUST_USE;
 
 /* Makes the bytes and the size of the file durable (fdatasync). After an error nobody knows what is
  * on disk, and a second call that succeeds proves nothing: give the file up. */

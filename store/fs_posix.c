@@ -289,6 +289,13 @@ static enum err posix_reserve(void *state, int fd, uint64_t from, uint64_t bytes
     return of_result(fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes));
 }
 
+static enum err posix_allocate(void *state, int fd, uint64_t from, uint64_t to)
+{
+    (void)state;
+    errno = posix_fallocate(fd, (off_t)from, (off_t)(to - from));
+    return of_result(errno);
+}
+
 static const struct store_fs_ops posix_ops = {
     .open = posix_open,
     .close = posix_close,
@@ -310,6 +317,7 @@ static const struct store_fs_ops posix_ops = {
     .reserve = posix_reserve,
     .pread_nowait = posix_pread_nowait,
     .nowait_method = posix_nowait_method,
+    .allocate = posix_allocate,
 };
 
 static const struct store_fs posix = {.ops = &posix_ops};

@@ -39,6 +39,7 @@ struct store_log_config {
     int64_t flush_messages;       /* flush.messages: INT64_MAX; see store_log_flush_due() */
     uint32_t removals_max; /* segments that one call removes: 0, no limit; see store_log_trim() */
     int32_t ahead_bytes;   /* room written ahead (ahead.h), at most 256 KiB: 0, none */
+    enum store_reserve_use disk_reserve; /* what appends may use of it: none */
 };
 
 #define STORE_LOG_CONFIG_DEFAULT \
@@ -164,6 +165,7 @@ struct store_write {
     struct slice batches;    /* borrowed until done */
     uint32_t position;
     struct store_reserve reserve;
+    enum store_reserve_use disk_reserve;
     enum err result;
 };
 
@@ -210,8 +212,9 @@ struct store_retention {
 };
 
 /* Removes old segments as cleanup.policy=delete does and raises the log start offset with it; rolls
- * the active segment first when it has expired too. `*removed` may be NULL. With ERR_WOULD_BLOCK
- * (view.h) the segments before the one that was missed are removed. */
+ * the active segment when it has expired too; if that fails, the closed ones are gone all the same.
+ * `*removed` may be NULL. With ERR_WOULD_BLOCK (view.h) the segments before the one that was missed
+ * are removed. */
 enum err store_log_retain(struct store_log *log, const struct store_retention *retention,
                           uint32_t *removed) MUST_USE;
 
@@ -245,6 +248,7 @@ struct store_flush {
     struct buf epochs; /* the file of leader epochs, if it has to be another */
     bool sync_dir;     /* names that were made in the directory */
     bool sync_parent;  /* the directory's own name */
+    bool no_space;     /* for the file of epochs */
     bool alone;        /* no other was under way at begin */
     const struct store_fs *fs;
 };
@@ -256,7 +260,8 @@ enum err store_log_flush_names_begin(struct store_log *log, struct store_flush *
 void store_flush_run(struct store_flush *flush);
 
 /* Advances the recovery point, or puts the log offline if a sync failed (ERR_IO). ERR_BUSY: the
- * process is out of descriptors, or the disk out of room; nothing has changed, flush again. */
+ * process is out of descriptors; ERR_NO_SPACE: the leader epochs do not fit on the disk. Nothing
+ * has changed then, flush again. */
 enum err store_log_flush_done(struct store_log *log, struct store_flush *flush) MUST_USE;
 
 /* For a flush whose log is gone. */

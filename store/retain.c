@@ -72,6 +72,8 @@ static enum err trash_file(struct store_log *log, int64_t base, const char *suff
     enum err e = store_fs_rename_away(log->fs, from, to);
     if (e == ERR_NONE) {
         trash_add(log, to);
+    } else if (e == ERR_NO_SPACE) {
+        e = store_fs_unlink(log->fs, from); /* a new name may need a block of the directory */
     }
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -206,10 +208,13 @@ enum err store_log_retain(struct store_log *log, const struct store_retention *r
     if (count == 0 || (e != ERR_NONE && e != ERR_WOULD_BLOCK)) {
         return e;
     }
-    if (count == log->segment_count) {
+    bool all = count == log->segment_count;
+    /* The closed ones first: a roll needs space. */
+    TRY(store_log_set_start(log, log->segments[all ? count - 1 : count].base));
+    if (all) {
         TRY(log_roll(log, log->end, retention->now_ms));
+        TRY(store_log_set_start(log, log->end));
     }
-    TRY(store_log_set_start(log, log->segments[count].base));
     if (removed != NULL) {
         *removed = count;
     }

@@ -10,6 +10,7 @@
  *   snapshot.h  producer snapshots
  *   checkpoint.h  recovery point, high watermark and log start of all partitions
  *   meta.h      meta.properties, .lock, partition.metadata, the clean-shutdown mark
+ *   disk_reserve.h  space that is kept for a full disk
  *   dir.h       names of partition directories
  *
  * Formats and what survives what: docs/storage.md. */
@@ -19,6 +20,7 @@
 #include "store/checkpoint.h"
 #include "store/cleaning.h"
 #include "store/dir.h"
+#include "store/disk_reserve.h"
 #include "store/fs.h"
 #include "store/log.h"
 #include "store/meta.h"

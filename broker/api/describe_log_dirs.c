@@ -115,7 +115,7 @@ static void describe(struct describing *d, const struct broker_dir *dir, RESULT 
         return;
     }
     out->total_bytes = (int64_t)space.total_bytes;
-    out->usable_bytes = (int64_t)space.free_bytes;
+    out->usable_bytes = broker_dir_is_full(dir) ? 0 : (int64_t)space.free_bytes;
     find_in(d, dir);
     qsort(d->found, d->count, sizeof d->found[0], by_name);
     fill_topics(d, out);

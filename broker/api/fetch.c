@@ -132,7 +132,8 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
     struct partition_fetch fetched = {.replica_id = fetch->session->replica_id,
                                       .broker_epoch = fetch->broker_epoch,
                                       .fetch_offset = result->entry->fetch_offset,
-                                      .log_start_offset = result->entry->log_start_offset};
+                                      .log_start_offset = result->entry->log_start_offset,
+                                      .disk_full = result->entry->disk_full};
     struct partition_effects effects;
     TRY(partition_fetched(&r->part, &fetched, net_now_ms(fetch->broker->loop), &may_join,
                           &effects));

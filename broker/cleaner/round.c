@@ -114,6 +114,8 @@ static void fail(struct cleaner_round *round, enum err e)
     } else if (e == ERR_NOT_FOUND) {
         log_info(log, "cleaner", "log has changed meanwhile", "partition=%s-%d", r->topic,
                  r->index);
+    } else if (e == ERR_NO_SPACE && replica_lacks_space(r)) {
+        /* The directory has said so. */
     } else if (e == ERR_NO_SPACE || e == ERR_BUSY) {
         log_warn(log, "cleaner", "no room to compact", "partition=%s-%d dir=%s error=%s", r->topic,
                  r->index, r->dir->path, err_name(e));

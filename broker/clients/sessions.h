@@ -32,6 +32,7 @@ struct fetch_entry {
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
     int32_t max_bytes;
+    bool disk_full;
     /* What was answered last. */
     int64_t answered_hw;
     int64_t answered_log_start;

@@ -40,7 +40,7 @@ static void do_append(struct txn_host *host, const struct txn_append *append,
     build_batch(net_wall_ms(broker->loop), append, &bytes);
     enum err e = state_log_append(&host->log, append->id, buf_slice(&bytes), &committed);
     buf_fini(&bytes);
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && e != ERR_KAFKA_STORAGE_ERROR) { /* the directory has said that */
         log_warn(broker->log, "txns", "records not written", "partition=%d error=%s",
                  host->partition, err_name(e));
     }

@@ -328,6 +328,13 @@ void broker_fetcher_go_on(struct replica *r)
     }
 }
 
+void broker_fetcher_tell_leader(struct replica *r)
+{
+    if (r->fetcher_state != NULL) {
+        fetch_partition_join(r->fetcher_state);
+    }
+}
+
 void broker_fetchers_brokers_changed(struct broker *broker)
 {
     size_t at = 0;

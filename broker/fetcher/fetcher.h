@@ -21,6 +21,9 @@ void broker_fetcher_remove(struct replica *r);
 void broker_fetcher_halt(struct replica *r);
 void broker_fetcher_go_on(struct replica *r);
 
+/* What a fetch says of the replica besides its position has changed: replica_lacks_space(). */
+void broker_fetcher_tell_leader(struct replica *r);
+
 /* Leaders' addresses may have changed. */
 void broker_fetchers_brokers_changed(struct broker *broker);
 

@@ -238,7 +238,7 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
         count_throttled(p, (int64_t)answer->records.len);
         return;
     }
-    if (replica_write_was_refused(e)) {
+    if (replica_write_was_refused(e) || replica_note_no_space(r, e, answer->records.len)) {
         fetch_partition_back_off(p);
         return;
     }
@@ -255,9 +255,13 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
 
 static void on_written(struct replica_writer *writer, struct replica *r, enum err e)
 {
-    (void)r;
     struct fetch_partition *p = container_of(writer, struct fetch_partition, writer);
     struct fetch_source *source = p->source; /* the partition may go */
+    if (e == ERR_KAFKA_STORAGE_ERROR && replica_is_online(r)) {
+        /* No space for the records. What the leader has deleted goes here, too. */
+        enum err noted = note_records(p, p->answer, slice_of(p->batches.data, 0));
+        e = noted == ERR_NONE ? e : noted;
+    }
     conclude(p, p->answer, e == ERR_NONE ? note_records(p, p->answer, p->batches) : e);
     fetch_source_written(source);
 }

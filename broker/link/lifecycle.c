@@ -7,6 +7,7 @@
 #include "broker/replica/dirs.h"
 #include "broker/replica/replica_write.h"
 #include "broker/replica/replicas.h"
+#include "raft/node/node.h"
 #include "wire/wire.h"
 
 enum {
@@ -284,6 +285,9 @@ static void send_heartbeat(struct broker_lifecycle *l)
     request.offline_log_dirs = (struct uuid *)(uintptr_t)failed.items;
     request.offline_log_dirs_count = (int32_t)failed.count;
     broker_dirs_failures_sent(broker);
+    struct metadata_dirs full = broker_dirs_full(broker, &arena);
+    request.full_log_dirs = (struct uuid *)(uintptr_t)full.items;
+    request.full_log_dirs_count = (int32_t)full.count;
     bool tells = tells_cordoned(l);
     if (tells) {
         struct metadata_dirs cordoned = broker_dirs_cordoned(broker, &arena);
@@ -305,10 +309,12 @@ static void send_heartbeat(struct broker_lifecycle *l)
     arena_fini(&arena);
 }
 
-/* A broker whose disk hangs stays silent, so that others lead if that lasts for a session. */
+/* A broker whose disk hangs, or that cannot follow the metadata for lack of space, stays silent, so
+ * that others lead if that lasts for a session. */
 static bool holds_back(const struct broker_lifecycle *l)
 {
-    return l->state == LIFECYCLE_RUNNING && replica_writes_are_stalled(l->broker);
+    return l->state == LIFECYCLE_RUNNING &&
+           (replica_writes_are_stalled(l->broker) || node_waits_for_space(l->broker->node));
 }
 
 static void next_step(void *arg)

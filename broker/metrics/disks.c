@@ -10,11 +10,13 @@ static const struct metric sums[] = {
                       "Log directories that have failed."},
 };
 
-enum { TOTAL, FREE, LOGS };
+enum { TOTAL, FREE, FULL, LOGS };
 
 static const struct metric metrics[] = {
     [TOTAL] = {"craft_log_directory_total_bytes", METRIC_GAUGE, "Size of its file system."},
     [FREE] = {"craft_log_directory_free_bytes", METRIC_GAUGE, "What is free there."},
+    [FULL] = {"craft_log_directory_full", METRIC_GAUGE,
+              "1: it takes no records for lack of space."},
     [LOGS] = {"craft_log_directory_logs", METRIC_GAUGE, "Replicas in the log directory."},
 };
 
@@ -37,6 +39,7 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page)
             double *row = metrics_row(sheet);
             row[TOTAL] = (double)space.total_bytes;
             row[FREE] = (double)space.free_bytes;
+            row[FULL] = broker_dir_is_full(dir);
             row[LOGS] = (double)dir->logs;
         }
     }

@@ -1,6 +1,7 @@
 /* Is the broker ready? A supervisor that restarts one node after the other waits for that. */
 #include "broker/link/lifecycle.h"
 #include "broker/metrics/private.h"
+#include "broker/replica/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "raft/node/node.h"
@@ -34,6 +35,12 @@ const char *broker_metrics_unready(void *metrics)
 {
     struct broker_metrics *m = metrics;
     const struct broker *broker = m->broker;
+    if (broker_dirs_any_full(broker)) {
+        return "the disk of a log directory is full";
+    }
+    if (daemon_space_state(broker->dirs->metadata_space).full) {
+        return "the disk of the metadata log is full";
+    }
     struct node_glance quorum;
     node_glance(broker->node, &quorum);
     if (quorum.leader_id < 0) {

@@ -6,6 +6,9 @@
 bool partition_can_join(const struct partition *p, const struct partition_remote *remote,
                         const struct partition_eligibility *may_join)
 {
+    if (remote->disk_full) {
+        return false;
+    }
     int64_t broker_epoch;
     return remote->log_end_offset >= 0 && remote->log_end_offset >= p->high_watermark &&
            remote->log_end_offset >= p->epoch_start_offset &&

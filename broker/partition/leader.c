@@ -7,7 +7,8 @@ bool partition_caught_up(const struct partition *p, const struct partition_remot
                          int64_t now_ms)
 {
     return remote->log_end_offset == p->log_end_offset ||
-           now_ms - remote->last_caught_up_ms <= p->config.replica_lag_time_max_ms;
+           (!remote->disk_full &&
+            now_ms - remote->last_caught_up_ms <= p->config.replica_lag_time_max_ms);
 }
 
 /* Members of the committed ISR and of a proposal in flight: a proposed expansion counts at once, a
@@ -95,6 +96,7 @@ static void note_fetch(struct partition *p, struct partition_remote *remote,
     remote->broker_epoch = fetch->broker_epoch;
     remote->log_end_offset = fetch->fetch_offset;
     remote->log_start_offset = fetch->log_start_offset;
+    remote->disk_full = fetch->disk_full;
     remote->last_fetch_leader_leo = p->log_end_offset;
     remote->last_fetch_ms = now_ms;
 }
@@ -116,8 +118,10 @@ enum err partition_fetched(struct partition *p, const struct partition_fetch *fe
     effects->log_starts_moved = fetch->log_start_offset != remote->log_start_offset;
     note_fetch(p, remote, fetch, now_ms);
     partition_maybe_advance(p, now_ms, may_join, effects);
-    effects->isr_wanted = !p->proposal_in_flight && !partition_in_isr(p, remote->id) &&
-                          partition_can_join(p, remote, may_join);
+    bool changes = partition_in_isr(p, remote->id)
+                       ? remote->disk_full && !partition_caught_up(p, remote, now_ms)
+                       : partition_can_join(p, remote, may_join);
+    effects->isr_wanted = !p->proposal_in_flight && changes;
     return ERR_NONE;
 }
 

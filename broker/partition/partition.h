@@ -21,6 +21,8 @@
  *   another was never answered, it is withdrawn: the ISR as it is becomes a newer partition epoch.
  * - A replica joins the ISR when its log end offset has reached the high watermark and the start
  *   of this leader epoch, in its current incarnation (broker epoch, KAFKA-14617).
+ * - A follower whose disk is full gets no lag time: it leaves the ISR as soon as it lacks a record,
+ *   and does not join.
  * - A consumer may not see this leader's offsets before its high watermark has reached the start
  *   of its epoch.
  *
@@ -71,6 +73,7 @@ struct partition_remote {
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_leo; /* our log end offset when it fetched last */
     int64_t last_caught_up_ms;
+    bool disk_full; /* as its last fetch said */
 };
 
 /* The ISR as it would be, offered to the controller, always with LeaderRecoveryState RECOVERED: a
@@ -146,6 +149,7 @@ struct partition_fetch {
     int64_t broker_epoch; /* −1: an old follower that does not say */
     int64_t fetch_offset; /* everything below it is in the follower's log */
     int64_t log_start_offset;
+    bool disk_full;
 };
 
 /* A follower fetched. UNKNOWN_LEADER… checks are the caller's; an id that is not a replica gives

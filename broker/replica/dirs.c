@@ -74,10 +74,28 @@ struct broker_dir *broker_dir_named(const struct broker *broker, const char *pat
     return dir;
 }
 
+bool broker_dir_is_full(const struct broker_dir *dir)
+{
+    return dir->online && daemon_space_state(dir->space).full;
+}
+
+bool broker_dirs_any_full(const struct broker *broker)
+{
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        if (broker_dir_is_full(broker->dirs->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_better(const struct broker_dir *dir, const struct broker_dir *best)
 {
-    return best == NULL ||
-           (dir->cordoned == best->cordoned ? dir->logs < best->logs : best->cordoned);
+    if (best == NULL || dir->cordoned != best->cordoned) {
+        return best == NULL || best->cordoned;
+    }
+    bool best_full = broker_dir_is_full(best);
+    return broker_dir_is_full(dir) == best_full ? dir->logs < best->logs : best_full;
 }
 
 struct broker_dir *broker_dir_emptiest(const struct broker *broker)

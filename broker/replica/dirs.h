@@ -13,6 +13,7 @@
 
 #include "base/map.h"
 #include "broker/broker.h"
+#include "daemon/space.h"
 
 enum { BROKER_DIRS_MAX = 64 };
 
@@ -32,6 +33,7 @@ struct broker_dir {
     bool left_dirty;        /* this one could not close all of them */
     int64_t previous_epoch; /* that process's broker epoch, −1 unknown */
     int lock_fd;
+    struct daemon_space *space;       /* NULL: not watched */
     struct net_work_queue *queue;     /* flushes and checkpoints: one thread, in order */
     struct net_work_queue *log_queue; /* opening and cutting logs */
     /* Of replica_write.h, for leaders and for followers; NULL: the loop writes. */
@@ -58,6 +60,7 @@ struct broker_dirs {
     bool lacks_cluster_id;                     /* some meta.properties does not have it */
     bool cluster_id_is_unconfirmed;            /* only the controllers have said it */
     bool from_zookeeper;                       /* some meta.properties is of version 0 */
+    struct daemon_space *metadata_space;       /* NULL: its directory is one of `items` */
     bool fail_deferred; /* replicas are to be taken offline at the end of this turn */
 };
 
@@ -99,8 +102,8 @@ struct broker_dir *broker_dir_by_path(const struct broker *broker, struct slice 
 /* By a path as settings may have it: relative, or with more slashes than it needs. */
 struct broker_dir *broker_dir_named(const struct broker *broker, const char *path);
 
-/* The online directory with the fewest logs, the first of several; a cordoned one only if all are.
- * NULL: all have failed, and the broker is about to end. */
+/* The online directory with the fewest logs, the first of several; a cordoned or full one only if
+ * all are. NULL: all have failed, and the broker is about to end. */
 struct broker_dir *broker_dir_emptiest(const struct broker *broker);
 
 /* Is no directory offline? */
@@ -119,6 +122,20 @@ enum err broker_dirs_check_cordoned(const struct broker *broker, const struct se
 bool broker_dirs_cordon(struct broker *broker);
 
 struct metadata_dirs broker_dirs_cordoned(const struct broker *broker, struct arena *arena);
+
+/* ---- full disks (dirs_full.c, dirs.c) ---- */
+
+/* A full directory stays online. Its replicas refuse records with KAFKA_STORAGE_ERROR and serve
+ * everything else. Heartbeats name it, so that others lead; fetches say it, so that leaders do not
+ * wait. Retention is checked every second meanwhile, and deleted files are removed without delay.
+ *
+ * Watching begins when the replicas and the node of the metadata log are there. */
+void broker_dirs_watch_space(struct broker *broker);
+void broker_dirs_unwatch_space(struct broker *broker);
+
+bool broker_dir_is_full(const struct broker_dir *dir);
+bool broker_dirs_any_full(const struct broker *broker);
+struct metadata_dirs broker_dirs_full(const struct broker *broker, struct arena *arena);
 
 /* ---- failure (dir_failure.c) ---- */
 

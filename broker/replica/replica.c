@@ -27,6 +27,21 @@ bool replica_is_disk_error(const struct replica *r, enum err e)
     return store_log_is_offline(r->log) || e == ERR_IO || e == ERR_NOT_FOUND;
 }
 
+/* Consumers cannot read in a group, nor end a transaction, unless their coordinators write. */
+bool replica_lacks_space(const struct replica *r)
+{
+    struct store_disk_state disk = daemon_space_state(r->dir->space);
+    return disk.full && !(disk.spare && broker_topic_is_internal(slice_str(r->topic)));
+}
+
+bool replica_note_no_space(struct replica *r, enum err e, size_t bytes)
+{
+    if (e == ERR_NO_SPACE) {
+        daemon_space_note_failure(r->dir->space, bytes);
+    }
+    return e == ERR_NO_SPACE;
+}
+
 static enum err find_in_topic(struct broker *broker, const struct metadata_topic *topic,
                               int32_t index, struct replica **out)
 {

@@ -96,6 +96,8 @@ struct replica {
     int64_t noted_end;     /* the producers of everything below are known */
     bool preloading;       /* replica_preload() is under way */
     bool append_fails;     /* the last append did; told once */
+    bool open_fails;       /* for lack of space; told once */
+    bool retention_fails;  /* told once */
     bool never_opened;     /* there was no log yet */
     bool no_room;          /* for want of space or descriptors: to be tried again */
     int64_t compacted_to;  /* everything below was compacted; −1: the log never was */
@@ -137,6 +139,13 @@ bool replica_is_busy(const struct replica *r);
 
 /* Does an error of the log mean that its disk is ill? A full one is not, nor is a bad request. */
 bool replica_is_disk_error(const struct replica *r, enum err e);
+
+/* Is its disk full, so that it takes no records? Coordinators' partitions go on for as long as half
+ * of the disk reserve is left. */
+bool replica_lacks_space(const struct replica *r);
+
+/* True if `e` is ERR_NO_SPACE, of a write of so many bytes: its directory is full from now on. */
+bool replica_note_no_space(struct replica *r, enum err e, size_t bytes);
 
 /* ERR_NOT_LEADER_OR_FOLLOWER unless this broker leads it now; then the epoch check of KIP-320
  * against `current_leader_epoch` (−1: none given). */

@@ -60,9 +60,12 @@ static void stamp(struct replica *r, struct replica_append *append, struct slice
     append->required_offset = next;
 }
 
-/* Told once per stretch of failures: a full disk refuses every request. */
-static enum err append_failed(struct replica *r, enum err e)
+/* Told once per stretch of failures. */
+static enum err append_failed(struct replica *r, enum err e, size_t bytes)
 {
+    if (replica_note_no_space(r, e, bytes)) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
     if (replica_write_was_refused(e)) {
         return e;
     }
@@ -75,7 +78,7 @@ static enum err append_failed(struct replica *r, enum err e)
     if (disk) {
         replica_offline(r, err_text(e));
     }
-    return disk || e == ERR_NO_SPACE ? ERR_KAFKA_STORAGE_ERROR : e;
+    return disk ? ERR_KAFKA_STORAGE_ERROR : e;
 }
 
 static enum err recompress(struct replica *r, const struct replica_append *append,
@@ -140,7 +143,7 @@ enum err replica_append_note(struct replica *r, const struct replica_append *app
     }
     buf_fini(&stamped->recompressed);
     if (e != ERR_NONE) {
-        return append_failed(r, e);
+        return append_failed(r, e, bytes);
     }
     r->append_fails = false;
     r->traffic->counts.bytes_in += (int64_t)bytes;

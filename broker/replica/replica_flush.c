@@ -5,7 +5,7 @@
 #include "broker/replica/replica_move.h"
 #include "broker/replica/replicas_private.h"
 
-enum { FLUSH_RETRY_MS = 1000 /* without a descriptor left */, FLUSH_NAMES_MS = 1000 };
+enum { FLUSH_RETRY_MS = 1000 /* without a descriptor or space left */, FLUSH_NAMES_MS = 1000 };
 
 static void begin(void *arg);
 static void begin_due(struct replica *r);
@@ -71,7 +71,7 @@ static void done(void *arg)
     } else {
         r->flushing = NULL;
         enum err e = store_log_flush_done(r->log, &flush->flush);
-        if (e == ERR_BUSY) {
+        if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
             replica_flush_soon(r, FLUSH_RETRY_MS);
         } else if (e != ERR_NONE) {
             replica_offline(r, "a flush failed; what was written since the last one may be lost");

@@ -160,25 +160,26 @@ struct deletion {
 static void delete_work(struct replica_job *job)
 {
     struct deletion *deletion = container_of(job, struct deletion, job);
+    char *path = mem_strdup(store_log_dir(job->log));
     job->result = store_log_delete(job->log, uuid_random(), &deletion->path);
     job->log = NULL;
+    /* A new name needs space. A log that has a successor must go, whatever the reason. */
+    if (job->result == ERR_NO_SPACE || (job->result != ERR_NONE && deletion->successor != NULL)) {
+        job->result = store_fs_remove_tree(job->broker->fs, path);
+    }
+    mem_free(path);
 }
 
 static void retire_work(struct replica_job *job)
 {
     const struct deletion *deletion = container_of(job, struct deletion, job);
     const struct store_fs *fs = job->broker->fs;
-    char *path = mem_strdup(store_log_dir(job->log));
     enum err ignored = store_fs_sync_dir(fs, deletion->successor->path); /* its own flush tells */
     (void)ignored;
     delete_work(job);
-    if (job->result != ERR_NONE) {
-        job->result = store_fs_remove_tree(fs, path);
-    }
     if (job->result == ERR_NONE) {
         job->result = store_fs_sync_dir(fs, job->dir->path);
     }
-    mem_free(path);
 }
 
 static void deletion_free(struct replica_job *job)

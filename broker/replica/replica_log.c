@@ -113,6 +113,9 @@ struct store_log_config replica_log_config(const struct replica *r)
     config.segment_bytes = (int32_t)replica_log_setting(r, "segment.bytes");
     config.index_interval_bytes = (int32_t)replica_log_setting(r, "index.interval.bytes");
     config.index_bytes_max = (int32_t)replica_log_setting(r, "segment.index.bytes");
+    if (broker_topic_is_internal(slice_str(r->topic))) {
+        config.disk_reserve = STORE_RESERVE_HALF;
+    }
     config.flush_messages = replica_log_setting(r, "flush.messages");
     config.removals_max = REPLICA_REMOVALS_MAX;
     return config;

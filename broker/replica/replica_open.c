@@ -19,10 +19,11 @@ struct opening {
     bool may_make;    /* the checkpoints speak of no log of that name */
     bool must_forget; /* they do, and there is none */
     bool is_new;
-    bool is_ours;   /* the metadata leave no doubt whose directory of that name this is */
-    bool counts;    /* they count on what this broker has of the partition */
-    bool migrating; /* it was copied from ZooKeeper, and not served since */
-    bool mended;    /* it says so again; what the checkpoints say may be of another log */
+    bool is_ours;     /* the metadata leave no doubt whose directory of that name this is */
+    bool counts;      /* they count on what this broker has of the partition */
+    bool migrating;   /* it was copied from ZooKeeper, and not served since */
+    bool mended;      /* it says so again; what the checkpoints say may be of another log */
+    bool lacks_space; /* no new log is made: many would use up the disk reserve */
     struct store_error why;
 };
 
@@ -105,6 +106,9 @@ static enum err open_log(struct opening *o)
 {
     const struct store_fs *fs = o->job.broker->fs;
     TRY(check_topic_id(o));
+    if (o->is_new && o->lacks_space && !store_fs_exists(fs, o->path)) {
+        return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the disk is full");
+    }
     o->must_forget = (o->is_new || o->mended) && !o->may_make;
     if (o->must_forget) {
         return ERR_NONE;
@@ -156,8 +160,13 @@ static void failed(struct opening *o)
 {
     struct replica *r = o->job.replica;
     enum err e = o->job.result;
-    log_error(r->broker->log, "replica", "log not opened", "dir=%s error=%s reason=\"%s\"", o->path,
-              err_name(e), o->why.text);
+    bool no_space = e == ERR_KAFKA_STORAGE_ERROR || replica_note_no_space(r, e, 0);
+    if (!no_space || !r->open_fails) { /* it is tried again and again */
+        log_error(r->broker->log, "replica", "log not opened", "dir=%s error=%s reason=\"%s\"",
+                  o->path, err_name(e), o->why.text);
+    }
+    r->open_fails = no_space;
+    e = no_space ? ERR_NO_SPACE : e;
     replica_job_give_back(&o->job);
     r->broker->replicas->log_refused(r, e);
 }
@@ -258,6 +267,7 @@ static void begin(struct replica_job *job)
 {
     struct opening *o = container_of(job, struct opening, job);
     struct replica *r = job->replica;
+    o->lacks_space = replica_lacks_space(r);
     o->options = log_options(r, job->dir, o->path, checkpoint_in(r, job->dir));
     o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
 }

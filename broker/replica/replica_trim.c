@@ -77,6 +77,17 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
     return raise_start(r, leader_start);
 }
 
+static void retention_failed(struct replica *r, enum err e)
+{
+    if (!r->retention_fails) {
+        log_warn(r->broker->log, "replica", "old records not deleted",
+                 "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
+    }
+    if (!replica_note_no_space(r, e, 0) && replica_is_disk_error(r, e)) {
+        replica_offline(r, err_text(e));
+    }
+}
+
 /* Segments whose timestamps are still on the disk follow when a thread has loaded them. */
 static enum err remove_expired(struct replica *r)
 {
@@ -111,15 +122,12 @@ void replica_retain(struct replica *r)
     int64_t start = store_log_start_offset(r->log);
     enum err e = trims ? store_log_trim(r->log) : remove_expired(r);
     bool moved = store_log_start_offset(r->log) != start;
-    if (e == ERR_NONE && !trims && !moved) {
-        return;
-    }
-    e = note_start(r, e);
     if (e != ERR_NONE) {
-        if (replica_is_disk_error(r, e)) {
-            replica_offline(r, err_text(e));
-        }
-        return; /* the next look finds it again */
+        retention_failed(r, e); /* the next check tries again; closed segments may be gone */
+    }
+    r->retention_fails = e != ERR_NONE;
+    if (!replica_is_online(r) || (!trims && !moved) || note_start(r, ERR_NONE) != ERR_NONE) {
+        return;
     }
     if (!moved) {
         return;

@@ -230,6 +230,10 @@ void replica_write(struct replica *r, struct slice batches, int64_t now_ms,
                    struct replica_writer *writer)
 {
     ASSERT(!replica_is_writing(r));
+    if (replica_lacks_space(r)) {
+        writer->written(writer, r, ERR_KAFKA_STORAGE_ERROR);
+        return;
+    }
     if (queue_of(r) == NULL) {
         writer->written(writer, r, store_log_append(r->log, &batches, 1, now_ms));
         return;

@@ -28,7 +28,8 @@ struct replica_writer {
     void (*written)(struct replica_writer *writer, struct replica *r, enum err e);
 };
 
-/* Is it one of the errors that writes are cancelled with? Those never reached the disk. */
+/* Is it one of the errors that writes are cancelled or refused with? Those never reached the disk.
+ */
 static inline bool replica_write_was_refused(enum err e)
 {
     return e == ERR_NOT_LEADER_OR_FOLLOWER || e == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
@@ -36,7 +37,8 @@ static inline bool replica_write_was_refused(enum err e)
 }
 
 /* Appends as store_log_append() does, and tells the writer once: before it returns, or later on the
- * loop. The bytes stay until then. No write is under way (asserted). */
+ * loop. The bytes stay until then. No write is under way (asserted). A replica that lacks space
+ * refuses with ERR_KAFKA_STORAGE_ERROR. */
 void replica_write(struct replica *r, struct slice batches, int64_t now_ms,
                    struct replica_writer *writer);
 

@@ -276,7 +276,7 @@ static enum err write_file(const struct store_fs *fs, const struct log *log, con
 {
     struct store_error why = {""};
     enum err e = store_checkpoint_write(fs, path, content, &why);
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && e != ERR_NO_SPACE) {
         log_error(log, "replicas", "checkpoint not written", "reason=\"%s\"", why.text);
     }
     return e;
@@ -327,6 +327,9 @@ static void job_work(void *arg)
  * older. */
 static void note_result(struct broker_dir *dir, enum err e)
 {
+    if (e == ERR_NO_SPACE) {
+        daemon_space_note_failure(dir->space, 0);
+    }
     if ((e == ERR_IO || e == ERR_NOT_FOUND) && !dir->broker->replicas->ending) {
         broker_dir_fail(dir, "a checkpoint cannot be written");
     }

@@ -145,7 +145,7 @@ static struct removal *remove_after(struct broker *broker, int64_t delay_ms)
     removal->broker = broker;
     list_add_tail(&broker->replicas->removals, &removal->node);
     net_timer_init(&removal->timer, broker->loop, remove_now, removal);
-    net_timer_set(&removal->timer, delay_ms);
+    net_timer_set(&removal->timer, broker_dirs_any_full(broker) ? 0 : delay_ms);
     return removal;
 }
 
@@ -183,6 +183,17 @@ void replicas_remove_deleted(struct broker_dir *dir)
         at += strlen(path) + 1;
     }
     buf_fini(&scan.deleted);
+}
+
+void replicas_removals_hurry(struct broker *broker)
+{
+    LIST_EACH(node, &broker->replicas->removals)
+    {
+        struct removal *removal = LIST_ENTRY(node, struct removal, node);
+        if (net_timer_is_set(&removal->timer)) {
+            net_timer_set(&removal->timer, 0);
+        }
+    }
 }
 
 void replicas_removals_drop(struct broker *broker)

@@ -172,6 +172,9 @@ void replicas_remove_later(struct broker_dir *dir, char *take_path);
 /* Unlinks files later; NULL is allowed. */
 void replicas_empty_later(struct broker *broker, struct store_trash *take_trash, int64_t delay_ms);
 
+/* A disk is full: removals that wait for their delay begin now. */
+void replicas_removals_hurry(struct broker *broker);
+
 /* Forgets removals that wait; they are found again at the next start. No removal may be running. */
 void replicas_removals_drop(struct broker *broker);
 

@@ -7,6 +7,9 @@
 /* Some microseconds each on the loop, with room for other work between the rounds. */
 enum { LOGS_MAX = 64, PAUSE_MS = 10 };
 
+/* On a full disk, an operator who lowers retention waits for the result. */
+enum { FULL_INTERVAL_MS = 1000 };
+
 static uint32_t segments_of(const struct replica *r)
 {
     return replica_is_online(r) ? store_log_segment_count(r->log) : 0;
@@ -33,6 +36,9 @@ static void look(void *arg)
             int64_t interval_ms =
                 settings_long(broker->settings, "log.retention.check.interval.ms");
             replicas->retention_at = 0;
+            if (broker_dirs_any_full(broker)) {
+                interval_ms = min_i64(interval_ms, FULL_INTERVAL_MS);
+            }
             net_timer_set(&replicas->retention_timer,
                           replicas->retention_again ? PAUSE_MS : interval_ms);
             return;
@@ -51,6 +57,11 @@ void replicas_retention_start(struct broker *broker)
     struct net_timer *timer = &broker->replicas->retention_timer;
     net_timer_init(timer, broker->loop, look, broker);
     net_timer_set(timer, settings_long(broker->settings, "log.initial.task.delay.ms"));
+}
+
+void replicas_retention_hurry(struct broker *broker)
+{
+    net_timer_set(&broker->replicas->retention_timer, 0);
 }
 
 void replicas_retention_stop(struct broker *broker)

@@ -10,6 +10,8 @@ struct broker;
 
 void replicas_retention_start(struct broker *broker);
 
+/* A disk is full: checks now, and every second while it is. */
+void replicas_retention_hurry(struct broker *broker);
 void replicas_retention_stop(struct broker *broker);
 
 #endif

@@ -66,7 +66,8 @@ void local_write_properties(struct local *l, const struct local_node *node)
                "offsets.topic.replication.factor=%d\n"
                "transaction.state.log.replication.factor=%d\n"
                "transaction.state.log.min.isr=%d\n"
-               "group.initial.rebalance.delay.ms=0\n",
+               "group.initial.rebalance.delay.ms=0\n"
+               "craft.disk.reserve.bytes=4194304\n",
                replicas, replicas, replicas > 1 ? 2 : 1);
     if (l->has_console) {
         buf_printf(&text, "craft.http.listener=%s\n", local_pages(l, node));

@@ -2,6 +2,7 @@
 #include "controller/decide/assignment.h"
 
 #include "controller/decide/elect.h"
+#include "controller/decide/full.h"
 
 enum err decide_assignment_check(const struct decide_input *in, struct metadata_ids replicas,
                                  int64_t replication_factor, struct slice *why)
@@ -62,6 +63,21 @@ enum err decide_assignment_check_room(const struct decide_input *in, struct meta
     return ERR_NONE;
 }
 
+/* The active brokers, in order; with `full`, those whose disks are full, too. Returns how many. */
+static size_t first_isr(const struct decide_input *in, struct metadata_ids replicas, bool full,
+                        int32_t *isr)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < replicas.count; i++) {
+        const struct metadata_broker *broker = metadata_broker(in->image, replicas.items[i]);
+        if (broker != NULL && metadata_broker_is_active(broker) &&
+            (full || !decide_is_full(in, broker->id, METADATA_DIR_UNASSIGNED))) {
+            isr[count++] = broker->id;
+        }
+    }
+    return count;
+}
+
 enum err decide_add_partition(const struct decide_input *in,
                               const struct decide_new_partition *wanted, struct decision *out,
                               struct slice *why)
@@ -74,13 +90,10 @@ enum err decide_add_partition(const struct decide_input *in,
     }
     int32_t *isr = ARENA_ARRAY(in->arena, replicas.count, int32_t);
     struct uuid *dirs = ARENA_ARRAY(in->arena, replicas.count, struct uuid);
-    size_t isr_count = 0;
+    size_t isr_count = first_isr(in, replicas, false, isr);
+    isr_count = isr_count > 0 ? isr_count : first_isr(in, replicas, true, isr);
     bool has_dirs = decide_level(in->image) >= METADATA_LEVEL_3_7_IV2;
     for (size_t i = 0; i < replicas.count; i++) {
-        const struct metadata_broker *broker = metadata_broker(in->image, replicas.items[i]);
-        if (broker != NULL && metadata_broker_is_active(broker)) {
-            isr[isr_count++] = replicas.items[i];
-        }
         dirs[i] = decide_new_directory(in->image, replicas.items[i]);
     }
     if (isr_count == 0) {

@@ -13,6 +13,7 @@
  * (MAX_RECORDS_PER_USER_OP, MAX_PARTITIONS_PER_BATCH). */
 enum { DECIDE_RECORDS_MAX = 10000, DECIDE_PARTITIONS_MAX = 10000 };
 
+struct decide_full;
 struct decide_unclean;
 struct decide_unclean_wanted;
 struct decide_unclean_loss;
@@ -24,6 +25,7 @@ struct decide_input {
     struct arena *arena;                        /* lives as long as the request; so does `image` */
     struct prng *prng;                          /* placement and ids */
     const struct decide_unclean *unclean; /* what replicas say of their logs; NULL: nobody asks */
+    const struct decide_full *full;       /* what brokers say of their disks; NULL: nothing */
     int64_t next_offset;                  /* where the decision's first record will be written */
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */

@@ -2,6 +2,7 @@
 #include "controller/decide/elect.h"
 
 #include "controller/decide/elr.h"
+#include "controller/decide/full.h"
 #include "controller/decide/unclean.h"
 #include "metadata/way_back.h"
 
@@ -117,6 +118,13 @@ static bool is_valid_leader(const struct decide_input *in, const struct target *
     return metadata_ids_contain(complete, broker_id) && is_acceptable(in, change, broker_id);
 }
 
+static bool can_lead_writes(const struct decide_input *in, const struct target *t,
+                            int32_t broker_id)
+{
+    return is_valid_leader(in, t, broker_id) &&
+           !decide_is_full(in, broker_id, directory_of(in, &t->change, broker_id));
+}
+
 /* Is the settled replica a new one, as the disk of the old one is gone? If nobody else has any
  * records, that does not matter. */
 static bool is_made_anew(const struct decide_input *in, const struct decide_change *change)
@@ -226,10 +234,17 @@ static struct election elect(const struct decide_input *in, const struct target 
     struct metadata_ids replicas = change->replicas;
     int32_t leader = change->partition->leader;
     if (change->election == DECIDE_ELECT_PREFERRED && replicas.count > 0 &&
-        is_valid_leader(in, t, replicas.items[0])) {
+        can_lead_writes(in, t, replicas.items[0])) {
         return (struct election){.leader = replicas.items[0]};
     }
-    if (is_valid_leader(in, t, leader)) {
+    bool may_stay = is_valid_leader(in, t, leader);
+    bool gives_way = !may_stay || change->election == DECIDE_ELECT_WITH_SPACE;
+    for (size_t i = 0; gives_way && i < replicas.count; i++) {
+        if (can_lead_writes(in, t, replicas.items[i])) {
+            return (struct election){.leader = replicas.items[i]};
+        }
+    }
+    if (may_stay) {
         return (struct election){.leader = leader};
     }
     for (size_t i = 0; i < replicas.count; i++) {
@@ -592,6 +607,25 @@ void decide_remove_from_isrs(const struct decide_input *in, const struct decide_
         change.leaving = id;
         change.lost = leaver->lost ? id : -1;
         decide_change_build(in, &change, out);
+    }
+}
+
+void decide_hand_over_full(const struct decide_input *in, int32_t broker_id, struct decision *out)
+{
+    struct topic_memo memo = {0};
+    struct metadata_partition_iter it =
+        metadata_partition_set(in->image, METADATA_SET_BROKER(broker_id));
+    const struct metadata_partition *p;
+    while ((p = metadata_partition_set_next(&it)) != NULL) {
+        if (p->leader != broker_id || p->isr_count < 2 ||
+            !decide_is_full(in, broker_id, metadata_directory_of(in->image, p, broker_id))) {
+            continue;
+        }
+        struct decide_change change = begin_by_topic(in, &memo, &it, p);
+        change.election = DECIDE_ELECT_WITH_SPACE;
+        if (decide_change_build(in, &change, out) != NULL) {
+            out->reason = slice_str("a disk of the broker is full");
+        }
     }
 }
 

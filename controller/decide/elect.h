@@ -24,9 +24,10 @@
 #include "controller/decide/decision.h"
 
 enum decide_election {
-    DECIDE_ELECT_ONLINE,    /* keep the leader if it is valid, else the first valid replica */
-    DECIDE_ELECT_PREFERRED, /* the first replica if it is valid, else as ONLINE */
-    DECIDE_ELECT_UNCLEAN,   /* as ONLINE, and at last the live replica with the most: unclean.h */
+    DECIDE_ELECT_ONLINE,     /* keep the leader if it is valid, else the first valid replica */
+    DECIDE_ELECT_PREFERRED,  /* the first replica if it is valid, else as ONLINE */
+    DECIDE_ELECT_WITH_SPACE, /* as ONLINE, but a leader whose disk is full gives way: full.h */
+    DECIDE_ELECT_UNCLEAN,    /* as ONLINE, and at last the live replica with the most: unclean.h */
 };
 
 /* What is wanted. Arrays are borrowed until the record is written. */
@@ -82,6 +83,9 @@ struct decide_leaver {
 /* Takes it out and lets others lead, in the order of the image. */
 void decide_remove_from_isrs(const struct decide_input *in, const struct decide_leaver *leaver,
                              struct decision *out);
+
+/* Others lead what the broker leads in full directories, where they are in sync and have space. */
+void decide_hand_over_full(const struct decide_input *in, int32_t broker_id, struct decision *out);
 
 /* Elects for the partitions without a leader, counting `joining` (-1: nobody) as active; at most
  * `max` records. */

@@ -1,6 +1,8 @@
 /* Striped replica placement; see placement.h. */
 #include "controller/decide/placement.h"
 
+#include "controller/decide/full.h"
+
 static bool is_usable(const struct metadata_broker *broker)
 {
     return !broker->in_controlled_shutdown && metadata_broker_has_room(broker);
@@ -23,9 +25,27 @@ static size_t rack_of(struct decide_placer *placer, struct slice name)
     return at;
 }
 
+static bool has_space(const struct decide_input *in, const struct metadata_broker *broker)
+{
+    return !decide_is_full(in, broker->id, METADATA_DIR_UNASSIGNED);
+}
+
+static bool any_has_space(const struct decide_input *in)
+{
+    struct metadata_iter it = metadata_brokers(in->image);
+    const struct metadata_broker *broker;
+    while ((broker = metadata_broker_next(&it)) != NULL) {
+        if (is_usable(broker) && !broker->fenced && has_space(in, broker)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void collect_brokers(struct decide_placer *placer, const struct decide_input *in)
 {
     size_t brokers = metadata_broker_count(in->image);
+    bool avoids_full = any_has_space(in);
     placer->racks = ARENA_ARRAY(in->arena, brokers + 1, struct decide_rack);
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
@@ -34,7 +54,8 @@ static void collect_brokers(struct decide_placer *placer, const struct decide_in
             continue;
         }
         struct decide_rack *rack = &placer->racks[rack_of(placer, broker->rack)];
-        struct decide_ring *ring = broker->fenced ? &rack->fenced : &rack->unfenced;
+        bool last_choice = broker->fenced || (avoids_full && !has_space(in, broker));
+        struct decide_ring *ring = last_choice ? &rack->fenced : &rack->unfenced;
         if (ring->brokers == NULL) {
             ring->brokers = ARENA_ARRAY(in->arena, brokers, int32_t);
         }

@@ -24,7 +24,21 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     partition->partition_max_bytes = node->options.fetch_bytes;
     partition->replica_directory_id = fetch->replica.directory_id;
     partition->high_watermark = fetch->high_watermark;
+    partition->disk_full = node->disk_full;
     return wire;
+}
+
+static void note_disk(struct node *node, int32_t id, bool full)
+{
+    int at = 0;
+    while (at < node->full_disks_count && node->full_disks[at] != id) {
+        at++;
+    }
+    if (at < node->full_disks_count && !full) {
+        node->full_disks[at] = node->full_disks[--node->full_disks_count];
+    } else if (at == node->full_disks_count && full && at < NODE_FULL_DISKS_MAX) {
+        node->full_disks[node->full_disks_count++] = id;
+    }
 }
 
 enum err codec_fetch_request_read(struct node *node, const struct net_request *request,
@@ -39,6 +53,7 @@ enum err codec_fetch_request_read(struct node *node, const struct net_request *r
     TRY(codec_check(node, wire->cluster_id, ours));
     const struct wire_fetch_request_topics_partitions *partition = wire->topics->partitions;
     int32_t replica_id = version >= 15 ? wire->replica_state.replica_id : wire->replica_id;
+    note_disk(node, replica_id, partition->disk_full);
     out->rpc = RAFT_RPC_FETCH;
     out->epoch = partition->current_leader_epoch;
     out->u.fetch = (struct raft_fetch_request){

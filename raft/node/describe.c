@@ -85,6 +85,11 @@ void node_glance(const struct node *node, struct node_glance *out)
     };
 }
 
+void node_set_disk_full(struct node *node, bool full)
+{
+    node->disk_full = full;
+}
+
 const struct histogram *node_syncs(const struct node *node)
 {
     return &node->syncs;
@@ -137,6 +142,17 @@ static void fill_replicas(struct wire_describe_quorum_response_topics_partitions
                 observer->id, has_directories ? observer->directory_id : UUID_ZERO,
                 observer->log_end_offset, observer->last_fetch_ms, observer->last_caught_up_ms};
     }
+}
+
+static void fill_full_disks(const struct node *node,
+                            struct wire_describe_quorum_response_topics_partitions *partition,
+                            struct arena *arena)
+{
+    int count = node->full_disks_count;
+    partition->full_disks = ARENA_ARRAY(arena, (size_t)count + 1, int32_t);
+    memcpy(partition->full_disks, node->full_disks, (size_t)count * sizeof(int32_t));
+    partition->full_disks[count] = node->options.node_id;
+    partition->full_disks_count = count + node->disk_full;
 }
 
 /* As the record of the voters has them; the static ones have but an address. */
@@ -230,6 +246,7 @@ node_describe_quorum(struct node *node, const struct wire_describe_quorum_reques
     } else {
         partition->high_watermark = state.high_watermark;
         fill_replicas(partition, &state, version, arena);
+        fill_full_disks(node, partition, arena);
         if (version >= DESCRIBE_VERSION_NODES) {
             fill_nodes(node, response, arena);
         }

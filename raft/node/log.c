@@ -36,6 +36,7 @@ enum err node_log_open(struct node *node, struct store_error *why)
     /* What is read now counts as synced from now on, though it may be in the page cache only. */
     options.config.flush_messages = node->options.is_controller ? 1 : INT64_MAX;
     options.config.ahead_bytes = node->options.is_controller ? AHEAD_BYTES : 0;
+    options.config.disk_reserve = STORE_RESERVE_ALL;
     options.unsynced_bytes_max = UNSYNCED_BYTES_MAX;
     struct store_error damage = {""};
     enum err e = store_log_open(&options, &log->store, &damage);

@@ -300,6 +300,13 @@ struct node_glance {
 
 void node_glance(const struct node *node, struct node_glance *out);
 
+/* Is the node stopped because a write to its directory fails for lack of space? It tries again
+ * until there is some. */
+bool node_waits_for_space(const struct node *node);
+
+/* The owner's word on the disk of `dir`. It goes to the leader, and into DescribeQuorum. */
+void node_set_disk_full(struct node *node, bool full);
+
 /* How long syncs of the metadata log took. */
 const struct histogram *node_syncs(const struct node *node);
 

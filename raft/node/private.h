@@ -199,6 +199,8 @@ struct node_parked {
 
 /* ---- the node ---- */
 
+enum { NODE_FULL_DISKS_MAX = 64 }; /* more are not told of */
+
 struct node {
     struct node_options options; /* strings are in `arena` */
     struct arena arena;
@@ -213,10 +215,14 @@ struct node {
 
     struct raft *raft;
     struct raft_update update;
-    struct net_timer timer;  /* the core's */
-    struct net_timer notify; /* set while there is something to tell (deliver.c) */
-    struct net_timer again;  /* set while something waits for a descriptor */
-    int64_t say_short_ms;    /* that it does, not before that */
+    struct net_timer timer;    /* the core's */
+    struct net_timer notify;   /* set while there is something to tell (deliver.c) */
+    struct net_timer again;    /* set while something waits for a descriptor */
+    int64_t say_short_ms;      /* that it does, not before that */
+    int64_t no_space_until_ms; /* a write has failed for lack of space a moment before that */
+    bool disk_full;
+    int32_t full_disks[NODE_FULL_DISKS_MAX]; /* members whose last fetch from this node said so */
+    int full_disks_count;
     struct list effects;
     bool saving;
     struct raft_hard_state saved; /* on the disk */
@@ -287,8 +293,8 @@ void node_notify(struct node *node);
 /* The leader or the voters may have changed: what they know of this node is looked at soon. */
 void node_own_entry_poke(struct node *node);
 
-/* True if `e` is BUSY, for want of a descriptor: effects, syncs and what the owner is to be told
- * are tried again in a moment. */
+/* True if `e` is BUSY, for want of a descriptor, or NO_SPACE, unless the node is leaving: effects,
+ * syncs and what the owner is to be told are tried again in a moment. */
 bool node_is_short(struct node *node, enum err e);
 
 /* ---- execute.c ---- */

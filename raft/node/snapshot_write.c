@@ -111,7 +111,9 @@ static enum err write_slice(struct node_snapshot_job *job)
         struct raft_position at = {job->next_offset, job->place.epoch};
         node_snapshot_add_footer(&job->bytes, at, job->now_ms);
     }
-    TRY(store_fs_pwrite(job->fs, job->fd, buf_slice(&job->bytes), job->size));
+    struct slice bytes = buf_slice(&job->bytes);
+    struct store_bulk data = {&bytes, 1, STORE_RESERVE_NONE};
+    TRY(store_fs_pwrite_bulk(job->fs, job->fd, data, job->size));
     job->size += job->bytes.len;
     buf_reset(&job->bytes);
     return store_fs_sync(job->fs, job->fd);

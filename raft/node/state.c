@@ -55,15 +55,36 @@ void node_own_entry_poke(struct node *node)
     }
 }
 
-/* ---- no file descriptor is left ---- */
+/* ---- no file descriptor is left, or no space ---- */
 
 /* Connections leave some to the log (net_spared_descriptors()), so this should not be. Where it is
  * nevertheless, what needs one waits and is tried again: members that end for it, one after the
  * other, are the end of their quorum. */
-enum { AGAIN_MS = 100, SAY_AGAIN_MS = 10 * 1000 };
+enum { AGAIN_MS = 100, SAY_AGAIN_MS = 10 * 1000, NO_SPACE_MS = 2000 };
+
+bool node_waits_for_space(const struct node *node)
+{
+    return net_now_ms(node->options.loop) < node->no_space_until_ms;
+}
+
+/* The reserve is used up, or there never was one. */
+static void wait_for_space(struct node *node)
+{
+    if (!node_waits_for_space(node)) {
+        log_error(node->options.log, "raft", "no space left for the metadata log",
+                  "node=%d dir=%s hint=\"make room on this disk; the node goes on by itself\"",
+                  node->options.node_id, node->log_dir);
+    }
+    node->no_space_until_ms = net_now_ms(node->options.loop) + NO_SPACE_MS;
+    net_timer_set(&node->again, AGAIN_MS);
+}
 
 bool node_is_short(struct node *node, enum err e)
 {
+    if (e == ERR_NO_SPACE && node->shutdown_done == NULL) {
+        wait_for_space(node);
+        return true;
+    }
     if (e != ERR_BUSY) {
         return false;
     }

@@ -438,6 +438,25 @@ static enum err call_space(void *state, const char *path, struct store_space *ou
     return ERR_NONE;
 }
 
+static enum err call_allocate(void *state, int fd, uint64_t from, uint64_t to)
+{
+    static const uint8_t zeroes[SIM_PAGE];
+    struct sim_disk *disk = state;
+    struct sim_inode *file = fd_find(disk->fs, fd)->inode;
+    if (file == NULL || disk->halted) {
+        return sim_disk_error(ERR_IO);
+    }
+    for (uint64_t at = from; at < to; at += SIM_PAGE) {
+        size_t some = min_size(SIM_PAGE, to - at);
+        if (sim_file_write(file, at, slice_of(zeroes, some)) < some) {
+            sim_fault(disk, SIM_FAULT_NO_SPACE);
+            return sim_disk_error(ERR_NO_SPACE);
+        }
+    }
+    sim_file_sync(file); /* blocks are not lost as unwritten pages are */
+    return ERR_NONE;
+}
+
 const struct store_fs_ops sim_disk_ops = {
     .open = call_open,
     .close = call_close,
@@ -457,4 +476,5 @@ const struct store_fs_ops sim_disk_ops = {
     .sync_dir = call_sync_dir,
     .lock = call_lock,
     .space = call_space,
+    .allocate = call_allocate,
 };

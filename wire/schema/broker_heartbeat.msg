@@ -17,6 +17,8 @@ request 0-2 flexible 0+
         LastEpoch int32 default -1          # of the last record; -1: there is none
         LogEndOffset int64
         HighWatermark int64
+    # craft's own: log directories that take no records for lack of space.
+    FullLogDirs []uuid 0+ tag 101 ignorable
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32

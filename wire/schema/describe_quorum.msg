@@ -30,6 +30,8 @@ response 0-2 flexible 0+
                 LogEndOffset int64
                 LastFetchTimestamp int64 1+ default -1 ignorable
                 LastCaughtUpTimestamp int64 1+ default -1 ignorable
+            # craft's own: members whose metadata log is on a full disk.
+            FullDisks []int32 0+ tag 100 ignorable
     Nodes []struct 2+
         NodeId int32
         Listeners []struct

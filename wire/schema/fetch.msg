@@ -24,6 +24,8 @@ request 0-18 flexible 12+
             PartitionMaxBytes int32
             ReplicaDirectoryId uuid 17+ tag 0 ignorable
             HighWatermark int64 18+ tag 1 default 9223372036854775807 ignorable
+            # craft's own: the follower's disk has no space for more records.
+            DiskFull bool 12+ tag 100 ignorable
     ForgottenTopicsData []struct 7+
         Topic string 7-12 ignorable
         TopicId uuid 13+ ignorable

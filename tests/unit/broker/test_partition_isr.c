@@ -368,6 +368,30 @@ START_TEST(an_answer_of_another_epoch_waits)
 }
 END_TEST
 
+static bool fetch_full(struct partition *p, int32_t id, int64_t offset)
+{
+    struct partition_fetch f = {
+        .replica_id = id, .broker_epoch = 100 + id, .fetch_offset = offset, .disk_full = true};
+    return fetch_as(p, &f, 0, ERR_NONE).isr_wanted;
+}
+
+START_TEST(a_full_follower_leaves_when_it_lacks_a_record_and_holds_nothing_back)
+{
+    struct partition p;
+    lead(&p, 1, 10, 0, "12");
+    ck_assert(!fetch_full(&p, F2, 10));
+    ck_assert(!fetch_full(&p, F3, 10));
+    append(&p, 20, 0);
+    ck_assert(fetch_full(&p, F2, 10));
+    propose(&p, 0, "1");
+    ck_assert_int_eq(p.high_watermark, 10);
+    apply(&p, state_with(ME, 5, 11, "1"), 0);
+    append(&p, 30, 0);
+    ck_assert_int_eq(p.high_watermark, 30);
+    ck_assert(fetch(&p, F2, 30, 0).isr_wanted);
+}
+END_TEST
+
 UNIT_MAIN("partition_isr", joining_needs_the_high_watermark, joining_needs_the_start_of_the_epoch,
           fenced_brokers_do_not_join, a_proposed_member_counts_at_once,
           a_proposed_member_does_not_count_for_min_insync_replicas, one_proposal_at_a_time,
@@ -377,4 +401,5 @@ UNIT_MAIN("partition_isr", joining_needs_the_high_watermark, joining_needs_the_s
           an_ineligible_member_is_taken_back, a_refusal_says_nothing_of_another_copy,
           a_withdrawal_may_come_too_late, old_states_wait_for_the_metadata,
           other_errors_are_tried_again, the_metadata_may_come_before_the_answer,
-          an_answer_of_another_epoch_waits)
+          an_answer_of_another_epoch_waits,
+          a_full_follower_leaves_when_it_lacks_a_record_and_holds_nothing_back)

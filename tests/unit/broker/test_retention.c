@@ -183,8 +183,25 @@ START_TEST(a_very_long_flush_interval_does_not_postpone_an_earlier_flush)
 }
 END_TEST
 
+START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
+{
+    struct replica_fixture f;
+    follow(&f, NULL);
+    fault_fs_fail(f.disk, FAULT_WRITE | FAULT_OPEN | FAULT_RENAME, 0, ERR_NO_SPACE, FAULT_FOREVER);
+    replica_retain(f.r);
+    assert_start(&f, (SEGMENTS - 1) * RECORDS);
+    ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000000.log"));
+    ck_assert(f.r->retention_fails);
+    fault_fs_heal(f.disk);
+    replica_retain(f.r);
+    assert_start(&f, SEGMENTS * RECORDS);
+    fixture_stop(&f);
+}
+END_TEST
+
 UNIT_MAIN("retention", what_is_too_old_goes, what_is_too_much_goes, what_is_not_committed_stays,
           compacted_topics_keep_their_keys, the_broker_looks_again_and_again,
           many_expired_segments_go_a_few_at_a_time,
           the_log_start_moves_at_once_and_its_segments_follow,
-          a_very_long_flush_interval_does_not_postpone_an_earlier_flush)
+          a_very_long_flush_interval_does_not_postpone_an_earlier_flush,
+          closed_segments_go_though_there_is_no_space_for_a_new_one)

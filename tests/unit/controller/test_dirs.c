@@ -1,5 +1,6 @@
 /* AssignReplicasToDirs: what brokers tell of their log directories. */
 #include "controller/decide/dirs.h"
+#include "controller/decide/leaders.h"
 #include "tests/unit/controller/world.h"
 
 static const struct uuid first = {5, 5001};
@@ -143,6 +144,58 @@ START_TEST(a_directory_that_is_not_registered_again_takes_its_replicas_out)
 }
 END_TEST
 
+static int32_t leader_of(const struct world *w, struct uuid topic)
+{
+    return partition_of(w->image, topic, 0)->leader;
+}
+
+static void balance(struct world *w)
+{
+    struct decision *out = world_begin(w);
+    struct decide_input in = world_input(w);
+    decide_balance_leaders(&in, out);
+    world_apply(w);
+}
+
+START_TEST(a_full_directory_hands_over_and_takes_nothing_back)
+{
+    struct world w;
+    struct uuid t = set_up(&w);
+    struct uuid of_2 = world_dir(2);
+    ck_assert_int_eq(tell(&w, (struct telling){1, 0, first, t, 0}), ERR_NONE);
+    world_beat(&w, 1, (struct beat){.full = &second});
+    ck_assert_int_eq(leader_of(&w, t), 1);
+    world_beat(&w, 2, (struct beat){.full = &of_2});
+    world_beat(&w, 1, (struct beat){.full = &first});
+    ck_assert_str_eq(world_show(&w, t, 0), "3/1/2 isr=1,2,3");
+    balance(&w);
+    ck_assert_int_eq(leader_of(&w, t), 3);
+    world_beat(&w, 1, (struct beat){0});
+    balance(&w);
+    ck_assert_int_eq(leader_of(&w, t), 1);
+    world_fini(&w);
+}
+END_TEST
+
+START_TEST(a_full_directory_leads_when_nobody_else_can)
+{
+    struct world w;
+    set_up(&w);
+    struct uuid u = world_topic(&w, "u", "2,3");
+    struct uuid of_2 = world_dir(2);
+    struct uuid of_3 = world_dir(3);
+    world_beat(&w, 3, (struct beat){.full = &of_3});
+    world_beat(&w, 2, (struct beat){.full = &of_2});
+    ck_assert_str_eq(world_show(&w, u, 0), "2/0/0 isr=2,3");
+    ck_assert_str_eq(world_show(&w, world_topic(&w, "v", "2,4"), 0), "4/0/0 isr=4");
+    world_fence(&w, 2);
+    ck_assert_int_eq(leader_of(&w, u), 3);
+    world_fini(&w);
+}
+END_TEST
+
 UNIT_MAIN("dirs", refuses_what_it_does_not_know, the_directory_changes_and_nothing_else,
           a_replica_in_a_directory_that_is_gone_leaves_the_isr,
-          a_directory_that_is_not_registered_again_takes_its_replicas_out)
+          a_directory_that_is_not_registered_again_takes_its_replicas_out,
+          a_full_directory_hands_over_and_takes_nothing_back,
+          a_full_directory_leads_when_nobody_else_can)

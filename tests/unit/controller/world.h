@@ -8,6 +8,7 @@
 #include "controller/decide/brokers.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/features.h"
+#include "controller/decide/full.h"
 #include "controller/decide/isr.h"
 #include "controller/decide/topics.h"
 #include "tests/unit/unit.h"
@@ -38,6 +39,7 @@ struct world {
     bool clean;      /* brokers that register have closed their logs */
     int32_t min_isr; /* in their files; 0: not there */
     struct decide_unclean *unclean;
+    struct decide_full full;
     struct decision decision; /* the last one */
 };
 
@@ -55,6 +57,7 @@ static inline struct decide_input world_input(struct world *w)
         .arena = &w->arena,
         .prng = &w->prng,
         .unclean = w->unclean,
+        .full = &w->full,
         .next_offset = metadata_image_offset(w->image) + 1,
         .node_id = 3000,
         .api_version = w->api_version,
@@ -158,6 +161,7 @@ static inline const struct metadata_partition *partition_of(const struct metadat
 
 static inline void world_fini(struct world *w)
 {
+    decide_full_clear(&w->full);
     metadata_image_unref(w->image);
     metadata_image_unref(w->decided);
     settings_free(w->settings);
@@ -275,8 +279,9 @@ static inline int world_register(struct world *w, int32_t id, const char *rack,
 struct beat {
     bool want_fence;
     bool want_shut_down;
-    bool cordoned;  /* its only log directory */
-    int64_t behind; /* how far the broker is behind the log */
+    bool cordoned;           /* its only log directory */
+    const struct uuid *full; /* a directory that is; NULL: none */
+    int64_t behind;          /* how far the broker is behind the log */
     int64_t shutdown_offset;
     int64_t lowest_active_offset;
 };
@@ -295,6 +300,9 @@ static inline enum decide_broker_state world_beat(struct world *w, int32_t id, s
     request.current_metadata_offset = metadata_image_offset(w->image) - beat.behind;
     request.want_fence = beat.want_fence;
     request.want_shut_down = beat.want_shut_down;
+    request.full_log_dirs = (struct uuid *)(uintptr_t)beat.full;
+    request.full_log_dirs_count = beat.full != NULL;
+    decide_full_note(&w->full, id, (struct metadata_dirs){beat.full, beat.full != NULL});
     request.cordoned_log_dirs = &dir;
     request.cordoned_log_dirs_count = beat.cordoned ? 1 : 0;
     struct decision *out = world_begin(w);

@@ -339,7 +339,7 @@ START_TEST(without_room_for_the_epochs_a_flush_is_tried_again)
     fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
     store_flush_run(&flush);
     ck_assert(fault_fs_struck(b.disk));
-    ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_BUSY);
+    ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_recovery_point(b.log), 0);
     int64_t end = store_log_end_offset(b.log);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);

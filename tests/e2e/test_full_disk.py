@@ -1,0 +1,362 @@
+#!/usr/bin/python3
+"""Nodes on small ext4 and XFS images that are filled to the last block.
+
+The test runs in a mount namespace of its own, so that nothing stays mounted however it ends."""
+import errno
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+import urllib.error
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache
+from typing import Any
+
+from confluent_kafka import Consumer
+
+from batches import batch
+from lib import BIN, DIR, FATAL_LINES, SKIPPED, case, free_port_base, main, wait_for
+from wire import Connection
+
+NONE, NOT_LEADER, STORAGE_ERROR, PREFERRED_LEADER_NOT_AVAILABLE = 0, 6, 56, 80
+PATIENCE_S = 60
+MKFS = {"ext4": (96, ["mkfs.ext4", "-q", "-F", "-m", "0", "-b", "4096"]),
+        "xfs": (304, ["mkfs.xfs", "-q", "-f"])}  # it makes none that is smaller
+
+
+class Disk:
+    def __init__(self, path: str) -> None:
+        self.path = path
+        self.filler = os.path.join(path, "filler")
+
+    def fill(self) -> None:
+        fd = os.open(self.filler, os.O_WRONLY | os.O_CREAT)
+        try:
+            piece = 1 << 28
+            while piece >= 4096:
+                try:
+                    os.posix_fallocate(fd, os.fstat(fd).st_size, piece)
+                except OSError as error:
+                    assert error.errno == errno.ENOSPC, error
+                    piece //= 2
+        finally:
+            os.close(fd)
+
+    def empty(self) -> None:
+        os.unlink(self.filler)
+
+
+@contextmanager
+def mounted(kind: str, path: str) -> Iterator[Disk]:
+    megabytes, mkfs = MKFS[kind]
+    os.makedirs(path)
+    with open(path + ".img", "wb") as image:
+        image.truncate(megabytes << 20)
+    try:
+        subprocess.run([*mkfs, image.name], check=True, capture_output=True)
+        subprocess.run(["mount", "-o", "loop", image.name, path], check=True, capture_output=True)
+    finally:
+        os.unlink(image.name)
+    try:
+        yield Disk(path)
+    finally:
+        subprocess.run(["umount", path], check=True)
+
+
+class Node:
+    """Node 1 is the controller of all."""
+
+    def __init__(self, site: "Site", id: int, roles: str, settings: dict[str, object]) -> None:
+        self.site, self.id, self.port = site, id, site.base + id
+        self.file = os.path.join(site.dir, f"node-{id}.properties")
+        self.program = BIN + ("/craft-broker" if "broker" in roles else "/craft-controller")
+        self.process: subprocess.Popen[bytes] | None = None
+        controller = f"127.0.0.1:{site.base + 1001}"
+        listeners = {"broker": f"PLAINTEXT://127.0.0.1:{self.port}",
+                     "controller": f"CONTROLLER://{controller}"}
+        lines = {"process.roles": roles, "node.id": id,
+                 "listeners": ",".join(listeners[role] for role in roles.split(",")),
+                 "controller.listener.names": "CONTROLLER",
+                 "controller.quorum.voters": f"1@{controller}",
+                 "craft.http.listener": f"127.0.0.1:{self.port + 2000}",
+                 "log.dirs": os.path.join(site.dir, f"node-{id}"),
+                 "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 4,
+                 "group.initial.rebalance.delay.ms": 0,
+                 # What a full disk sets going must not wait for these.
+                 "replica.lag.time.max.ms": 3600000, "log.initial.task.delay.ms": 3600000,
+                 "log.segment.delete.delay.ms": 3600000, **settings}
+        with open(self.file, "w") as file:
+            file.writelines(f"{name}={value}\n" for name, value in lines.items())
+        subprocess.run([BIN + "/craft", "format", "--config", self.file, "--cluster-id",
+                        "4L6g3nShT-eMCtK--X86sw"], check=True, capture_output=True)
+
+    def start(self) -> None:
+        with open(self.file + ".log", "w") as log:
+            self.process = subprocess.Popen([self.program, "--config", self.file], stdout=log,
+                                            stderr=log)
+
+    def kill(self) -> None:
+        if self.process is not None:
+            ended = self.process.poll()
+            self.process.kill()
+            self.process.wait()
+            self.process = None
+            assert ended is None, f"node {self.id} has ended by itself: {self.file}.log"
+            assert not FATAL_LINES.search(self.log()), f"{self.file}.log"
+
+    def log(self) -> str:
+        with open(self.file + ".log") as log:
+            return log.read()
+
+    def health(self) -> str:
+        try:
+            url = f"http://127.0.0.1:{self.port + 2000}/health/ready"
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as page:
+                return str(page.read().decode())
+        except urllib.error.HTTPError as refusal:
+            return refusal.read().decode()
+
+    def wait_until_ready(self) -> None:
+        wait_for(lambda: self.health() == "ready\n", PATIENCE_S, f"node {self.id} is ready")
+
+    def fill(self, disk: Disk) -> None:
+        """Until the node says so: file systems free deleted files in the background."""
+        def is_full() -> bool:
+            disk.fill()
+            return "is full" in self.health()
+        wait_for(is_full, PATIENCE_S, f"node {self.id} says that its disk is full")
+
+    def call(self, api: str, version: int, **fields: Any) -> Any:
+        with Connection("127.0.0.1", self.port, PATIENCE_S + 10) as connection:
+            return connection.call(api, version, **fields)
+
+    def craft(self, *words: str, status: int = 0) -> str:
+        run = subprocess.run([BIN + "/craft", *words, "-b", f"127.0.0.1:{self.port}", "--timeout",
+                              str(PATIENCE_S)], capture_output=True, text=True)
+        assert run.returncode == status, f"craft {words}: {run.stdout}{run.stderr}"
+        return run.stdout
+
+    def full_disks(self) -> list[str]:
+        """What craft doctor calls full."""
+        run = subprocess.run([BIN + "/craft", "doctor", "-b", f"127.0.0.1:{self.port}", "--format",
+                              "json"], capture_output=True, text=True)
+        return sorted(row["target"] for row in json.loads(run.stdout)
+                      if row["check"] == "disk" and "is full" in row["finding"])
+
+    def produce(self, topic: str, size: int = 20000) -> int:
+        answer = self.call("Produce", 9, Acks=-1, TimeoutMs=PATIENCE_S * 1000, TopicData=[
+            {"Name": topic, "PartitionData": [{"Index": 0, "Records": records(size)}]}])
+        return int(answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
+
+    def produce_megabytes(self, topic: str, count: int) -> None:
+        for _ in range(2 * count):
+            wait_for(lambda: self.produce(topic, 1 << 19) == NONE, PATIENCE_S, "a write")
+
+    def partitions(self, topic: str) -> list[tuple[int, list[int]]]:
+        """Leader and ISR of each."""
+        answer = self.call("Metadata", 7, Topics=[{"Name": topic}], AllowAutoTopicCreation=False)
+        return [(p["LeaderId"], sorted(p["IsrNodes"])) for p in answer["Topics"][0]["Partitions"]]
+
+    def read_in_a_group(self, topic: str, count: int) -> None:
+        consumer = Consumer({"bootstrap.servers": f"127.0.0.1:{self.port}", "group.id": "readers",
+                             "auto.offset.reset": "earliest", "enable.auto.commit": False,
+                             "log_level": 0})
+        try:
+            consumer.subscribe([topic])
+            for _ in range(count):
+                wait_for(lambda: (m := consumer.poll(1)) is not None and not m.error(), PATIENCE_S,
+                         "a record")
+            assert consumer.commit(asynchronous=False)[0].error is None
+        finally:
+            consumer.close()
+
+
+@cache
+def records(size: int) -> bytes:
+    return bytes(batch([int(time.time() * 1000)], value=b"v" * size))
+
+
+class Site(ExitStack):
+    def __init__(self, name: str) -> None:
+        super().__init__()
+        self.dir = os.path.join(DIR, name)
+        self.base = free_port_base(1, 3)
+        shutil.rmtree(self.dir, ignore_errors=True)
+        os.makedirs(self.dir)
+
+    def disk(self, kind: str) -> Disk:
+        return self.enter_context(mounted(kind, os.path.join(self.dir, kind)))
+
+    def node(self, id: int, roles: str, **settings: object) -> Node:
+        """Dots are '_' in settings."""
+        node = Node(self, id, roles, {k.replace("_", "."): v for k, v in settings.items()})
+        self.callback(node.kill)
+        node.start()
+        return node
+
+
+def one_node(kind: str) -> None:
+    with Site("one-" + kind) as site:
+        disk = site.disk(kind)
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data")
+        node.wait_until_ready()
+        for topic in "aged", "cut", "dropped":
+            node.craft("topic", "create", topic, "--config", "segment.bytes=2097152")
+            node.produce_megabytes(topic, 10)
+
+        node.fill(disk)
+        assert [node.produce("aged") for _ in range(20)] == [STORAGE_ERROR] * 20
+        assert node.health() == "not ready: the disk of a log directory is full\n"
+        assert node.full_disks() == [f"broker 1, {disk.path}/data"]
+        complaints = [line for line in node.log().splitlines() if "WARN" in line or "ERROR" in line]
+        assert len(complaints) == 1 and "disk is full" in complaints[0], complaints
+
+        node.kill()
+        disk.fill()  # what the node has released of its reserve, too
+        node.start()
+        node.read_in_a_group("aged", 20)
+        assert node.produce("aged") == STORAGE_ERROR
+
+        for remedy in (("topic", "alter", "aged", "--config", "retention.ms=1"),
+                       ("records", "delete", "cut", "--all"),
+                       ("topic", "delete", "dropped")):
+            node.fill(disk)
+            node.craft(*remedy)
+            node.wait_until_ready()
+            assert node.produce("cut") == NONE, remedy
+
+
+@case
+def one_node_on_ext4() -> None:
+    one_node("ext4")
+
+
+@case
+def one_node_on_xfs() -> None:
+    one_node("xfs")
+
+
+def two_brokers(kind: str, metadata_apart: bool) -> None:
+    with Site("two-" + kind) as site:
+        disk = site.disk(kind)
+        apart = {"metadata_log_dir": site.dir + "/metadata"} if metadata_apart else {}
+        sound = site.node(1, "broker,controller", offsets_topic_replication_factor=2)
+        full = site.node(2, "broker", log_dirs=disk.path + "/data",
+                         offsets_topic_replication_factor=2, **apart)
+        full.wait_until_ready()
+        for topic, replicas in dict(shared="2:1", idle="2:1", followed="1:2", own="2").items():
+            sound.craft("topic", "create", topic, "--assignment", replicas)
+        full.produce_megabytes("shared", 1)
+        sound.read_in_a_group("shared", 1)
+
+        def elect(topic: str) -> int:
+            answer = sound.call("ElectLeaders", 2, ElectionType=0, TimeoutMs=PATIENCE_S * 1000,
+                                TopicPartitions=[{"Topic": topic, "Partitions": [0]}])
+            return int(answer["ReplicaElectionResults"][0]["PartitionResult"][0]["ErrorCode"])
+
+        disk.fill()  # XFS has blocks ready behind the end of a growing file
+        wait_for(lambda: full.produce("shared") in (STORAGE_ERROR, NOT_LEADER), PATIENCE_S,
+                 "a refusal")
+        wait_for(lambda: sound.produce("shared") == NONE, PATIENCE_S, "broker 1 takes writes")
+        assert sound.produce("followed") == NONE
+        assert sound.partitions("shared") == sound.partitions("followed") == [(1, [1])]
+        assert sound.partitions("idle") == [(1, [1, 2])]
+        assert elect("idle") == PREFERRED_LEADER_NOT_AVAILABLE
+        assert {leader for leader, _ in sound.partitions("__consumer_offsets")} == {1}
+        assert sound.partitions("own") == [(2, [2])]
+        assert full.produce("own") == STORAGE_ERROR
+
+        sound.craft("topic", "create", "placed", "--partitions", "4", "--replication-factor", "1")
+        sound.craft("topic", "create", "assigned", "--assignment", "2:1")
+        assert sound.partitions("placed") == [(1, [1])] * 4
+        assert sound.partitions("assigned") == [(1, [1])]
+        sound.craft("records", "delete", "shared", "--all")  # it waits for the follower
+
+        full.kill()
+        disk.fill()
+        full.start()
+        wait_for(lambda: full.partitions("own") == [(2, [2])], PATIENCE_S, "broker 2 serves")
+        assert elect("idle") == PREFERRED_LEADER_NOT_AVAILABLE
+
+        disk.empty()
+        for topic in "shared", "idle", "followed", "assigned":
+            wait_for(lambda: sound.partitions(topic) == [(1, [1, 2])], PATIENCE_S, "it is in sync")
+        wait_for(lambda: elect("shared") == NONE, PATIENCE_S, "broker 2 may lead")
+        wait_for(lambda: full.produce("shared") == NONE, PATIENCE_S, "broker 2 takes writes")
+
+
+@case
+def a_broker_hands_over_with_its_metadata_on_another_disk() -> None:
+    two_brokers("ext4", metadata_apart=True)
+
+
+@case
+def a_broker_hands_over_with_its_metadata_on_the_same_disk() -> None:
+    two_brokers("xfs", metadata_apart=False)
+
+
+@case
+def disks_of_metadata_alone() -> None:
+    with Site("metadata") as site:
+        first, second = site.disk("xfs"), site.disk("ext4")
+        controller = site.node(1, "controller", log_dirs=first.path + "/data")
+        broker = site.node(2, "broker", metadata_log_dir=second.path + "/metadata")
+        broker.wait_until_ready()
+        for node, disk in (controller, first), (broker, second):
+            node.fill(disk)
+            node.kill()
+            disk.fill()
+            node.start()
+            wait_for(lambda: "is full" in node.health(), PATIENCE_S, "it is up, and says so")
+        wait_for(lambda: broker.full_disks() == ["controller 1, metadata log",
+                                                 "node 2, metadata log"], PATIENCE_S, "doctor")
+        broker.craft("topic", "create", "new", "--partitions", "100")
+        assert broker.produce("new") == NONE
+        for node, disk in (controller, first), (broker, second):
+            disk.empty()
+            node.wait_until_ready()
+
+
+@case
+def without_a_reserve_a_node_waits_and_names_the_disk() -> None:
+    with Site("no-reserve") as site:
+        disk = site.disk("ext4")
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         craft_disk_reserve_bytes=0, metadata_max_idle_interval_ms=10)
+        node.wait_until_ready()
+
+        def is_stopped() -> bool:
+            disk.fill()
+            return "no space left for the metadata log" in node.log()
+        wait_for(is_stopped, PATIENCE_S, "the metadata log has used its last block")
+        assert f"dir={disk.path}/data/__cluster_metadata-0" in node.log()
+        assert "descriptor" not in node.log()
+        disk.empty()
+        node.wait_until_ready()
+        node.craft("topic", "create", "new")
+
+
+def why_nothing_mounts() -> str | None:
+    if "CRAFT_OWN_MOUNTS" not in os.environ:
+        unshare = ["unshare", "--mount", "--propagation", "private"]
+        if subprocess.run([*unshare, "true"], capture_output=True).returncode != 0:
+            return "no mount namespace can be made: it takes root"
+        os.environ["CRAFT_OWN_MOUNTS"] = "yes"
+        os.execvp(unshare[0], [*unshare, sys.executable, *sys.argv])
+    try:
+        with Site("probe") as site:
+            for kind in MKFS:
+                site.disk(kind)
+    except (OSError, subprocess.CalledProcessError) as error:
+        return f"no ext4 and XFS on loop devices: {error}"
+    return None
+
+
+if reason := why_nothing_mounts():
+    print(reason)
+    sys.exit(SKIPPED)
+main(own_clusters=True)
