@@ -228,9 +228,10 @@ $(O)/tests/fuzz/fuzz_$(1): $(O)/obj/tests/fuzz/fuzz_$(1).o $(TESTLIB) $(call lib
 	$$(call link,-fsanitize=fuzzer)
 endef
 $(foreach f,$(FOLDERS),$(eval $(call fuzz_rules,$(f))))
-# Of migrate/ it needs one file, and none of what that folder links.
+# It needs single files of migrate/ and security/, and little of what those folders link.
 $(O)/tests/fuzz/fuzz_zookeeper: $(O)/obj/tests/fuzz/fuzz_zookeeper.o \
-                                $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,security)
+                                $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,base) \
+                                $(addprefix $(O)/obj/security/sasl/,digest_md5.o secret.o)
 	$(call link,-fsanitize=fuzzer)
 fuzz-programs: $(FUZZ_PROGRAMS)
 	@:

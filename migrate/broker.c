@@ -1,12 +1,15 @@
 /* server.properties of Apache Kafka on ZooKeeper, line by line. */
 #include "migrate/broker.h"
 
+#include <stdlib.h>
+
+#include "daemon/jvm_options.h"
+#include "daemon/providers.h"
 #include "metadata/settings_file.h"
+#include "metadata/settings_rows.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
-
-#define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 /* Settings whose meaning ended with ZooKeeper. A name that ends with a dot stands for all that
  * begin with it. */
@@ -40,27 +43,78 @@ static void find(const struct reading_file *r, enum migrate_severity severity, s
     arena_fini(&arena);
 }
 
+bool migrate_setting_has_ended(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(ended); i++) {
+        if (is_named(slice_str(name), ended[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool migrate_is_kafka_authorizer(const char *class_name)
+{
+    return strcmp(class_name, "kafka.security.auth.SimpleAclAuthorizer") == 0 ||
+           strcmp(class_name, "kafka.security.authorizer.AclAuthorizer") == 0 ||
+           strcmp(class_name, MIGRATE_STANDARD_AUTHORIZER) == 0;
+}
+
 static enum err read_pair(void *arg, int line, struct slice key, struct slice value)
 {
     struct reading_file *r = arg;
-    struct buf why = {0};
-    (void)line;
-    for (size_t i = 0; i < ARRAY_LEN(ended); i++) {
-        if (is_named(key, ended[i])) {
-            buf_printf(&r->idle, "%s%.*s", r->idle.len == 0 ? "" : ", ", SLICE_ARG(key));
-        }
+    struct settings_line *added =
+        settings_lines_add(&r->broker->lines, settings_trim(key), settings_trim(value));
+    added->origin = r->broker->file;
+    added->line = line;
+    if (migrate_setting_has_ended(added->name)) {
+        buf_printf(&r->idle, "%s%.*s", r->idle.len == 0 ? "" : ", ", SLICE_ARG(key));
     }
-    if (slice_eq_str(key, "authorizer.class.name") && value.len > 0 &&
-        !slice_eq_str(value, STANDARD_AUTHORIZER)) {
+    if (slice_eq_str(key, "authorizer.class.name") && migrate_is_kafka_authorizer(added->value) &&
+        strcmp(added->value, MIGRATE_STANDARD_AUTHORIZER) != 0) {
         find(r, MIGRATE_CHANGE, key,
-             "set it to " STANDARD_AUTHORIZER
+             "set it to " MIGRATE_STANDARD_AUTHORIZER
              ", on all brokers and controllers; the ACLs come along");
     }
-    if (settings_set(r->broker->settings, key, value, r->broker->file, &why) != ERR_NONE) {
-        buf_put(&why, "", 1);
-        find(r, MIGRATE_CHANGE, key, (const char *)why.data);
+    return ERR_NONE;
+}
+
+/* What a migration itself reads. The broker's other secrets need not be on this machine. */
+static bool is_needed(const char *name)
+{
+    return is_named(slice_str(name), "zookeeper.") ||
+           strncmp(name, "log.dir", strlen("log.dir")) == 0;
+}
+
+/* A provider that craft does not have is no error unless a needed line has a placeholder. */
+static enum err apply_lines(const struct reading_file *r, struct buf *why)
+{
+    struct migrate_broker *broker = r->broker;
+    struct settings_lines lines = {.arena = &broker->arena};
+    struct providers_options options = {.jvm_options = getenv(JVM_OPTIONS_VARIABLE),
+                                        .is_needed = is_needed};
+    bool needs_provider = false;
+    size_t start = why->len;
+    for (size_t i = 0; i < broker->lines.count; i++) {
+        const struct settings_line *line = &broker->lines.items[i];
+        *settings_lines_add(&lines, slice_str(line->name), slice_str(line->value)) = *line;
+        needs_provider |= is_needed(line->name) && settings_has_placeholder(slice_str(line->value));
     }
-    buf_fini(&why);
+    if (providers_resolve(&lines, &options, why) != ERR_NONE) {
+        if (needs_provider) {
+            return ERR_CONFIG;
+        }
+        why->len = start;
+        lines = broker->lines;
+    }
+    for (size_t i = 0; i < lines.count; i++) {
+        struct buf problem = {0};
+        if (settings_set_line(broker->settings, &lines.items[i], &problem) != ERR_NONE) {
+            find(r, MIGRATE_CHANGE, slice_str(lines.items[i].name),
+                 arena_str(&broker->arena, buf_slice(&problem)));
+        }
+        buf_fini(&problem);
+    }
     return ERR_NONE;
 }
 
@@ -114,7 +168,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
 {
     struct buf text = {0};
     struct store_error problem = {""};
-    *out = (struct migrate_broker){.file = file, .id = -1};
+    *out = (struct migrate_broker){.file = file, .id = -1, .lines = {.arena = &out->arena}};
     struct reading_file r = {.broker = out, .findings = findings};
     enum err e = store_fs_read_text(fs, file, FILE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
@@ -125,7 +179,8 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
     }
     out->settings = settings_new();
     struct settings_file_sink sink = {.arg = &r, .pair = read_pair, .bad = read_bad};
-    if (settings_file_read(buf_slice(&text), &sink) == ERR_NONE) {
+    if (settings_file_read(buf_slice(&text), &sink) == ERR_NONE &&
+        (e = apply_lines(&r, why)) == ERR_NONE) {
         const char *name = settings_is_set(out->settings, "log.dirs") ? "log.dirs" : "log.dir";
         out->log_dirs = settings_list(out->settings, name, &out->arena);
         read_id(fs, out);
@@ -140,7 +195,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
     }
     buf_fini(&r.idle);
     buf_fini(&text);
-    return ERR_NONE;
+    return e;
 }
 
 void migrate_broker_fini(struct migrate_broker *broker)

@@ -3,25 +3,35 @@
 #define MIGRATE_BROKER_H
 
 #include "metadata/image.h"
-#include "metadata/settings.h"
+#include "metadata/settings_lines.h"
 #include "migrate/tree/findings.h"
 
 struct store_fs;
 
+#define MIGRATE_STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
 struct migrate_broker {
-    const char *file; /* of its settings, borrowed */
-    struct settings *settings;
+    const char *file;            /* of its settings, borrowed */
+    struct settings_lines lines; /* as they are written; in `arena` */
+    struct settings *settings;   /* with the placeholders replaced that can be on this machine */
     int32_t id;      /* of its settings, or else of its directories; −1: neither says it */
     char **log_dirs; /* NULL at the end */
     struct arena arena;
 };
 
 /* Reads the file, and what its directories say of themselves; findings are about lines that must
- * change before craft-broker can use it. Errors: NOT_FOUND, IO, with a sentence in `why`. */
+ * change before craft-broker can use it. Errors: NOT_FOUND, IO, CONFIG (a placeholder in the
+ * lines for ZooKeeper or the directories cannot be resolved), with a sentence in `why`. */
 enum err migrate_broker_read(const struct store_fs *fs, const char *file,
                              struct migrate_broker *out, struct migrate_findings *findings,
                              struct buf *why) MUST_USE;
 void migrate_broker_fini(struct migrate_broker *broker);
+
+/* Whether that class is one of Apache Kafka's own, whose rules are the ACLs. */
+bool migrate_is_kafka_authorizer(const char *class_name);
+
+/* Whether the meaning of that setting ends with ZooKeeper. */
+bool migrate_setting_has_ended(const char *name);
 
 /* Whether one of its log directories has a metadata log: it has run without ZooKeeper. */
 bool migrate_broker_has_metadata_log(const struct store_fs *fs,

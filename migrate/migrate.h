@@ -5,11 +5,12 @@
  *
  * The brokers are stopped. What ZooKeeper holds is read as a value (tree/tree.h, zookeeper.h) and
  * becomes the metadata that a quorum of craft begins with (tree/image.h, copy.h); what cannot come
- * along, or stands in the way, is said (tree/findings.h, tree/check.h). The brokers' directories
- * stay as they are; broker.h compares them, and their settings files. How far a migration is stands
- * in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine remembers the
- * options (state.h). The way back takes the log that would win an election (retire.h), once no node
- * listens any more (dial.h).
+ * along, or stands in the way, is said (tree/findings.h, tree/check.h, tree/support.h). The
+ * brokers' directories stay as they are; broker.h compares them, and their settings files, of which
+ * convert.h makes those of craft's nodes and start_check.h checks them. How far a migration is
+ * stands in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine
+ * remembers the options (state.h). The way back takes the log that would win an election
+ * (retire.h), once no node listens any more (dial.h).
  *
  * tree/ is pure. `craft migrate` (cli/migrate/) is what people see of all this, docs/migrate.md the
  * way from beginning to end. */
@@ -18,17 +19,20 @@
 
 #include "migrate/broker.h"
 #include "migrate/compare.h"
+#include "migrate/convert.h"
 #include "migrate/copy.h"
 #include "migrate/dial.h"
 #include "migrate/guard.h"
 #include "migrate/mixed.h"
 #include "migrate/online.h"
 #include "migrate/retire.h"
+#include "migrate/start_check.h"
 #include "migrate/state.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/check.h"
 #include "migrate/tree/findings.h"
 #include "migrate/tree/image.h"
+#include "migrate/tree/support.h"
 #include "migrate/tree/tree.h"
 #include "migrate/tree/tree_text.h"
 #include "migrate/zookeeper.h"

@@ -133,10 +133,6 @@ static void read_kerberos(struct migration *m, const struct jaas_entry *entry, c
     }
     mem_free(m->kerberos->service);
     m->kerberos->service = mem_strdup(service);
-    const char *krb5_conf = property(cli, "java.security.krb5.conf", NULL);
-    if (krb5_conf != NULL) {
-        (void)setenv("KRB5_CONFIG", krb5_conf, 0);
-    }
 }
 
 /* Any module with a user name and a password means DIGEST-MD5, as it does for ZooKeeper's client.
@@ -176,6 +172,7 @@ static void read_sasl(struct migration *m, struct migrate_zookeeper_options *opt
 void migration_connect(struct migration *m)
 {
     struct cli *cli = m->cli;
+    jvm_options_apply(getenv(JVM_OPTIONS_VARIABLE));
     if (cli_has(cli, "tree")) {
         return;
     }

@@ -214,6 +214,9 @@ static void run_copy(struct cli *cli)
     for (size_t i = 0; files[i] != NULL && m.image != NULL; i++) {
         check_controller(&m, files[i]);
     }
+    if (slice_is_null(m.guard.attempt)) { /* else the first copy has decided */
+        migrate_check_tiers(&m.tree, migration_ignored(&m), &m.findings);
+    }
     migration_need_clear(&m);
     need_same_metadata(&m, &local);
     remember(&m);
@@ -236,6 +239,7 @@ static const struct args_option options[] = {
     ARGS_FLAG("standalone", "this controller is the first voter, others are added later"),
     ARGS_TEXT("initial-controllers", "VOTERS",
               "the first voters, the same on each of them:\nid@host:port:directory-id,…"),
+    MIGRATION_IGNORE_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_TIMEOUT_OPTION,
     MIGRATION_STATE_OPTION,

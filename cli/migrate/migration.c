@@ -23,6 +23,15 @@ bool migration_names_zookeeper(const struct cli *cli)
     return cli_has(cli, "broker") || cli_has(cli, "zookeeper") || cli_has(cli, "zookeeper-config");
 }
 
+const char *migration_ignored(struct migration *m)
+{
+    const char *list = "";
+    for (const char **name = cli_texts(m->cli, "ignore"); *name != NULL; name++) {
+        list = arena_printf(&m->cli->arena, "%s,%s", list, *name);
+    }
+    return list;
+}
+
 void migration_begin(struct cli *cli, struct migration *m)
 {
     *m = (struct migration){.cli = cli, .dir = cli_text(cli, "state")};

@@ -18,7 +18,6 @@ struct migration {
     /* This machine has no state of a migration under way, and the options name a ZooKeeper: the
      * migration is the one that guards it. */
     bool is_joining;
-    bool has_served; /* with craft, as `plan` has found */
     struct tls *tls;
     struct sasl_login *kerberos;
     const char *connect; /* of the ZooKeeper, or NULL */
@@ -49,12 +48,19 @@ struct migration {
                   "has user:password for ZooKeeper's scheme digest, which is not SASL"), \
         ARGS_TEXT("tree", "FILE", "read what was saved of a ZooKeeper in its place")
 
+#define MIGRATION_IGNORE_OPTION \
+    ARGS_TEXT("ignore", "NAME", \
+              "go on without this setting, and without what it does; may be repeated")
+
 /* Of commands that ask no cluster: those have a --timeout of their own. */
 #define MIGRATION_TIMEOUT_OPTION \
     ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long ZooKeeper may be silent; default: 10")
 
 /* Whether an option says where ZooKeeper is. */
 bool migration_names_zookeeper(const struct cli *cli);
+
+/* The names of --ignore, separated by commas. */
+const char *migration_ignored(struct migration *m);
 
 /* Reads the state. */
 void migration_begin(struct cli *cli, struct migration *m);

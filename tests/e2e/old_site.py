@@ -24,6 +24,7 @@ BROKERS, CONTROLLERS = (1, 2), (3001, 3002, 3003)
 CLOSED = [make_acl("sasl", "kafka", all=True), make_digest_acl("test", "test", all=True)]
 READABLE = [*CLOSED, make_acl("world", "anyone", read=True)]
 PASSWORD = "sécret, with \\\"quotes\\\""
+STORE_PASSWORD = "of-the-stores"
 DIGEST_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required"
 TREE: dict[str, Any] = {
     "/cluster/id": {"version": "1", "id": CLUSTER_ID},
@@ -48,6 +49,20 @@ def write(path: str, text: str) -> str:
     return path
 
 
+def make_stores(directory: str) -> None:
+    """node.p12 has a key for 127.0.0.1, ca.pem its issuer, other.pem an unrelated certificate."""
+    shutil.rmtree(directory, ignore_errors=True)
+    os.makedirs(directory)
+    new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
+    subprocess.run(["bash", "-euc", f"""
+        {new} -subj /CN=ca -keyout ca.key -out ca.pem
+        {new} -subj /CN=other -keyout other.key -out other.pem
+        {new} -subj /CN=node -keyout node.key -out node.pem -CA ca.pem -CAkey ca.key \\
+            -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE
+        openssl pkcs12 -export -inkey node.key -in node.pem -out node.p12 \\
+            -passout pass:{STORE_PASSWORD}"""], cwd=directory, check=True, capture_output=True)
+
+
 def with_passwords(directory: str, *settings: str) -> ZooKeeper:
     """A server that knows the user kafka by DIGEST-MD5."""
     jaas = write(f"{directory}.jaas", f'Server {{ {DIGEST_MODULE} user_kafka="{PASSWORD}"; }};')
@@ -64,14 +79,17 @@ def with_sasl(directory: str, jaas: str, *settings: str, krb5: str = "/dev/null"
 
 
 class Site:
-    """Its znodes are below a chroot of its name, with the ACLs of a secured cluster."""
+    """Its znodes are below a chroot of its name, with the ACLs of a secured cluster. Without a
+    server they are in the file `self.tree`, for --tree."""
 
-    def __init__(self, name: str, server: ZooKeeper, tree: dict[str, Any] | None = None) -> None:
+    def __init__(self, name: str, server: ZooKeeper | None,
+                 tree: dict[str, Any] | None = None) -> None:
         self.dir = os.path.join(DIR, name)
         shutil.rmtree(self.dir, ignore_errors=True)
         self.server = server
         self.root = f"/{name}"
-        self.connect = server.address + self.root
+        self.connect = ("127.0.0.1:1" if server is None else server.address) + self.root
+        self.tree = f"{self.dir}/tree.json"
         self.base = free_port_base(len(CONTROLLERS), len(BROKERS))
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.jaas = write(f"{self.dir}/jaas.conf",
@@ -97,6 +115,11 @@ class Site:
 
     # ---- what Apache Kafka left ----
     def put_tree(self, tree: dict[str, Any]) -> None:
+        if self.server is None:
+            write(self.tree, json.dumps(
+                {path: {"version": 0, "czxid": 1, "ephemeral_owner": 0, "data": json.dumps(value)}
+                 for path, value in tree.items() if value is not None}))
+            return
         with self.client() as client:
             client.ensure_path(self.root)
             for path, value in tree.items():
@@ -119,6 +142,7 @@ class Site:
 
     @contextlib.contextmanager
     def client(self) -> Iterator[KazooClient]:
+        assert self.server is not None
         with self.server.client() as client:
             client.add_auth("digest", "test:test")
             yield client

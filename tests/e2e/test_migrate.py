@@ -126,6 +126,7 @@ def a_real_zookeeper_is_copied_compared_and_given_back() -> None:
             with open(path, "a", encoding="utf-8") as file:
                 file.write(f"zookeeper.connect={server.address}\n")
         assert "120  partitions" in page.run("plan")
+        assert "new/controller-3003.properties" in page.run_block("--write")
         before = znodes(server)
         assert "0 differences" in page.run("copy")
         guarded = znodes(server)

@@ -5,18 +5,15 @@ from __future__ import annotations
 
 import contextlib
 import os
-import shutil
 import socket
-import subprocess
 import threading
 from collections.abc import Iterator
 
 import kdc
 from cli_lib import FAILED, craft
 from lib import DIR, case, enter_own_network, free_port_base, main, wait_for
-from old_site import CONTROLLERS, DIGEST_MODULE, Site, with_passwords, with_sasl, write
-
-STORE_PASSWORD = "of-the-stores"
+from old_site import (CONTROLLERS, DIGEST_MODULE, STORE_PASSWORD, Site, make_stores, with_passwords,
+                      with_sasl, write)
 
 
 def plan(site: Site, *words: str, lines: str = "", status: int = 0) -> str:
@@ -78,28 +75,14 @@ def relay(listener: socket.socket, port: int, limit: int) -> None:
                 threading.Thread(target=pump, args=args, daemon=True).start()
 
 
-def lost_connections(site: Site) -> None:
+def lost_connections(site: Site, port: int) -> None:
     """The first server of the list is down; the second one keeps no connection for long."""
     with socket.socket() as down, socket.create_server(("127.0.0.1", 0)) as listener:
         down.bind(("127.0.0.1", 0))
-        threading.Thread(target=relay, args=(listener, site.server.port, 800), daemon=True).start()
+        threading.Thread(target=relay, args=(listener, port, 800), daemon=True).start()
         servers = ", ".join(f"127.0.0.1:{one.getsockname()[1]}" for one in (down, listener))
         assert plan(site, "--jaas", site.jaas, "--timeout", "60", "--zookeeper",
                     servers + site.root) == plan(site, "--jaas", site.jaas)
-
-
-def make_stores(directory: str) -> None:
-    """node.p12 has a key for 127.0.0.1, ca.pem its issuer, other.pem an unrelated certificate."""
-    shutil.rmtree(directory, ignore_errors=True)
-    os.makedirs(directory)
-    new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
-    subprocess.run(["bash", "-euc", f"""
-        {new} -subj /CN=ca -keyout ca.key -out ca.pem
-        {new} -subj /CN=other -keyout other.key -out other.pem
-        {new} -subj /CN=node -keyout node.key -out node.pem -CA ca.pem -CAkey ca.key \\
-            -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE
-        openssl pkcs12 -export -inkey node.key -in node.pem -out node.p12 \\
-            -passout pass:{STORE_PASSWORD}"""], cwd=directory, check=True, capture_output=True)
 
 
 def tls(site: Site, stores: str, port: int) -> None:
@@ -133,7 +116,7 @@ def digest_md5_and_tls() -> None:
             f"ssl.keyStore.location={stores}/node.p12", f"ssl.keyStore.password={STORE_PASSWORD}",
             f"ssl.trustStore.location={stores}/ca.pem") as server, Site("md5", server) as site:
         passwords(site)
-        lost_connections(site)
+        lost_connections(site, server.port)
         tls(site, stores, port)
 
 

@@ -1,0 +1,194 @@
+/* The controllers' listener, and their settings; see convert.h.
+ *
+ * That listener is secured as the one between brokers is: the same protocol, key stores and
+ * credentials, and therefore the same principals. */
+#include <ctype.h>
+
+#include "daemon/node_login.h"
+#include "metadata/settings_rows.h"
+#include "migrate/convert_private.h"
+#include "security/sasl/client.h"
+#include "security/sasl/secret.h"
+
+#define PROTOCOL_MAP "listener.security.protocol.map"
+#define USUAL_PROTOCOLS \
+    "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"
+#define MECHANISM "sasl.mechanism.controller.protocol"
+#define LISTENER_PREFIX "listener.name."
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* "listener.name.internal." */
+static const char *prefix_of(struct arena *arena, const char *listener)
+{
+    char *prefix = arena_printf(arena, LISTENER_PREFIX "%s.", listener);
+    for (char *at = prefix; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+    return prefix;
+}
+
+static const char *address_text(struct arena *arena, const struct metadata_address *address)
+{
+    return arena_printf(arena, strchr(address->host, ':') == NULL ? "%s:%d" : "[%s]:%d",
+                        address->host, address->port);
+}
+
+/* ---- on a broker ---- */
+
+/* CONTROLLER is a usual name for the listener of control.plane.listener.name. */
+static const char *choose_name(struct converting *c, const char *map)
+{
+    for (struct slice item, rest = slice_str(map); settings_next_item(&rest, &item);) {
+        if (starts_with(arena_str(c->arena, item), "CONTROLLER:")) {
+            return "QUORUM";
+        }
+    }
+    return "CONTROLLER";
+}
+
+static void copy_security(struct converting *c, const char *from, const char *to)
+{
+    for (size_t i = 0, count = c->lines.count; i < count; i++) {
+        struct settings_line line = c->lines.items[i];
+        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(line.name));
+        if (starts_with(line.name, from) && row != NULL &&
+            (starts_with(row->name, "ssl.") || starts_with(row->name, "sasl."))) {
+            convert_set(&c->lines, arena_printf(c->arena, "%s%s", to, line.name + strlen(from)),
+                        line.value);
+        }
+    }
+}
+
+/* `opening` has the opening quote. */
+static void put_quoted(struct buf *out, const char *opening, struct slice text)
+{
+    buf_put_str(out, opening);
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '"' || text.data[i] == '\\') {
+            buf_put_u8(out, '\\');
+        }
+        buf_put_u8(out, text.data[i]);
+    }
+    buf_put_u8(out, '"');
+}
+
+/* Controllers cannot authenticate each other by SCRAM, whose users are in the log that they have
+ * yet to agree on. Inside TLS the brokers' own user and password serve for PLAIN. */
+static void use_plain(struct converting *c, const struct sasl_login *login, const char *prefix)
+{
+    struct buf text = {0};
+    buf_put_str(&text, "org.apache.kafka.common.security.plain.PlainLoginModule required");
+    put_quoted(&text, " username=\"", slice_str(login->user));
+    put_quoted(&text, " password=\"", slice_str(login->password));
+    put_quoted(&text, " \"user_", slice_str(login->user));
+    put_quoted(&text, "=\"", slice_str(login->password));
+    convert_set(&c->lines, arena_printf(c->arena, "%splain.sasl.jaas.config", prefix),
+                arena_printf(c->arena, "%.*s;", SLICE_ARG(buf_slice(&text))));
+    migrate_find(c->options->findings, MIGRATE_NOTE, convert_about(c, MECHANISM),
+                 "controllers cannot use SCRAM among themselves, so their listener uses PLAIN "
+                 "inside TLS. The new files hold the password of %s; if other brokers have "
+                 "other users, add those to the controllers' files",
+                 login->user);
+    secret_buf_fini(&text);
+}
+
+/* Credentials that cannot be read are reported by the start check. */
+static void add_sasl(struct converting *c, const char *between_brokers, const char *prefix,
+                     bool has_tls)
+{
+    const char *name = settings_str(c->broker->settings, "sasl.mechanism.inter.broker.protocol");
+    struct sasl_login *login;
+    struct buf why = {0};
+    if (daemon_node_login(c->broker->settings, between_brokers, &login, &why) == ERR_NONE &&
+        login != NULL && sasl_mechanism_is_scram(login->mechanism) &&
+        c->options->controller_count > 1 && has_tls) {
+        use_plain(c, login, prefix);
+        name = "PLAIN";
+    }
+    sasl_login_free(login);
+    buf_fini(&why);
+    convert_set(&c->lines, MECHANISM, name);
+    convert_set(&c->lines, arena_printf(c->arena, "%ssasl.enabled.mechanisms", prefix), name);
+}
+
+void convert_add_quorum(struct converting *c)
+{
+    const struct settings *old = c->broker->settings;
+    const char *between = settings_str(old, "inter.broker.listener.name");
+    const char *map =
+        settings_is_set(old, PROTOCOL_MAP) ? settings_str(old, PROTOCOL_MAP) : USUAL_PROTOCOLS;
+    const char *name = choose_name(c, map);
+    const char *voters = "";
+    enum metadata_security_protocol protocol;
+    struct buf why = {0};
+    between = between == NULL ? settings_str(old, "security.inter.broker.protocol") : between;
+    for (size_t i = 0; i < c->options->controller_count; i++) {
+        const struct metadata_quorum_address *voter = &c->options->controllers[i];
+        voters = arena_printf(c->arena, "%s%s%" PRId32 "@%s", voters, i == 0 ? "" : ",", voter->id,
+                              address_text(c->arena, &voter->address));
+    }
+    convert_set(&c->lines, "controller.quorum.voters", voters);
+    convert_set(&c->lines, "controller.listener.names", name);
+    if (metadata_listener_protocol(old, between, &protocol, &why) != ERR_NONE) {
+        migrate_find(c->options->findings, MIGRATE_STOP, slice_str(c->broker->file), "%.*s",
+                     SLICE_ARG(buf_slice(&why)));
+        buf_fini(&why);
+        return;
+    }
+    convert_set(&c->lines, PROTOCOL_MAP,
+                arena_printf(c->arena, "%s,%s:%s", map, name, metadata_protocol_name(protocol)));
+    copy_security(c, prefix_of(c->arena, between), prefix_of(c->arena, name));
+    if (metadata_protocol_has_sasl(protocol)) {
+        add_sasl(c, between, prefix_of(c->arena, name), metadata_protocol_has_tls(protocol));
+    }
+}
+
+/* ---- on a controller ---- */
+
+static bool is_of_brokers_only(const char *name, const char *own_prefix)
+{
+    static const char *const prefixes[] = {"advertised.",
+                                           "broker.rack",
+                                           "cordoned.",
+                                           "craft.http.",
+                                           "inter.broker.listener.",
+                                           "log.cleaner.",
+                                           "log.dir",
+                                           "metadata.log.dir",
+                                           "replica.",
+                                           "security.inter.broker.",
+                                           "sasl.mechanism.inter.broker.",
+                                           LISTENER_PREFIX};
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
+        if (starts_with(name, prefixes[i])) {
+            return !starts_with(name, own_prefix);
+        }
+    }
+    return false;
+}
+
+struct settings_lines migrate_convert_controller(const struct settings_lines *of_broker,
+                                                 const struct metadata_quorum_address *controller,
+                                                 const char *dir)
+{
+    struct arena *arena = of_broker->arena;
+    struct settings_lines lines = {.arena = arena};
+    const char *name = settings_lines_get(of_broker, "controller.listener.names");
+    const char *prefix = prefix_of(arena, name);
+    for (size_t i = 0; i < of_broker->count; i++) {
+        const struct settings_line *line = &of_broker->items[i];
+        if (!is_of_brokers_only(line->name, prefix)) {
+            *settings_lines_add(&lines, slice_str(line->name), slice_str(line->value)) = *line;
+        }
+    }
+    convert_set(&lines, "process.roles", "controller");
+    convert_set(&lines, "node.id", arena_printf(arena, "%" PRId32, controller->id));
+    convert_set(&lines, "listeners",
+                arena_printf(arena, "%s://%s", name, address_text(arena, &controller->address)));
+    convert_set(&lines, "log.dirs", dir);
+    return lines;
+}

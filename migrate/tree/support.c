@@ -1,0 +1,243 @@
+/* See support.h. */
+#include "migrate/tree/support.h"
+
+#include <jansson.h>
+
+#include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
+
+enum { NAMES_SHOWN = 10 };
+
+/* Many znodes of which the same is to be said. */
+struct tally {
+    struct tally *next;
+    const char *subject;
+    size_t count;
+    const char *names; /* of the first ones */
+};
+
+struct survey {
+    const struct migrate_tree *tree;
+    const char *ignored;
+    struct migrate_findings *findings;
+    struct arena arena;
+    struct tally *idle; /* by setting */
+};
+
+struct dynamic_setting {
+    enum settings_scope scope;
+    const struct migrate_znode *znode;
+    const char *name;
+    const char *value;
+};
+
+static bool is_true(const char *value)
+{
+    return settings_list_has(slice_str(value), "true");
+}
+
+bool migrate_is_tiered(const char *name, const char *value)
+{
+    static const char switches[] = "remote.storage.enable,remote.log.storage.system.enable,"
+                                   "confluent.tier.enable,confluent.tier.feature";
+    return settings_list_has(slice_str(switches), name) && is_true(value);
+}
+
+void migrate_find_unsupported(struct migrate_findings *findings, struct slice about,
+                              const char *name, const char *reason, const char *ignored)
+{
+    if (settings_is_ignored(ignored, slice_str(name))) {
+        migrate_find(findings, MIGRATE_LOSS, about, "%s is ignored: %s", name, reason);
+    } else {
+        migrate_find(findings, MIGRATE_STOP, about, "%s: %s. To go on without it, say --ignore %s",
+                     name, reason, name);
+    }
+}
+
+/* ---- walking ---- */
+
+static json_t *parse(const struct migrate_znode *znode)
+{
+    return znode->data.len == 0
+               ? NULL
+               : json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
+}
+
+static const struct migrate_znode *first_below(const struct survey *s, const char *path)
+{
+    return migrate_first(migrate_tree_at(s->tree, path));
+}
+
+static bool comes_along(const struct survey *s, struct slice topic)
+{
+    const struct migrate_tree *tree = s->tree;
+    return migrate_tree_child(tree, migrate_tree_at(tree, "/brokers/topics"), topic) != NULL &&
+           migrate_tree_child(tree, migrate_tree_at(tree, "/admin/delete_topics"), topic) == NULL;
+}
+
+static void visit_znode(struct survey *s, struct dynamic_setting setting,
+                        void (*visit)(struct survey *s, const struct dynamic_setting *setting))
+{
+    json_t *root = parse(setting.znode);
+    json_t *config = json_object_get(root, "config");
+    for (void *at = json_object_iter(config); at != NULL; at = json_object_iter_next(config, at)) {
+        setting.name = json_object_iter_key(at);
+        setting.value = json_string_value(json_object_iter_value(at));
+        if (setting.value != NULL) {
+            visit(s, &setting);
+        }
+    }
+    json_decref(root);
+}
+
+static void visit_settings(struct survey *s,
+                           void (*visit)(struct survey *s, const struct dynamic_setting *setting))
+{
+    for (const struct migrate_znode *z = first_below(s, "/config/topics"); z != NULL; z = z->next) {
+        if (comes_along(s, z->name)) {
+            visit_znode(s, (struct dynamic_setting){.scope = SETTINGS_TOPIC, .znode = z}, visit);
+        }
+    }
+    for (const struct migrate_znode *z = first_below(s, "/config/brokers"); z != NULL;
+         z = z->next) {
+        visit_znode(s, (struct dynamic_setting){.scope = SETTINGS_SERVER, .znode = z}, visit);
+    }
+}
+
+static void count(struct survey *s, struct tally *tally, struct slice name)
+{
+    if (tally->count == 0) {
+        tally->names = arena_str(&s->arena, name);
+    } else if (tally->count < NAMES_SHOWN) {
+        tally->names = arena_printf(&s->arena, "%s, %.*s", tally->names, SLICE_ARG(name));
+    }
+    tally->count++;
+}
+
+static void report(struct survey *s, const struct tally *tally, const char *text)
+{
+    if (tally->count > NAMES_SHOWN) {
+        migrate_find(s->findings, MIGRATE_LOSS, slice_str(tally->subject), "%s: %s and %zu more",
+                     text, tally->names, tally->count - NAMES_SHOWN);
+    } else if (tally->count > 0) {
+        migrate_find(s->findings, MIGRATE_LOSS, slice_str(tally->subject), "%s: %s", text,
+                     tally->names);
+    }
+}
+
+/* ---- settings ---- */
+
+static void check_tier(struct survey *s, const struct dynamic_setting *setting)
+{
+    if (migrate_is_tiered(setting->name, setting->value)) {
+        migrate_find_unsupported(s->findings, setting->znode->path, setting->name,
+                                 MIGRATE_TIERED_REASON, s->ignored);
+    }
+}
+
+void migrate_check_tiers(const struct migrate_tree *tree, const char *ignored,
+                         struct migrate_findings *findings)
+{
+    struct survey s = {.tree = tree, .ignored = ignored, .findings = findings};
+    visit_settings(&s, check_tier);
+}
+
+/* What ends with a setting of Confluent Platform, or NULL. */
+static const char *ending_of(const struct dynamic_setting *setting)
+{
+    if (strcmp(setting->name, "confluent.placement.constraints") == 0 &&
+        setting->value[0] != '\0') {
+        return "placement constraints end: replicas stay where they are, and new ones are placed "
+               "by broker.rack";
+    }
+    bool validates = strcmp(setting->name, "confluent.key.schema.validation") == 0 ||
+                     strcmp(setting->name, "confluent.value.schema.validation") == 0;
+    return validates && is_true(setting->value)
+               ? "schema validation ends: records without a valid schema are accepted"
+               : NULL;
+}
+
+static void count_idle(struct survey *s, const struct dynamic_setting *setting)
+{
+    struct tally **at = &s->idle;
+    while (*at != NULL && strcmp((*at)->subject, setting->name) != 0) {
+        at = &(*at)->next;
+    }
+    if (*at == NULL) {
+        *at = ARENA_NEW(&s->arena, struct tally);
+        (*at)->subject = arena_str(&s->arena, slice_str(setting->name));
+    }
+    count(s, *at, setting->znode->path);
+}
+
+/* Unknown settings of topics are named when the image is made. */
+static void check_setting(struct survey *s, const struct dynamic_setting *setting)
+{
+    struct slice name = slice_str(setting->name);
+    const struct setting *row = settings_find_prefixed(setting->scope, name);
+    const char *reason =
+        settings_unsupported_reason(setting->scope, name, slice_str(setting->value));
+    const char *ending = ending_of(setting);
+    if (migrate_is_tiered(setting->name, setting->value)) {
+        return;
+    }
+    if (reason != NULL) {
+        migrate_find_unsupported(s->findings, setting->znode->path, setting->name, reason,
+                                 s->ignored);
+    } else if (ending != NULL) {
+        migrate_find(s->findings, MIGRATE_LOSS, setting->znode->path, "%s", ending);
+    } else if (row == NULL ? setting->scope == SETTINGS_SERVER : !row->has_effect) {
+        count_idle(s, setting);
+    }
+}
+
+/* ---- topics and consumers ---- */
+
+static bool has_observers(const struct migrate_znode *topic)
+{
+    json_t *root = parse(topic);
+    json_t *observers = json_object_get(root, "observers");
+    bool is_found = false;
+    for (void *at = json_object_iter(observers); at != NULL;
+         at = json_object_iter_next(observers, at)) {
+        is_found |= json_array_size(json_object_iter_value(at)) > 0;
+    }
+    json_decref(root);
+    return is_found;
+}
+
+static void check_topics(struct survey *s)
+{
+    static const char prefix[] = "_confluent";
+    struct tally observed = {.subject = "observers"};
+    struct tally internal = {.subject = "topics of Confluent Platform"};
+    for (const struct migrate_znode *z = first_below(s, "/brokers/topics"); z != NULL;
+         z = z->next) {
+        if (has_observers(z)) {
+            count(s, &observed, z->name);
+        }
+        if (z->name.len >= strlen(prefix) && memcmp(z->name.data, prefix, strlen(prefix)) == 0) {
+            count(s, &internal, z->name);
+        }
+    }
+    report(s, &observed,
+           "they become plain replicas, which join the ISR and for which acks=all then waits");
+    report(s, &internal, "they come along, but are unused by craft's brokers");
+}
+
+void migrate_check_support(const struct migrate_tree *tree, const char *ignored,
+                           struct migrate_findings *findings)
+{
+    struct survey s = {.tree = tree, .ignored = ignored, .findings = findings};
+    struct tally groups = {.subject = "/consumers"};
+    visit_settings(&s, check_setting);
+    for (const struct tally *tally = s.idle; tally != NULL; tally = tally->next) {
+        report(&s, tally, "it has no effect in craft");
+    }
+    check_topics(&s);
+    for (const struct migrate_znode *z = first_below(&s, "/consumers"); z != NULL; z = z->next) {
+        count(&s, &groups, z->name);
+    }
+    report(&s, &groups, "offsets that these groups keep in ZooKeeper stay there");
+    arena_fini(&s.arena);
+}

@@ -1,0 +1,29 @@
+/* What a cluster on ZooKeeper uses and craft does not have. The image is made without regard to
+ * these findings, so a migration that is under way can always be ended or rolled back. */
+#ifndef MIGRATE_TREE_SUPPORT_H
+#define MIGRATE_TREE_SUPPORT_H
+
+#include "migrate/tree/findings.h"
+#include "migrate/tree/tree.h"
+
+/* Whether that setting of a topic or broker keeps records in remote storage. */
+bool migrate_is_tiered(const char *name, const char *value);
+
+/* Reports a setting as MIGRATE_STOP, or as MIGRATE_LOSS if the list `ignored` (may be NULL) has its
+ * name. `reason` says what would be lost. */
+void migrate_find_unsupported(struct migrate_findings *findings, struct slice about,
+                              const char *name, const char *reason, const char *ignored);
+
+#define MIGRATE_TIERED_REASON \
+    "craft has no tiered storage, so records that are only in remote storage could not be read"
+
+/* Tiered topics and brokers. `ignored` as above. */
+void migrate_check_tiers(const struct migrate_tree *tree, const char *ignored,
+                         struct migrate_findings *findings);
+
+/* All the rest: dynamic settings that would be refused or have no effect, what Confluent Platform
+ * keeps there, and consumers with offsets in ZooKeeper. */
+void migrate_check_support(const struct migrate_tree *tree, const char *ignored,
+                           struct migrate_findings *findings);
+
+#endif

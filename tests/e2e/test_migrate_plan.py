@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+"""What craft migrate plan says of the brokers' settings, and the settings that it writes."""
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import json
+import os
+import shutil
+import stat
+from typing import Any
+
+from cli_lib import FAILED, OK, USAGE, craft
+from lib import case, enter_own_network, main
+from old_site import BROKERS, CONTROLLERS, STORE_PASSWORD, Site, make_stores, write
+
+Findings = list[tuple[str, str]]  # severity; what it is about, and the text
+SASL = "listeners=SASL_PLAINTEXT://127.0.0.1:9092\nsasl.enabled.mechanisms=PLAIN\n" \
+    "security.inter.broker.protocol=SASL_PLAINTEXT\nsasl.mechanism.inter.broker.protocol=PLAIN\n"
+TLS = "listeners=PLAINTEXT://127.0.0.1:9092,SSL://127.0.0.1:9093\n"
+PROVIDER = "config.providers=file\n" \
+    "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+FOREIGN = "authorizer.class.name=io.confluent.kafka.security.authorizer.ConfluentServerAuthorizer"
+
+
+def plan(site: Site, lines: str, *words: str, status: int = OK) -> Findings:
+    write(site.old_settings(1), f"broker.id=1\nlog.dirs={site.data(1)}\n{lines}\n")
+    out, _ = craft("migrate", "plan", "--format", "json", "--tree", site.tree, "--broker",
+                   site.old_settings(1), "--state", site.state(1), *words, status=status)
+    assert "hunter2" not in out, out
+    return [(one["severity"], f"{one['about']}: {one['text']}")
+            for one in json.loads(out)["findings"]]
+
+
+def says(findings: Findings, severity: str, *texts: str) -> None:
+    assert any(found == severity and all(text in line for text in texts)
+               for found, line in findings), (severity, texts, findings)
+
+
+def properties(path: str) -> dict[str, str]:
+    with open(path, encoding="utf-8") as file:
+        return dict(line.rstrip("\n").split("=", 1) for line in file if line[0] != "#")
+
+
+@case
+def what_would_lose_data_or_open_a_door_stops_it() -> None:
+    site = Site("stops", None)
+    for line in (FOREIGN, "principal.builder.class=com.example.Builder",
+                 "create.topic.policy.class.name=com.example.Policy",
+                 "listener.name.a.plain.sasl.server.callback.handler.class=com.example.Ldap",
+                 "quota.producer.default=1000", "remote.log.storage.system.enable=true",
+                 "confluent.tier.feature=TRUE"):
+        name = line.split("=")[0]
+        found = plan(site, line, status=FAILED)
+        says(found, "stop", f"--ignore {name}")
+        assert not any("the ACLs come along" in text for _, text in found), found
+        says(plan(site, line, "--ignore", name), "loss", f"{name} is ignored")
+
+
+@case
+def what_would_keep_a_broker_from_starting_stops_it() -> None:
+    site = Site("start", None)
+    for lines, cause in (
+            (SASL, "sasl.jaas.config"),
+            (f"{TLS}ssl.keystore.location={site.dir}/gone.jks\nssl.keystore.password=hunter2",
+             "gone.jks"),
+            (f"{PROVIDER}ssl.key.password=${{file:{site.dir}/no-secrets:key}}", "no-secrets"),
+            ("inter.broker.listener.name=INSIDE", "INSIDE"),
+            ("authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\nsuper.users=admin",
+             "super.users")):
+        says(plan(site, lines, status=FAILED), "stop", "would not start", cause)
+    jaas = write(site.jaas, "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule "
+                            'required username="a" password="hunter2" user_a="hunter2"; };')
+    says(plan(site, SASL, "--jaas", jaas), "change", f"craft.jaas.file={jaas}")
+
+
+@case
+def ignored_lines_and_other_defaults_are_named() -> None:
+    site = Site("named", None)
+    found = plan(site, "host.name=10.0.0.7\nport=9094\nadvertised.host.name=kafka-1\n"
+                       "metric.reporters=com.example.Reporter\nconfluent.license=hunter2\n"
+                       "delegation.token.master.key=hunter2\nmessage.max.bytes=5000")
+    says(found, "change", "listeners=PLAINTEXT://10.0.0.7:9094")
+    says(found, "change", "advertised.listeners=PLAINTEXT://kafka-1:9094")
+    says(found, "change", "delegation.token.secret.key")
+    says(found, "change", "log.message.timestamp.after.max.ms=9223372036854775807")
+    says(found, "loss", "metric.reporters: line 6 is ignored")
+    says(found, "loss", "confluent.license: line 7 is ignored")
+    says(found, "note", "replica.lag.time.max.ms=30000")
+    assert not any("message.max.bytes" in text for _, text in found), found
+    found = plan(site, "port=1\nlisteners=PLAINTEXT://a:2\n"
+                       "log.message.timestamp.difference.max.ms=60000")
+    says(found, "note", "ignored, since listeners is set")
+    for end in ("before", "after"):
+        says(found, "change", f"log.message.timestamp.{end}.max.ms=60000")
+
+
+def config(**values: str) -> Any:
+    return {"version": 1, "config": {name.replace("_", "."): values[name] for name in values}}
+
+
+@case
+def what_zookeeper_holds_is_checked() -> None:
+    for path, name, value in (("/config/topics/old", "remote.storage.enable", "true"),
+                              ("/config/topics/old", "confluent.tier.enable", "true"),
+                              ("/config/brokers/1", "confluent.tier.enable", "true"),
+                              ("/config/topics/old", "message.timestamp.difference.max.ms", "9")):
+        site = Site("tiered", None, {path: config(**{name: value})})
+        says(plan(site, "", status=FAILED), "stop", path, name)
+        plan(site, "", "--ignore", name)
+        if value == "true":
+            assert "remote storage" in site.copy(CONTROLLERS[0], "--tree", site.tree, status=FAILED)
+            site.copy(CONTROLLERS[0], "--tree", site.tree, "--ignore", name)
+    found = plan(Site("confluent", None, {
+        "/config/topics/old": config(confluent_value_schema_validation="true",
+                                     confluent_placement_constraints="{}",
+                                     message_format_version="0.10.2",
+                                     remote_storage_enable="false"),
+        "/config/brokers/1": config(confluent_balancer_enable="true"),
+        "/brokers/topics/_confluent-metrics": {"version": 2, "partitions": {"0": [2, 3]},
+                                               "observers": {"0": [3]}},
+        "/consumers/ancient": {}}), "")
+    for texts in (("schema validation ends",), ("placement constraints end",),
+                  ("message.format.version", "no effect"), ("confluent.balancer.enable",),
+                  ("observers", "_confluent-metrics"), ("unused", "_confluent-metrics"),
+                  ("/consumers", "ancient")):
+        says(found, "loss", *texts)
+
+
+# ---- --write ----
+@case
+def written_files_keep_what_restricts_and_overwrite_nothing_foreign() -> None:
+    site = Site("files", None)
+    out = f"{site.dir}/new"
+    words = "--write", out, "--controllers", "a, 7@b:1234,[::1]"
+    plan(site, f"{FOREIGN}\ncreate.topic.policy.class.name=P\nbroker.rack=c:\\\\d\\u0041\n"
+               "listeners=CONTROLLER://:1,PLAINTEXT://:2\ncontrol.plane.listener.name=CONTROLLER\n"
+               "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
+               "zookeeper.connect=z\nnum.partitions=3\nnum.partitions=12", *words, status=FAILED)
+    broker = properties(f"{out}/broker-1.properties")
+    controller = properties(f"{out}/controller-7.properties")
+    assert broker["controller.quorum.voters"] == "3001@a:9093,7@b:1234,3002@[::1]:9093", broker
+    assert broker["broker.rack"] == "c:\\\\dA" and "zookeeper.connect" not in broker, broker
+    assert controller["listeners"] == "QUORUM://b:1234", controller
+    for file in (broker, controller):
+        assert file["create.topic.policy.class.name"] == "P" and file["num.partitions"] == "12"
+        assert file["authorizer.class.name"].startswith("io.confluent"), file
+    assert stat.S_IMODE(os.stat(f"{out}/broker-1.properties").st_mode) == 0o600
+    says(plan(site, "listeners=PLAINTEXT://a:9093", *words, status=FAILED), "stop", "another port")
+    says(plan(site, "num.io.threads=many", *words, status=FAILED), "stop", "num.io.threads")
+    jaas = write(site.jaas, "KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule "
+                            'required username="a" password="hunter2"; };')
+    says(plan(site, SASL.replace("=PLAIN\n", "=SCRAM-SHA-256\n"), *words, "--jaas", jaas,
+              status=FAILED), "stop", "controller-3001", "SCRAM")  # PLAIN would need TLS
+    plan(site, FOREIGN, *words, "--ignore", "authorizer.class.name")
+    assert properties(f"{out}/broker-1.properties")["authorizer.class.name"].startswith("org.")
+    write(f"{out}/controller-7.properties", "mine=yes\n")
+    source = "migrate", "plan", "--tree", site.tree, "--broker", site.old_settings(1)
+    assert "was not written by this command" in craft(*source, *words, status=FAILED)[1]
+    assert properties(f"{out}/controller-7.properties") == {"mine": "yes"}
+    for controllers in ("2@a", "a,a", "a:port", "5@a,5@b", ",", "@a", "5@"):
+        craft(*source, "--write", out, "--controllers", controllers, status=USAGE)
+    craft(*source, "--write", out, status=USAGE)
+
+
+def scram(password: str) -> str:
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)
+    client, server = (hmac.digest(salted, name, "sha256")
+                      for name in (b"Client Key", b"Server Key"))
+    salt, stored, server = map(base64.b64encode, (b"salt", hashlib.sha256(client).digest(), server))
+    text = b"salt=%s,stored_key=%s,server_key=%s,iterations=4096" % (salt, stored, server)
+    return text.decode()
+
+
+@case
+def a_secured_cluster_starts_on_the_written_files() -> None:
+    """TLS with a secret of a config provider, SCRAM from a JAAS file, an authorizer, generated ids.
+    """
+    site = Site("secured", None, {
+        "/config/users/admin": {"version": 1, "config": {"SCRAM-SHA-256": scram("a\\b")}}})
+    stores = f"{site.dir}/stores"
+    make_stores(stores)
+    secrets = write(f"{stores}/secrets", f"store={STORE_PASSWORD}\n")
+    entry = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+    write(site.jaas, f'KafkaServer {{ {entry} username="admin" password="a\\\\b"; }};')
+    controllers = ",".join(site.address(node) for node in CONTROLLERS)
+    for node in BROKERS:
+        write(site.old_settings(node),
+              f"log.dirs={site.data(node)}\nzookeeper.connect={site.connect}\n{PROVIDER}"
+              f"listeners=INSIDE://{site.address(node)}\ninter.broker.listener.name=INSIDE\n"
+              "listener.security.protocol.map=INSIDE:SASL_SSL\nnum.partitions=3\n"
+              "sasl.enabled.mechanisms=SCRAM-SHA-256\n"
+              "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n"
+              f"listener.name.inside.ssl.keystore.location={stores}/node.p12\n"
+              f"listener.name.inside.ssl.keystore.password=${{file:{secrets}:store}}\n"
+              f"ssl.truststore.location={stores}/ca.pem\nsuper.users=User:admin\n"
+              "authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\n")
+        out = f"{site.dir}/{node}/new"
+        site.migrate(node, "plan", "--tree", site.tree, "--write", out, "--controllers",
+                     controllers, "--controller-dir", site.dir)
+        shutil.copy(f"{out}/broker-{node}.properties", site.settings(node))
+    for node in CONTROLLERS:
+        first, second = (f"{site.dir}/{broker}/new/controller-{node}.properties"
+                         for broker in BROKERS)
+        assert properties(first) == properties(second)
+        assert STORE_PASSWORD not in properties(first).values()
+        shutil.copy(first, site.settings(node))
+        site.copy(node, "--tree", site.tree)
+    client = write(f"{site.dir}/client.properties",
+                   "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n"
+                   f"ssl.truststore.location={stores}/ca.pem\n"
+                   f'sasl.jaas.config={entry} username="admin" password="a\\\\\\\\b";\n')
+    at = "--bootstrap-server", site.address(1), "--command-config", client, "--timeout", "100"
+    with site:
+        for node in (*CONTROLLERS[:2], *BROKERS):
+            site.launch(node)
+        craft("ready", "--brokers", "2", "--in-sync", *at, timeout=120)
+        craft("topic", "create", "new", *at, timeout=120)
+        described = craft("topic", "describe", "new", "--format", "json", *at, timeout=120)[0]
+        assert len(json.loads(described)[0]["partitions"]) == 3, described  # num.partitions
+
+
+enter_own_network()
+main(own_clusters=True)
