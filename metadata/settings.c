@@ -214,7 +214,7 @@ enum err settings_parse(struct settings *s, struct slice text, const char *file_
     struct buf syntax = {0};
     enum err of_syntax = settings_lines_parse(&lines, text, file_name, &syntax);
     enum err e = set_lines(s, &lines, message);
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && of_syntax != ERR_NONE) {
         buf_put_slice(message, buf_slice(&syntax));
         e = of_syntax;
     }
