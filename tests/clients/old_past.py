@@ -46,7 +46,8 @@ class OldPast(Past):
         if words == ("quota", "list") and is_old:
             return [[user, name, float(value)] for user, name, value in self.users()
                     if not name.startswith("SCRAM")]
-        rows = super().rows(*words)
+        # Their DescribeConfigs reads ZooKeeper for one topic after the other.
+        rows = super().rows(*words, "--timeout", "60")
         if words == ("user", "list"):
             return [[row["user"], row["mechanism"]] for row in rows]
         if words == ("quota", "list"):
