@@ -69,6 +69,7 @@ SEARCHES = [
     Search("clients", ["tests/clients/run.py"]),
     Search("java-tools", ["tests/clients/java_tools.py"]),
     Search("java-directories", ["tests/clients/kafka_dirs.py"]),
+    Search("java-permissions", ["tests/clients/kafka_permissions.py"]),
     Search("java-streams", ["tests/clients/streams.py"]),
 ]
 

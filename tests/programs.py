@@ -97,7 +97,7 @@ def client_tests() -> Iterator[Test]:
     """Foreign clients and tools come from other languages' registries."""
     asked = not os.environ.get("CRAFT_FOREIGN")
     yield Test("clients", ["tests/clients/run.py"], CLIENTS_TIMEOUT_S, cores=2, asked=asked)
-    for name in "java_tools", "kafka_dirs", "streams":
+    for name in "java_tools", "kafka_dirs", "kafka_permissions", "streams":
         yield Test(name, [f"tests/clients/{name}.py"], CLIENTS_TIMEOUT_S, cores=2, asked=asked)
 
 

@@ -1,0 +1,200 @@
+#!/usr/bin/python3
+"""The requests of tests/e2e/probes.py go to Apache Kafka and to craft, from users who each hold one
+ACL, or the few that a request needs together. The error codes, the authorized operations and what
+the responses reveal must be the same, except for the differences that EXPECTED explains.
+
+    tests/clients/kafka_permissions.py [API…]
+"""
+from __future__ import annotations
+
+import os
+import re
+import signal
+import sys
+from collections import Counter
+from dataclasses import dataclass, replace
+
+from ends import finish
+from nodes import TOOL, run
+
+from guarded import CLUSTER_ID, Acl, Guarded  # isort: skip
+from probes import PROBES, STILL, Names, Probe, Scene, errors, leaves, served  # isort: skip
+
+RELEASE = os.environ.get("KAFKA_RELEASE", "4.4.0")
+OPERATIONS = {
+    "TOPIC": "READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
+    "GROUP": "READ DELETE DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS",
+    "CLUSTER": "CREATE DELETE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS "
+               "IDEMPOTENT_WRITE",
+    "TRANSACTIONAL_ID": "WRITE DESCRIBE",
+    "DELEGATION_TOKEN": "DESCRIBE",
+    "USER": "CREATE_TOKENS DESCRIBE_TOKENS",
+}
+
+
+def acl(operation: str, kind: str) -> Acl:
+    return operation, kind, "kafka-cluster" if kind == "CLUSTER" else "*"
+
+
+USERS: dict[str, list[Acl]] = {
+    "nobody": [],
+    **{f"{operation}-{kind}".lower(): [acl(operation, kind)]
+       for kind, operations in OPERATIONS.items() for operation in operations.split()},
+    "consumer": [acl("READ", "GROUP"), acl("READ", "TOPIC")],
+    "group-admin": [acl("DELETE", "GROUP"), acl("READ", "TOPIC")],
+    "producer": [acl("WRITE", "TRANSACTIONAL_ID"), acl("WRITE", "TOPIC")],
+    "committer": [acl("WRITE", "TRANSACTIONAL_ID"), acl("READ", "GROUP")],
+    "processor": [acl("WRITE", "TRANSACTIONAL_ID"), acl("READ", "GROUP"), acl("READ", "TOPIC")],
+    "blind-deleter": [acl("DELETE", "TOPIC")],  # and DESCRIBE is denied
+}
+
+
+class Apache(Guarded):
+    def format_command(self) -> list[str]:
+        return [TOOL, "kafka-storage", "format", "-t", CLUSTER_ID, "-c", self.properties]
+
+    def start_command(self) -> list[str]:
+        return [TOOL, "--class", "kafka.Kafka", self.properties]
+
+    def stop(self) -> None:
+        if self.process is not None:
+            self.process.kill()
+        super().stop()
+
+
+@dataclass(frozen=True)
+class Call:
+    probe: Probe
+    version: int
+    path: str  # broker, controller or forwarded
+    user: str
+    exists: bool
+
+    def __str__(self) -> str:
+        return f"{self.probe} v{self.version} at {self.path}{'' if self.exists else ', absent'}"
+
+
+@dataclass(frozen=True)
+class Outcome:
+    errors: frozenset[int]
+    revealed: frozenset[str] = frozenset()
+    operations: frozenset[int] = frozenset()
+
+    def __str__(self) -> str:
+        return f"{sorted(self.errors)} {sorted(self.revealed)} {sorted(self.operations)}"
+
+
+CLOSED = -1000  # in place of an error code: the connection was closed
+
+
+@dataclass(frozen=True)
+class Difference:
+    """One that is right. `where` is a regular expression for the start of str(Call); `errors` has
+    the pairs of Kafka's code and ours, 0 for none."""
+
+    where: str
+    errors: list[tuple[int, int]]
+    why: str
+
+    def explains(self, call: Call, theirs: Outcome, ours: Outcome) -> bool:
+        return re.match(self.where, str(call)) is not None and any(
+            (theirs.errors, ours.errors) == ({a} - {0}, {b} - {0}) for a, b in self.errors
+        ) and (ours.revealed <= theirs.revealed or theirs.errors in ({-1}, {CLOSED}))
+
+
+EXPECTED = [
+    Difference("Produce v0 ", [(CLOSED, 29), (CLOSED, 43)],
+               "Kafka 4 advertises Produce v0 and does not serve it"),
+    Difference(r"ElectLeaders \(all\)", [(0, 0)],
+               "Kafka lists the topics that needed no election; craft leaves them out"),
+    Difference("AlterReplicaLogDirs .* absent", [(3, 9)],
+               "craft lets the client retry: the broker may not know a new partition yet"),
+    Difference("OffsetDelete .* absent", [(69, 29)],
+               "craft does not look up the group when every topic is denied"),
+    Difference(r"AlterConfigs \(all brokers\)", [(40, 0)],
+               "craft keeps the cluster's min.insync.replicas where Kafka refuses to drop it"),
+    Difference(r"AlterConfigs \(logger\)", [(42, 31)],
+               "neither serves it; craft authorizes before it validates"),
+    Difference(r"\w+Configs \(client metrics\)", [(0, 42)],
+               "craft has no subscriptions to client metrics; the denials are the same"),
+    Difference("ListConfigResources v0 ", [(0, 0)], "the same: version 0 lists those"),
+    Difference("DescribeUserScramCredentials .*at controller", [(-1, 31), (-1, 0), (-1, 91)],
+               "Kafka's controller advertises it and fails"),
+    Difference("DescribeCluster v0 at controller", [(42, 114)],
+               "both refuse version 0, which asks for brokers; craft names the cause"),
+    Difference("AllocateProducerIds .*at forwarded", [(31, 42), (77, 42)],
+               "no broker forwards it, so craft takes it in no Envelope"),
+]
+
+
+def calls(nodes: list[Guarded], apis: list[str]) -> list[Call]:
+    """Of each probe the oldest and the newest version that both serve."""
+    found = []
+    for path in "broker", "controller", "forwarded":
+        tables = [served((n.broker if path == "broker" else n.controller)("admin")) for n in nodes]
+        for probe in PROBES:
+            both = [v for v in probe.versions if all(v in t.get(probe.api, ()) for t in tables)]
+            if not both or (apis and probe.api not in apis):
+                continue
+            has_target = probe.body(Names()) != probe.body(Names().absent())
+            found += [Call(probe, version, path, user, exists)
+                      for version in sorted({both[0], both[-1]})
+                      for user in USERS for exists in ([True, False] if has_target else [True])]
+    return found
+
+
+def set_up(node: Guarded) -> Scene:
+    scene = Scene(node)
+    node.add_acls([(user, each) for user, acls in USERS.items() for each in acls])
+    node.deny("blind-deleter", acl("DESCRIBE", "TOPIC"))
+    return scene
+
+
+def send(scene: Scene, call: Call) -> Outcome:
+    # Neither the member nor the producer of the scene, so that allowed requests leave them alone.
+    names = replace(scene.names, member="stranger", producer_id=999999)
+    body = call.probe.body(names if call.exists else names.absent())
+    try:
+        response = getattr(scene.node, call.path)(call.user).call(call.probe.api, call.version,
+                                                                  **body)
+    except ConnectionError:
+        scene.node.disconnect()
+        return Outcome(frozenset([CLOSED]))
+    except TimeoutError as error:
+        raise AssertionError(f"no response from {scene.node.dir} to {call}") from error
+    if call.probe.removes and call.exists and not errors(response):
+        scene.restore()
+    return Outcome(
+        frozenset(errors(response)),
+        frozenset(scene.revealed(call.probe, call.version, body, response)),
+        frozenset(value for name, value in leaves(response)
+                  if name.endswith("AuthorizedOperations") and value >= 0))
+
+
+def compare(_release: str) -> None:
+    settings: dict[str, object] = {**STILL, "log.cleaner.dedupe.buffer.size": 8 << 20}
+    with Apache("apache", USERS, settings) as apache, Guarded("craft", USERS, settings) as craft:
+        scenes = set_up(apache), set_up(craft)
+        all_calls = calls([apache, craft], sys.argv[1:])
+        explained = Counter[str]()
+        unexplained: dict[str, list[str]] = {}
+        for call in all_calls:
+            theirs, ours = (send(scene, call) for scene in scenes)
+            if theirs == ours:
+                continue
+            reason = next((d.why for d in EXPECTED if d.explains(call, theirs, ours)), "")
+            if reason:
+                explained[reason] += 1
+                continue
+            unexplained.setdefault(f"{call}: Kafka {theirs}, craft {ours}", []).append(call.user)
+    print(f"         {len(all_calls)} requests to each")
+    for reason, count in explained.items():
+        print(f"{count:8} differ: {reason}")
+    for what, users in unexplained.items():
+        print(f"DIFFERS  {what}: {', '.join(users) if len(users) < 6 else f'{len(users)} users'}")
+    assert not unexplained, f"{len(unexplained)} differences are not explained"
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the nodes are stopped
+    finish([run(RELEASE, compare, "permissions")])
