@@ -151,12 +151,12 @@ def a_token_closes_the_metrics_and_nothing_else() -> None:
         node.create_topic("hidden")
         assert scraper.send("/metrics") == OK and "hidden" in scraper.text
         node.restart({"craft.http.metrics.token": "s3cret"})
-        assert scraper.send("/metrics") == UNAUTHORIZED and "hidden" not in scraper.text
+        assert scraper.send("/metrics") == UNAUTHORIZED and "craft_" not in scraper.text
         for wrong in "", "s3cret", "Bearer", "Bearer s3cre", "Bearer s3crets", "Basic s3cret":
             assert scraper.send("/metrics", Authorization=wrong) == UNAUTHORIZED, wrong
         assert scraper.send("/metrics?x=1") == UNAUTHORIZED
         for right in "Bearer s3cret", "bearer  s3cret":
-            assert scraper.send("/metrics", Authorization=right) == OK and "hidden" in scraper.text
+            assert scraper.send("/metrics", Authorization=right) == OK and "craft_" in scraper.text
         assert scraper.send("/health/live") == OK
         assert "s3cret" not in node.log_text()
         node.stop()
