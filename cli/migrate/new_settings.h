@@ -7,8 +7,9 @@
 
 #define NEW_SETTINGS_OPTIONS \
     ARGS_TEXT("write", "DIR", "write the settings of these brokers and of all controllers there"), \
-        ARGS_TEXT("controllers", "[ID@]HOST[:PORT],…", \
-                  "where the controllers will run; default: ids from 3001, port 9093"), \
+        ARGS_TEXT("controllers", "HOST,…", \
+                  "where the controllers will run, each as [ID@]HOST[:PORT];\n" \
+                  "default: ids from 3001, port 9093"), \
         ARGS_TEXT("controller-dir", "DIR", \
                   "where the controllers' log directories will be; default: /var/lib/craft")
 

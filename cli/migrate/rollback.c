@@ -415,10 +415,10 @@ static void run_rollback(struct cli *cli)
 }
 
 static const struct args_option options[] = {
+    ARGS_FLAG("brokers-are-stopped", "though the log of the controllers does not say so"),
     ARGS_FLAG("retire", "only keep the controllers of this machine from starting, and note in\n"
                         "ZooKeeper where their logs end"),
     ARGS_FLAG("cancel", "undo --retire on this machine"),
-    ARGS_FLAG("brokers-are-stopped", "though the log of the controllers does not say so"),
     MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_TIMEOUT_OPTION,

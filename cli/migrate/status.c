@@ -18,7 +18,7 @@ static const char *next_step(struct migration *m, const struct moved *moved)
             return "craft migrate rollback, or with --cancel on the machines of the retired "
                    "controllers";
         }
-        if (moved->count == 0) {
+        if (moved->brokers == NULL) {
             return "run this on the machine of a controller, to see which brokers serve";
         }
         return moved->serving == 0 ? "craft migrate verify, then start the controllers and brokers"
@@ -92,7 +92,7 @@ static void run_status(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    MIGRATION_CONTROLLER_OPTION, MIGRATION_SOURCE_OPTIONS, MIGRATION_STATE_OPTION, {0}};
+    MIGRATION_STATE_OPTION, MIGRATION_CONTROLLER_OPTION, MIGRATION_SOURCE_OPTIONS, {0}};
 
 const struct cli_verb cli_migrate_status = {
     .name = "migrate status",

@@ -136,8 +136,8 @@ static void run_verify(struct cli *cli)
     migration_end(&m);
 }
 
-static const struct args_option options[] = {MIGRATION_CONTROLLER_OPTION,
-                                             MIGRATION_SOURCE_OPTIONS,
+static const struct args_option options[] = {MIGRATION_SOURCE_OPTIONS,
+                                             MIGRATION_CONTROLLER_OPTION,
                                              MIGRATION_TIMEOUT_OPTION,
                                              MIGRATION_STATE_OPTION,
                                              {0}};
