@@ -31,5 +31,6 @@ void growth_end(void);
 
 extern const struct growth_case growth_segments[];
 extern const struct growth_case growth_tenants[];
+extern const struct growth_case growth_transactions[];
 
 #endif

@@ -19,6 +19,7 @@
 static const struct growth_case *const subjects[] = {
     growth_segments,
     growth_tenants,
+    growth_transactions,
     NULL,
 };
 
