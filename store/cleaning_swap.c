@@ -29,7 +29,7 @@ static enum err describe(struct store_log *log, uint32_t i, const struct clean_w
 static enum err describe_all(struct store_log *log, const struct clean_wishes *wishes,
                              struct clean_segment **out)
 {
-    *out = mem_zalloc(log->segment_count, sizeof **out);
+    *out = mem_alloc(log->segment_count * sizeof **out);
     for (uint32_t i = 0; i < log->segment_count; i++) {
         enum err e = describe(log, i, wishes, &(*out)[i]);
         if (e != ERR_NONE) {
