@@ -1,6 +1,9 @@
 /* Settings in effect, for DescribeConfigs. */
 #include "metadata/describe_configs.h"
 
+#include "metadata/settings_lines.h"
+#include "metadata/settings_rows.h"
+
 #define RESULT struct wire_describe_configs_response_results
 #define CONFIG struct wire_describe_configs_response_results_configs
 
@@ -15,9 +18,8 @@ struct describing {
     RESULT *result;
 };
 
-static bool is_wanted(const struct describing *d, const struct setting *row)
+static bool is_wanted(const struct describing *d, const struct setting *row, struct slice name)
 {
-    struct slice name = slice_str(row->name);
     if (row->internal) {
         return false;
     }
@@ -76,10 +78,9 @@ static struct slice documentation_of(const struct describing *d, const struct se
     return slice_str(arena_printf(d->arena, "%s It has no effect here yet.", row->doc));
 }
 
-static void add_config(const struct describing *d, const struct setting *row)
+static void add_config(const struct describing *d, const struct setting *row,
+                       struct settings_chain chain)
 {
-    struct settings_chain chain =
-        settings_chain(d->view, d->scope, d->resource->resource_name, row->name, d->arena);
     size_t at = 0;
     while (at < chain.count && !is_told(d, &chain.links[at])) {
         at++;
@@ -104,9 +105,49 @@ static void add_config(const struct describing *d, const struct setting *row)
     }
 }
 
+/* Stored settings of one listener or config provider have no rows of their own. Tools that describe
+ * a broker and then send AlterConfigs delete what they were not shown. `except` has precedence. */
+static void add_prefixed(const struct describing *d, const struct metadata_config_resource *stored,
+                         struct slice except)
+{
+    for (size_t i = 0; stored != NULL && i < stored->count; i++) {
+        struct slice name = stored->entries[i].name;
+        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
+        if (row == NULL || slice_eq_str(name, row->name) || !is_wanted(d, row, name) ||
+            (except.len > 0 && !slice_is_null(metadata_config_get(
+                                   d->view->image, METADATA_CONFIG_BROKER, except, name)))) {
+            continue;
+        }
+        struct setting named = *row;
+        named.name = arena_str(d->arena, name);
+        if (strcmp(row->name, SETTINGS_PROVIDERS) == 0) {
+            named.type = SETTINGS_PASSWORD; /* as in Kafka: a parameter may be a secret */
+        }
+        const char *value = arena_str(d->arena, stored->entries[i].value);
+        struct settings_effective link = {
+            .row = &named,
+            .value = value,
+            .source = stored->key.name.len == 0 ? SETTINGS_SOURCE_CLUSTER : SETTINGS_SOURCE_BROKER,
+            .source_name = named.name,
+            .source_text = value};
+        add_config(d, &named, (struct settings_chain){.links = &link, .count = 1});
+    }
+}
+
+static const struct metadata_config_resource *stored_for(const struct describing *d,
+                                                         struct slice broker)
+{
+    return d->scope != SETTINGS_SERVER || d->view->image == NULL
+               ? NULL
+               : metadata_config_resource(d->view->image, METADATA_CONFIG_BROKER, broker);
+}
+
 static void add_all(const struct describing *d)
 {
-    int32_t rows = 0;
+    struct slice name = d->resource->resource_name;
+    const struct metadata_config_resource *own = d->of_all ? NULL : stored_for(d, name);
+    const struct metadata_config_resource *of_all = stored_for(d, slice_str(""));
+    int32_t rows = (int32_t)((own == NULL ? 0 : own->count) + (of_all == NULL ? 0 : of_all->count));
     size_t at = 0;
     while (settings_next(d->scope, &at) != NULL) {
         rows++;
@@ -116,10 +157,12 @@ static void add_all(const struct describing *d)
     at = 0;
     for (const struct setting *row = settings_next(d->scope, &at); row != NULL;
          row = settings_next(d->scope, &at)) {
-        if (is_wanted(d, row)) {
-            add_config(d, row);
+        if (is_wanted(d, row, slice_str(row->name))) {
+            add_config(d, row, settings_chain(d->view, d->scope, name, row->name, d->arena));
         }
     }
+    add_prefixed(d, own, SLICE_NULL);
+    add_prefixed(d, of_all, name);
 }
 
 static enum err refuse(const struct describing *d, enum err e, const char *message)
