@@ -88,9 +88,10 @@ enum err net_listen(struct net_loop *loop, const struct net_listener_options *op
     int port = options->port;
     int fd = -1;
     struct places places = {0};
-    TRY(places_set_limits(&places, &options->limits, why));
-    enum err e =
-        bind_port(host, &port, options->backlog > 0 ? options->backlog : BACKLOG, &fd, why);
+    enum err e = places_set_limits(&places, &options->limits, why);
+    if (e == ERR_NONE) {
+        e = bind_port(host, &port, options->backlog > 0 ? options->backlog : BACKLOG, &fd, why);
+    }
     if (e != ERR_NONE) {
         places_fini(&places);
         return e;

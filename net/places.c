@@ -82,7 +82,7 @@ static enum err read_overrides(const char *text, struct map *overrides, struct n
     char *copy = mem_strdup(text == NULL ? "" : text);
     enum err e = ERR_NONE;
     char *rest = copy;
-    for (char *item = strtok_r(copy, ", ", &rest); item != NULL && e == ERR_NONE;
+    for (char *item = strtok_r(copy, ", ", &rest); item != NULL;
          item = strtok_r(NULL, ", ", &rest)) {
         char name[ADDRESS_TEXT_MAX];
         snprintf(name, sizeof name, "%s", item);
@@ -104,14 +104,11 @@ enum err places_set_limits(struct places *places, const struct net_connection_li
                            struct net_error *why)
 {
     const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
+    enum err e = ERR_NONE;
     /* Looking a name up blocks, so it is done only when the text changes. */
     if (places->overrides_text == NULL || strcmp(places->overrides_text, text) != 0) {
         struct map overrides = {0};
-        enum err e = read_overrides(text, &overrides, why);
-        if (e != ERR_NONE) {
-            free_counts(&overrides);
-            return e;
-        }
+        e = read_overrides(text, &overrides, why);
         free_counts(&places->overrides);
         places->overrides = overrides;
         mem_free(places->overrides_text);
@@ -119,7 +116,7 @@ enum err places_set_limits(struct places *places, const struct net_connection_li
     }
     places->limits = *limits;
     places->limits.per_ip_overrides = NULL;
-    return ERR_NONE;
+    return e;
 }
 
 /* ---- time ---- */

@@ -24,7 +24,7 @@ struct places {
 void places_fini(struct places *places);
 
 /* Other limits from now on. Errors: ERR_CONFIG (overrides that cannot be read; `why` says which);
- * unchanged then. */
+ * all the rest applies then, so that a name that is gone lifts no other limit. */
 enum err places_set_limits(struct places *places, const struct net_connection_limits *limits,
                            struct net_error *why) MUST_USE;
 

@@ -270,7 +270,7 @@ void net_listener_open(struct net_listener *listener);
 
 /* Other limits from now on. When the server has too many connections then, those that were silent
  * for longest are closed; over the other limits they stay. On the listening loop.
- * Errors: ERR_CONFIG (overrides that cannot be read; `why` may be NULL), unchanged then. */
+ * Errors: ERR_CONFIG (overrides that cannot be read; `why` may be NULL); the rest applies. */
 enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits,
                                  struct net_error *why) MUST_USE;

@@ -228,6 +228,22 @@ START_TEST(overrides_of_the_limit_of_one_address)
 }
 END_TEST
 
+START_TEST(a_name_that_is_gone_lifts_no_other_limit)
+{
+    /* No name has an empty label, so no server is asked. */
+    static const struct net_connection_limits limits[] = {
+        {.connections_per_ip_max = -1, .per_ip_overrides = "no..host:5"},
+        {.per_ip_overrides = "no..host:5,127.0.0.1:0"}};
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    ck_assert_int_eq(net_listener_set_limits(f.listener, &limits[_i], NULL), ERR_CONFIG);
+    int refused = fix_connect(&f);
+    ck_assert(fix_is_closed(&f, refused));
+    os_close(refused);
+    fix_fini(&f);
+}
+END_TEST
+
 START_TEST(overrides_that_cannot_be_read)
 {
     static const char *const wrong[] = {"localhost", "127.0.0.1",    "127.0.0.1:",  "127.0.0.1:x",
@@ -287,6 +303,7 @@ int main(void)
     tcase_add_test(tc, limit_of_one_address);
     tcase_add_test(tc, overrides_of_the_limit_of_one_address);
     tcase_add_test(tc, overrides_that_cannot_be_read);
+    tcase_add_loop_test(tc, a_name_that_is_gone_lifts_no_other_limit, 0, 2);
     tcase_add_loop_test(tc, accepts_are_held_to_a_rate, 0, 2); /* the listener's, the server's */
     suite_add_tcase(suite, tc);
     return fix_run(suite);
