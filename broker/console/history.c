@@ -322,6 +322,11 @@ void console_say_history(void *arg, struct net_http_request *req)
     if (!viewer_of(&console->viewers, req, &viewer)) {
         return;
     }
+    /* The log is there before the ACLs and listeners that say who may read it. */
+    if (metadata_image_offset(console->broker->image) < 0) {
+        console_refuse(req, NET_HTTP_UNAVAILABLE, "This broker has not loaded the metadata yet.");
+        return;
+    }
     if (!viewer_may(&viewer, WIRE_API_DESCRIBE_QUORUM, NULL, SLICE_NULL)) {
         console_refuse(req, NET_HTTP_FORBIDDEN,
                        "This needs DESCRIBE on the cluster, as it names who asked for what.");
