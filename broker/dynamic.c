@@ -69,9 +69,11 @@ enum err broker_dynamic_start(struct broker *broker, const struct metadata_image
         return ERR_CONFIG;
     }
     struct settings *before = take_settings(broker, next);
-    warn_of_unsupported(broker);
     bool changed;
     enum err e = broker_listening_restart(broker, &changed, why);
+    if (e == ERR_NONE) { /* else it is called again every second */
+        warn_of_unsupported(broker);
+    }
     if (changed) {
         broker_lifecycle_register_again(broker->lifecycle);
     }
@@ -127,12 +129,27 @@ static enum err keep_controller_protocol(const struct broker *broker,
     return differs ? ERR_CONFIG : ERR_NONE;
 }
 
+/* Nobody could connect, not even other brokers. */
+static enum err check_per_ip(const struct daemon_trial *trial, struct buf *why)
+{
+    static const char limit[] = "max.connections.per.ip";
+    static const char overrides[] = "max.connections.per.ip.overrides";
+    if ((daemon_trial_names(trial, limit) || daemon_trial_names(trial, overrides)) &&
+        settings_int(trial->settings, limit) == 0 &&
+        settings_str(trial->settings, overrides)[0] == '\0') {
+        buf_printf(why, "%s can be 0 only if %s is set", limit, overrides);
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
 enum err broker_dynamic_try(struct broker *broker, const struct daemon_own_controller *own,
                             const struct daemon_trial *trial, struct buf *why)
 {
     if (daemon_trial_names(trial, "cordoned.log.dirs")) {
         TRY(broker_dirs_check_cordoned(broker, trial->settings, why));
     }
+    TRY(check_per_ip(trial, why));
     TRY(keep_controller_protocol(broker, trial, why));
     TRY(broker_listening_try(broker, trial, why));
     return own == NULL ? ERR_NONE : own->try_change(own->server, trial, why);

@@ -388,7 +388,8 @@ static void wait_for_settings(struct broker_server *server, struct slice problem
     if (!slice_eq(problem, buf_slice(&server->settings_problem))) {
         log_error(server->broker.log, "server", "stored settings cannot be applied: not serving",
                   "reason=\"%.*s\" hint=\"provide what is missing, or change the settings through "
-                  "another broker or with --bootstrap-controller\"",
+                  "another broker or with --bootstrap-controller, or name them in "
+                  "craft.ignored.stored.settings\"",
                   SLICE_ARG(problem));
         buf_reset(&server->settings_problem);
         buf_put_slice(&server->settings_problem, problem);

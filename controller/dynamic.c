@@ -6,6 +6,8 @@
 #include "controller/server_struct.h"
 #include "daemon/providers.h"
 
+enum { RETRY_MS = 1000 };
+
 /* ---- following ---- */
 
 /* Images are changed in place, so only the contents tell whether the values have changed. */
@@ -30,6 +32,19 @@ static bool is_registered(const struct controller_server *s)
     return self != NULL && uuid_eq(self->incarnation_id, s->registration.incarnation_id);
 }
 
+/* Until it succeeds the file's settings stay: without controllers nobody could store a correction.
+ */
+static void retry_later(struct controller_dynamic *dynamic, struct slice problem)
+{
+    if (!slice_eq(problem, buf_slice(&dynamic->problem))) {
+        log_error(dynamic->server->options.log, "controller", "stored settings cannot be applied",
+                  "reason=\"%.*s\"", SLICE_ARG(problem));
+        buf_reset(&dynamic->problem);
+        buf_put_slice(&dynamic->problem, problem);
+    }
+    net_timer_set(&dynamic->apply, RETRY_MS);
+}
+
 static void apply(void *arg)
 {
     struct controller_dynamic *dynamic = arg;
@@ -39,20 +54,25 @@ static void apply(void *arg)
     dynamic->settings = settings_in_effect(s->options.settings, controller_committed(s->controller),
                                            s->config.node_id);
     const struct settings *given = s->options.settings;
-    if (providers_resolve_dynamic(dynamic->settings, given, before == NULL ? given : before,
-                                  &why) != ERR_NONE) {
-        log_error(s->options.log, "controller", "a dynamic setting keeps its previous value",
-                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
-        buf_reset(&why);
-    }
+    bool failed = providers_resolve_dynamic(dynamic->settings, given,
+                                            before == NULL ? given : before, &why) != ERR_NONE;
     if (dynamic->has_caught_up) {
         daemon_secure_renew(s->secure, dynamic->settings);
-    } else if (daemon_secure_restart(s->secure, dynamic->settings, &why) != ERR_NONE) {
-        log_error(s->options.log, "controller", "stored settings cannot be applied",
-                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    } else {
+        size_t told = why.len;
+        bool is_unusable = daemon_secure_restart(s->secure, dynamic->settings, &why) != ERR_NONE;
+        why.len = failed ? told : why.len; /* the first reason is enough */
+        failed = failed || is_unusable;
     }
     daemon_logins_renew(s->logins, dynamic->settings);
-    dynamic->has_caught_up = is_registered(s);
+    if (failed && dynamic->has_caught_up) {
+        log_error(s->options.log, "controller", "a dynamic setting keeps its previous value",
+                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    } else if (failed) {
+        retry_later(dynamic, buf_slice(&why));
+    } else {
+        dynamic->has_caught_up = is_registered(s);
+    }
     buf_fini(&why);
     settings_free(before);
 }
@@ -220,4 +240,5 @@ void controller_dynamic_fini(struct controller_dynamic *dynamic)
     }
     settings_free(dynamic->settings);
     buf_fini(&dynamic->stored);
+    buf_fini(&dynamic->problem);
 }

@@ -15,6 +15,7 @@ struct controller_dynamic {
     struct daemon_alterer alterer;
     struct settings *settings; /* in effect; NULL: those of the file */
     struct buf stored;         /* the values that they were made of */
+    struct buf problem;        /* the last one that was logged at the start */
     bool has_caught_up;
     struct net_timer apply;
 };

@@ -15,12 +15,15 @@
 /* Well within the 30 s that clients wait by default. */
 enum { RELAY_TIMEOUT_MS = 15 * 1000, RELAY_VERSION = 0 };
 
+static const char relay_client_id[] = "craft-trial";
+
 /* One resource of either API. */
 struct resource {
     int8_t type;
     struct slice name;
     struct metadata_config_change *changes;
     size_t count;
+    int32_t asked;    /* the last node that was asked to try it; -1: none */
     bool is_answered; /* here, with: */
     enum err error;
     struct slice message;
@@ -32,6 +35,7 @@ struct daemon_alter {
     struct arena *arena;
     bool is_incremental;
     bool validate_only;
+    bool is_relayed; /* another node asks for a trial: it is never passed on */
     struct resource *resources;
     size_t count;
     size_t next; /* the first resource that has not been handled */
@@ -55,7 +59,7 @@ static struct resource *add_resource(struct daemon_alter *alter, int8_t type, st
                                      size_t changes_max)
 {
     struct resource *r = &alter->resources[alter->count++];
-    *r = (struct resource){.type = type, .name = name};
+    *r = (struct resource){.type = type, .name = name, .asked = -1};
     r->changes = ARENA_ARRAY(alter->arena, changes_max, struct metadata_config_change);
     return r;
 }
@@ -293,19 +297,21 @@ static void try_here(struct daemon_alter *alter, const struct metadata_image *im
 /* ---- a trial on another node ---- */
 
 static void proceed(struct daemon_alter *alter);
+static bool ask_next_broker(struct daemon_alter *alter, struct resource *r);
 
+/* A default is stored anyway: it may be the one that makes the broker reachable again. */
 static void not_tried(struct daemon_alter *alter, struct resource *r, const char *reason)
 {
-    if (alter->alterer->insists) {
+    if (alter->alterer->insists && r->name.len > 0) {
         const char *text =
             arena_printf(alter->arena,
                          "Only node %.*s can try this change, and it cannot be asked "
-                         "from here (%s). Send the request to that node.",
+                         "from here (%s). Send the request to that node, or to a controller.",
                          SLICE_ARG(r->name), reason);
         answer(alter, r, ERR_INVALID_REQUEST, slice_str(text));
     } else {
         log_warn(alter->alterer->log, "settings", "a change is not tried by its node",
-                 "node=%.*s reason=\"%s\"", SLICE_ARG(r->name), reason);
+                 "node=%" PRId32 " reason=\"%s\"", r->asked, reason);
     }
 }
 
@@ -326,19 +332,38 @@ static void on_relayed(void *arg, enum err e, const void *body, struct net_respo
     }
     enum err verdict = e == ERR_NONE ? (enum err)response->responses->error_code : e;
     if (e == ERR_NONE && (verdict == ERR_INVALID_REQUEST || verdict == ERR_INVALID_CONFIG)) {
-        answer(alter, r, verdict, response->responses->error_message);
+        struct slice why = response->responses->error_message;
+        answer(alter, r, verdict,
+               r->name.len > 0 ? why
+                               : slice_str(arena_printf(alter->arena, "Broker %" PRId32 ": %.*s",
+                                                        r->asked, SLICE_ARG(why))));
+    } else if (verdict == ERR_BROKER_NOT_AVAILABLE) {
+        not_tried(alter, r, "another node answers at its advertised address");
     } else if (verdict != ERR_NONE && verdict != ERR_NOT_CONTROLLER) { /* a standby has agreed */
         const char *failure = net_client_failure(alter->client);
         not_tried(alter, r, failure != NULL ? failure : err_text(verdict));
     }
     end_relay(alter);
-    proceed(alter);
+    if (r->is_answered || r->name.len > 0 || !ask_next_broker(alter, r)) {
+        proceed(alter);
+    }
 }
 
-static void relay(struct daemon_alter *alter, const struct resource *r,
+static bool has_tls(const struct net_security *security)
+{
+    return security != NULL && security->tls != NULL;
+}
+
+/* True: the node is being asked. */
+static bool relay(struct daemon_alter *alter, struct resource *r,
                   const struct daemon_alter_route *route)
 {
     struct daemon_alterer *alterer = alter->alterer;
+    if (route->at == NULL || (has_tls(alterer->to_controllers) && !has_tls(route->security))) {
+        not_tried(alter, r,
+                  "there is no way to it that is as secure as the one to the controllers");
+        return false;
+    }
     struct wire_incremental_alter_configs_request_resources resource = {
         .resource_type = r->type, .resource_name = r->name, .configs_count = (int32_t)r->count};
     resource.configs = wire_new_array(&wire_msg_incremental_alter_configs_request_resources_configs,
@@ -352,7 +377,7 @@ static void relay(struct daemon_alter *alter, const struct resource *r,
         .resources = &resource, .resources_count = 1, .validate_only = true};
     struct net_client_options options = {.host = arena_str(alter->arena, route->at->host),
                                          .port = route->at->port,
-                                         .client_id = "craft-trial",
+                                         .client_id = relay_client_id,
                                          .log = alterer->log,
                                          .security = route->security};
     alter->client = net_client_new(alterer->loop, &options);
@@ -364,14 +389,35 @@ static void relay(struct daemon_alter *alter, const struct resource *r,
                                                         .done = on_relayed,
                                                         .arg = alter});
     list_add_tail(&alterer->waiting, &alter->link);
+    return true;
+}
+
+/* The lowest id of a registered broker above `after`; -1: none. */
+static int32_t next_broker(const struct metadata_image *image, int32_t after)
+{
+    int32_t next = -1;
+    struct metadata_iter it = metadata_brokers(image);
+    for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
+        next = b->id > after && (next < 0 || b->id < next) ? b->id : next;
+    }
+    return next;
+}
+
+/* The running brokers try a default in turn. False: none is left. */
+static bool ask_next_broker(struct daemon_alter *alter, struct resource *r)
+{
+    const struct daemon_alterer *alterer = alter->alterer;
+    while ((r->asked = next_broker(alterer->image(alterer->arg), r->asked)) >= 0) {
+        struct daemon_alter_route route =
+            alterer->route(alterer->arg, r->asked, alter->call.forwarded);
+        if (route.who == DAEMON_ALTER_THERE && relay(alter, r, &route)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- resources ---- */
-
-static bool has_tls(const struct net_security *security)
-{
-    return security != NULL && security->tls != NULL;
-}
 
 /* Could the node refuse what the controller accepts? What is too long to be stored is left to the
  * controller, which refuses it. */
@@ -387,22 +433,24 @@ static bool is_worth_a_relay(const struct resource *r)
     return daemon_trial_moves_listeners(&trial) || daemon_trial_touches(&trial, NULL, "ssl.") ||
            daemon_trial_touches(&trial, NULL, "sasl.") ||
            daemon_trial_touches(&trial, NULL, "config.providers") ||
+           daemon_trial_touches(&trial, NULL, "max.connections.per.ip") ||
            daemon_trial_names(&trial, "cordoned.log.dirs");
 }
 
-/* The default of all brokers is tried here, for all: listeners and keys cannot be set there. */
-static struct daemon_alter_route route_of(struct daemon_alter *alter, struct slice name)
+/* The default of all brokers is tried here first. */
+static struct daemon_alter_route route_of(struct daemon_alter *alter, struct resource *r)
 {
     const struct daemon_alterer *alterer = alter->alterer;
-    const char *text = arena_str(alter->arena, name);
-    char *end;
-    long id = name.len == 0 ? 0 : strtol(text, &end, 10);
-    if (name.len == 0) {
+    if (r->name.len == 0) {
         return (struct daemon_alter_route){.who = DAEMON_ALTER_HERE};
     }
-    return *end == '\0' && id >= 0 && id <= INT32_MAX
-               ? alterer->route(alterer->arg, (int32_t)id, alter->call.forwarded)
-               : (struct daemon_alter_route){.who = DAEMON_ALTER_NOBODY};
+    char *end;
+    long id = strtol(arena_str(alter->arena, r->name), &end, 10);
+    if (*end != '\0' || id < 0 || id > INT32_MAX) {
+        return (struct daemon_alter_route){.who = DAEMON_ALTER_NOBODY};
+    }
+    r->asked = (int32_t)id;
+    return alterer->route(alterer->arg, r->asked, alter->call.forwarded);
 }
 
 /* Any node can tell whether limits can be read. */
@@ -425,8 +473,11 @@ static bool try_settings(struct daemon_alter *alter, struct resource *r)
 {
     const struct daemon_alterer *alterer = alter->alterer;
     const struct metadata_image *image = alterer->image(alterer->arg);
-    struct daemon_alter_route route = route_of(alter, r->name);
-    if (!alter->call.forwarded) {
+    struct daemon_alter_route route = route_of(alter, r);
+    if (alter->is_relayed && route.who != DAEMON_ALTER_HERE) {
+        /* Two nodes advertise one address; passing it on would never end. */
+        answer(alter, r, ERR_BROKER_NOT_AVAILABLE, slice_str("This is another node."));
+    } else if (!alter->call.forwarded) {
         try_limits(alter, r);
     }
     if (r->is_answered) {
@@ -438,16 +489,11 @@ static bool try_settings(struct daemon_alter *alter, struct resource *r)
     if (route.who == DAEMON_ALTER_HERE) {
         try_here(alter, image, r);
     }
-    if (route.who != DAEMON_ALTER_THERE || !is_worth_a_relay(r)) {
+    if (r->is_answered || alter->is_relayed || !is_worth_a_relay(r)) {
         return false;
     }
-    if (route.at == NULL || (has_tls(alterer->to_controllers) && !has_tls(route.security))) {
-        not_tried(alter, r,
-                  "there is no way to it that is as secure as the one to the controllers");
-        return false;
-    }
-    relay(alter, r, &route);
-    return true;
+    return r->name.len == 0 ? ask_next_broker(alter, r)
+                            : route.who == DAEMON_ALTER_THERE && relay(alter, r, &route);
 }
 
 static void alter_loggers(struct daemon_alter *alter, struct resource *r)
@@ -505,6 +551,8 @@ void daemon_alter_begin(struct daemon_alterer *alterer, const struct daemon_alte
     } else {
         read_legacy(alter);
     }
+    alter->is_relayed =
+        alter->validate_only && slice_eq_str(call->request->header.client_id, relay_client_id);
     refuse_repeated(alter, METADATA_CONFIG_BROKER);
     refuse_repeated(alter, METADATA_CONFIG_BROKER_LOGGER);
     proceed(alter);

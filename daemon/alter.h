@@ -6,6 +6,7 @@
  *   open listeners (trial.h). If that is another node, it is sent the change with validate_only. A
  *   node that is not running cannot try anything: its settings are stored untried, which is how an
  *   operator repairs those that keep it from starting.
+ * - A default whose effect depends on a broker's own settings is tried by every running broker.
  *
  *     daemon_alter_begin(alterer, &call);
  *     … call.done(arg, alter), at once or later:

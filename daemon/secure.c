@@ -6,6 +6,7 @@
 #include "daemon/node_login.h"
 #include "daemon/trial.h"
 #include "metadata/addresses.h"
+#include "metadata/settings_rows.h"
 #include "net/net.h"
 #include "net/tokens.h"
 #include "security/sasl/client.h"
@@ -213,6 +214,24 @@ enum err daemon_secure_try_new(const struct settings *settings, const char *list
     return metadata_protocol_has_tls(protocol) ? tls_try(NULL, &from, why) : ERR_NONE;
 }
 
+/* Other nodes log in at this one by the mechanism that it uses at them. */
+static enum err keep_mechanism(const struct daemon_secure *secure, const struct side *side,
+                               const struct daemon_trial *trial, enum sasl_mechanism mechanism,
+                               struct buf *why)
+{
+    static const char enabled[] = "sasl.enabled.mechanisms";
+    const char *name = sasl_mechanism_name(mechanism);
+    bool is_changed = daemon_trial_touches(trial, side->listener, enabled) ||
+                      daemon_trial_names(trial, "sasl.mechanism.inter.broker.protocol");
+    if (is_changed && find_in_use(secure, side->listener, TLS_SERVER) != NULL &&
+        !settings_list_has(
+            slice_str(settings_listener_str(trial->settings, side->listener, enabled)), name)) {
+        buf_printf(why, "%s must include %s, by which nodes log in there", enabled, name);
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
 static enum err try_side(const struct daemon_secure *secure, const struct side *side,
                          const struct daemon_trial *trial, struct buf *why)
 {
@@ -224,7 +243,9 @@ static enum err try_side(const struct daemon_secure *secure, const struct side *
     if (logs_in(side) && daemon_trial_touches(trial, side->listener, "sasl.")) {
         struct sasl_login *login;
         TRY(daemon_node_login(trial->settings, side->listener, &login, why));
+        enum sasl_mechanism mechanism = login->mechanism;
         sasl_login_free(login);
+        TRY(keep_mechanism(secure, side, trial, mechanism, why));
     }
     return ERR_NONE;
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "metadata/settings_lines.h"
 #include "metadata/settings_rows.h"
+#include "metadata/settings_unsupported.h"
 
 /* What the operator gave for one name. */
 struct given {
@@ -237,13 +238,15 @@ static void copy_given(struct given *to, const struct given *from)
 
 static void overlay(struct settings *s, const struct metadata_config_resource *dynamic)
 {
+    const char *ignored = settings_str(s, "craft.ignored.stored.settings");
     for (size_t i = 0; dynamic != NULL && i < dynamic->count; i++) {
         struct slice name = dynamic->entries[i].name;
         struct slice value = settings_trim(dynamic->entries[i].value);
         const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
         bool of_all = dynamic->key.name.len == 0;
         if (row == NULL || row->mode == SETTINGS_READ_ONLY ||
-            (of_all && row->mode == SETTINGS_PER_BROKER) || !settings_value_counts(row, value)) {
+            (row->mode == SETTINGS_PER_BROKER && (of_all || settings_is_ignored(ignored, name))) ||
+            !settings_value_counts(row, value)) {
             continue;
         }
         struct given *g = given_of(s, row, name);

@@ -113,6 +113,9 @@ const struct setting settings_server_rows[] = {
     ACTS("craft.ignored.settings", LIST, "", NULL, READ_ONLY, NULL,
          "Unsupported settings, and system properties of KAFKA_OPTS, that are ignored instead of "
          "refused. What they restrict is then open."),
+    ACTS("craft.ignored.stored.settings", LIST, "", NULL, READ_ONLY, NULL,
+         "For repairs: per-broker settings whose stored values this node ignores. Its file counts "
+         "instead, even if that admits more."),
     ACTS("craft.jaas.file", STRING, NULL, NULL, READ_ONLY, NULL,
          "A JAAS file, read at start; not set: that of -Djava.security.auth.login.config in "
          "KAFKA_OPTS."),

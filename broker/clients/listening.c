@@ -7,6 +7,7 @@
 #include "daemon/logins.h"
 #include "daemon/secure.h"
 #include "daemon/trial.h"
+#include "metadata/settings_rows.h"
 
 enum { LISTENERS_MAX = 8, BACKLOG = 1024 };
 
@@ -260,13 +261,41 @@ static bool tells_the_same(const struct broker_listening *a, const struct broker
     return same;
 }
 
+/* A stored map replaces the file's, and a listener that no map names may be PLAINTEXT by default.
+ * One that the file secures must not be opened by being left out. */
+static enum err check_not_left_out(const struct broker *broker, const struct settings *settings,
+                                   const struct metadata_listener *l, struct buf *why)
+{
+    static const char map[] = "listener.security.protocol.map";
+    struct arena arena = {0};
+    struct buf ignored = {0};
+    enum metadata_security_protocol of_file;
+    bool is_left_out =
+        l->protocol == METADATA_PLAINTEXT &&
+        metadata_listener_protocol(broker->given, l->name, &of_file, &ignored) == ERR_NONE &&
+        of_file != METADATA_PLAINTEXT &&
+        !settings_list_has(slice_str(settings_str(settings, map)),
+                           arena_printf(&arena, "%s:PLAINTEXT", l->name));
+    if (is_left_out) {
+        buf_printf(why, "%s: name the protocol of %s there, which is %s in the file", map, l->name,
+                   metadata_protocol_name(of_file));
+    }
+    buf_fini(&ignored);
+    arena_fini(&arena);
+    return is_left_out ? ERR_CONFIG : ERR_NONE;
+}
+
 /* Listeners by other settings, without sockets; `next` is to be discarded or adopted. */
-static enum err read_next(const struct broker_listening *now, const struct settings *settings,
+static enum err read_next(const struct broker *broker, const struct settings *settings,
                           struct broker_listening *next, struct buf *why)
 {
+    const struct broker_listening *now = broker->listening;
     *next = (struct broker_listening){.inter_broker = now->inter_broker, .open = now->open};
     memcpy(next->own_host, now->own_host, sizeof next->own_host);
     TRY(read_listeners(settings, next, why));
+    for (int i = 0; i < next->count; i++) {
+        TRY(check_not_left_out(broker, settings, &next->listeners[i], why));
+    }
     return check(next, why);
 }
 
@@ -421,19 +450,19 @@ static void set_limits(struct broker *broker)
 {
     const struct broker_listening *l = broker->listening;
     struct buf why = {0};
-    enum err e = daemon_limits_apply(broker->server, broker->settings, &why);
-    for (int i = 0; i < l->count && e == ERR_NONE; i++) {
+    bool failed = daemon_limits_apply(broker->server, broker->settings, &why) != ERR_NONE;
+    for (int i = 0; i < l->count; i++) {
         struct net_connection_limits limits = limits_of(broker, l, &l->listeners[i]);
         struct net_error error;
-        e = l->sockets[i] == NULL ? ERR_NONE
-                                  : net_listener_set_limits(l->sockets[i], &limits, &error);
-        if (e != ERR_NONE) {
-            buf_printf(&why, "%s: %s", l->listeners[i].name, error.text);
+        if (l->sockets[i] != NULL &&
+            net_listener_set_limits(l->sockets[i], &limits, &error) != ERR_NONE) {
+            buf_printf(&why, "%s%s: %s", failed ? "; " : "", l->listeners[i].name, error.text);
+            failed = true;
         }
     }
-    if (e != ERR_NONE) {
-        log_error(broker->log, "server", "limits of connections stay as they were",
-                  "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
+    if (failed) {
+        log_error(broker->log, "server", "a limit of connections is left out", "reason=\"%.*s\"",
+                  SLICE_ARG(buf_slice(&why)));
     }
     buf_fini(&why);
 }
@@ -441,7 +470,7 @@ static void set_limits(struct broker *broker)
 static enum err read_and_try(const struct broker *broker, const struct settings *settings,
                              struct broker_listening *next, struct buf *why)
 {
-    TRY(read_next(broker->listening, settings, next, why));
+    TRY(read_next(broker, settings, next, why));
     TRY(check_inter_broker(broker->listening, next, why));
     return try_new_ones(broker, settings, next, why);
 }
@@ -483,7 +512,7 @@ static enum err restart(struct broker *broker, struct broker_listening *next, bo
     daemon_logins_renew(broker->logins, broker->settings);
     TRY(daemon_secure_restart(broker->secure, broker->settings, why));
     TRY(daemon_secure_client(broker->secure, l->inter_broker, &broker->to_brokers, why));
-    TRY(read_next(l, broker->settings, next, why));
+    TRY(read_next(broker, broker->settings, next, why));
     *changed = adopt(broker, next);
     for (int i = 0; i < l->count; i++) {
         /* A socket that is kept has these pointers already. */
@@ -538,7 +567,7 @@ enum err broker_listening_try(const struct broker *broker, const struct daemon_t
         return try_staying(broker, broker->listening, trial, why);
     }
     struct broker_listening next;
-    enum err e = read_next(broker->listening, trial->settings, &next, why);
+    enum err e = read_next(broker, trial->settings, &next, why);
     e = e == ERR_NONE ? check_inter_broker(broker->listening, &next, why) : e;
     e = e == ERR_NONE ? try_staying(broker, &next, trial, why) : e;
     e = e == ERR_NONE ? try_new_ones(broker, trial->settings, &next, why) : e;

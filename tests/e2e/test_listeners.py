@@ -3,6 +3,8 @@
 either refused or made, wherever it is sent, and it holds after a restart."""
 import os
 import socket
+import urllib.error
+import urllib.request
 from typing import Any
 
 from lib import case, enter_own_network, main, wait_for
@@ -11,10 +13,11 @@ from raw import APPEND, BROKER, BROKER_LOGGER, DELETE, SET, TOPIC
 from own_nodes import Node, Site, listeners, must, site, tool
 
 CLUSTER_AUTHORIZATION_FAILED, INVALID_CONFIG, INVALID_REQUEST = 31, 40, 42
-SOURCE_BROKER, SOURCE_LOGGER = 2, 6
+SOURCE_BROKER, SOURCE_CLUSTER, SOURCE_LOGGER = 2, 3, 6
 MAP = "listener.security.protocol.map"
 OVERRIDES = "max.connections.per.ip.overrides"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+DIRS = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
 Changes = dict[str, str | None]
 
 
@@ -137,8 +140,7 @@ def what_a_broker_cannot_do_is_refused_wherever_it_is_sent() -> None:
         node = add_node(at, 2, "broker", quorum, ports, {
             MAP: protocols(**known), "sasl.enabled.mechanisms": "PLAIN",
             jaas: f'{PLAIN} user_alice="x";', "config.providers": "dir",
-            "config.providers.dir.class":
-                "org.apache.kafka.common.config.provider.DirectoryConfigProvider"})
+            "config.providers.dir.class": DIRS})
         for each in at.nodes:
             each.wait_for_line("unfenced")
         more = listeners(**ports, NEW=free_port())
@@ -230,6 +232,10 @@ def brokers_follow_their_own_login() -> None:
         with at.connect(ports["CLIENT"]) as one, at.connect(second["CLIENT"]) as two:
             error, why = alter(one, 1, {jaas: f'{PLAIN} user_node="new";'})
             assert error == INVALID_REQUEST and "no username" in why, why
+            for key in "sasl.enabled.mechanisms", "listener.name.nodes.sasl.enabled.mechanisms":
+                error, why = alter(one, 1, {key: "SCRAM-SHA-256"})
+                assert error == INVALID_REQUEST and "must include PLAIN" in why, (error, why)
+                assert alter(one, 1, {key: "SCRAM-SHA-256,PLAIN"}, True) == (0, None)
             change(two, 2, {jaas: line("new")})
             # Broker 1 cannot ask broker 2 now, and confirms nothing in its name.
             harmless: Changes = {"ssl.client.auth": "none"}
@@ -237,6 +243,145 @@ def brokers_follow_their_own_login() -> None:
                      (alter(one, 2, harmless, True)[1] or ""), 30, "the old password is refused")
             change(one, 1, {jaas: line("new")})
             wait_for(lambda: alter(one, 2, harmless, True) == (0, None), 30, "it has the new one")
+
+
+@case
+def stored_settings_with_a_prefix_are_described() -> None:
+    """Kafka's tool before 4.0 sends back what it was shown, and AlterConfigs deletes the rest."""
+    with site("described") as at:
+        _, ports = combined(at, {MAP: protocols(CLIENT="SSL")})
+        auth, password, limit = (f"listener.name.client.{name}" for name in (
+            "ssl.client.auth", "ssl.key.password", "max.connections"))
+        with at.connect(ports["NODES"]) as admin:
+            change(admin, "", {limit: "50"})
+            change(admin, 1, {auth: "required"})
+            wait_for(lambda: not at.serves(ports["CLIENT"], True), 30, "it is locked")
+            assert stored(admin, 1) == {auth: "required"}
+            for resource in "", "1":
+                entry = admin.describe_configs(BROKER, resource, [limit])[0][limit]
+                assert (entry["value"], entry["config_source"]) == ("50", SOURCE_CLUSTER), entry
+            assert auth not in admin.describe_configs(BROKER, "")[0]
+            more: Changes = {password: "hunter2", "config.providers.x.param.y": "hunter2"}
+            change(admin, 1, more | {limit: "60"})
+            wait_for(lambda: limit in stored(admin, 1), 30, "it is stored")
+            assert stored(admin, 1) == dict.fromkeys(more) | {auth: "required", limit: "60"}
+
+
+@case
+def a_trial_is_not_passed_around_when_brokers_advertise_one_address() -> None:
+    with site("circle") as at:
+        _, ports = combined(at)
+        second = {"NODES": free_port(), "CLIENT": free_port()}
+        add_node(at, 2, "broker", ports["CONTROLLER"], second,
+                 {"advertised.listeners": listeners(NODES=ports["NODES"])}
+                 ).wait_for_line("unfenced")
+        repair: Changes = {"advertised.listeners": listeners(**second)}
+        with at.connect(ports["NODES"]) as broker, at.connect(ports["CONTROLLER"]) as controller:
+            wait_for(lambda: alter(broker, 2, repair, True)[0] != 0, 30, "it knows broker 2")
+            error, why = alter(broker, 2, repair)
+            assert error == INVALID_REQUEST and "another node answers" in why, (error, why)
+            change(controller, 2, repair)
+            wait_for(lambda: alter(broker, 2, repair, True) == (0, None), 30, "it is reached")
+
+
+@case
+def a_default_is_tried_by_every_broker() -> None:
+    with site("default") as at:
+        _, ports = combined(at, {OVERRIDES: "127.0.0.1:100"})
+        second = {"NODES": free_port(), "CLIENT": free_port()}
+        add_node(at, 2, "broker", ports["CONTROLLER"], second).wait_for_line("unfenced")
+        with open(at.dir + "/secret", "w") as file:
+            file.write("hunter2")
+        provider = "config.providers.dir.class"
+        with at.connect(second["NODES"]) as two:
+            change(two, "", {"config.providers": "dir", provider: DIRS})
+            secret: Changes = {"ssl.key.password": f"${{dir:{at.dir}:secret}}"}
+            wait_for(lambda: alter(two, 2, secret)[0] == 0, 30, "it has the provider")
+            wait_for(lambda: stored(two, 2), 30, "it is stored")
+        bad: list[Changes] = [{"max.connections.per.ip": "0"}, {"config.providers": None},
+                              {provider: None}]
+        for port in ports["NODES"], ports["CONTROLLER"]:
+            with at.connect(port) as admin:
+                wait_for(lambda: alter(admin, "", bad[0], True)[0] != 0, 30, "it asks broker 2")
+                for changes in bad:
+                    error, why = alter(admin, "", changes)
+                    assert error == INVALID_REQUEST and "Broker 2: " in why, (changes, error, why)
+                change(admin, "", {"max.connections.per.ip": "1000"})
+
+
+def http_status(port: int, path: str) -> int:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open(f"http://127.0.0.1:{port}{path}", timeout=60) as response:
+            return int(response.status)
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+@case
+def a_node_that_cannot_apply_its_stored_settings_is_repaired() -> None:
+    with site("repair") as at:
+        http = free_port()
+        node, ports = combined(at, {"craft.http.listener": f"127.0.0.1:{http}",
+                                    "config.providers": "dir", "config.providers.dir.class": DIRS})
+        with open(at.dir + "/path", "w") as file:
+            file.write(at.issue("own"))
+        key = "listener.name.tls.ssl.keystore.location"
+        tls = free_port()
+        with at.connect(ports["NODES"]) as admin:
+            change(admin, 1, {"listeners": listeners(**ports, TLS=tls), MAP: protocols(TLS="SSL"),
+                              key: f"${{dir:{at.dir}:path}}"})
+        node.wait_for_line("listening listener=TLS")
+        history = "/console/history?broker=1"
+        assert http_status(http, history) == 401
+        os.remove(at.dir + "/path")
+        restart(node, "stored settings cannot be applied")
+        assert http_status(http, history) == 503  # its file has no listener that asks for a login
+        node.settings["craft.ignored.stored.settings"] = "ssl.keystore.location"
+        restart(node)
+        assert at.shows(tls, at.key)
+        del node.settings["craft.ignored.stored.settings"]
+        restart(node, "stored settings cannot be applied")
+        must("kafka-configs", "--bootstrap-controller", f"127.0.0.1:{ports['CONTROLLER']}",
+             "--alter", "--entity-type", "brokers", "--entity-name", "1", "--delete-config", key)
+        node.wait_for_line("unfenced")
+        assert at.shows(tls, at.key)
+
+
+@case
+def a_listener_that_a_stored_map_leaves_out_is_not_opened() -> None:
+    with site("left-out") as at:
+        node, ports = combined(at, {MAP: protocols(CLIENT="SSL")})
+        partial: Changes = {MAP: "NEW:PLAINTEXT"}
+        with at.connect(ports["NODES"]) as admin:
+            moved: Changes = {"listeners": listeners(**ports | {"CLIENT": free_port()})}
+            error, why = alter(admin, 1, partial | moved)
+            assert error == INVALID_REQUEST and "protocol of CLIENT" in why, (error, why)
+        # Stored untried, as while a broker is down.
+        node.settings["craft.ignored.stored.settings"] = MAP
+        restart(node)
+        with at.connect(ports["NODES"]) as admin:
+            change(admin, 1, partial)
+        del node.settings["craft.ignored.stored.settings"]
+        restart(node, "name the protocol of CLIENT")
+        assert "unfenced" not in node.log()
+
+
+@case
+def a_stored_protocol_of_the_inter_broker_listener_is_deleted() -> None:
+    with site("protocol") as at:
+        node, ports = combined(at, {"craft.ignored.stored.settings": MAP})
+        with at.connect(ports["CLIENT"]) as admin:
+            change(admin, 1, {MAP: protocols(NODES="SSL")})
+        del node.settings["craft.ignored.stored.settings"]
+        restart(node)
+        with at.connect(ports["CLIENT"]) as admin:
+            assert alter(admin, 1, {MAP: None})[0] == INVALID_REQUEST
+        node.settings["craft.ignored.stored.settings"] = MAP
+        restart(node)
+        with at.connect(ports["NODES"]) as admin:
+            change(admin, 1, {MAP: None})
+            wait_for(lambda: stored(admin, 1) == {}, 30, "it is deleted")
 
 
 @case
@@ -266,6 +411,10 @@ def controllers_follow_their_keys_and_log_levels() -> None:
                 assert "log level changed from=INFO to=DEBUG" in node.log()
         restart(at.nodes[1], "listening")
         wait_for(lambda: at.shows(ports[3002], renewed), 90, "it holds after a restart")
+        os.rename(renewed, renewed + ".away")
+        restart(at.nodes[1], "stored settings cannot be applied")
+        os.rename(renewed + ".away", renewed)
+        wait_for(lambda: at.shows(ports[3002], renewed), 90, "it takes a keystore that comes late")
 
 
 @case
