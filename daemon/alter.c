@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/mem.h"
 #include "daemon/limits.h"
 #include "daemon/loggers.h"
 #include "daemon/providers.h"
@@ -23,7 +24,8 @@ struct resource {
     struct slice name;
     struct metadata_config_change *changes;
     size_t count;
-    int32_t asked;    /* the last node that was asked to try it; -1: none */
+    int32_t asked; /* the last node that was asked to try it; -1: none */
+    bool are_limits_tried;
     bool is_answered; /* here, with: */
     enum err error;
     struct slice message;
@@ -43,6 +45,7 @@ struct daemon_alter {
     struct list link; /* in alterer->waiting, while another node is asked */
     struct net_client *client;
     struct net_call *relay;
+    struct buf limits_problem; /* written by the worker thread */
 };
 
 static void answer(struct daemon_alter *alter, struct resource *r, enum err e, struct slice message)
@@ -453,19 +456,61 @@ static struct daemon_alter_route route_of(struct daemon_alter *alter, struct res
     return alterer->route(alterer->arg, r->asked, alter->call.forwarded);
 }
 
-/* Any node can tell whether limits can be read. */
-static void try_limits(struct daemon_alter *alter, struct resource *r)
+static bool sets_overrides(const struct metadata_config_change *change)
 {
-    struct buf why = {0};
-    for (size_t i = 0; i < r->count && !r->is_answered; i++) {
-        const struct metadata_config_change *change = &r->changes[i];
-        if (change->op == METADATA_CONFIG_SET &&
-            daemon_limits_try(change->name, arena_str(alter->arena, change->value), &why) !=
-                ERR_NONE) {
-            answer(alter, r, ERR_INVALID_CONFIG, buf_slice(&why));
+    return change->op == METADATA_CONFIG_SET && !slice_is_null(change->value) &&
+           change->value.len <= METADATA_CONFIG_BYTES_MAX &&
+           daemon_limits_are_overrides(change->name);
+}
+
+/* On a worker thread; the loop does not touch the request meanwhile. */
+static void try_limits(void *arg)
+{
+    struct daemon_alter *alter = arg;
+    const struct resource *r = &alter->resources[alter->next];
+    enum err e = ERR_NONE;
+    for (size_t i = 0; i < r->count && e == ERR_NONE; i++) {
+        if (sets_overrides(&r->changes[i])) {
+            char *value = slice_dup_str(r->changes[i].value);
+            e = daemon_limits_try(value, &alter->limits_problem);
+            mem_free(value);
         }
     }
-    buf_fini(&why);
+}
+
+static void on_limits_tried(void *arg)
+{
+    struct daemon_alter *alter = arg;
+    if (alter->limits_problem.len > 0) {
+        answer(alter, &alter->resources[alter->next], ERR_INVALID_CONFIG,
+               buf_slice(&alter->limits_problem));
+    }
+    buf_fini(&alter->limits_problem);
+    if (alter->alterer->is_ending) {
+        net_request_close(alter->call.request);
+    } else {
+        proceed(alter);
+    }
+}
+
+/* Any node can tell whether limits can be read. True: a worker thread looks their hosts up. */
+static bool maybe_try_limits(struct daemon_alter *alter, struct resource *r)
+{
+    struct daemon_alterer *alterer = alter->alterer;
+    bool has_overrides = false;
+    for (size_t i = 0; i < r->count; i++) {
+        has_overrides = has_overrides || sets_overrides(&r->changes[i]);
+    }
+    if (r->type != METADATA_CONFIG_BROKER || !has_overrides || r->is_answered ||
+        r->are_limits_tried || alter->call.forwarded) {
+        return false;
+    }
+    r->are_limits_tried = true;
+    if (alterer->lookups == NULL) {
+        alterer->lookups = net_work_queue_new(alterer->loop, "lookup", 1);
+    }
+    net_work_on(alterer->lookups, try_limits, on_limits_tried, alter);
+    return true;
 }
 
 /* True: another node is being asked. */
@@ -477,10 +522,6 @@ static bool try_settings(struct daemon_alter *alter, struct resource *r)
     if (alter->is_relayed && route.who != DAEMON_ALTER_HERE) {
         /* Two nodes advertise one address; passing it on would never end. */
         answer(alter, r, ERR_BROKER_NOT_AVAILABLE, slice_str("This is another node."));
-    } else if (!alter->call.forwarded) {
-        try_limits(alter, r);
-    }
-    if (r->is_answered) {
         return false;
     }
     if (!alter->is_incremental) {
@@ -511,7 +552,11 @@ static void alter_loggers(struct daemon_alter *alter, struct resource *r)
 static void proceed(struct daemon_alter *alter)
 {
     while (alter->next < alter->count) {
-        struct resource *r = &alter->resources[alter->next++];
+        struct resource *r = &alter->resources[alter->next];
+        if (maybe_try_limits(alter, r)) {
+            return;
+        }
+        alter->next++;
         if (r->is_answered) {
             continue;
         }
@@ -567,6 +612,9 @@ void daemon_alterer_init(struct daemon_alterer *alterer)
 
 void daemon_alterer_fini(struct daemon_alterer *alterer)
 {
+    alterer->is_ending = true;
+    net_work_queue_free(alterer->lookups);
+    alterer->lookups = NULL;
     while (alterer->loop != NULL && !list_empty(&alterer->waiting)) {
         struct daemon_alter *alter = LIST_ENTRY(alterer->waiting.next, struct daemon_alter, link);
         net_call_cancel(alter->relay);

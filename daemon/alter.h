@@ -36,7 +36,7 @@ struct daemon_alter_route {
     const struct net_security *security; /* for `at` */
 };
 
-/* Embedded in the node, which fills in all but `waiting` and calls daemon_alterer_init(). */
+/* Embedded in the node, which fills in all before `waiting` and calls daemon_alterer_init(). */
 struct daemon_alterer {
     struct net_loop *loop;
     struct log *log;
@@ -51,7 +51,9 @@ struct daemon_alterer {
     /* Errors: any, with a sentence in `why`. All but INVALID_CONFIG become INVALID_REQUEST. */
     enum err (*try_here)(void *arg, const struct daemon_trial *trial, struct buf *why);
     void *arg;
-    struct list waiting; /* for other nodes */
+    struct list waiting;            /* for other nodes */
+    struct net_work_queue *lookups; /* of host names; NULL until one is needed */
+    bool is_ending;
 };
 
 void daemon_alterer_init(struct daemon_alterer *alterer);

@@ -48,12 +48,14 @@ enum err daemon_limits_apply(struct net_server *server, const struct settings *s
     return e;
 }
 
-enum err daemon_limits_try(struct slice name, const char *value, struct buf *why)
+bool daemon_limits_are_overrides(struct slice name)
 {
     size_t len = strlen(per_ip_overrides);
-    if (name.len < len || memcmp(name.data + name.len - len, per_ip_overrides, len) != 0) {
-        return ERR_NONE;
-    }
+    return name.len >= len && memcmp(name.data + name.len - len, per_ip_overrides, len) == 0;
+}
+
+enum err daemon_limits_try(const char *value, struct buf *why)
+{
     struct net_server *unused = net_server_new(&(struct net_server_options){0});
     struct net_error error;
     enum err e = net_server_set_limits(

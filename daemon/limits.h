@@ -16,11 +16,15 @@ struct net_connection_limits daemon_limits_of_listener(const struct settings *se
                                                        const char *listener);
 
 /* Those of all listeners together, from now on.
- * Errors: CONFIG (addresses that cannot be read; `why` says which), unchanged then. */
+ * Errors: CONFIG (addresses that cannot be read; `why` says which); the rest applies. */
 enum err daemon_limits_apply(struct net_server *server, const struct settings *settings,
                              struct buf *why) MUST_USE;
 
-/* Could a setting have this value, if it is one of these limits? Errors as above. */
-enum err daemon_limits_try(struct slice name, const char *value, struct buf *why) MUST_USE;
+/* Is this setting a list of overrides, of the node or of a listener? */
+bool daemon_limits_are_overrides(struct slice name);
+
+/* Could such a list have this value? It blocks while host names are looked up, so call it on a
+ * worker thread. Errors as above. */
+enum err daemon_limits_try(const char *value, struct buf *why) MUST_USE;
 
 #endif

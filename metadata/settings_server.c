@@ -348,7 +348,7 @@ const struct setting settings_server_rows[] = {
          "Connections from one address; others are closed."),
     ACTS("max.connections.per.ip.overrides", STRING, "", "@counts", CLUSTER_WIDE, NULL,
          "Comma-separated host:number with limits of their own; a name stands for all addresses "
-         "that it has when the value is set."),
+         "that it has at start or when the value is set."),
     KNOWN("max.decompressed.message.bytes", INT, "2147483639", "1..2147483639", CLUSTER_WIDE, NULL),
     ACTS("max.incremental.fetch.session.cache.slots", INT, "1000", "0..", READ_ONLY, NULL,
          "Incremental fetch sessions that are remembered."),

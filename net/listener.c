@@ -3,6 +3,7 @@
 #include "net/accept.h"
 #include "net/bind.h"
 #include "net/conn_struct.h"
+#include "net/places_lookup.h"
 #include "net/room.h"
 #include "net/server_struct.h"
 #include "net/stream.h"
@@ -117,6 +118,7 @@ enum err net_listen(struct net_loop *loop, const struct net_listener_options *op
     held_init(&listener->held);
     list_init(&listener->waiting);
     join_server(listener);
+    places_maybe_look_up(listener->crowd, listener);
     if (!options->paused) {
         net_listener_open(listener);
     }
@@ -147,14 +149,39 @@ enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits, struct net_error *why)
 {
     enum err e = set_limits(listener->crowd, &listener->places, limits, why);
+    places_maybe_look_up(listener->crowd, listener);
     room_keep_to_limit(listener);
+    return e;
+}
+
+/* Before the first listener there is no loop to hold up. */
+static enum err set_first_limits(struct places *places, const struct net_connection_limits *limits,
+                                 struct net_error *why)
+{
+    const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
+    struct places_overrides found = places_look_up(text);
+    if (found.lacks_names && why != NULL) {
+        *why = found.why;
+    }
+    enum err e = found.lacks_names ? ERR_CONFIG : places_set_limits(places, limits, why);
+    if (e == ERR_NONE) {
+        places_looked_up(places, text, &found);
+    } else {
+        places_overrides_fini(&found);
+    }
     return e;
 }
 
 enum err net_server_set_limits(struct net_server *server,
                                const struct net_connection_limits *limits, struct net_error *why)
 {
-    return set_limits(server->crowd, &server->crowd->places, limits, why);
+    struct crowd *crowd = server->crowd;
+    if (crowd->home == NULL) {
+        return set_first_limits(&crowd->places, limits, why);
+    }
+    enum err e = set_limits(crowd, &crowd->places, limits, why);
+    places_maybe_look_up(crowd, NULL);
+    return e;
 }
 
 /* ---- the end ---- */

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 
-enum { ONE = 1000, NEVER_MS = 1000 };
+enum { ONE = 1000, NEVER_MS = 1000, LOOKUP_POLL_MS = 10 };
 
 /* A number of connections of one address. */
 struct ip_count {
@@ -33,7 +33,8 @@ void places_fini(struct places *places)
     free_counts(&places->overrides);
     free_counts(&places->per_ip);
     mem_free(places->overrides_text);
-    places->overrides_text = NULL;
+    mem_free(places->wanted_text);
+    places->overrides_text = places->wanted_text = NULL;
 }
 
 static struct ip_count *count_of(struct map *counts, const struct address_text *host)
@@ -49,73 +50,108 @@ static struct ip_count *count_of(struct map *counts, const struct address_text *
 
 /* ---- limits ---- */
 
-/* "127.0.0.1:5", "[::1]:5" or "name:5". The text of each address, as peers have it, becomes a key.
- */
-static bool read_override(char *item, struct map *overrides)
+/* "127.0.0.1:5", "[::1]:5" or "name:5". Returns the host, or NULL. */
+static const char *split_override(char *item, int *count)
 {
     char *colon = strrchr(item, ':');
     if (colon == NULL) {
-        return false;
+        return NULL;
     }
     *colon = '\0';
     char *end;
-    long count = strtol(colon + 1, &end, 10);
+    long number = strtol(colon + 1, &end, 10);
     size_t len = strlen(item);
     if (len > 1 && item[0] == '[' && item[len - 1] == ']') {
         item[len - 1] = '\0';
         item++;
     }
-    struct address_list found;
-    if (end == colon + 1 || *end != '\0' || count < 0 || count > INT32_MAX || *item == '\0' ||
-        os_resolve(item, 0, false, &found) != NULL) {
-        return false;
-    }
-    for (int i = 0; i < (int)found.count; i++) {
-        struct address_text host = address_host(&found.items[i]);
-        count_of(overrides, &host)->count = (int)count;
-    }
-    return true;
+    *count = (int)number;
+    bool is_number = end != colon + 1 && *end == '\0' && number >= 0 && number <= INT32_MAX;
+    return is_number && *item != '\0' ? item : NULL;
 }
 
-static enum err read_overrides(const char *text, struct map *overrides, struct net_error *why)
+/* The text of each address, as peers have it, becomes a key. Items that are not found or not
+ * well-formed are left out. False: there is one of the latter. */
+static bool read_overrides(const char *text, bool numeric_only, struct places_overrides *out)
 {
-    char *copy = mem_strdup(text == NULL ? "" : text);
-    enum err e = ERR_NONE;
+    char *copy = mem_strdup(text);
+    bool is_good = true;
     char *rest = copy;
     for (char *item = strtok_r(copy, ", ", &rest); item != NULL;
          item = strtok_r(NULL, ", ", &rest)) {
-        char name[ADDRESS_TEXT_MAX];
-        snprintf(name, sizeof name, "%s", item);
-        if (!read_override(item, overrides)) {
-            e = ERR_CONFIG;
-            if (why != NULL) {
-                snprintf(why->text, sizeof why->text,
-                         "max.connections.per.ip.overrides: %.60s is not an address or a known "
-                         "host name, and a number, as 127.0.0.1:5",
-                         name);
-            }
+        char whole[ADDRESS_TEXT_MAX];
+        snprintf(whole, sizeof whole, "%s", item);
+        int count = 0;
+        struct address_list found = {0};
+        const char *name = split_override(item, &count);
+        is_good = is_good && name != NULL;
+        if (name == NULL || os_resolve(name, 0, numeric_only, &found) != NULL) {
+            out->lacks_names = true;
+            snprintf(out->why.text, sizeof out->why.text,
+                     "max.connections.per.ip.overrides: %.60s is not an address or a known host "
+                     "name, and a number, as 127.0.0.1:5",
+                     whole);
+        }
+        for (int i = 0; i < (int)found.count; i++) {
+            struct address_text host = address_host(&found.items[i]);
+            count_of(&out->counts, &host)->count = count;
         }
     }
     mem_free(copy);
-    return e;
+    return is_good;
+}
+
+struct places_overrides places_look_up(const char *text)
+{
+    struct places_overrides found = {0};
+    (void)read_overrides(text, false, &found);
+    return found;
+}
+
+void places_overrides_fini(struct places_overrides *found)
+{
+    free_counts(&found->counts);
+}
+
+void places_looked_up(struct places *places, const char *text, struct places_overrides *found)
+{
+    if (places->wanted_text == NULL || strcmp(places->wanted_text, text) != 0) {
+        places_overrides_fini(found);
+        return;
+    }
+    free_counts(&places->overrides);
+    mem_free(places->overrides_text);
+    places->overrides = found->counts;
+    places->overrides_text = places->wanted_text;
+    places->lacks_names = found->lacks_names;
+    places->limits.connections_per_ip_max = places->wanted_per_ip_max;
+    places->wanted_text = NULL;
 }
 
 enum err places_set_limits(struct places *places, const struct net_connection_limits *limits,
                            struct net_error *why)
 {
     const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
-    enum err e = ERR_NONE;
-    /* Looking a name up blocks, so it is done only when the text changes. */
-    if (places->overrides_text == NULL || strcmp(places->overrides_text, text) != 0) {
-        struct map overrides = {0};
-        e = read_overrides(text, &overrides, why);
-        free_counts(&places->overrides);
-        places->overrides = overrides;
-        mem_free(places->overrides_text);
-        places->overrides_text = mem_strdup(text);
+    struct places_overrides numeric = {0};
+    enum err e = read_overrides(text, true, &numeric) ? ERR_NONE : ERR_CONFIG;
+    if (e != ERR_NONE && why != NULL) {
+        *why = numeric.why;
     }
+    bool is_known = places->overrides_text != NULL && !places->lacks_names &&
+                    strcmp(places->overrides_text, text) == 0;
+    int per_ip_max = places->limits.connections_per_ip_max;
     places->limits = *limits;
     places->limits.per_ip_overrides = NULL;
+    mem_free(places->wanted_text);
+    places->wanted_text = is_known ? NULL : mem_strdup(text);
+    places->wanted_per_ip_max = limits->connections_per_ip_max;
+    if (is_known || !numeric.lacks_names) {
+        places_looked_up(places, text, &numeric);
+    } else {
+        /* A limit of 0 without its exceptions would lock everybody out. */
+        places->limits.connections_per_ip_max = per_ip_max;
+        places_overrides_fini(&numeric);
+    }
     return e;
 }
 
@@ -124,6 +160,9 @@ enum err places_set_limits(struct places *places, const struct net_connection_li
 int64_t places_turn_ms(struct places *places, int64_t now_ms)
 {
     int64_t rate = places->limits.accepts_per_second_max;
+    if (places->wanted_text != NULL && places->overrides_text == NULL) {
+        return LOOKUP_POLL_MS;
+    }
     if (rate == 0) {
         places->credit = 0;
         return 0;

@@ -205,7 +205,7 @@ struct net_connection_limits {
     int connections_per_ip_max;   /* others are closed at once; a listener that has such a limit is
                                      judged by its own, not by the server's */
     int accepts_per_second_max;   /* others wait in the backlog */
-    const char *per_ip_overrides; /* "address:number,…" in place of connections_per_ip_max, 0 is
+    const char *per_ip_overrides; /* "host:number,…" in place of connections_per_ip_max, 0 is
                                      nobody; NULL: none. Not needed after the call */
     bool goes_first; /* of a listener: the server's number and rate do not hold it up. When there
                         are too many, the connection of another listener that was silent for longest
@@ -213,7 +213,8 @@ struct net_connection_limits {
 };
 
 /* Other limits for all listeners together from now on. On their loop, before net_listen() or before
- * net_listener_set_limits().
+ * net_listener_set_limits(). Before the first net_listen() the call itself looks host names up,
+ * and one that is not found is an error.
  * Errors: as net_listener_set_limits(). */
 enum err net_server_set_limits(struct net_server *server,
                                const struct net_connection_limits *limits,
@@ -269,7 +270,9 @@ int net_spared_descriptors(void);
 void net_listener_open(struct net_listener *listener);
 
 /* Other limits from now on. When the server has too many connections then, those that were silent
- * for longest are closed; over the other limits they stay. On the listening loop.
+ * for longest are closed; over the other limits they stay. On the listening loop. Host names are
+ * looked up by a worker thread: the previous limits of addresses count until then, and a name that
+ * is not found is logged, left out, and tried again by the next call.
  * Errors: ERR_CONFIG (overrides that cannot be read; `why` may be NULL); the rest applies. */
 enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits,

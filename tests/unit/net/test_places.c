@@ -1,6 +1,30 @@
 /* How many connections there may be, and how often new ones may come: of a listener, of all
  * listeners together, of one address; and who is held at the door. */
+#include <dlfcn.h>
+#include <netdb.h>
+#include <pthread.h>
+
 #include "tests/unit/net/fixture.h"
+
+/* A resolver in place of the system's: it knows here.test, and a lookup lasts while a test holds
+ * the lock. One on the test's own thread then fails instead of waiting for ever. */
+static pthread_mutex_t resolver = PTHREAD_ERRORCHECK_MUTEX_INITIALIZER_NP;
+
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+                struct addrinfo **out)
+{
+    __typeof__(getaddrinfo) *real = (__typeof__(real))dlsym(RTLD_NEXT, "getaddrinfo");
+    struct addrinfo numeric = *hints;
+    numeric.ai_flags |= AI_NUMERICHOST;
+    if (hints->ai_flags != numeric.ai_flags && name != NULL && strstr(name, ".test") != NULL) {
+        if (pthread_mutex_lock(&resolver) != 0) {
+            return EAI_AGAIN;
+        }
+        pthread_mutex_unlock(&resolver);
+        name = strcmp(name, "here.test") == 0 ? "127.0.0.1" : name;
+    }
+    return real(name, service, &numeric, out);
+}
 
 static struct net_listener *listen_again(struct fix *f, struct net_connection_limits limits)
 {
@@ -211,7 +235,7 @@ START_TEST(overrides_of_the_limit_of_one_address)
     ck_assert(fix_is_closed(&f, c));
     os_close(c);
     struct net_connection_limits limits = {.connections_per_ip_max = -1,
-                                           .per_ip_overrides = "localhost:3"};
+                                           .per_ip_overrides = "127.0.0.1:3"};
     ck_assert_int_eq(net_listener_set_limits(f.listener, &limits, NULL), ERR_NONE);
     c = fix_connect(&f);
     FIX_UNTIL(&f, net_server_stats(f.server).connections == 3);
@@ -228,19 +252,86 @@ START_TEST(overrides_of_the_limit_of_one_address)
 }
 END_TEST
 
-START_TEST(a_name_that_is_gone_lifts_no_other_limit)
+static enum err set_limits_of(struct fix *f, bool of_server, const char *overrides)
 {
-    /* No name has an empty label, so no server is asked. */
-    static const struct net_connection_limits limits[] = {
-        {.connections_per_ip_max = -1, .per_ip_overrides = "no..host:5"},
-        {.per_ip_overrides = "no..host:5,127.0.0.1:0"}};
+    struct net_connection_limits limits = {.connections_per_ip_max = -1,
+                                           .per_ip_overrides = overrides};
+    return of_server ? net_server_set_limits(f->server, &limits, NULL)
+                     : net_listener_set_limits(f->listener, &limits, NULL);
+}
+
+/* Another connection comes and goes. */
+static bool admits_another(struct fix *f)
+{
+    struct buf request = {0};
+    int64_t open = net_server_stats(f->server).connections;
+    int fd = fix_connect(f);
+    fix_put_find(&request, 1, "k");
+    (void)os_send(fd, &(struct iovec){request.data, request.len}, 1, false);
+    bool is_served = fix_recv_id(f, fd) == 1;
+    os_close(fd);
+    buf_fini(&request);
+    FIX_UNTIL(f, net_server_stats(f->server).connections <= open);
+    return is_served;
+}
+
+START_TEST(the_loop_serves_while_names_are_looked_up)
+{
     struct fix f;
     fix_init(&f, NULL, NULL);
-    ck_assert_int_eq(net_listener_set_limits(f.listener, &limits[_i], NULL), ERR_CONFIG);
-    int refused = fix_connect(&f);
-    ck_assert(fix_is_closed(&f, refused));
-    os_close(refused);
+    ck_assert_int_eq(net_server_set_limits(f.server, &(struct net_connection_limits){0}, NULL),
+                     ERR_NONE);
+    pthread_mutex_lock(&resolver);
+    ck_assert_int_eq(set_limits_of(&f, _i == 1, "here.test:9"), ERR_NONE);
+    ck_assert(admits_another(&f)); /* the limit of 0 waits for its exceptions */
+    ck_assert_int_eq(set_limits_of(&f, _i == 1, "gone.test:9,here.test:1"), ERR_NONE);
+    int first = connect_to(&f, f.listener);
+    pthread_mutex_unlock(&resolver);
+    FIX_UNTIL(&f, !admits_another(&f)); /* the last text counts, without the unknown name */
+    os_close(first);
+    FIX_UNTIL(&f, admits_another(&f));
+    ck_assert_int_eq(set_limits_of(&f, _i == 1, "here.test:2"), ERR_NONE);
+    ck_assert_int_eq(set_limits_of(&f, _i == 1, "here.test:3"), ERR_NONE);
+    fix_fini(&f); /* with a lookup under way, and another one wanted */
+}
+END_TEST
+
+START_TEST(a_name_that_is_gone_lifts_no_other_limit)
+{
+    static const struct net_connection_limits limits[] = {
+        {.connections_per_ip_max = -1, .per_ip_overrides = "gone.test:5"},
+        {.per_ip_overrides = "gone.test:5,127.0.0.1:0"}};
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    ck_assert_int_eq(net_listener_set_limits(f.listener, &limits[_i], NULL), ERR_NONE);
+    FIX_UNTIL(&f, !admits_another(&f));
     fix_fini(&f);
+}
+END_TEST
+
+START_TEST(a_new_listener_waits_for_its_names)
+{
+    struct fix f;
+    pthread_mutex_lock(&resolver);
+    fix_init(&f, NULL, &(struct net_listener_options){.limits.per_ip_overrides = "here.test:0"});
+    int fd = connect_in_vain(&f, f.listener);
+    pthread_mutex_unlock(&resolver);
+    ck_assert(fix_is_closed(&f, fd));
+    os_close(fd);
+    fix_fini(&f);
+}
+END_TEST
+
+START_TEST(an_unknown_name_is_an_error_before_the_first_listener)
+{
+    struct net_server *server = net_server_new(&(struct net_server_options){0});
+    struct net_connection_limits limits = {.per_ip_overrides = "gone.test:1,here.test:1"};
+    struct net_error why;
+    ck_assert_int_eq(net_server_set_limits(server, &limits, &why), ERR_CONFIG);
+    ck_assert_ptr_nonnull(strstr(why.text, "gone.test:1"));
+    limits.per_ip_overrides = "here.test:1";
+    ck_assert_int_eq(net_server_set_limits(server, &limits, &why), ERR_NONE);
+    net_server_free(server);
 }
 END_TEST
 
@@ -302,6 +393,9 @@ int main(void)
     tcase_add_test(tc, who_comes_too_soon_is_held_and_closed);
     tcase_add_test(tc, limit_of_one_address);
     tcase_add_test(tc, overrides_of_the_limit_of_one_address);
+    tcase_add_loop_test(tc, the_loop_serves_while_names_are_looked_up, 0, 2);
+    tcase_add_test(tc, a_new_listener_waits_for_its_names);
+    tcase_add_test(tc, an_unknown_name_is_an_error_before_the_first_listener);
     tcase_add_test(tc, overrides_that_cannot_be_read);
     tcase_add_loop_test(tc, a_name_that_is_gone_lifts_no_other_limit, 0, 2);
     tcase_add_loop_test(tc, accepts_are_held_to_a_rate, 0, 2); /* the listener's, the server's */
