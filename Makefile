@@ -233,6 +233,10 @@ $(O)/tests/fuzz/fuzz_zookeeper: $(O)/obj/tests/fuzz/fuzz_zookeeper.o \
                                 $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,base) \
                                 $(addprefix $(O)/obj/security/sasl/,digest_md5.o secret.o)
 	$(call link,-fsanitize=fuzzer)
+$(O)/tests/fuzz/fuzz_providers: $(O)/obj/tests/fuzz/fuzz_providers.o $(O)/obj/daemon/providers.o \
+                                $(O)/obj/daemon/jvm_options.o $(call lib_of,store) \
+                                $(call libs_for,security)
+	$(call link,-fsanitize=fuzzer)
 fuzz-programs: $(FUZZ_PROGRAMS)
 	@:
 

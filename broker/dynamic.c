@@ -50,6 +50,36 @@ static void warn_of_unsupported(const struct broker *broker)
     arena_fini(&arena);
 }
 
+/* One line for each setting, however many topics or groups have it. */
+static void warn_of_unsupported_in(const struct broker *broker, const struct metadata_image *image,
+                                   int8_t type, enum settings_scope scope)
+{
+    size_t at = 0;
+    for (const struct settings_unsupported *row; (row = settings_unsupported_next(&at)) != NULL;) {
+        struct slice name = slice_str(row->name);
+        if (settings_find(scope, name) == NULL) {
+            continue;
+        }
+        struct slice first = SLICE_NULL;
+        size_t count = 0;
+        struct metadata_iter it = metadata_configs(image);
+        for (const struct metadata_config_resource *r; (r = metadata_config_next(&it)) != NULL;) {
+            struct slice value = r->key.type == type
+                                     ? metadata_config_get(image, type, r->key.name, name)
+                                     : SLICE_NULL;
+            if (!slice_is_null(value) && settings_unsupported_reason(scope, name, value) != NULL) {
+                first = count++ == 0 ? r->key.name : first;
+            }
+        }
+        if (count > 0) {
+            log_warn(broker->log, "broker", "a stored setting is not supported",
+                     "name=%s %s=%zu first=%.*s reason=\"%s\"", row->name,
+                     scope == SETTINGS_TOPIC ? "topics" : "groups", count, SLICE_ARG(first),
+                     row->reason);
+        }
+    }
+}
+
 /* Returns the settings that were in effect, to be freed when nobody borrows them any more. */
 static struct settings *take_settings(struct broker *broker, struct settings *next)
 {
@@ -73,6 +103,8 @@ enum err broker_dynamic_start(struct broker *broker, const struct metadata_image
     enum err e = broker_listening_restart(broker, &changed, why);
     if (e == ERR_NONE) { /* else it is called again every second */
         warn_of_unsupported(broker);
+        warn_of_unsupported_in(broker, image, METADATA_CONFIG_TOPIC, SETTINGS_TOPIC);
+        warn_of_unsupported_in(broker, image, METADATA_CONFIG_GROUP, SETTINGS_GROUP);
     }
     if (changed) {
         broker_lifecycle_register_again(broker->lifecycle);

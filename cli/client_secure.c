@@ -2,7 +2,6 @@
 #include "cli/client_secure.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 #include "daemon/jvm_options.h"
 #include "daemon/providers.h"
@@ -21,7 +20,8 @@ static const char *get(void *lines, const char *name)
 
 void client_resolve(struct cli *cli, struct settings_lines *lines)
 {
-    struct providers_options options = {.jvm_options = getenv(JVM_OPTIONS_VARIABLE)};
+    struct providers_options options = {.jvm_options =
+                                            jvm_options_of_environment(JVM_OF_TOOL, &cli->arena)};
     if (providers_resolve(lines, &options, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }
@@ -79,7 +79,8 @@ static void check_tls(struct cli *cli, const struct client_properties *propertie
     }
     check_supported(cli, properties, "ssl.");
     check_supported(cli, properties, "security.");
-    if (jvm_options_check(getenv(JVM_OPTIONS_VARIABLE), ignored, &cli->why) != ERR_NONE) {
+    if (jvm_options_check(jvm_options_of_environment(JVM_OF_TOOL, &cli->arena), ignored, true,
+                          &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }
 }
@@ -99,7 +100,7 @@ static const struct sasl_login *read_login(struct cli *cli,
             "GSSAPI",
             name);
     }
-    const char *options = getenv(JVM_OPTIONS_VARIABLE);
+    const char *options = jvm_options_of_environment(JVM_OF_TOOL, &cli->arena);
     const char *path = properties->get(properties->arg, "craft.jaas.file");
     struct jvm_jaas_from jaas = {.options = options,
                                  .setting = "sasl.jaas.config",

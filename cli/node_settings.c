@@ -1,8 +1,6 @@
 /* Reading the settings of a node. */
 #include "cli/node_settings.h"
 
-#include <stdlib.h>
-
 #include "daemon/jvm_options.h"
 #include "daemon/settings_load.h"
 #include "store/store.h"
@@ -37,7 +35,7 @@ static void load(struct cli *cli, struct daemon_settings_source *source, struct 
         (void)store_fail_errno(&problem, e, "read", source->path);
         cli_fail(cli, "%s", problem.text);
     }
-    source->jvm_options = getenv(JVM_OPTIONS_VARIABLE);
+    source->jvm_options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena);
     if (daemon_settings_load(source, settings, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }

@@ -8,6 +8,7 @@
 #include "daemon/limits.h"
 #include "daemon/loggers.h"
 #include "daemon/providers.h"
+#include "daemon/settings_load.h"
 #include "metadata/addresses.h"
 #include "metadata/metadata.h"
 #include "metadata/settings_rows.h"
@@ -278,7 +279,8 @@ static void try_here(struct daemon_alter *alter, const struct metadata_image *im
     e = e == ERR_NONE ? resolve(alterer, r, settings, &why) : e;
     if (e == ERR_NONE) {
         struct daemon_trial trial = {settings, r->changes, r->count};
-        e = alterer->try_here(alterer->arg, &trial, &why);
+        e = daemon_trial_moves_listeners(&trial) ? daemon_settings_check_jvm(settings, &why) : e;
+        e = e == ERR_NONE ? alterer->try_here(alterer->arg, &trial, &why) : e;
     }
     if (e != ERR_NONE && is_secret) {
         /* The reason may quote what a provider has read, or tell which files exist. */

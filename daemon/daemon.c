@@ -34,7 +34,8 @@ static const char usage[] =
     "quorum\n"
     "begins, e.g. with --standalone). SIGTERM and SIGINT stop in order, a second signal at once.\n"
     "\n"
-    "Of KAFKA_OPTS, the JAAS file (-Djava.security.auth.login.config) and krb5.conf are used.\n"
+    "Of KAFKA_OPTS and the JVM's other variables, the JAAS file\n"
+    "(-Djava.security.auth.login.config) and krb5.conf are used.\n"
     "\n"
     "Example:\n"
     "  craft format --config node.properties --cluster-id \"$(craft format --new-id)\"\n"
@@ -79,6 +80,7 @@ struct arguments {
     const char *config;
     const char **overrides; /* NULL at the end */
     int override_count;
+    const char *jvm_options;
 };
 
 static int read_option(struct daemon *d, int option, struct arguments *out)
@@ -115,7 +117,7 @@ static enum err read_settings(struct daemon *d, const struct arguments *argument
     }
     struct daemon_settings_source source = {.path = arguments->config,
                                             .overrides = arguments->overrides,
-                                            .jvm_options = getenv(JVM_OPTIONS_VARIABLE)};
+                                            .jvm_options = arguments->jvm_options};
     TRY(daemon_settings_load(&source, d->settings, why));
     TRY(daemon_settings_check(d->settings, why));
     jvm_options_apply(source.jvm_options);
@@ -133,7 +135,8 @@ static int read_command_line(struct daemon *d, int argc, char **argv)
                                             {0}};
     struct arena arena = {0};
     struct buf why = {0};
-    struct arguments arguments = {.overrides = ARENA_ARRAY(&arena, (size_t)argc + 1, const char *)};
+    struct arguments arguments = {.overrides = ARENA_ARRAY(&arena, (size_t)argc + 1, const char *),
+                                  .jvm_options = jvm_options_of_environment(JVM_OF_NODE, &arena)};
     int code = NO_EXIT;
     int option;
     while (code == NO_EXIT && (option = getopt_long(argc, argv, "", options, NULL)) != -1) {

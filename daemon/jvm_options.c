@@ -11,24 +11,85 @@
 
 static const char blanks[] = " \t\r\n";
 
-const char *jvm_property(const char *options, const char *name, struct arena *arena)
+static const struct variable {
+    const char *word;   /* its name and a colon */
+    bool is_of_any_jvm; /* the JVM reads it itself, and removes quotes */
+    bool is_of_nodes;
+} variables[] = {
+    {"JAVA_TOOL_OPTIONS:", true, false},  {"JDK_JAVA_OPTIONS:", true, false},
+    {"KAFKA_HEAP_OPTS:", false, false},   {"KAFKA_JVM_PERFORMANCE_OPTS:", false, false},
+    {"KAFKA_GC_LOG_OPTS:", false, false}, {"KAFKA_JMX_OPTS:", false, false},
+    {"KAFKA_LOG4J_OPTS:", false, false},  {"KAFKA_OPTS:", false, false},
+    {"EXTRA_ARGS:", false, true},         {"_JAVA_OPTIONS:", true, false},
+};
+
+static void put_without_quotes(const char *text, struct buf *out)
 {
-    struct slice value = SLICE_NULL;
+    char quote = '\0';
+    for (const char *c = text; *c != '\0'; c++) {
+        if (*c == quote) {
+            quote = '\0';
+        } else if (quote == '\0' && (*c == '"' || *c == '\'')) {
+            quote = *c;
+        } else {
+            buf_put_u8(out, (uint8_t)*c);
+        }
+    }
+}
+
+const char *jvm_options_of_environment(enum jvm_program program, struct arena *arena)
+{
+    struct buf all = {0};
+    for (size_t i = 0; i < ARRAY_LEN(variables); i++) {
+        const struct variable *v = &variables[i];
+        const char *text = getenv(arena_str(arena, slice_of(v->word, strlen(v->word) - 1)));
+        if (text == NULL || (v->is_of_nodes && program != JVM_OF_NODE)) {
+            continue;
+        }
+        buf_printf(&all, " %s ", v->word);
+        if (v->is_of_any_jvm) {
+            put_without_quotes(text, &all);
+        } else {
+            buf_put_str(&all, text);
+        }
+    }
+    const char *options = all.len == 0 ? NULL : arena_str(arena, buf_slice(&all));
+    secret_buf_fini(&all);
+    return options;
+}
+
+struct found {
+    struct slice value; /* null: the property is not there */
+    struct variable in;
+};
+
+static struct found find_property(const char *options, const char *name)
+{
+    struct variable in = {.word = "KAFKA_OPTS:"};
+    struct found found = {SLICE_NULL, in};
     size_t name_len = strlen(name);
     for (const char *at = options; at != NULL && *at != '\0';) {
         size_t len = strcspn(at, blanks);
+        for (size_t i = 0; i < ARRAY_LEN(variables); i++) {
+            in = slice_eq_str(slice_of(at, len), variables[i].word) ? variables[i] : in;
+        }
         if (len >= 2 + name_len && memcmp(at, "-D", 2) == 0 &&
             memcmp(at + 2, name, name_len) == 0) {
             const char *rest = at + 2 + name_len;
             if (rest == at + len) {
-                value = slice_str("");
+                found = (struct found){slice_str(""), in};
             } else if (*rest == '=') {
-                value = slice_of(rest + 1, len - name_len - 3);
+                found = (struct found){slice_of(rest + 1, len - name_len - 3), in};
             }
         }
         at += len + strspn(at + len, blanks);
     }
-    return arena_str(arena, value);
+    return found;
+}
+
+const char *jvm_property(const char *options, const char *name, struct arena *arena)
+{
+    return arena_str(arena, find_property(options, name).value);
 }
 
 const char *jvm_jaas_path(const char *options, struct arena *arena)
@@ -143,7 +204,8 @@ enum err jvm_jaas_entry(const struct jvm_jaas_from *from, struct arena *arena,
         TRY(jaas_parse(slice_str(from->text), arena, out, why));
     }
     if (!allows_module(from->options, out->class_name, arena)) {
-        buf_printf(why, "names %.*s, which the lists of login modules in KAFKA_OPTS do not allow",
+        buf_printf(why,
+                   "names %.*s, which the lists of login modules in the JVM's options do not allow",
                    SLICE_ARG(out->class_name));
         return ERR_CONFIG;
     }
@@ -189,17 +251,20 @@ static const struct {
     {"org.bouncycastle.fips.approved_only", "false", OPENSSL},
 };
 
-enum err jvm_options_check(const char *options, const char *ignored, struct buf *why)
+enum err jvm_options_check(const char *options, const char *ignored, bool is_secured,
+                           struct buf *why)
 {
     struct arena arena = {0};
     enum err e = ERR_NONE;
     for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
         struct slice name = slice_str(refused[i].name);
-        const char *value = jvm_property(options, refused[i].name, &arena);
-        if (value != NULL && strcmp(value, refused[i].harmless) != 0 &&
+        struct found found = find_property(options, refused[i].name);
+        const char *value = arena_str(&arena, found.value);
+        if (value != NULL && (is_secured || !found.in.is_of_any_jvm) &&
+            strcmp(value, refused[i].harmless) != 0 &&
             !settings_list_has(slice_str(refused[i].harmless), value) &&
             !settings_is_ignored(ignored, name)) {
-            buf_printf(why, "%s" JVM_OPTIONS_VARIABLE ": ", e == ERR_NONE ? "" : "\n");
+            buf_printf(why, "%s%s ", e == ERR_NONE ? "" : "\n", found.in.word);
             settings_put_unsupported(name, refused[i].reason, why);
             e = ERR_CONFIG;
         }

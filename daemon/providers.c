@@ -42,6 +42,7 @@ struct provider {
 
 struct resolver {
     struct arena *arena;
+    const struct providers_system *system;
     const char *jvm_options;
     struct provider providers[PROVIDERS_MAX];
     size_t count;
@@ -64,7 +65,7 @@ static enum err limit_paths(struct resolver *r, struct provider *p, const char *
         if (path[0] != '/') {
             return REFUSE(why, "%s is not an absolute path", path);
         }
-        if (realpath(path, real) == NULL) {
+        if (r->system->realpath(path, real) == NULL) {
             return REFUSE(why, "%s: %s", path, strerror(errno));
         }
         p->paths = GROW(r->arena, p->paths, p->path_count);
@@ -93,7 +94,7 @@ static enum err find_path(struct resolver *r, const struct provider *p, struct s
     if (path.len == 0 || path.len >= PATH_MAX) {
         return REFUSE(why, "it must have the form ${%s:PATH:KEY}", p->alias);
     }
-    if (realpath(arena_str(r->arena, path), real) == NULL) {
+    if (r->system->realpath(arena_str(r->arena, path), real) == NULL) {
         return REFUSE(why, "%.*s: %s", SLICE_ARG(path), strerror(errno));
     }
     if (!is_allowed(p, real)) {
@@ -105,7 +106,7 @@ static enum err find_path(struct resolver *r, const struct provider *p, struct s
 }
 
 /* Only regular files: opening a FIFO would block for ever. */
-static enum err read_file(struct resolver *r, const char *path, struct slice *out, struct buf *why)
+static enum err read_regular(const char *path, struct buf *text, struct buf *why)
 {
     struct stat status;
     if (stat(path, &status) != 0) {
@@ -117,14 +118,21 @@ static enum err read_file(struct resolver *r, const char *path, struct slice *ou
     if (status.st_size > PROVIDERS_FILE_BYTES_MAX) {
         return REFUSE(why, "%s is larger than 1 MiB", path);
     }
-    r->read_bytes += (size_t)status.st_size;
-    if (r->read_bytes > PROVIDERS_BYTES_MAX) {
-        return REFUSE(why, "the files of all placeholders are larger than 16 MiB");
+    if (store_fs_read_text(store_fs_posix(), path, PROVIDERS_FILE_BYTES_MAX, text) != ERR_NONE) {
+        return REFUSE(why, "%s: %s", path, strerror(errno));
     }
+    return ERR_NONE;
+}
+
+static const struct providers_system real_system = {getenv, realpath, read_regular};
+
+static enum err read_file(struct resolver *r, const char *path, struct slice *out, struct buf *why)
+{
     struct buf text = {0};
-    enum err e = store_fs_read_text(store_fs_posix(), path, PROVIDERS_FILE_BYTES_MAX, &text);
-    if (e != ERR_NONE) {
-        e = REFUSE(why, "%s: %s", path, strerror(errno));
+    enum err e = r->read_bytes > PROVIDERS_BYTES_MAX ? ERR_NONE : r->system->read(path, &text, why);
+    r->read_bytes += text.len;
+    if (e == ERR_NONE && r->read_bytes > PROVIDERS_BYTES_MAX) {
+        e = REFUSE(why, "the files of all placeholders are larger than 16 MiB");
     }
     *out = arena_dup(r->arena, buf_slice(&text));
     secret_buf_fini(&text);
@@ -205,7 +213,7 @@ static enum err get_variable(struct resolver *r, const struct provider *p,
                       "the name does not match " SETTINGS_PROVIDERS ".%s.param.allowlist.pattern",
                       p->alias);
     }
-    *out = slice_str(getenv(arena_str(r->arena, at->key)));
+    *out = slice_str(r->system->getenv(arena_str(r->arena, at->key)));
     return slice_is_null(*out) ? REFUSE(why, "the environment has no such variable") : ERR_NONE;
 }
 
@@ -265,7 +273,7 @@ static enum err define(struct resolver *r, const struct settings_lines *lines, s
     static const char property[] = "org.apache.kafka.automatic.config.providers";
     const char *permitted = jvm_property(r->jvm_options, property, r->arena);
     if (permitted != NULL && !settings_list_has(slice_str(permitted), class_name)) {
-        return REFUSE(problem, "-D%s in KAFKA_OPTS does not allow %s", property, class_name);
+        return REFUSE(problem, "the JVM option -D%s does not allow %s", property, class_name);
     }
     name = arena_printf(r->arena, SETTINGS_PROVIDERS ".%s.param.%s", p->alias, class->param);
     const char *param = definition(r, lines, name, problem);
@@ -418,11 +426,21 @@ static enum err resolve_lines(struct resolver *r, struct settings_lines *lines,
 enum err providers_resolve(struct settings_lines *lines, const struct providers_options *options,
                            struct buf *why)
 {
-    struct resolver r = {.arena = lines->arena, .jvm_options = options->jvm_options};
+    struct resolver r = {.arena = lines->arena,
+                         .system = options->system == NULL ? &real_system : options->system,
+                         .jvm_options = options->jvm_options};
+    size_t why_len = why->len;
     enum err e = define_all(&r, lines, why);
+    /* Placeholders of aliases beyond the limit would pass as text. */
+    if (e != ERR_NONE && r.count < PROVIDERS_MAX && options->is_needed != NULL &&
+        !options->is_needed(SETTINGS_PROVIDERS)) {
+        buf_put_str(why, "; ");
+        e = ERR_NONE;
+    }
     if (e == ERR_NONE) {
         e = resolve_lines(&r, lines, options, why);
     }
+    why->len = e == ERR_NONE ? why_len : why->len;
     resolver_fini(&r);
     return e;
 }
@@ -477,6 +495,7 @@ enum err providers_resolve_dynamic(struct settings *s, const struct settings *gi
     }
     struct arena arena = {0};
     struct resolver r = {.arena = &arena,
+                         .system = &real_system,
                          .jvm_options = settings_str(given, JVM_OPTIONS_SETTING),
                          .is_strict = true};
     struct settings_lines of_file = settings_lines_of(given, &arena);

@@ -5,9 +5,9 @@
  *     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
  *     config.providers.file.param.allowed.paths=/etc/secrets
  *
- *     ${file:PATH:KEY}    FileConfigProvider: a key of a properties file     param.allowed.paths
- *     ${dir:PATH:NAME}    DirectoryConfigProvider: a whole file              param.allowed.paths
- *     ${env:NAME}         EnvVarConfigProvider: a variable param.allowlist.pattern
+ *     ${file:PATH:KEY}    FileConfigProvider: a key of a properties file  param.allowed.paths
+ *     ${dir:PATH:NAME}    DirectoryConfigProvider: a whole file           param.allowed.paths
+ *     ${env:NAME}         EnvVarConfigProvider: a variable                param.allowlist.pattern
  *
  * A replacement is not searched for placeholders again. Text with an alias that config.providers
  * does not name stays text, as in Kafka. Unlike in Kafka, a placeholder of a named provider that
@@ -24,11 +24,21 @@ enum {
     PROVIDERS_BYTES_MAX = 16 << 20,     /* of all files that are read, and of all replacements */
 };
 
+/* What providers read from. The first two are as in the C library. */
+struct providers_system {
+    char *(*getenv)(const char *name);
+    char *(*realpath)(const char *path, char *real);
+    /* A regular file of at most PROVIDERS_FILE_BYTES_MAX. Errors: ERR_CONFIG with a sentence. */
+    enum err (*read)(const char *path, struct buf *text, struct buf *why);
+};
+
 struct providers_options {
-    /* KAFKA_OPTS or NULL: org.apache.kafka.automatic.config.providers limits the classes. */
+    /* See jvm_options.h: org.apache.kafka.automatic.config.providers limits the classes. */
     const char *jvm_options;
-    /* A line that is not needed is removed if it cannot be resolved. NULL: all are needed. */
+    /* A line that is not needed is removed if it cannot be resolved. If config.providers is not
+     * needed, a provider that cannot be set up matters only to its placeholders. NULL: all are. */
     bool (*is_needed)(const char *name);
+    const struct providers_system *system; /* NULL: the real files and environment */
 };
 
 /* Replaces the placeholders in all lines by the providers that the same lines define. A line with a

@@ -3,6 +3,7 @@
 
 #include "daemon/jvm_options.h"
 #include "daemon/providers.h"
+#include "metadata/addresses.h"
 #include "metadata/settings_rows.h"
 #include "metadata/settings_unsupported.h"
 #include "security/sasl/secret.h"
@@ -46,7 +47,7 @@ static enum err keep_jvm_options(const char *options, struct settings *settings,
 {
     if (options != NULL) {
         TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options),
-                         JVM_OPTIONS_VARIABLE, why));
+                         "the JVM's options", why));
     }
     const char *path = jvm_jaas_path_of(settings, arena);
     struct buf text = {0};
@@ -88,14 +89,40 @@ enum err daemon_settings_load(const struct daemon_settings_source *source,
     return e;
 }
 
+bool daemon_settings_are_secured(const struct settings *settings)
+{
+    static const char *const lists[] = {"listeners", "controller.listener.names"};
+    struct arena arena = {0};
+    struct buf ignored = {0};
+    bool found = false;
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        for (char **item = settings_list(settings, lists[i], &arena); *item != NULL; item++) {
+            enum metadata_security_protocol protocol;
+            (*item)[strcspn(*item, ":")] = '\0';
+            if (metadata_listener_protocol(settings, *item, &protocol, &ignored) == ERR_NONE) {
+                found = found || protocol != METADATA_PLAINTEXT;
+            }
+        }
+    }
+    buf_fini(&ignored);
+    arena_fini(&arena);
+    return found;
+}
+
+enum err daemon_settings_check_jvm(const struct settings *settings, struct buf *why)
+{
+    return jvm_options_check(settings_str(settings, JVM_OPTIONS_SETTING),
+                             settings_str(settings, SETTINGS_IGNORED),
+                             daemon_settings_are_secured(settings), why);
+}
+
 enum err daemon_settings_check(const struct settings *settings, struct buf *why)
 {
     struct arena arena = {0};
     struct settings_lines lines = settings_lines_of(settings, &arena);
     struct buf of_jvm = {0};
     enum err e = settings_check_supported(&lines, why);
-    if (jvm_options_check(settings_str(settings, JVM_OPTIONS_SETTING),
-                          settings_str(settings, SETTINGS_IGNORED), &of_jvm) != ERR_NONE) {
+    if (daemon_settings_check_jvm(settings, &of_jvm) != ERR_NONE) {
         buf_printf(why, "%s%.*s", e == ERR_NONE ? "" : "\n", SLICE_ARG(buf_slice(&of_jvm)));
         e = ERR_CONFIG;
     }

@@ -122,7 +122,7 @@ const struct setting settings_server_rows[] = {
     ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: what the JAAS file held at start."),
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-                  "Set by the node: KAFKA_OPTS."),
+                  "Set by the node: the JVM options of its environment."),
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics tells of every partition; false: sums by topic, for nodes with many thousands."),
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,

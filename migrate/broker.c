@@ -91,22 +91,14 @@ static enum err apply_lines(const struct reading_file *r, struct buf *why)
 {
     struct migrate_broker *broker = r->broker;
     struct settings_lines lines = {.arena = &broker->arena};
-    struct providers_options options = {.jvm_options = getenv(JVM_OPTIONS_VARIABLE),
+    struct providers_options options = {.jvm_options =
+                                            jvm_options_of_environment(JVM_OF_NODE, &broker->arena),
                                         .is_needed = is_needed};
-    bool needs_provider = false;
-    size_t start = why->len;
     for (size_t i = 0; i < broker->lines.count; i++) {
         const struct settings_line *line = &broker->lines.items[i];
         *settings_lines_add(&lines, slice_str(line->name), slice_str(line->value)) = *line;
-        needs_provider |= is_needed(line->name) && settings_has_placeholder(slice_str(line->value));
     }
-    if (providers_resolve(&lines, &options, why) != ERR_NONE) {
-        if (needs_provider) {
-            return ERR_CONFIG;
-        }
-        why->len = start;
-        lines = broker->lines;
-    }
+    TRY(providers_resolve(&lines, &options, why));
     for (size_t i = 0; i < lines.count; i++) {
         struct buf problem = {0};
         if (settings_set_line(broker->settings, &lines.items[i], &problem) != ERR_NONE) {

@@ -57,6 +57,7 @@ SEARCHES = [
     Search("fuzz-store", ["fuzz_store"]),
     Search("fuzz-metadata", ["fuzz_metadata"]),
     Search("fuzz-security", ["fuzz_security"]),
+    Search("fuzz-providers", ["fuzz_providers"]),
     Search("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Search("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Search("planted-cluster", ["tests/sim/mutants.py"]),

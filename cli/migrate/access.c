@@ -1,8 +1,6 @@
 /* See access.h. */
 #include "cli/migrate/access.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "daemon/jvm_options.h"
 #include "security/sasl/client.h"
@@ -107,7 +105,8 @@ const char *migration_jaas_path(struct migration *m)
 {
     const char *path = migration_file(m, "jaas", &m->state.jaas);
     if (path == NULL) {
-        path = jvm_jaas_path(getenv(JVM_OPTIONS_VARIABLE), &m->cli->arena);
+        path =
+            jvm_jaas_path(jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena), &m->cli->arena);
         m->state.jaas = path == NULL ? SLICE_NULL : migration_path(m->cli, path);
     }
     return path;
@@ -116,7 +115,8 @@ const char *migration_jaas_path(struct migration *m)
 /* A system property of ZooKeeper's Java client. */
 static const char *property(struct cli *cli, const char *name, const char *usual)
 {
-    const char *value = jvm_property(getenv(JVM_OPTIONS_VARIABLE), name, &cli->arena);
+    const char *value =
+        jvm_property(jvm_options_of_environment(JVM_OF_NODE, &cli->arena), name, &cli->arena);
     return value == NULL ? usual : value;
 }
 
@@ -146,8 +146,8 @@ static void read_sasl(struct migration *m, struct migrate_zookeeper_options *opt
     if (path == NULL || strcasecmp(property(cli, "zookeeper.sasl.client", "true"), "true") != 0) {
         return;
     }
-    if (jvm_jaas_read(getenv(JVM_OPTIONS_VARIABLE), path, &cli->arena, &file, &cli->why) !=
-        ERR_NONE) {
+    if (jvm_jaas_read(jvm_options_of_environment(JVM_OF_NODE, &cli->arena), path, &cli->arena,
+                      &file, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }
     const struct jaas_section *section = jaas_file_section(&file, name);
@@ -172,7 +172,7 @@ static void read_sasl(struct migration *m, struct migrate_zookeeper_options *opt
 void migration_connect(struct migration *m)
 {
     struct cli *cli = m->cli;
-    jvm_options_apply(getenv(JVM_OPTIONS_VARIABLE));
+    jvm_options_apply(jvm_options_of_environment(JVM_OF_NODE, &cli->arena));
     if (cli_has(cli, "tree")) {
         return;
     }

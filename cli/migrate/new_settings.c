@@ -6,6 +6,7 @@
 
 #include "cli/migrate/access.h"
 #include "daemon/jvm_options.h"
+#include "daemon/settings_load.h"
 #include "metadata/settings_rows.h"
 #include "security/sasl/secret.h"
 #include "store/store.h"
@@ -174,15 +175,21 @@ static void check_start(struct migration *m, const char *about, const struct set
 {
     struct migrate_start_check check = {.lines = lines,
                                         .about = about,
-                                        .jvm_options = getenv(JVM_OPTIONS_VARIABLE),
+                                        .jvm_options =
+                                            jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena),
                                         .skips_wrong_values = !cli_has(m->cli, "write")};
     migrate_check_start(&check, &m->findings);
 }
 
 static void check_jvm_options(struct migration *m, const char *ignored)
 {
-    if (jvm_options_check(getenv(JVM_OPTIONS_VARIABLE), ignored, &m->cli->why) != ERR_NONE) {
-        migrate_find(&m->findings, MIGRATE_STOP, slice_str(JVM_OPTIONS_VARIABLE),
+    const char *options = jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena);
+    bool is_secured = false;
+    for (size_t i = 0; i < m->broker_count; i++) {
+        is_secured = is_secured || daemon_settings_are_secured(m->brokers[i].settings);
+    }
+    if (jvm_options_check(options, ignored, is_secured, &m->cli->why) != ERR_NONE) {
+        migrate_find(&m->findings, MIGRATE_STOP, slice_str("JVM options"),
                      "%.*s; here, say --ignore with its name", SLICE_ARG(buf_slice(&m->cli->why)));
     }
     buf_reset(&m->cli->why);

@@ -40,7 +40,8 @@ class Site:
                       "NODES": base + 2001}
         self.address = f"127.0.0.1:{self.port}"
         self.log = self.dir / "node.log"
-        self.env = {name: value for name, value in os.environ.items() if name != "KAFKA_OPTS"}
+        self.env = {name: value for name, value in os.environ.items()
+                    if not name.endswith(("_OPTS", "_OPTIONS", "EXTRA_ARGS"))}
         self.text = (SITES / f"{kind}.properties").read_text()
         self.config = self.write("server.properties", self.text + more)
         if (SITES / f"{kind}.jaas").exists():
@@ -318,7 +319,8 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
     builder: dict[str, str | None] = {"principal.builder.class": "com.example.Names"}
     lenient = f"craft.ignored.settings={named},remote.storage.enable,principal.builder.class"
     with site.running("--override", lenient), site.admin() as admin:
-        assert create(admin, "old", tiered) == 0
+        assert create(admin, "old", tiered) == create(admin, "older", tiered) == 0
+        assert create(admin, "local", {"remote.storage.enable": "false"}) == 0
         assert alter(admin, BROKER, "1", builder) == (0, "")
     with site.running("--override", f"craft.ignored.settings={named}"), site.admin() as admin:
         assert create(admin, "new", tiered) == INVALID_CONFIG
@@ -328,6 +330,7 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
         assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **tiered}) == (0, "")
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
         assert "is not supported name=principal.builder.class" in site.log.read_text()
+        assert site.log.read_text().count("name=remote.storage.enable topics=2 first=old ") == 1
         assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
         assert alter(admin, BROKER, "1", builder)[0] == INVALID_CONFIG
 
@@ -338,6 +341,7 @@ def an_admin_clients_placeholder_is_resolved_and_never_shown() -> None:
     users = f'{PLAIN} username="admin" password="admin-secret" user_admin="admin-secret"'
     site = Site("dynamic", "container")
     site.env["HIDDEN"] = "hunter2"
+    site.env["EXTRA_ARGS"] = site.env.pop("KAFKA_OPTS")
     site.format()
     with site.running(), site.admin() as admin:
         change: dict[str, str | None] = {jaas: users + ' user_new="${e:HIDDEN}";'}
@@ -361,6 +365,24 @@ def an_admin_clients_placeholder_is_resolved_and_never_shown() -> None:
             assert code != 0 and "hunter2" not in message, message
     with site.running():
         assert site.admits("new", "hunter2")
+
+
+@case
+def options_for_every_jvm_matter_once_a_listener_is_secured() -> None:
+    address = "127.0.0.1:@CLIENT@"
+    site = Site("machine", "container", f"""
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL
+listeners=PLAINTEXT://{address},CONTROLLER://127.0.0.1:@CONTROLLER@
+advertised.listeners=PLAINTEXT://{address}
+inter.broker.listener.name=PLAINTEXT
+""")
+    site.env["JAVA_TOOL_OPTIONS"] = "-Djavax.net.ssl.trustStore=/etc/company.jks"
+    site.format()
+    listeners = f"PLAINTEXT://{site.address},SSL://127.0.0.1:{site.words['NODES']}"
+    said = "JAVA_TOOL_OPTIONS: javax.net.ssl.trustStore is not supported"
+    assert said in site.refusal("--override", f"listeners={listeners}")
+    with site.running(), Connection("127.0.0.1", site.port, 120) as admin:
+        assert said in alter(admin, BROKER, "1", {"listeners": listeners})[1]
 
 
 main(own_clusters=True)

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/prng.h"
 #include "daemon/jvm_options.h"
 #include "daemon/login_settings.h"
 #include "daemon/providers.h"
@@ -30,6 +29,7 @@ struct site {
     struct settings *settings;
     struct buf why;
     const char *jvm_options;
+    bool (*is_needed)(const char *name);
 };
 
 static void put_bytes(const char *path, struct slice bytes)
@@ -75,7 +75,8 @@ static void site_fini(struct site *s)
 
 static enum err load(struct site *s, const char *text)
 {
-    struct daemon_settings_source source = {.path = "s", .jvm_options = s->jvm_options};
+    struct daemon_settings_source source = {
+        .path = "s", .jvm_options = s->jvm_options, .is_needed = s->is_needed};
     put("s", text);
     settings_free(s->settings);
     s->settings = settings_new();
@@ -230,31 +231,24 @@ START_TEST(placeholders_are_replaced_as_kafka_does_it)
 }
 END_TEST
 
-/* The libFuzzer targets resolve nothing, because their inputs would name any file. */
-START_TEST(random_values_and_options_are_survived)
+static bool is_node_id(const char *name)
 {
-    static const char *const pieces[] = {
-        "${", "}",  ":", "e",  "${e:",        "SECRET", "$",
-        " ",  "-D", "=", "\t", "ocsp.enable", "{",      "${e:SECRET}"};
+    return strcmp(name, "node.id") == 0;
+}
+
+/* As `craft format` in a container without the volume of the secrets. */
+START_TEST(a_tool_needs_only_the_providers_that_it_uses)
+{
+#define UNMOUNTED PROVIDERS "config.providers.f.param.allowed.paths=/nowhere/secrets\n"
     struct site s;
-    struct prng prng;
     site_init(&s);
-    prng_init(&prng, 1);
-    for (int run = 0; run < 3000; run++) {
-        const char *text = "";
-        for (uint64_t left = prng_next(&prng) % 12; left > 0; left--) {
-            text =
-                arena_printf(&s.arena, "%s%s", text, pieces[prng_next(&prng) % ARRAY_LEN(pieces)]);
-        }
-        struct settings_lines lines = {.arena = &s.arena};
-        ck_assert_int_eq(settings_lines_parse(&lines, slice_str(PROVIDERS), "s", &s.why), ERR_NONE);
-        settings_lines_add(&lines, slice_str("x"), slice_str(text));
-        buf_reset(&s.why);
-        enum err e = providers_resolve(&lines, &(struct providers_options){text, NULL}, &s.why);
-        ck_assert_msg((e == ERR_NONE) == (s.why.len == 0), "%s", text);
-        (void)!jvm_options_check(text, NULL, &s.why);
-        arena_reset(&s.arena);
-    }
+    expect_refused(&s, UNMOUNTED, "/nowhere/secrets: No such file");
+    s.is_needed = is_node_id;
+    expect_value(&s, UNMOUNTED "node.id=${d:open:id}\nbroker.rack=${f:open/p:rack}", "node.id",
+                 "7");
+    ck_assert_ptr_null(settings_str(s.settings, "broker.rack"));
+    ck_assert_uint_eq(s.why.len, 0);
+    expect_refused(&s, UNMOUNTED "node.id=${f:open/p:rack}", "/nowhere/secrets: No such file");
     site_fini(&s);
 }
 END_TEST
@@ -366,7 +360,7 @@ START_TEST(a_jaas_file_that_does_not_fit_is_refused)
     for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
         s.jvm_options = lists[i];
         ck_assert_int_eq(load(&s, ""), ERR_NONE);
-        expect_said(&s, entry_of(&s, "A", SASL_PLAIN, &entry), "in KAFKA_OPTS do not allow");
+        expect_said(&s, entry_of(&s, "A", SASL_PLAIN, &entry), "options do not allow");
     }
     site_fini(&s);
 }
@@ -421,6 +415,38 @@ START_TEST(a_jvm_option_that_restricts_is_refused)
 }
 END_TEST
 
+START_TEST(every_variable_that_reaches_the_jvm_counts)
+{
+    static const char *const names[] = {
+        "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_HEAP_OPTS",  "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS",   "KAFKA_LOG4J_OPTS", "KAFKA_OPTS",
+        "EXTRA_ARGS",        "_JAVA_OPTIONS"};
+    struct site s;
+    site_init(&s);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        ck_assert_int_eq(unsetenv(names[i]), 0);
+    }
+    ck_assert_ptr_null(jvm_options_of_environment(JVM_OF_NODE, &s.arena));
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        bool of_any_jvm = strstr(names[i], "JAVA") != NULL;
+        const char *text = of_any_jvm ? "'-Docsp.enable=true' -Dn=\"" : "-Docsp.enable=true -Dn=";
+        text = arena_printf(&s.arena, "%s%s%s", text, names[i], of_any_jvm ? "\"" : "");
+        ck_assert_int_eq(setenv(names[i], text, 1), 0);
+        s.jvm_options = jvm_options_of_environment(JVM_OF_NODE, &s.arena);
+        ck_assert_str_eq(jvm_property(s.jvm_options, "n", &s.arena), names[i]);
+        const char *said = arena_printf(&s.arena, "%s: ocsp.enable is not supported", names[i]);
+        expect_refused(&s, "listeners=SSL://h:1", said);
+        expect_refused(&s, "controller.listener.names=C\nlistener.security.protocol.map=C:SSL",
+                       said);
+        ck_assert_int_eq(load(&s, "listeners=PLAINTEXT://h:1"), of_any_jvm ? ERR_NONE : ERR_CONFIG);
+    }
+    ck_assert_int_eq(unsetenv("_JAVA_OPTIONS"), 0);
+    const char *of_tool = jvm_options_of_environment(JVM_OF_TOOL, &s.arena);
+    ck_assert_str_eq(jvm_property(of_tool, "n", &s.arena), "KAFKA_OPTS");
+    site_fini(&s);
+}
+END_TEST
+
 START_TEST(a_listener_has_one_spelling)
 {
     struct site s;
@@ -443,7 +469,8 @@ END_TEST
 
 UNIT_MAIN("settings_load", a_placeholder_of_a_named_provider_is_never_the_value,
           a_foreign_provider_is_refused, params_limit_the_providers, providers_have_limits,
-          placeholders_are_replaced_as_kafka_does_it, random_values_and_options_are_survived,
-          an_admin_client_stays_within_the_files_limits, a_jaas_file_that_does_not_fit_is_refused,
+          placeholders_are_replaced_as_kafka_does_it, an_admin_client_stays_within_the_files_limits,
+          a_jaas_file_that_does_not_fit_is_refused,
           the_setting_counts_before_the_listeners_section_before_that_of_all,
-          a_jvm_option_that_restricts_is_refused, a_listener_has_one_spelling)
+          a_jvm_option_that_restricts_is_refused, every_variable_that_reaches_the_jvm_counts,
+          a_tool_needs_only_the_providers_that_it_uses, a_listener_has_one_spelling)
