@@ -19,7 +19,9 @@ build=(gcc libc6-dev binutils python3 protobuf-c-compiler libprotobuf-c-dev libe
        libisal-dev libsnappy-dev libxxhash-dev)
 # clang with its runtime: the fuzzer. The clients that end-to-end tests speak through, and the
 # codecs of kafka-python. A centre that gives out tickets of Kerberos. Small disks that fill up.
-test=(check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-dev
+# The last release, which the test of upgrades builds, links ZooKeeper's C client.
+test=(libzookeeper-mt-dev
+      check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-dev
       python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
       patch procps mold openssl python3-kazoo libzookeeper-java krb5-kdc krb5-admin-server krb5-user
       libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount)
