@@ -3,13 +3,38 @@
 
 #include "base/mem.h"
 #include "broker/replica/replica.h"
+#include "broker/replica/replica_place.h"
 #include "wire/wire.h"
+
+/* It could not be created for lack of space, which may last. */
+static bool has_no_log(const struct replica *r)
+{
+    if (!r->open_fails || !r->never_opened || !r->dir->online) {
+        return false;
+    }
+    char *path = replica_path_in(r, r->dir);
+    struct store_stat st;
+    enum err e = store_fs_stat(r->broker->fs, path, &st);
+    mem_free(path);
+    return e == ERR_NOT_FOUND;
+}
+
+/* A replica without a log has no state of its own. */
+static bool is_leaderless_in_image(const struct replica *r, int32_t leader_epoch)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p != NULL && p->leader == METADATA_NO_LEADER && p->leader_epoch == leader_epoch;
+}
 
 /* NULL: nothing can be said of that log now. */
 static const struct replica *find(struct broker *broker,
                                   const struct wire_broker_heartbeat_response_wanted_logs *wanted)
 {
     const struct replica *r = broker_replica(broker, wanted->topic_id, wanted->partition_index);
+    if (r != NULL && has_no_log(r)) {
+        return is_leaderless_in_image(r, wanted->leader_epoch) ? r : NULL;
+    }
     bool rests = r != NULL && r->part.known && r->part.state.leader == PARTITION_NO_LEADER &&
                  r->part.state.leader_epoch == wanted->leader_epoch;
     return rests && replica_is_online(r) ? r : NULL;
@@ -52,9 +77,10 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         log->topic_id = wanted->items[i].topic_id;
         log->partition_index = wanted->items[i].partition_index;
         log->leader_epoch = wanted->items[i].leader_epoch;
-        log->last_epoch = store_log_latest_epoch(r->log);
-        log->log_end_offset = r->part.log_end_offset;
-        log->high_watermark = r->part.high_watermark;
+        bool has_log = replica_is_online(r);
+        log->last_epoch = has_log ? store_log_latest_epoch(r->log) : -1;
+        log->log_end_offset = has_log ? r->part.log_end_offset : -1;
+        log->high_watermark = has_log ? r->part.high_watermark : -1;
     }
     broker_wanted_logs_fini(wanted);
 }

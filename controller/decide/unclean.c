@@ -285,7 +285,9 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
         struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         const struct asked *asked = find_asked(in->unclean, &wanted);
         if (asked != NULL && asked->answered) {
-            if (best.log == NULL || has_more(&asked->log, best.log)) {
+            bool has_log =
+                asked->log.end_offset >= 0; /* a full disk may have had no space for it */
+            if (has_log && (best.log == NULL || has_more(&asked->log, best.log))) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }
         } else if ((among->recovery || asked == NULL || asked->due_ms != 0) &&

@@ -361,6 +361,18 @@ START_TEST(the_last_leader_leads_if_it_has_the_most)
 }
 END_TEST
 
+START_TEST(a_replica_without_a_log_does_not_win)
+{
+    struct asking a;
+    lose_leader(&a);
+    ask(&a);
+    heard(&a, 2, false);
+    ck_assert(told(&a, 3, -1, -1, -1));
+    ck_assert_str_eq(elect_again(&a), "2/2/3 isr=2 recovering");
+    tear_down(&a);
+}
+END_TEST
+
 /* ---- recoveries: the topic allows no unclean election ---- */
 
 /* A new process that cannot vouch for its log; it stays fenced. */
@@ -462,7 +474,7 @@ START_TEST(a_last_leader_that_cannot_be_asked_leads)
 }
 END_TEST
 
-UNIT_MAIN("unclean", after_a_power_cut_the_longest_log_leads,
+UNIT_MAIN("unclean", a_replica_without_a_log_does_not_win, after_a_power_cut_the_longest_log_leads,
           a_recovery_waits_a_limited_time_for_fenced_replicas,
           a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
           a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,
