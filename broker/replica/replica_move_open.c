@@ -155,16 +155,26 @@ static struct broker_dir *dir_of(const struct broker *broker, const char *path)
     return broker_dir_by_path(broker, slice_of(path, (size_t)(strrchr(path, '/') - path)));
 }
 
+/* The log may have been compacted while the future one was offline: the copy would keep records
+ * whose tombstones and abort markers are gone. If the metadata name its directory, the move ran
+ * until the broker ended, and the copy takes the place of the log should that be lost. */
+static bool may_be_outdated(const struct replica *r, const struct broker_dir *to)
+{
+    return (r->config.compact || r->compacted_to >= 0) && store_log_size(r->log) > 0 &&
+           !uuid_eq(replica_assigned_dir(r), to->id);
+}
+
 /* The log may have been cut while the future one could not be. Then it is copied anew: an epoch
  * that ends elsewhere here and there tells. An empty log may stand for one that is lost: then the
  * copy is all there is, and stays as it is. */
-static enum err settle(struct replica *r, struct store_log *future, struct store_error *why)
+static enum err settle(struct replica *r, const struct broker_dir *to, struct store_log *future,
+                       struct store_error *why)
 {
     int32_t epoch = store_log_latest_epoch(future);
     int64_t end = store_log_end_offset(future);
     struct store_epoch_end own = store_log_epoch_end(r->log, epoch);
     bool same = store_log_size(future) == 0 || (own.epoch == epoch && own.end_offset >= end);
-    if (same && end <= r->part.log_end_offset) {
+    if (same && end <= r->part.log_end_offset && !may_be_outdated(r, to)) {
         return ERR_NONE;
     }
     if (store_log_size(r->log) == 0 && store_log_size(future) > 0) {
@@ -181,7 +191,7 @@ static enum err resume(struct replica *r, struct broker_dir *to, const char *pat
     struct store_error why = {""};
     enum err e = replica_open_future(r, path, -1, &log, &why);
     if (e == ERR_NONE) {
-        e = settle(r, log, &why);
+        e = settle(r, to, log, &why);
     }
     if (e == ERR_NONE) {
         move_add(r, to, log);

@@ -408,6 +408,35 @@ START_TEST(a_copy_is_not_cut_down_to_a_log_that_was_lost)
 }
 END_TEST
 
+/* Where a move continues whose future log is found at the start. */
+static int64_t resumed_at(bool compact, int assigned)
+{
+    static const char path[] = "/second" FUTURE;
+    start(NULL);
+    metadata_name(dir(assigned)->id);
+    f.r->config.compact = compact;
+    leave_a_copy(path);
+    buf_put(&f.broker.replicas->futures, path, sizeof path);
+    replica_moves_resume(&f.broker, f.broker.image);
+    ck_assert_ptr_nonnull(f.r->future);
+    int64_t end = f.r->future->end_offset;
+    turn_until_in(SECOND);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    ck_assert_uint_gt(store_log_size(f.r->log), 0);
+    stop();
+    return end;
+}
+
+/* While its directory was offline, the log may have lost the tombstones and abort markers of
+ * records that the copy has. */
+START_TEST(the_copy_of_a_compacted_log_starts_again)
+{
+    ck_assert_int_eq(resumed_at(false, FIRST), RECORDS);
+    ck_assert_int_eq(resumed_at(true, FIRST), 0);
+    ck_assert_int_eq(resumed_at(true, SECOND), RECORDS);
+}
+END_TEST
+
 /* ---- the metadata are late ---- */
 
 /* As after a restart near the end of a move: the first directory was sent, and they still name the
@@ -663,7 +692,7 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
           but_not_of_the_only_replica, a_copy_is_not_cut_down_to_a_log_that_was_lost,
-          much_that_came_late_is_flushed_by_a_thread,
+          much_that_came_late_is_flushed_by_a_thread, the_copy_of_a_compacted_log_starts_again,
           the_copy_becomes_the_log_in_the_only_directory_that_is_left,
           it_does_not_end_by_metadata_that_are_older_than_the_last_word,
           the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
