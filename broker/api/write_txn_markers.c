@@ -39,10 +39,13 @@ static void answered(struct marking *marking)
 /* What it committed for groups is theirs before anybody is told (KAFKA-17507). */
 static void replicated(struct marked *m, enum err e)
 {
+    m->answer->error_code = err_wire(e);
+    if (e != ERR_NONE) {
+        return; /* also when the broker ends, and its groups are freed already */
+    }
     struct group_shard *shard =
         broker_groups_shard_of(m->marking->broker->groups, m->offsets_partition);
-    m->answer->error_code = err_wire(e);
-    if (e == ERR_NONE && shard != NULL) {
+    if (shard != NULL) {
         group_shard_end_transaction(shard, m->marker.producer_id, m->marker.commit);
     }
 }
