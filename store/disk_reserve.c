@@ -37,6 +37,9 @@ static enum err measure(const struct store_fs *fs, const char *dir, struct reser
     *out = (struct reserve){.dir = dir};
     path_of(path, dir, STORE_DISK_RESERVE_FILE);
     TRY(fs->ops->space(fs->state, dir, &out->space));
+    if (out->space.total_bytes == 0) { /* ramfs, many of FUSE: only a failed write tells */
+        out->space.free_bytes = UINT64_MAX;
+    }
     enum err e = fs->ops->stat(fs->state, path, &file);
     out->bytes = e == ERR_NONE ? file.size : 0;
     if (fs->ops->allocate != NULL) {

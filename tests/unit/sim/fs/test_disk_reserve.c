@@ -127,7 +127,31 @@ START_TEST(a_disk_that_makes_no_files_stays_full_whatever_is_free)
 }
 END_TEST
 
-UNIT_MAIN("disk_reserve", each_write_uses_no_more_than_its_share,
-          a_disk_with_free_space_keeps_its_reserve,
+static enum err no_size(void *fs_state, const char *path, struct store_space *out)
+{
+    (void)fs_state;
+    (void)path;
+    *out = (struct store_space){0};
+    return ERR_NONE;
+}
+
+START_TEST(a_file_system_that_reports_no_size_is_full_only_while_writes_fail)
+{
+    start();
+    struct store_fs_ops ops = *fs.ops;
+    ops.space = no_size;
+    fs.ops = &ops;
+    ck_assert(!is_full());
+    sim_disk_set_free(disk, 0);
+    state.full = true;
+    ck_assert(is_full());
+    sim_disk_set_free(disk, OTHER_BYTES);
+    ck_assert(!is_full());
+    stop();
+}
+END_TEST
+
+UNIT_MAIN("disk_reserve", a_file_system_that_reports_no_size_is_full_only_while_writes_fail,
+          each_write_uses_no_more_than_its_share, a_disk_with_free_space_keeps_its_reserve,
           it_is_full_until_the_reserve_and_the_failed_write_fit,
           a_disk_that_makes_no_files_stays_full_whatever_is_free)
