@@ -6,7 +6,7 @@
 bool partition_can_join(const struct partition *p, const struct partition_remote *remote,
                         const struct partition_eligibility *may_join)
 {
-    if (remote->disk_full) {
+    if (remote->disk_full && remote->log_end_offset < p->log_end_offset) {
         return false;
     }
     int64_t broker_epoch;

@@ -22,7 +22,7 @@
  * - A replica joins the ISR when its log end offset has reached the high watermark and the start
  *   of this leader epoch, in its current incarnation (broker epoch, KAFKA-14617).
  * - A follower whose disk is full gets no lag time: it leaves the ISR as soon as it lacks a record,
- *   and does not join.
+ *   and joins only when it lacks none.
  * - A consumer may not see this leader's offsets before its high watermark has reached the start
  *   of its epoch.
  *

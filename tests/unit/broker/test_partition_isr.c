@@ -380,8 +380,8 @@ START_TEST(a_full_follower_leaves_when_it_lacks_a_record_and_holds_nothing_back)
     struct partition p;
     lead(&p, 1, 10, 0, "12");
     ck_assert(!fetch_full(&p, F2, 10));
-    ck_assert(!fetch_full(&p, F3, 10));
     append(&p, 20, 0);
+    ck_assert(!fetch_full(&p, F3, 10));
     ck_assert(fetch_full(&p, F2, 10));
     propose(&p, 0, "1");
     ck_assert_int_eq(p.high_watermark, 10);
@@ -392,7 +392,21 @@ START_TEST(a_full_follower_leaves_when_it_lacks_a_record_and_holds_nothing_back)
 }
 END_TEST
 
-UNIT_MAIN("partition_isr", joining_needs_the_high_watermark, joining_needs_the_start_of_the_epoch,
+/* As after a restart with all disks full: nothing above the high watermark is read or deleted. */
+START_TEST(a_full_follower_that_lacks_nothing_joins)
+{
+    struct partition p;
+    lead(&p, 2, 10, 0, "1");
+    ck_assert(fetch_full(&p, F2, 10));
+    propose(&p, 0, "12");
+    apply(&p, state_with(ME, 5, 11, "12"), 0);
+    ck_assert(!fetch_full(&p, F2, 10));
+    ck_assert_int_eq(p.high_watermark, 10);
+}
+END_TEST
+
+UNIT_MAIN("partition_isr", a_full_follower_that_lacks_nothing_joins,
+          joining_needs_the_high_watermark, joining_needs_the_start_of_the_epoch,
           fenced_brokers_do_not_join, a_proposed_member_counts_at_once,
           a_proposed_member_does_not_count_for_min_insync_replicas, one_proposal_at_a_time,
           a_laggard_is_proposed_to_leave, silence_without_records_is_no_lag,
