@@ -1,6 +1,7 @@
 /* Appending as the leader: check, stamp, one write, note. */
 #include "broker/replica/replica_append.h"
 
+#include "broker/replica/dirs.h"
 #include "broker/replica/replica_flush.h"
 #include "broker/replica/replica_log.h"
 #include "broker/replica/replica_write.h"
@@ -159,6 +160,10 @@ enum err replica_append(struct replica *r, struct replica_append *append)
     if (stamped.batches.len == 0) {
         return ERR_NONE;
     }
-    enum err e = store_log_append(r->log, &stamped.batches, 1, stamped.now_ms);
+    /* Else these would take each piece of the reserve that is released for the metadata log. */
+    struct store_disk_state disk = daemon_space_state(r->dir->space);
+    enum err e = disk.full && !disk.spare
+                     ? ERR_KAFKA_STORAGE_ERROR
+                     : store_log_append(r->log, &stamped.batches, 1, stamped.now_ms);
     return replica_append_note(r, append, &stamped, e);
 }

@@ -461,7 +461,8 @@ static void end_now(struct replica_move *move)
     bool exchanged = false;
     struct store_dir_text name =
         store_dir_format(slice_str(move->replica->topic), move->replica->index);
-    if (replicas_is_claimed(move->view.to, name.text) || replica_is_writing(move->replica)) {
+    move->awaits_write = replica_is_writing(move->replica);
+    if (replicas_is_claimed(move->view.to, name.text) || move->awaits_write) {
         net_timer_set(&move->timer, NAME_TAKEN_MS); /* until a compaction or the write has ended */
         return;
     }
@@ -516,5 +517,16 @@ static void step(void *arg)
         copy_on(move);
     } else if (!is_durable(move)) {
         flush_on(move);
+    }
+}
+
+void replica_move_write_ended(struct replica *r)
+{
+    struct replica_move *move = r->move;
+    bool broker_leaves = r->broker->waits != NULL;
+    if (move != NULL && move->awaits_write && !broker_leaves) {
+        move->awaits_write = false;
+        move->fresh = true; /* it lacks only this write */
+        step(move);
     }
 }

@@ -39,6 +39,9 @@ void replica_move_appended(struct replica *r);
 void replica_move_cut(struct replica *r);
 void replica_move_changed(struct replica *r);
 
+/* A thread's write has ended and the next has not begun: a move that waits for that ends now. */
+void replica_move_write_ended(struct replica *r);
+
 /* The directory that the metadata should name: that of the log, or of a future log that has
  * caught up. */
 struct uuid replica_move_wanted_dir(const struct replica *r);

@@ -44,8 +44,9 @@ struct replica_move {
     struct store_flush flush;
     int64_t now_ms;
     enum err result;
-    bool read_failed; /* and not the writing */
-    bool fresh;       /* the last step ended a moment ago */
+    bool read_failed;  /* and not the writing */
+    bool awaits_write; /* it would have ended, but a thread is writing to the log */
+    bool fresh;        /* the last step ended a moment ago */
 };
 
 /* Looks what there is to do. */

@@ -86,7 +86,7 @@ bool replica_writes_are_stalled(const struct broker *broker)
 {
     for (size_t i = 0; i < broker->dirs->count; i++) {
         const struct replica_writes *writes = broker->dirs->items[i]->writes;
-        if (writes != NULL && writes->stalled) {
+        if (writes != NULL && writes->stalled && broker->dirs->items[i]->online) {
             return true;
         }
     }
@@ -149,7 +149,7 @@ static void finish(struct replica *r)
     struct replica_write *w = detach(r);
     enum err e = store_log_write_done(r->log, &w->write);
     w->writer->written(w->writer, r, replica_is_online(r) ? e : ERR_IO);
-    if (r->change_waits) {
+    if (r->change_waits || r->move != NULL) {
         r->broker->replicas->write_ended(r);
     }
 }
@@ -186,7 +186,7 @@ static bool loop_needs_relief(const struct broker *broker, size_t bytes)
            (broker->bulk->cores > 2 || broker->bulk->always);
 }
 
-/* A move to another directory ends at a moment without a write, and there might be none. */
+/* A move to another directory ends at a moment without a write: the sooner, the fewer there are. */
 static bool is_large(const struct replica *r, size_t bytes)
 {
     const struct net_bulk *bulk = r->broker->bulk;

@@ -409,6 +409,10 @@ static void take_offline(struct replica *r)
 static void write_ended(struct replica *r)
 {
     struct broker *broker = r->broker;
+    if (!r->change_waits) {
+        replica_move_write_ended(r);
+        return;
+    }
     r->change_waits = false;
     if (!r->dir->online) {
         take_offline(r);

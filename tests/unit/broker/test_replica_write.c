@@ -2,7 +2,9 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 
+#include "broker/link/assign.h"
 #include "broker/replica/replica_job.h"
+#include "broker/replica/replica_move_private.h"
 #include "broker/replica/replica_submit.h"
 #include "broker/replica/replica_txn.h"
 #include "store/snapshot.h"
@@ -42,9 +44,9 @@ static enum err gated_pwritev(void *state, int fd, const struct slice *parts, si
     return gate.real->pwritev(state, fd, parts, count, offset);
 }
 
-static void start(int32_t leader)
+static void begin(void)
 {
-    fixture_start(&f, leader, NULL);
+    fixture_begin(&f, 0);
     struct store_fs *fs = (struct store_fs *)(uintptr_t)f.broker.fs;
     gate.real = fs->ops;
     gate.ops = *fs->ops;
@@ -55,6 +57,12 @@ static void start(int32_t leader)
     f.broker.bulk = &every_write;
     replica_writes_start(f.r->dir);
     sent_count = 0;
+}
+
+static void start(int32_t leader)
+{
+    fixture_make(&f, leader, NULL);
+    begin();
 }
 
 /* However it ends, everybody has been told, and once. */
@@ -410,6 +418,79 @@ START_TEST(a_directory_fails_during_a_write)
 }
 END_TEST
 
+/* They would name the failure, and the other directories are sound. */
+START_TEST(a_failed_directory_holds_no_heartbeats_back)
+{
+    start(FIXTURE_ME);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
+    broker_dirs_add(&f.broker, "/other", (struct uuid){8, 8001});
+    submit_held(0);
+    UNTIL(replica_writes_are_stalled(&f.broker));
+    broker_dir_fail(f.r->dir, "the test says so");
+    ck_assert(!replica_writes_are_stalled(&f.broker));
+    sem_post(&gate.released);
+    stop();
+}
+END_TEST
+
+/* On a slow disk the next write begins as soon as one has ended. */
+START_TEST(a_move_ends_between_two_writes)
+{
+    const struct uuid other = {8, 8001};
+    fixture_make(&f, FIXTURE_ME, NULL);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
+    broker_dirs_add(&f.broker, "/other", other);
+    f.broker.epoch = -1; /* nothing is sent to a controller */
+    f.broker.assign = broker_assign_new(&f.broker);
+    begin();
+    struct broker_dir *to = f.broker.dirs->items[1];
+    struct sent *written = submit_held(0);
+    struct sent *in_line = submit(RECORDS);
+    ck_assert_int_eq(replica_move_to(f.r, to), ERR_NONE);
+    UNTIL(f.r->move->state == MOVE_TELLING);
+    const struct metadata_image *before = f.broker.image;
+    f.broker.image = fixture_image_in(FIXTURE_ME, other);
+    broker_replicas_apply(&f.broker, before, f.broker.image);
+    metadata_image_unref(before);
+    UNTIL(f.r->move->awaits_write && !f.r->move->busy);
+    sem_post(&gate.released);
+    UNTIL(written->told > 0);
+    ck_assert_ptr_eq(f.r->dir, to);
+    expect(written, ERR_NONE, 0);
+    expect(in_line, ERR_NONE, RECORDS);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    broker_assign_free(f.broker.assign);
+    f.broker.assign = NULL;
+    stop();
+}
+END_TEST
+
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
+/* The disk has the space: it is what was released of the reserve for the metadata log. */
+START_TEST(coordinators_and_markers_leave_the_rest_of_the_reserve_alone)
+{
+    struct replica_marker marker = {.producer_id = FIXTURE_PRODUCER};
+    int64_t offset = 0;
+    start(FIXTURE_ME);
+    struct broker_dir *dir = f.r->dir;
+    dir->space = daemon_space_new(&(struct daemon_space_options){
+        .loop = f.broker.loop, .fs = f.broker.fs, .dir = dir->path, .changed = ignore});
+    daemon_space_note_failure(dir->space, 0);
+    ck_assert(!daemon_space_state(dir->space).spare);
+    ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_KAFKA_STORAGE_ERROR);
+    ck_assert_int_eq(replica_append_marker(f.r, &marker, &offset), ERR_KAFKA_STORAGE_ERROR);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
+    UNTIL(!broker_dir_is_full(dir));
+    ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
+    broker_dirs_unwatch_space(&f.broker);
+    stop();
+}
+END_TEST
+
 /* ---- a follower ---- */
 
 static struct wire_fetch_response_responses_partitions answer;
@@ -495,7 +576,9 @@ UNIT_MAIN("replica_write", the_loop_goes_on_while_the_disk_stands_still,
           a_leader_follows_when_its_write_has_ended_and_acknowledges_nothing,
           a_new_leader_does_not_wait_for_the_backlog, a_leader_that_leads_on_refuses_nobody,
           a_topic_is_deleted_and_created_again_during_a_write, a_directory_fails_during_a_write,
-          a_broker_that_is_freed_tells_everybody,
+          a_broker_that_is_freed_tells_everybody, a_failed_directory_holds_no_heartbeats_back,
+          a_move_ends_between_two_writes,
+          coordinators_and_markers_leave_the_rest_of_the_reserve_alone,
           a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
           a_follower_has_what_is_written_and_no_more, a_follower_does_not_wait_behind_clients,
           a_follower_refuses_a_client_at_once, a_follower_leads_from_the_end_of_its_write)
