@@ -182,7 +182,8 @@ static void set_up(struct fixture *f, int32_t leader)
     f->disk.ops = *store_fs_posix()->ops;
     f->disk.ops.sync = slow_sync;
     f->disk.ops.sync_dir = slow_sync_dir;
-    f->disk.fs = (struct store_fs){&f->disk.ops, &f->disk, may_wait, &f->broker, NULL};
+    f->disk.fs = (struct store_fs){
+        .ops = &f->disk.ops, .state = &f->disk, .may_wait = may_wait, .arg = &f->broker};
     pthread_mutex_init(&f->disk.lock, NULL);
     pthread_cond_init(&f->disk.changed, NULL);
 }
