@@ -1,6 +1,7 @@
 /* A round of compaction: see cleaning.h. What the thread does. */
 #include "base/mem.h"
 #include "store/cleaning_private.h"
+#include "store/txn_index.h"
 
 /* ---- beginning ---- */
 

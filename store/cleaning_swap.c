@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "store/cleaning_private.h"
+#include "store/txn_index.h"
 
 /* ---- the range ---- */
 

@@ -1,6 +1,7 @@
 /* Writing a segment that compaction makes. */
 #include "base/mem.h"
 #include "store/cleaning_private.h"
+#include "store/txn_index.h"
 
 /* So much is synced at once: other writers to the disk never wait long. */
 enum { SYNC_BYTES = 32 << 20 };

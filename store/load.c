@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "store/txn_index.h"
 
 enum kind { KIND_LOG, KIND_INDEX, KIND_TIMEINDEX, KIND_TXNINDEX, KIND_SNAPSHOT, KIND_COUNT };
 enum state { STATE_LIVE, STATE_DELETED, STATE_CLEANED, STATE_SWAP, STATE_GONE };

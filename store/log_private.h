@@ -5,7 +5,6 @@
 #include "store/epochs.h"
 #include "store/index.h"
 #include "store/log.h"
-#include "store/txn_index.h"
 
 #define SEGMENT_LOG ".log"
 #define SEGMENT_INDEX ".index"
@@ -18,6 +17,21 @@
 
 /* first_timestamp of a segment whose first batch was not looked at yet. */
 #define TIMESTAMP_UNKNOWN INT64_MIN
+
+/* The summary of a .txnindex: txn_index.h. */
+struct txn_block {
+    int64_t last_marker;   /* of this block and those before it */
+    int64_t lowest_first;  /* the earliest start of its transactions */
+    int64_t stable_offset; /* no transaction of a later entry starts below it */
+};
+
+/* A zeroed structure is a segment without the file. */
+struct txn_index {
+    struct store_file *file;
+    struct txn_block *blocks;
+    uint32_t blocks_cap;
+    uint32_t count; /* of entries */
+};
 
 struct segment {
     int64_t base;
@@ -123,6 +137,7 @@ enum err log_go_offline(struct store_log *log, const char *what, enum err e);
 /* Makes the structure, no file. The pointer is valid until the next call. */
 struct segment *segment_push(struct store_log *log, int64_t base);
 void segment_fini(struct segment *seg);
+void txn_index_fini(struct txn_index *x);
 
 /* Frees the array, whose segments are finished or have moved. */
 void segments_free(struct store_log *log);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "store/dir.h"
 #include "store/log_private.h"
+#include "store/txn_index.h"
 
 static void free_log(struct store_log *log)
 {

@@ -41,6 +41,13 @@ struct segment *segment_push(struct store_log *log, int64_t base)
     return seg;
 }
 
+void txn_index_fini(struct txn_index *x)
+{
+    store_file_drop(x->file);
+    mem_free(x->blocks);
+    *x = (struct txn_index){0};
+}
+
 void segment_fini(struct segment *seg)
 {
     store_file_drop(seg->file);

@@ -1,6 +1,7 @@
 /* Cutting the end of a log. */
 #include "store/log_private.h"
 #include "store/snapshot.h"
+#include "store/txn_index.h"
 #include "wire/legacy.h"
 
 enum { WRAPPER_BYTES_MAX = 128 << 20 }; /* decompressed */

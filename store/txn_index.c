@@ -2,7 +2,6 @@
 #include "store/txn_index.h"
 
 #include "base/mem.h"
-#include "store/log_private.h"
 #include "store/view.h"
 
 enum {
@@ -134,13 +133,6 @@ static void summarize(struct txn_index *x, const struct store_aborted_txn *txn)
 void txn_index_attach(struct txn_index *x, struct store_log *log, int64_t base)
 {
     x->file = store_file_new(log->files, &log->dir, base, SEGMENT_TXNINDEX);
-}
-
-void txn_index_fini(struct txn_index *x)
-{
-    store_file_drop(x->file);
-    mem_free(x->blocks);
-    *x = (struct txn_index){0};
 }
 
 struct loading {

@@ -8,28 +8,10 @@
 #define STORE_TXN_INDEX_H
 
 #include "store/clean/txns.h"
-#include "store/files_private.h"
-
-struct store_log;
-struct segment;
-
-struct txn_block {
-    int64_t last_marker;   /* of this block and those before it */
-    int64_t lowest_first;  /* the earliest start of its transactions */
-    int64_t stable_offset; /* no transaction of a later entry starts below it */
-};
-
-/* A zeroed structure is a segment without the file. */
-struct txn_index {
-    struct store_file *file;
-    struct txn_block *blocks;
-    uint32_t blocks_cap;
-    uint32_t count; /* of entries */
-};
+#include "store/log_private.h"
 
 /* The file of the segment exists. `x` may have a summary already. */
 void txn_index_attach(struct txn_index *x, struct store_log *log, int64_t base);
-void txn_index_fini(struct txn_index *x);
 
 /* Builds the summaries of all segments from their files. A damaged entry is no error here, but
  * ERR_CORRUPT for the reads that may need it. */
