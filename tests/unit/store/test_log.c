@@ -39,7 +39,7 @@ START_TEST(refuses_what_is_no_batch)
     for (size_t len = 1; len < size; len++) {
         ck_assert_int_eq(append_bytes(&b, bytes.data, len), ERR_CORRUPT_MESSAGE);
     }
-    bytes.data[16] = 1;
+    bytes.data[16] = 3; /* no such format */
     ck_assert_int_eq(append_bytes(&b, bytes.data, size), ERR_CORRUPT_MESSAGE);
     ck_assert_int_eq(store_log_end_offset(b.log), 0);
     ck_assert_uint_eq(store_log_size(b.log), 0);
