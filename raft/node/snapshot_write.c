@@ -176,7 +176,7 @@ static void finish(struct node_snapshot_job *job)
         node_snapshots_add(node, &(struct node_kept){.place = job->place,
                                                      .bytes = (int64_t)job->size,
                                                      .timestamp_ms = job->log_timestamp_ms});
-    } else {
+    } else if (job->result != ERR_NO_SPACE || !node->disk_full) { /* that was logged once */
         log_error(node->options.log, "raft", "snapshot could not be written",
                   "node=%d file=%s error=%s", node->options.node_id, job->part,
                   err_name(job->result));

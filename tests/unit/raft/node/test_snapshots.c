@@ -222,6 +222,38 @@ START_TEST(test_write_that_fails)
 }
 END_TEST
 
+static void count_errors(void *arg, enum log_level level, const char *line)
+{
+    (void)line;
+    *(int *)arg += level == LOG_ERROR;
+}
+
+/* Snapshots are tried again and again. A full disk was reported when it filled up. */
+START_TEST(test_full_disk_is_not_logged_again)
+{
+    struct quorum q;
+    struct state state;
+    int errors = 0;
+    bool reported = _i == 1;
+    struct member *member = open_single(&q);
+    drop(member);
+    struct sick_fs sick = {.ops = *store_fs_posix()->ops};
+    sick.ops.open = sick_open;
+    sick.fs = (struct store_fs){.ops = &sick.ops, .state = &sick};
+    q.fs = &sick.fs;
+    q.log.write = count_errors;
+    q.log.arg = &errors;
+    start(member);
+    commit(&q, "c");
+    node_set_disk_full(member->node, reported);
+    ck_assert_int_eq(begin_at(member, place_of(member), &state), ERR_NONE);
+    UNTIL(&q, state.done);
+    ck_assert_int_eq(state.result, ERR_NO_SPACE);
+    ck_assert_int_eq(errors, reported ? 0 : 1);
+    quorum_close(&q);
+}
+END_TEST
+
 /* ---- starting ---- */
 
 /* KAFKA-19648: the first records come with the first voters. */
@@ -477,6 +509,7 @@ int main(void)
     tcase_add_test(tcase, test_damaged_newest);
     tcase_add_test(tcase, test_damaged_and_no_log);
     tcase_add_test(tcase, test_gap);
+    tcase_add_loop_test(tcase, test_full_disk_is_not_logged_again, 0, 2);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
