@@ -304,10 +304,21 @@ static void try_here(struct daemon_alter *alter, const struct metadata_image *im
 static void proceed(struct daemon_alter *alter);
 static bool ask_next_broker(struct daemon_alter *alter, struct resource *r);
 
-/* A default is stored anyway: it may be the one that makes the broker reachable again. */
+static bool changes_only_limits(const struct resource *r)
+{
+    for (size_t i = 0; i < r->count; i++) {
+        struct daemon_trial one = {.changes = &r->changes[i], .count = 1};
+        if (!daemon_trial_touches(&one, NULL, "max.connections")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Defaults and connection limits are stored anyway: they may make the broker reachable again. */
 static void not_tried(struct daemon_alter *alter, struct resource *r, const char *reason)
 {
-    if (alter->alterer->insists && r->name.len > 0) {
+    if (alter->alterer->insists && r->name.len > 0 && !changes_only_limits(r)) {
         const char *text =
             arena_printf(alter->arena,
                          "Only node %.*s can try this change, and it cannot be asked "

@@ -254,7 +254,12 @@ def the_limit_of_connections_follows(cluster):
         assert connections(12) == 12
         admin.set_config(BROKER, "2", "max.connections.per.ip", "6")
         assert connections(12) < 12
+        # The limit is lifted while it keeps everybody out, other brokers too.
+        held = [socket.create_connection(("127.0.0.1", cluster.port("broker-2")))
+                for _ in range(12)]
         admin.set_config(BROKER, "2", "max.connections.per.ip", None)
+        for each in held:
+            each.close()
         wait_for(lambda: connections(12) == 12, 10, "all are served again")
 
 
