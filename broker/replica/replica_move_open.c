@@ -47,10 +47,41 @@ static char *future_path(const struct replica *r, const struct broker_dir *to)
     return (char *)path.data;
 }
 
+static char *cancel_mark_of(const char *future)
+{
+    struct buf path = {0};
+    buf_printf(&path, "%s/cancelled%c", future, '\0');
+    return (char *)path.data;
+}
+
+/* A thread deletes the copy some time after the response. A broker that is killed before that must
+ * not resume it. The mark is not synced: at worst a power cut lets the move complete. */
+static void mark_cancelled(const struct replica_move *move)
+{
+    char *path = cancel_mark_of(store_log_dir(move->log));
+    int fd;
+    if (store_fs_open(move->broker->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd) ==
+        ERR_NONE) {
+        store_fs_close(move->broker->fs, fd);
+    }
+    mem_free(path);
+}
+
+static bool is_cancelled(const struct broker *broker, const char *future)
+{
+    char *path = cancel_mark_of(future);
+    bool exists = store_fs_exists(broker->fs, path);
+    mem_free(path);
+    return exists;
+}
+
 enum err replica_move_to(struct replica *r, struct broker_dir *to)
 {
     if (r->move != NULL && r->move->view.to == to) {
         return ERR_NONE;
+    }
+    if (r->move != NULL) {
+        mark_cancelled(r->move);
     }
     replica_move_give_up(r, false);
     replica_tell(r, BROKER_NEWS_PLACE);
@@ -220,7 +251,7 @@ void replica_moves_resume(struct broker *broker, const struct metadata_image *im
         struct replica *r = replica_of(broker, image, path);
         struct broker_dir *to = dir_of(broker, path);
         bool wanted = r != NULL && replica_is_online(r) && r->move == NULL && r->dir != to;
-        if (!wanted || resume(r, to, path) != ERR_NONE) {
+        if (!wanted || is_cancelled(broker, path) || resume(r, to, path) != ERR_NONE) {
             enum err ignored = replicas_set_aside(broker, path); /* logged there */
             (void)ignored;
         }

@@ -437,6 +437,26 @@ START_TEST(the_copy_of_a_compacted_log_starts_again)
 }
 END_TEST
 
+/* The broker is killed before the disk's thread has deleted the copy. */
+START_TEST(a_cancelled_move_is_not_resumed)
+{
+    struct hold second_disk;
+    start(NULL);
+    copy_to(SECOND);
+    char *path = mem_strdup(store_log_dir(f.r->move->log));
+    hold_disk(SECOND, &second_disk);
+    sem_wait(&second_disk.reached);
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST)), ERR_NONE);
+    ck_assert(exists(path));
+    buf_put(&f.broker.replicas->futures, path, strlen(path) + 1);
+    replica_moves_resume(&f.broker, f.broker.image);
+    ck_assert_ptr_null(f.r->move);
+    sem_post(&second_disk.released);
+    mem_free(path);
+    stop();
+}
+END_TEST
+
 /* ---- the metadata are late ---- */
 
 /* As after a restart near the end of a move: the first directory was sent, and they still name the
@@ -685,8 +705,8 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
 }
 END_TEST
 
-UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
-          the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
+UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, back_to_where_it_was,
+          on_to_a_third_directory, the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
           two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
