@@ -9,7 +9,7 @@ import os
 import shutil
 import struct
 
-from isolate import SCRATCH, must
+from isolate import must, scratch
 
 # Stops all input and output of an ext4; flag 2: what is not in the journal yet never will be.
 EXT4_IOC_SHUTDOWN = 0x8004587D
@@ -28,15 +28,15 @@ def why_not() -> str | None:
     except (RuntimeError, OSError) as error:
         return f"no ext4 on a loop device: {error}"
     finally:
-        shutil.rmtree(f"{SCRATCH}/disks/probe", ignore_errors=True)
+        shutil.rmtree(scratch("disks", "probe"), ignore_errors=True)
 
 
 class Disk:
     """real: False on machines that cannot mount one; then it is a directory, and has no faults."""
 
     def __init__(self, name: str, megabytes: int, real: bool = True) -> None:
-        self.image = f"{SCRATCH}/disks/{name}.img"
-        self.path = f"{SCRATCH}/disks/{name}"
+        self.image = scratch("disks", f"{name}.img")
+        self.path = scratch("disks", name)
         os.makedirs(self.path)
         if not real:
             return

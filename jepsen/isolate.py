@@ -16,8 +16,14 @@ from collections.abc import Callable
 CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWNET = 0x00020000, 0x20000000, 0x40000000
 PR_SET_PDEATHSIG = 1
 STOPPED = (128 + signal.SIGINT, 128 + signal.SIGTERM)  # exit statuses of who was told to end
-# Only this world sees what is mounted here: disks, network namespaces.
-SCRATCH = "/run"
+# Only this world sees what is mounted here: disks, network namespaces. A test without namespaces
+# sets it to a temporary directory.
+scratch_root = "/run"
+
+
+def scratch(*parts: str) -> str:
+    """A path for files that are removed when the test ends."""
+    return os.path.join(scratch_root, *parts)
 
 
 def must(*command: str, text: str | None = None) -> str:
@@ -69,7 +75,7 @@ def fork_that_dies_with_us(libc: ctypes.CDLL) -> int:
 def furnish() -> None:
     must("mount", "--make-rprivate", "/")
     must("mount", "-t", "proc", "proc", "/proc")
-    must("mount", "-t", "tmpfs", "-o", "size=90%", "jepsen", SCRATCH)
+    must("mount", "-t", "tmpfs", "-o", "size=90%", "jepsen", scratch())
 
 
 def run(body: Callable[[], int]) -> int:

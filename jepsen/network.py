@@ -51,6 +51,10 @@ class Network:
         self.machines[name] = address
         return address
 
+    def port(self, usual: int) -> int:
+        """The port to listen on. Machines with an address of their own can have the usual one."""
+        return usual
+
     def inside(self, name: str) -> list[str]:
         """The words before a command that make it run on a machine."""
         return ["nsenter", f"--net=/run/netns/{name}"]

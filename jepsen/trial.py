@@ -11,7 +11,7 @@ from clients import Clients, Load
 from disk import Disk
 from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node
 from history import Writer
-from isolate import SCRATCH, must
+from isolate import must, scratch
 from nemesis import FAMILIES, membership
 from nemesis.fault import Family, Scene
 from nemesis.preload import load_into
@@ -43,17 +43,16 @@ class Options:
     floors: Floors
 
 
-def build(options: Options, network: Network) -> Driver:
+def build(options: Options, network: Network, real: bool) -> Driver:
     """The machines of the cluster, with formatted disks. For changes of its members there is a
-    spare one of each role."""
+    spare one of each role. real: the disks are file systems, not directories."""
     nodes = []
     spares = 1 if "membership" in options.nemesis else 0
-    real = disk.why_not() is None
     for role, count, first, port in (("controller", options.controllers, 3000, CONTROLLER_PORT),
                                      ("broker", options.brokers, 0, BROKER_PORT)):
         for i in range(1, count + spares + 1):
             name = f"{role}-{i}"
-            address = f"{network.add(name)}:{port}"
+            address = f"{network.add(name)}:{network.port(port)}"
             log = os.path.join(options.directory, name + ".log")
             open(log, "wb").close()  # a spare node may never say a word
             nodes.append(Node(name, first + i, address, Disk(name, options.disk_mb, real), log,
@@ -82,18 +81,28 @@ def wait_until_well(driver: Driver, deadline_s: float) -> str | None:
 
 
 class Trial:
+    """In local namespaces. The subclasses in sites/ run the cluster elsewhere."""
+
+    possible = FAMILIES
+
     def __init__(self, options: Options) -> None:
         self.options = options
         self.verdict = Verdict()
-        os.makedirs(os.path.join(SCRATCH, "disks"))
-        self.network = Network()
+        os.makedirs(scratch("disks"))
+        self.network = self.make_network()
         self.families = self.try_faults()
-        self.driver = build(options, self.network)
+        self.driver = self.make_driver()
         self.clients = Clients(options.load, self.network, options.directory)
+
+    def make_network(self) -> Network:
+        return Network()
+
+    def make_driver(self) -> Driver:
+        return build(self.options, self.network, real=disk.why_not() is None)
 
     def try_faults(self) -> list[Family]:
         """The families that this machine can have. The others are skipped, and that is told."""
-        reasons = {name: FAMILIES[name].missing() for name in self.options.nemesis}
+        reasons = {name: self.possible[name].missing() for name in self.options.nemesis}
         skipped = [f"{name} ({reason})" for name, reason in reasons.items() if reason]
         have = [name for name, reason in reasons.items() if not reason]
         print(f"faults: {', '.join(have) or 'none'}" +
@@ -101,7 +110,7 @@ class Trial:
         if skipped:
             self.verdict.add("skipped", judge.VALID, f"{len(skipped)} of {len(reasons)} kinds of "
                              f"faults cannot be had here: {', '.join(skipped)}")
-        return [FAMILIES[name] for name in have]
+        return [self.possible[name] for name in have]
 
     def path(self, name: str) -> str:
         return os.path.join(self.options.directory, name)
@@ -119,7 +128,7 @@ class Trial:
         history = Writer(self.path("nemesis.edn"), start_ns)
         scene = Scene(self.driver, self.network, watcher, history, self.clients.names,
                       options.durable)
-        nemesis = Nemesis(scene)
+        nemesis = Nemesis(scene, self.possible)
         plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
             Swizzled(options.seed) if options.profile == "swizzle" else \
             Drawn(PROFILES[options.profile], self.families, options.seed)
@@ -149,26 +158,36 @@ class Trial:
         self.verdict.add("recovery", judge.INVALID if missing else judge.VALID,
                          f"not well {took}: {missing}" if missing else f"well {took}")
 
-    def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
-        options = self.options
+    def check_nodes(self, nemesis: Nemesis) -> None:
+        """Stops the nodes, and checks how they ended."""
         nemesis.look_for_deaths()
         self.driver.term(*self.driver.brokers)
         self.driver.term(*self.driver.controllers)
         judge.check_nodes(self.verdict, nemesis.deaths,
                           {node.name: node.log for node in self.driver.nodes})
+
+    def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
         replicas.check_logs(self.verdict, [node for node in members if not node.is_controller],
-                            options.directory)
+                            self.options.directory)
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
+
+    def keep_disks(self) -> None:
+        for node in self.driver.nodes:
+            must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
+
+    def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
+        options = self.options
+        self.check_nodes(nemesis)
+        self.check_disks()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
         counts = judge.check_history(self.verdict, options.load.workload, history)
         judge.check_floors(self.verdict, options.floors, Floors(
             counts.get("acks", 0), counts.get("polls", 0), len(nemesis.past), watcher.changes()))
         if self.verdict.status == judge.INVALID:
-            for node in self.driver.nodes:
-                must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
+            self.keep_disks()
         title = (f"{options.load.workload}, {options.driver.__module__}, "
                  f"{judge.faults_text(nemesis.past)}, seed {options.seed}")
         page.write(self.path("index.html"), title, self.verdict, history, nemesis.past,

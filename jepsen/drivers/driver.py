@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from disk import Disk
-from isolate import SCRATCH, must
+from isolate import must, scratch
 from network import Network
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -69,6 +69,7 @@ class Driver(ABC):
     recovery_deadline_s = 60  # likewise when the last fault is over
     has_our_metadata = False  # can `craft metadata` read what is on its disks?
     first_release = ""  # whose levels of features it begins with; none: the newest
+    access: tuple[str, ...] = ()  # added to each `craft` command: --command-config FILE
 
     @classmethod
     def prepare(cls) -> None:
@@ -214,15 +215,15 @@ class Driver(ABC):
     # ---- questions, and changes of who belongs to it ----
     def ask(self, *words: str, timeout_s: int = 2) -> Any:
         """What `craft` answers; some commands end with 1 when the cluster is not well."""
-        run = subprocess.run([CRAFT, *words, "--timeout", str(timeout_s), "--format", "json"],
-                             capture_output=True, text=True)
+        run = subprocess.run([CRAFT, *words, *self.access, "--timeout", str(timeout_s),
+                              "--format", "json"], capture_output=True, text=True)
         if not run.stdout:
             raise Refused(run.stderr.strip())
         return json.loads(run.stdout)
 
     def tell(self, *words: str, timeout_s: int = 10) -> None:
-        run = subprocess.run([CRAFT, *words, "--timeout", str(timeout_s)], capture_output=True,
-                             text=True)
+        run = subprocess.run([CRAFT, *words, *self.access, "--timeout", str(timeout_s)],
+                             capture_output=True, text=True)
         if run.returncode != 0:
             raise Refused(run.stderr.strip() or run.stdout.strip())
 
@@ -280,7 +281,7 @@ class Driver(ABC):
         self.tell("broker", "unregister", str(node.id), "-b", self.bootstrap)
 
     def move_partition(self, topic: str, partition: int, replicas: list[int]) -> None:
-        plan = f"{SCRATCH}/move-{topic}-{partition}.json"
+        plan = scratch(f"move-{topic}-{partition}.json")
         with open(plan, "w", encoding="utf-8") as file:
             json.dump({"version": 1, "partitions": [
                 {"topic": topic, "partition": partition, "replicas": replicas}]}, file)

@@ -10,7 +10,7 @@ import struct
 from random import Random
 
 from drivers.driver import Node
-from isolate import SCRATCH, must
+from isolate import must, scratch
 from nemesis.fault import Family, Scene, Value
 from nemesis.power import is_alone, wait_until_missed
 from nemesis.process import hold, let_go, whom
@@ -58,7 +58,7 @@ def flip(node: Node, choose: list[float]) -> None:
 
 
 def copy_of(node: Node) -> str:
-    return f"{SCRATCH}/{node.name}.copy"
+    return scratch(f"{node.name}.copy")
 
 
 def begin(scene: Scene, value: Value) -> None:

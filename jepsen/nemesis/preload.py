@@ -3,7 +3,7 @@ import os
 import struct
 
 from drivers.driver import ROOT, Node
-from isolate import SCRATCH
+from isolate import scratch
 
 LIBRARY = os.path.join(ROOT, "build/opt/jepsen/faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
@@ -17,7 +17,7 @@ def why_not() -> str | None:
 
 
 def path_of(node: Node) -> str:
-    return f"{SCRATCH}/{node.name}.faults"
+    return scratch(f"{node.name}.faults")
 
 
 def load_into(node: Node) -> None:

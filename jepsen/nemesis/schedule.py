@@ -40,8 +40,9 @@ PROFILES = {
 class Nemesis:
     """Begins faults and takes them back; keeps the list of them."""
 
-    def __init__(self, scene: Scene) -> None:
+    def __init__(self, scene: Scene, families: dict[str, Family] = FAMILIES) -> None:
         self.scene = scene
+        self.families = families
         self.history = scene.history
         self.active = scene.active
         self.past: list[Fault] = []
@@ -50,11 +51,11 @@ class Nemesis:
     def begin(self, fault: Fault) -> None:
         fault.from_s = self.history.now_s()
         self.history.nemesis(f"start-{fault.family}", [fault.kind, fault.value])
-        FAMILIES[fault.family].begin(self.scene, fault.value)
+        self.families[fault.family].begin(self.scene, fault.value)
         self.active.append(fault)
 
     def end(self, fault: Fault) -> None:
-        FAMILIES[fault.family].end(self.scene, fault.value)
+        self.families[fault.family].end(self.scene, fault.value)
         fault.to_s = self.history.now_s()
         self.history.nemesis(f"stop-{fault.family}", [fault.kind, fault.value])
         self.active.remove(fault)
