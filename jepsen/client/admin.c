@@ -7,8 +7,14 @@
 #include "jepsen/client/keys.h"
 #include "jepsen/client/request.h"
 
-enum { REPLICATION_FACTOR = 3, PREPARE_DEADLINE_S = 60 };
+enum { PREPARE_DEADLINE_S = 60 };
 static const int64_t ns_per_s = 1000000000;
+static int replication_factor = 3;
+
+void admin_set_replication_factor(int replicas)
+{
+    replication_factor = replicas;
+}
 
 static struct outcome of_topics(const rd_kafka_topic_result_t **results, size_t count)
 {
@@ -21,7 +27,7 @@ struct outcome admin_create_topic(rd_kafka_t *client, const struct new_topic *to
 {
     char why[128];
     rd_kafka_NewTopic_t *new_topic =
-        rd_kafka_NewTopic_new(topic->name, topic->partitions, REPLICATION_FACTOR, why, sizeof why);
+        rd_kafka_NewTopic_new(topic->name, topic->partitions, replication_factor, why, sizeof why);
     if (topic->setting != NULL) {
         rd_kafka_NewTopic_set_config(new_topic, topic->setting, topic->value);
     }

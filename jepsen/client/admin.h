@@ -14,6 +14,9 @@ struct new_topic {
     const char *value;
 };
 
+/* Of all topics that are created. Call it before any thread starts. */
+void admin_set_replication_factor(int replicas);
+
 struct outcome admin_create_topic(rd_kafka_t *client, const struct new_topic *topic);
 
 struct outcome admin_delete_topic(rd_kafka_t *client, const char *name);

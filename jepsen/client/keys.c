@@ -1,7 +1,6 @@
 /* Which keys are written, and what is known of them. */
 #include "jepsen/client/keys.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 void keys_init(struct keys *keys, int64_t writes_max, int64_t value_first, int64_t value_step)
@@ -21,12 +20,13 @@ void keys_init(struct keys *keys, int64_t writes_max, int64_t value_first, int64
 
 void key_topic(int key, char name[TOPIC_NAME_MAX])
 {
-    snprintf(name, TOPIC_NAME_MAX, "t%d", key / PARTITIONS_PER_TOPIC);
+    name_format(name, "t%d", key / PARTITIONS_PER_TOPIC);
 }
 
 int key_of(const char *topic, int32_t partition)
 {
     char *end;
+    topic = name_without_prefix(topic);
     long number = *topic == 't' ? strtol(topic + 1, &end, 10) : -1;
     if (number < 0 || end == topic + 1 || *end != 0 || number >= KEYS_MAX || partition < 0 ||
         partition >= PARTITIONS_PER_TOPIC) {

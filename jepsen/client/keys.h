@@ -9,8 +9,9 @@
 #include <pthread.h>
 
 #include "base/prng.h"
+#include "jepsen/client/names.h"
 
-enum { PARTITIONS_PER_TOPIC = 2, ACTIVE_KEYS = 10, KEYS_MAX = 4096, TOPIC_NAME_MAX = 24 };
+enum { PARTITIONS_PER_TOPIC = 2, ACTIVE_KEYS = 10, KEYS_MAX = 4096, TOPIC_NAME_MAX = NAME_SIZE };
 
 struct key_state {
     int64_t written;

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/standard_files.h"
+#include "jepsen/client/admin.h"
 #include "jepsen/client/workloads.h"
 
 enum { EXIT_READ = 0, EXIT_NOT_STARTED = 1, EXIT_UNREAD = 2 };
@@ -111,6 +112,12 @@ int main(int argc, char **argv)
         fprintf(stderr, "jepsen-client: %s: no such workload (--help)\n", options.workload);
         return EXIT_NOT_STARTED;
     }
+    if (!names_set_prefix(options.prefix)) {
+        fprintf(stderr, "jepsen-client: --prefix: up to %d letters, digits, '.', '_' and '-'\n",
+                PREFIX_LEN_MAX);
+        return EXIT_NOT_STARTED;
+    }
+    admin_set_replication_factor((int)min_i64(options.replication_factor, INT16_MAX));
     struct program *program = MEM_NEW(struct program);
     program->options = &options;
     pthread_mutex_init(&program->lock, NULL);

@@ -1,29 +1,29 @@
 /* Workload offsets: groups without members, whose offsets are committed and fetched. */
-#include <stdio.h>
-
 #include "jepsen/client/register.h"
 
 enum { READ_TIMEOUT_MS = 5000 };
 
 static void name_group(char name[NAME_MAX_LEN], int key)
 {
-    snprintf(name, NAME_MAX_LEN, "g%d", key);
+    name_format(name, "g%d", key);
 }
 
 static struct outcome write(struct registers *registers, int key, int64_t value)
 {
     char group[NAME_MAX_LEN];
+    char topic[NAME_MAX_LEN];
     name_group(group, key);
-    struct place place = {.topic = "offsets", .number = value};
+    struct place place = {.topic = name_format(topic, "offsets"), .number = value};
     return admin_commit(registers->client, group, &place);
 }
 
 static struct outcome read(struct registers *registers, int key, int64_t *value)
 {
     char group[NAME_MAX_LEN];
+    char topic[NAME_MAX_LEN];
     name_group(group, key);
     int64_t now_ns = clock_ns(); /* nobody has written that before */
-    struct place places[] = {{.topic = "offsets", .number = NIL},
+    struct place places[] = {{.topic = name_format(topic, "offsets"), .number = NIL},
                              {.topic = registers->fence, .number = now_ns}};
     struct outcome outcome = admin_commit(registers->client, group, &places[1]);
     places[1].number = NIL;

@@ -16,6 +16,8 @@ static const char usage[] =
     "  --subscribe             consumers are members of a group; else they choose partitions\n"
     "  --no-idempotent         producers that do not number what they send\n"
     "  --crash-clients         each client is replaced every 30 s or so\n"
+    "  --prefix TEXT           of the names of all topics, groups and transactional ids\n"
+    "  --replication-factor N  of the topics (3)\n"
     "  --concurrency N         processes, each with clients of its own (5)\n"
     "  --first-process K       their numbers are K, K+1, ... (0)\n"
     "  --process-step M        who gets new clients goes on as its number + M (K + N)\n"
@@ -45,6 +47,8 @@ static const struct rule rules[] = {
     {"bootstrap", TEXT, AT(bootstrap), 0},
     {"workload", TEXT, AT(workload), 0},
     {"history", TEXT, AT(history), 0},
+    {"prefix", TEXT, AT(prefix), 0},
+    {"replication-factor", NUMBER, AT(replication_factor), 1},
     {"subscribe", FLAG_ON, AT(subscribe), 0},
     {"idempotent", FLAG_ON, AT(idempotent), 0},
     {"no-idempotent", FLAG_OFF, AT(idempotent), 0},
@@ -103,6 +107,8 @@ bool options_parse(struct options *options, int argc, char **argv, int *status)
         table[i] = (struct option){rules[i].name, has_value, NULL, (int)i};
     }
     *options = (struct options){.idempotent = true,
+                                .prefix = "",
+                                .replication_factor = 3,
                                 .concurrency = 5,
                                 .rate = 100,
                                 .seed = 1,

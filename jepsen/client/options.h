@@ -8,6 +8,7 @@ struct options {
     const char *bootstrap;
     const char *workload;
     const char *history;
+    const char *prefix;
     bool subscribe;
     bool idempotent;
     bool crash_clients;
@@ -15,6 +16,7 @@ struct options {
     int64_t first_process;
     int64_t process_step;
     int64_t rate; /* operations a second, of all processes; 0: as fast as it goes */
+    int64_t replication_factor;
     int64_t seed;
     int64_t time_limit_s;
     int64_t final_time_limit_s;

@@ -37,14 +37,14 @@ void queue_open(struct process *process)
     const struct options *options = process->program->options;
     struct queue *queue = MEM_NEW(struct queue);
     process->clients = queue;
-    consumer_open(&queue->consumer, options, QUEUE_GROUP);
+    consumer_open(&queue->consumer, options, name_format(queue->group, QUEUE_GROUP));
     if (!process->workload->transactions) {
         queue->producer = producer_new(options, NULL);
         return;
     }
     for (int attempt = 0; queue->producer == NULL; attempt++) {
-        char id[64];
-        snprintf(id, sizeof id, "jepsen-%lld-%d", (long long)process->number, attempt);
+        char id[NAME_SIZE];
+        name_format(id, "jepsen-%lld-%d", (long long)process->number, attempt);
         queue->producer = producer_new(options, id);
         int64_t deadline_ns = clock_ns() + OPEN_DEADLINE_MS * ns_per_ms;
         if (!process->only_reads && !producer_init_transactions(queue->producer, deadline_ns)) {

@@ -31,6 +31,7 @@ struct queue_step {
 struct queue {
     rd_kafka_t *producer;
     struct consumer consumer;
+    char group[NAME_SIZE];
     bool copies;      /* it passes on what it polls: workload eos */
     int64_t stays_ns; /* it keeps its subscription as long */
     struct queue_step steps[STEPS_MAX];

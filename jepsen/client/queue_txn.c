@@ -37,7 +37,7 @@ static struct outcome send_offsets(struct queue *queue)
     if (offsets->cnt > 0) {
         rd_kafka_consumer_group_metadata_t *group =
             queue->consumer.grouped ? rd_kafka_consumer_group_metadata(queue->consumer.rk)
-                                    : rd_kafka_consumer_group_metadata_new(QUEUE_GROUP);
+                                    : rd_kafka_consumer_group_metadata_new(queue->group);
         outcome = outcome_of(
             rd_kafka_send_offsets_to_transaction(queue->producer, offsets, group, -1), OP_FAIL);
         rd_kafka_consumer_group_metadata_destroy(group);

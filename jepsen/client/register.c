@@ -16,7 +16,7 @@ static const int64_t ns_per_s = 1000000000;
 
 static void name_fence(char name[NAME_MAX_LEN], int64_t thread)
 {
-    snprintf(name, NAME_MAX_LEN, "fence-%" PRId64, thread);
+    name_format(name, "fence-%" PRId64, thread);
 }
 
 /* Each thread's fence, and a topic for the offsets of groups. */
@@ -26,7 +26,8 @@ bool register_prepare(struct program *program)
     rd_kafka_t *client = producer_new(options, NULL);
     bool done = true;
     for (int64_t i = -1; done && i < options->concurrency; i++) {
-        char name[NAME_MAX_LEN] = "offsets";
+        char name[NAME_MAX_LEN];
+        name_format(name, "offsets");
         if (i >= 0) {
             name_fence(name, options->first_process + i);
         }

@@ -12,7 +12,7 @@
 #include "jepsen/client/request.h"
 #include "jepsen/client/workload.h"
 
-enum { NIL = -1, NAME_MAX_LEN = 32 };
+enum { NIL = -1, NAME_MAX_LEN = NAME_SIZE };
 
 /* The client of a process. */
 struct registers {

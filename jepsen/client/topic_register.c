@@ -15,7 +15,7 @@ struct named {
 
 static struct new_topic topic_of(struct named *named, int key, int64_t value)
 {
-    snprintf(named->name, sizeof named->name, "r%d", key);
+    name_format(named->name, "r%d", key);
     snprintf(named->value, sizeof named->value, "%" PRId64, value);
     return (struct new_topic){named->name, 1, SETTING, named->value};
 }
