@@ -4,11 +4,11 @@
 #include "broker/cleaner/cleaner.h"
 #include "broker/clients/listening.h"
 #include "broker/link/lifecycle.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "daemon/providers.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/unsupported.h"
 
 void broker_dynamic_set_rates(struct broker *broker)
 {

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/publish.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "daemon/snapshots.h"
 #include "raft/node/follow.h"
 

@@ -9,7 +9,7 @@
 #include "broker/dynamic.h"
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/lifecycle.h"
-#include "broker/replica/replica_trim.h"
+#include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
 #include "daemon/batch.h"
 #include "raft/node/node.h"

@@ -4,9 +4,9 @@
 #include "base/version.h"
 #include "commit.h"
 #include "base/standard_files.h"
-#include "cli/client.h"
-#include "cli/commands.h"
-#include "cli/help.h"
+#include "cli/client/client.h"
+#include "cli/commands/commands.h"
+#include "cli/frame/help.h"
 #include "cli/kafka/tools.h"
 
 /* ---- words ---- */

@@ -3,7 +3,7 @@
 #define CONTROLLER_BATCHES_H
 
 #include "controller/decide/decision.h"
-#include "metadata/format.h"
+#include "metadata/record/format.h"
 
 /* A batch of at most this many records keeps what one commit brings to the brokers small. */
 enum { BATCH_RECORDS_MAX = 10000 };

@@ -6,7 +6,7 @@
 #include "controller/decide/begin.h"
 #include "daemon/batch.h"
 #include "metadata/kafka/kafka.h"
-#include "metadata/load.h"
+#include "metadata/image/load.h"
 
 /* An image that becomes the committed one when its offset commits. */
 struct version {

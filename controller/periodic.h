@@ -4,7 +4,7 @@
 #define CONTROLLER_PERIODIC_H
 
 #include "controller/controller.h"
-#include "controller/heartbeats.h"
+#include "controller/liveness/heartbeats.h"
 
 struct periodic;
 

@@ -6,7 +6,7 @@
 #include "controller/config.h"
 #include "controller/controller.h"
 #include "net/net.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 struct registration {
     struct net_loop *loop;

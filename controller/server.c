@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "controller/api.h"
-#include "controller/dispatch.h"
+#include "controller/api/api.h"
+#include "controller/api/dispatch.h"
 #include "controller/server_struct.h"
 #include "daemon/limits.h"
 #include "raft/node/change.h"

@@ -94,8 +94,8 @@ def plant(name: str) -> str:
     objects = []
     for source in (source for source in sources if source.endswith(".c")):
         objects.append(os.path.join(folder, source)[:-2] + ".o")
-        must(make["CC"], "-I" + folder, *cflags, "-w", "-c", os.path.join(folder, source),
-             "-o", objects[-1])
+        must(make["CC"], "-I" + folder, f"-I{folder}/lib", *cflags, "-w", "-c",
+             os.path.join(folder, source), "-o", objects[-1])
     programs = os.path.join(folder, "bin")
     os.makedirs(programs)
     os.symlink(os.path.join(PROGRAMS, "craft"), os.path.join(programs, "craft"))

@@ -2,7 +2,7 @@
 #ifndef METADATA_WAY_BACK_H
 #define METADATA_WAY_BACK_H
 
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 
 /* Are the features still off that no release on ZooKeeper can read? A copy begins so, and raising
  * one of them gives up the way back. */

@@ -5,8 +5,8 @@
 
 #include "daemon/jvm_options.h"
 #include "daemon/providers.h"
-#include "metadata/settings_file.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/file.h"
+#include "metadata/settings/rows.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };

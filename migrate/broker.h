@@ -2,8 +2,8 @@
 #ifndef MIGRATE_BROKER_H
 #define MIGRATE_BROKER_H
 
-#include "metadata/image.h"
-#include "metadata/settings_lines.h"
+#include "metadata/image/image.h"
+#include "metadata/settings/lines.h"
 #include "migrate/tree/findings.h"
 
 struct store_fs;

@@ -3,7 +3,7 @@
 
 #include "base/buf.h"
 #include "metadata/metadata.h"
-#include "metadata/redact.h"
+#include "metadata/record/redact.h"
 
 struct comparing {
     const struct metadata_image *zookeeper;

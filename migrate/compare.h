@@ -2,7 +2,7 @@
 #ifndef MIGRATE_COMPARE_H
 #define MIGRATE_COMPARE_H
 
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 #include "migrate/tree/findings.h"
 
 /* A finding (MIGRATE_STOP) for each topic, partition, setting, user, token, ACL and quota in which

@@ -1,6 +1,6 @@
 /* A broker's settings, line by line; see convert.h. */
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
 #include "migrate/convert_private.h"
 #include "migrate/tree/support.h"
 

@@ -6,8 +6,8 @@
 #ifndef MIGRATE_CONVERT_H
 #define MIGRATE_CONVERT_H
 
-#include "metadata/addresses.h"
-#include "metadata/settings_lines.h"
+#include "metadata/settings/addresses.h"
+#include "metadata/settings/lines.h"
 #include "migrate/broker.h"
 
 struct migrate_conversion {

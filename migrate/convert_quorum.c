@@ -5,7 +5,7 @@
 #include <ctype.h>
 
 #include "daemon/node_login.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/rows.h"
 #include "migrate/convert_private.h"
 #include "security/sasl/client.h"
 #include "security/sasl/secret.h"

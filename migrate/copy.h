@@ -3,8 +3,8 @@
 #define MIGRATE_COPY_H
 
 #include "daemon/format.h"
-#include "metadata/first_levels.h"
-#include "metadata/image.h"
+#include "metadata/features/first_levels.h"
+#include "metadata/image/image.h"
 
 /* The levels of features that the cluster begins with, and their records: what the brokers of
  * Apache Kafka on ZooKeeper could not read is not written, so that the way back stays open. */

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 
 /* A connected, non-blocking socket to the first address of the host that accepts within
  * `timeout_ms`. Errors: CLOSED, with the cause in `why`. */

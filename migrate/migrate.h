@@ -12,8 +12,8 @@
  * remembers the options (state.h). The way back takes the log that would win an election
  * (retire.h), once no node listens any more (dial.h).
  *
- * tree/ is pure. `craft migrate` (cli/migrate/) is what people see of all this, docs/migrate.md the
- * way from beginning to end. */
+ * tree/ is pure. `craft migrate` (cli/commands/migrate/) is what people see of all this,
+ * docs/migrate.md the way from beginning to end. */
 #ifndef MIGRATE_MIGRATE_H
 #define MIGRATE_MIGRATE_H
 

@@ -1,10 +1,10 @@
 /* The order of a move node by node, and what craft has of Apache Kafka's; see mixed.h. */
 #include "migrate/mixed.h"
 
-#include "metadata/levels.h"
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
-#include "metadata/supported.h"
+#include "metadata/features/levels.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
+#include "metadata/features/supported.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

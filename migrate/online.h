@@ -3,8 +3,8 @@
 #ifndef MIGRATE_ONLINE_H
 #define MIGRATE_ONLINE_H
 
-#include "metadata/addresses.h"
-#include "metadata/image.h"
+#include "metadata/settings/addresses.h"
+#include "metadata/image/image.h"
 #include "migrate/broker.h"
 #include "migrate/tree/tree.h"
 

@@ -5,9 +5,9 @@
 #include "daemon/providers.h"
 #include "daemon/secure.h"
 #include "daemon/settings_load.h"
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 #include "metadata/metadata.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/rows.h"
 #include "net/net.h"
 #include "security/acl/authorizer.h"
 

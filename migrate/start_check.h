@@ -3,7 +3,7 @@
 #ifndef MIGRATE_START_CHECK_H
 #define MIGRATE_START_CHECK_H
 
-#include "metadata/settings_lines.h"
+#include "metadata/settings/lines.h"
 #include "migrate/tree/findings.h"
 
 struct migrate_start_check {
@@ -15,7 +15,7 @@ struct migrate_start_check {
 };
 
 /* Adds a MIGRATE_STOP for each reason for which the node would not start. Settings of
- * metadata/settings_unsupported.h are left to the conversion. */
+ * metadata/settings/unsupported.h are left to the conversion. */
 void migrate_check_start(const struct migrate_start_check *check,
                          struct migrate_findings *findings);
 

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "base/uuid.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/rows.h"
 #include "migrate/zookeeper_link.h"
 #include "migrate/zookeeper_private.h"
 #include "security/sasl/client.h"

@@ -7,7 +7,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 
 struct tls;
 struct zookeeper_link;

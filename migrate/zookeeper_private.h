@@ -2,7 +2,7 @@
 #ifndef MIGRATE_ZOOKEEPER_PRIVATE_H
 #define MIGRATE_ZOOKEEPER_PRIVATE_H
 
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 #include "migrate/zookeeper.h"
 #include "migrate/zookeeper_wire.h"
 

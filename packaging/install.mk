@@ -44,9 +44,11 @@ uninstall: ## remove what install has put below PREFIX; settings and data stay
 
 deb: ## make the Debian package build/deb/craft_….deb
 	@scripts/deps.sh package
-	@rm -rf build/deb; mkdir -p build/deb
-	+@debian/rules binary > build/deb.log 2>&1 || { tail -n 20 build/deb.log; exit 1; }
-	@debian/rules clean > /dev/null
+	@rm -rf build/deb; mkdir -p build/deb/source
+	@cp -r packaging/debian build/deb/source/
+	+@(cd build/deb/source && CRAFT_ROOT=$(CURDIR) debian/rules binary) > build/deb.log 2>&1 || \
+	    { tail -n 20 build/deb.log; exit 1; }
+	@rm -rf build/deb/source
 	@ls build/deb/*.deb
 
 test-package: ## install, run, upgrade and purge the package in an empty Debian

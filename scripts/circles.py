@@ -11,9 +11,9 @@ and changed together; three may, more must not.
 import os
 import sys
 
-from layers import INCLUDE, folder_of, is_public, room_of
+from layers import INCLUDE, folder_of, header_path, is_public, layered_files, room_of
 from purity import is_undefined, objects_of_sources, symbols
-from tree import Report, read, tracked
+from tree import Report, read
 
 Graph = dict[str, set[str]]  # whom each file needs
 
@@ -35,8 +35,8 @@ def included(paths: list[str]) -> Graph:
     known = set(paths)
     graph: Graph = {unit_of(path): set() for path in paths}
     for path in paths:
-        graph[unit_of(path)] |= {unit_of(name) for _, name in INCLUDE.findall(read(path) or "")
-                                 if name in known}
+        headers = {header_path(name) for _, name in INCLUDE.findall(read(path) or "")}
+        graph[unit_of(path)] |= {unit_of(header) for header in headers & known}
     return graph
 
 
@@ -86,7 +86,7 @@ def circles(graph: Graph) -> list[list[str]]:
 
 def main() -> None:
     report = Report("circles")
-    paths = [path for path in tracked(".c", ".h") if not path.startswith("tests/")]
+    paths = layered_files()
     graph = included(paths)
     called(graph)
     for circle in sorted(circles(graph), key=len, reverse=True):

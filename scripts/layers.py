@@ -10,39 +10,40 @@ import re
 from tree import Report, code_only, make_values, read, tracked
 
 FLOORS = {
-    "base": 0,
-    "proto": 1, "wire": 1,
-    "net/os": 1,  # sim/net takes its place in simulations
-    "raft": 2, "metadata": 2, "store": 2,
-    "security": 2.3, "net": 2.6,
+    "lib/base": 0,
+    "proto": 1, "proto/kafka": 1,
+    "lib/net/os": 1,  # tests/sim/net takes its place in simulations
+    "raft": 2, "metadata": 2, "lib/store": 2,
+    "lib/security": 2.3, "lib/net": 2.6,
     "raft/node": 3,
-    "daemon": 3.5,  # the landing in front of the executables: what they have in common
+    "lib/daemon": 3.5,  # the landing in front of the executables: what they have in common
     "migrate": 3.7,  # from Apache Kafka's ZooKeeper
     "controller": 4, "broker": 4, "cli": 4,
-    "combined": 5,  # craft-broker, which can be both
-    "dev": 5,  # a whole cluster in one process
-    "sim/net": 2,
-    "sim/fs": 3,  # beside the house: what a simulated cluster stands on
-    "sim/cluster": 5,
+    "broker/combined": 5,  # craft-broker, which can be both
+    "cli/dev": 5,  # a whole cluster in one process
+    "tests/sim/net": 2,
+    "tests/sim/fs": 3,  # beside the house: what a simulated cluster stands on
+    "tests/sim/cluster": 5,
     "jepsen/client": 3, "jepsen/check": 3,  # beside the house: they know a cluster from outside
     "jepsen/shim": 0,  # loaded into foreign processes: it has nothing of ours
 }
 
 # No clock, no I/O, no sockets, no globals (scripts/purity.py looks at their objects). Pure rooms of
 # an executable know their own headers and the pure floors, not the executable around them.
-PURE = ["proto", "wire", "raft", "metadata", "store/clean",
+PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
         "controller/decide", "broker/partition", "broker/group", "broker/txn",
         "migrate/tree"]
-PURE_ROOMS_NEED = ["base", "wire", "metadata"]
+PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
-GUESTS = {"sim/cluster": {"broker/partition"}}
+GUESTS = {"tests/sim/cluster": {"broker/partition"}}
 
 # Rooms of a folder, and files that stand alone in it, by their floors in there. A room includes
 # itself and public headers of lower ones; news for upper ones have a way of their own (enum
 # broker_news). What is in no room wires them all, and stands on top.
 ROOMS = {
-    "security/security": 0,  # what all share
-    "security/tls": 1, "security/sasl": 1, "security/acl": 1, "security/quota": 1,
+    "lib/security/security": 0,  # what all share
+    "lib/security/tls": 1, "lib/security/sasl": 1,
+    "lib/security/acl": 1, "lib/security/quota": 1,
     "broker/throttle": 0,
     "broker/broker": 1,  # what all share
     "broker/permit": 2, "broker/replica": 2,
@@ -57,28 +58,28 @@ ROOF = 9
 # Headers that may be included from outside of their folder or room. A name means: that header, and
 # those that its text mentions by name; and those named behind it. "*": all of them but private.h.
 PUBLIC = {
-    "base": "*",
+    "lib/base": "*",
     "proto": "*",
-    "wire": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
+    "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
              "mirror.h", "tags.h", "aborted.h", "list_offsets.h", "one_way.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "store": "store.h",
-    "store/clean": "*",
-    "security": "*",
-    "security/security": "*",
-    "net/os": ["os.h", "socket.h", "http.h"],
-    "net": "net.h tokens.h url.h http_request.h http_status.h",
+    "lib/store": "store.h",
+    "lib/store/clean": "*",
+    "lib/security": "*",
+    "lib/security/security": "*",
+    "lib/net/os": ["os.h", "socket.h", "http.h"],
+    "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
-    "daemon": "daemon.h jvm_options.h node_login.h providers.h settings_load.h",
+    "lib/daemon": "daemon.h jvm_options.h node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
-    "sim/net": "sim_net.h",
-    "sim/fs": ["sim_fs.h"],
-    "sim/cluster": "cluster.h",
+    "tests/sim/net": "sim_net.h",
+    "tests/sim/fs": ["sim_fs.h"],
+    "tests/sim/cluster": "cluster.h",
     "controller": ["server.h"],
     "broker": ["server.h"],
-    "combined": ["server.h"],
+    "broker/combined": ["server.h"],
     "controller/decide": "*",
     "broker/partition": "*",
     "broker/group": "*",
@@ -86,7 +87,7 @@ PUBLIC = {
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/permit": "*",
-    "broker/replica": "replica.h",
+    "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",
     "broker/cleaner": "cleaner.h",
@@ -104,18 +105,17 @@ PURE_SYSTEM = {"arpa/inet.h", "assert.h", "ctype.h", "errno.h", "inttypes.h", "l
 
 # Headers of libraries: where they may be included. "tests" may include any of them.
 LIBRARIES = {
-    r"event2/": ["net/os/"],
-    r"openssl/": ["net/", "security/", "migrate/zookeeper_link"],
-    r"jansson\.h": ["store/", "security/", "raft/node/", "migrate/", "controller/", "broker/",
-                    "cli/",
-                    "jepsen/check/"],
-    r"(lz4\w*|zstd|snappy-c)\.h": ["wire/compress"],
-    r"zlib\.h": ["wire/compress", "wire/legacy", "store/scan"],
-    r"xxhash\.h": ["store/clean/", "broker/coordinator/state_records"],
+    r"event2/": ["lib/net/os/"],
+    r"openssl/": ["lib/net/", "lib/security/", "migrate/zookeeper_link"],
+    r"jansson\.h": ["lib/store/", "lib/security/", "raft/node/", "migrate/", "controller/",
+                    "broker/", "cli/", "jepsen/check/"],
+    r"(lz4\w*|zstd|snappy-c)\.h": ["proto/kafka/compress"],
+    r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/scan"],
+    r"xxhash\.h": ["lib/store/clean/", "broker/coordinator/state_records"],
     r"protobuf-c/|proto/\w+\.pb-c\.h": ["metadata/record", "proto/"],
-    r"isa-l/": ["base/crc32c"],
-    r"gssapi/": ["security/"],
-    r"pcre2\.h": ["metadata/pattern", "security/"],
+    r"isa-l/": ["lib/base/crc32c"],
+    r"gssapi/": ["lib/security/"],
+    r"pcre2\.h": ["metadata/pattern", "lib/security/"],
     r"librdkafka/": ["jepsen/client/"],
     r"check\.h": [],
 }
@@ -123,8 +123,21 @@ LIBRARIES = {
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 
 
+def header_path(name):
+    """The path from the root of an included header. Those of lib/ are included without "lib/"."""
+    return "lib/" + name if "lib/" + name.split("/")[0] in FLOORS else name
+
+
+def layered_files():
+    """The C files that these rules cover: all but the tests, of which the simulator is one part."""
+    return [path for path in tracked(".c", ".h")
+            if not path.startswith("tests/") or folder_of(path) is not None]
+
+
 def folder_of(path):
     """The innermost folder or room of a path from the root; None when it is in none."""
+    if os.path.splitext(path)[0] == "broker/main":  # it may start a controller, too
+        return "broker/combined"
     parts = os.path.dirname(path).split("/")
     for length in range(len(parts), 0, -1):
         folder = "/".join(parts[:length])
@@ -149,7 +162,8 @@ def needs():
         if room not in FLOORS:
             table[room] = set(PURE_ROOMS_NEED) | {room}
     for folder in FLOORS:
-        table[folder] |= {room for room in PURE if room.startswith(folder + "/")}
+        table[folder] |= {room for room in PURE
+                          if room.startswith(folder + "/") and room not in FLOORS}
         table[folder] |= GUESTS.get(folder, set())
     return table
 
@@ -188,7 +202,7 @@ def check_ours(report, table, where, path, name):
     folder = folder_of(path)
     other = folder_of(name)
     if name == "commit.h" and os.path.basename(path) == "main.c":
-        return  # base/version.h
+        return  # lib/base/version.h
     if other is None:
         report.error(where, f"{name}: not in a folder of the house, or not a path from the root")
     elif other == folder:
@@ -225,7 +239,7 @@ def check_file(report, table, path):
         if check_library(report, where, path, name):
             continue
         if kind == '"':
-            check_ours(report, table, where, path, name)
+            check_ours(report, table, where, path, header_path(name))
         elif folder in PURE and name not in PURE_SYSTEM:
             report.error(where, f"<{name}>: {folder} is pure")
 
@@ -234,7 +248,7 @@ def main():
     report = Report("layers")
     table = needs()
     check_floors(report, table)
-    paths = [path for path in tracked(".c", ".h") if not path.startswith("tests/")]
+    paths = layered_files()
     for path in paths:
         check_file(report, table, path)
     report.finish(f"{len(paths)} files")

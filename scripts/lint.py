@@ -30,11 +30,12 @@ UNTYPED = """
     tests/e2e/test_snapshots.py tests/e2e/test_socket_buffers.py tests/e2e/test_topics.py
     tests/e2e/test_transactions.py tests/e2e/test_upgrade.py tests/e2e/test_versions.py
     tests/e2e/test_voters.py tests/e2e/test_voters_snapshot.py tests/e2e/txn.py tests/e2e/wire.py
-    tests/sim/mutants.py wire/generate.py
+    tests/sim/mutants.py proto/kafka/generate.py
 """.split()
 
 # Where the scripts look for each other.
-PATHS = ["scripts", "tests", "tests/e2e", "tests/clients", "wire", "scripts/bench", "jepsen"]
+PATHS = ["scripts", "tests", "tests/e2e", "tests/clients", "proto/kafka",
+         "scripts/bench", "jepsen"]
 FLAKE8 = ["flake8", "--max-line-length=100", "--extend-ignore=E203,E402,W503,W504"]
 MYPY = ["mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs", "--ignore-missing-imports",
         "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/.mypy"]

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 DAEMONS = ["craft-broker", "craft-controller"]
 OPTION = re.compile(r"^  (--?\S.*?)(?:  +(\S.*))?$")
-COLUMN = 36  # of the blank behind an option that leaves room for no more (cli/help.c)
+COLUMN = 36  # of the blank behind an option that leaves room for no more (cli/frame/help.c)
 SEE = {"craft-broker": ["craft-controller(8)"], "craft-controller": ["craft-broker(8)"]}
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Pure code proves itself: the symbols of its objects (V=opt, built before).
 
-A pure folder may call libc functions of the list below, itself, other pure folders and base/. So it
+A pure folder may call libc functions of the list below, itself, other pure folders and base. So it
 cannot read a clock, a file or a socket, whatever it includes. Besides, no folder of the house keeps
 writable globals: several brokers and controllers must fit into one process.
 """
@@ -33,24 +33,24 @@ LIBRARY = {
     "proto": ["protobuf_c_*"],
     "metadata": ["protobuf_c_*", "pcre2_*"],
     "migrate/tree": ["json_*"],
-    "wire": ["LZ4*", "ZSTD_*", "snappy_*", "deflate*", "inflate*", "crc32*"],
+    "proto/kafka": ["LZ4*", "ZSTD_*", "snappy_*", "deflate*", "inflate*", "crc32*"],
 }
 
-# Simulated systems: what they may call besides the list, base/ and each other. So nothing of the
+# Simulated systems: what they may call besides the list, base and each other. So nothing of the
 # real system can come into a simulation, which would not be the same the next time.
 SIMULATED = {
-    "sim/net": ["inet_ntop", "inet_pton"],
-    "sim/fs": [],
+    "tests/sim/net": ["inet_ntop", "inet_pton"],
+    "tests/sim/fs": [],
 }
 
-# What base/ has for the others.
+# What lib/base/ has for the others.
 IMPURE_BASE = {"uuid_random", "log_to_stderr",
                "system_random", "system_wall_ms", "system_process_id", "cgroup_cores",
                "page_cache_read", "page_cache_has", "page_cache_method"}
 
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
-    ("sim/net/events.o", "current"): "whose code runs: sim/net/sim_net.h",
+    ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
 }
 WRITABLE = (".data", ".bss", ".tdata", ".tbss", "*COM*")
 
@@ -95,8 +95,8 @@ def defined(table, folders):
 
 
 def check_calls(report, table, what, libraries):
-    """Objects of the folders {folder: calls allowed besides LIBC} call base/ and each other."""
-    known = defined(table, ["base"]) - IMPURE_BASE | defined(table, libraries)
+    """Objects of the folders {folder: calls allowed besides LIBC} call lib/base/ and each other."""
+    known = defined(table, ["lib/base"]) - IMPURE_BASE | defined(table, libraries)
     for name, entries in table.items():
         folder = folder_of_object(name)
         if folder not in libraries:

@@ -6,6 +6,7 @@ import re
 import shlex
 import subprocess
 
+from layers import header_path
 from tree import ROOT, Report, code_only, make_values, read, tracked
 
 LINE_MAX = 100
@@ -54,10 +55,10 @@ BANNED = {
 }
 # Where the ban does not hold: the seam itself; memory that a library allocated with malloc.
 ALLOWED_IN = {
-    "malloc": ("base/mem.c", "tests/"),
-    "calloc": ("base/mem.c", "tests/"),
-    "realloc": ("base/mem.c", "tests/"),
-    "free": ("base/mem.c", "tests/"),
+    "malloc": ("lib/base/mem.c", "tests/"),
+    "calloc": ("lib/base/mem.c", "tests/"),
+    "realloc": ("lib/base/mem.c", "tests/"),
+    "free": ("lib/base/mem.c", "tests/"),
 }
 BANNED_CALL = re.compile(r"(?<![\w.>])(%s)\s*\(" % "|".join(BANNED))
 
@@ -158,7 +159,7 @@ def check_c(report, path, text):
 def lonely_headers(texts):
     """The headers that no .c includes before anything else: of the others compilers know that they
     compile alone."""
-    first = {(re.findall(r'^#include ["<](.*)[">]', text, re.M) or [None])[0]
+    first = {header_path((re.findall(r'^#include ["<](.*)[">]', text, re.M) or [""])[0])
              for path, text in texts.items() if path.endswith(".c")}
     return [path for path in texts if path.endswith(".h") and path not in first]
 
@@ -184,7 +185,7 @@ def check_dead(report, texts, make):
     included = set()
     for path, text in texts.items():
         for name in re.findall(r'#include "([^"]+)"', text):
-            included.add(name)
+            included.add(header_path(name))
             included.add(os.path.normpath(os.path.join(os.path.dirname(path), name)))
     for path in texts:
         if path.endswith(".c") and path not in built and path not in included:

@@ -1,8 +1,8 @@
 /* AlterReplicaLogDirs (KIP-113): moves replicas of this broker between its log directories. */
 #include "broker/api/api.h"
-#include "broker/replica/replica_move.h"
+#include "broker/replica/move/move.h"
 #include "broker/replica/replica_place.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define TOPIC struct wire_alter_replica_log_dirs_request_dirs_topics
 #define RESULT struct wire_alter_replica_log_dirs_response_results

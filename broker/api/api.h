@@ -42,7 +42,7 @@ void broker_api_describe_user_scram_credentials(void *broker, struct net_request
 void broker_api_describe_delegation_token(void *broker, struct net_request *req);
 void broker_api_delegation_token(void *broker, struct net_request *req);
 
-/* SaslHandshake and SaslAuthenticate of who has logged in, or need not (net/server.h). */
+/* SaslHandshake and SaslAuthenticate of who has logged in, or need not (net/server/server.h). */
 void broker_api_sasl(void *broker, struct net_request *req);
 
 /* What clients say of themselves. */

@@ -3,7 +3,7 @@
 #include "broker/clients/client.h"
 #include "daemon/door.h"
 #include "raft/node/change.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* Clients that see them would push. */
 static void hide_telemetry(struct wire_api_versions_response *response)

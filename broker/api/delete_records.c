@@ -1,8 +1,8 @@
 /* DeleteRecords (KIP-107): raises the log start of partitions led here and answers when all live
  * replicas have raised theirs. */
 #include "broker/api/api.h"
-#include "broker/replica/replica_trim.h"
-#include "wire/wire.h"
+#include "broker/replica/log/trim.h"
+#include "proto/kafka/wire.h"
 
 #define RESULT struct wire_delete_records_response_topics_partitions
 

@@ -1,7 +1,7 @@
 /* DescribeAcls: from the newest image. */
 #include "broker/api/api.h"
 #include "security/acl/guard.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 void broker_api_describe_acls(void *arg, struct net_request *req)
 {

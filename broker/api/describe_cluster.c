@@ -1,7 +1,7 @@
 /* DescribeCluster (KIP-700, KIP-919): the brokers; controllers are asked on their own listener. */
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 

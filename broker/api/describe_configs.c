@@ -1,7 +1,7 @@
 /* DescribeConfigs: settings in effect, from the newest image and this broker's file. */
 #include "broker/api/api.h"
 #include "daemon/loggers.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 void broker_api_describe_configs(void *arg, struct net_request *req)
 {

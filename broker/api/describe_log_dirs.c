@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "broker/api/api.h"
-#include "broker/replica/replica_move.h"
+#include "broker/replica/move/move.h"
 #include "broker/replica/replicas.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define RESULT struct wire_describe_log_dirs_response_results
 #define TOPIC struct wire_describe_log_dirs_response_results_topics

@@ -3,7 +3,7 @@
 #include "broker/api/api.h"
 #include "broker/api/topic_view.h"
 #include "broker/replica/replica.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define ANSWER struct wire_describe_producers_response_topics_partitions
 #define PRODUCER struct wire_describe_producers_response_topics_partitions_active_producers

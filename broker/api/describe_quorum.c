@@ -2,7 +2,7 @@
  * voters' progress. */
 #include "broker/api/api.h"
 #include "broker/link/channel.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 static bool is_not_leader(int16_t error_code)
 {

@@ -1,7 +1,7 @@
 /* DescribeClientQuotas: from the newest image. */
 #include "broker/api/api.h"
-#include "metadata/describe_quotas.h"
-#include "wire/wire.h"
+#include "metadata/describe/quotas.h"
+#include "proto/kafka/wire.h"
 
 void broker_api_describe_quotas(void *arg, struct net_request *req)
 {

@@ -6,7 +6,7 @@
 #include "broker/api/operations.h"
 #include "broker/permit.h"
 #include "broker/api/topic_view.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define TOPIC struct wire_describe_topic_partitions_response_topics
 #define PARTITION struct wire_describe_topic_partitions_response_topics_partitions

@@ -2,7 +2,7 @@
 #include "broker/api/api.h"
 #include "broker/coordinator/txns.h"
 #include "metadata/pattern.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* What an expression may cost for one id. */
 enum { REGEX_MATCH_LIMIT = 10000, REGEX_DEPTH_LIMIT = 1000 };

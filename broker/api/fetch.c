@@ -4,15 +4,16 @@
  * up the bytes. Enough, an error, or no time left: answer. Otherwise the request is parked and the
  * pass is made again when one of its partitions has news.
  *
- * A position that cannot be found without a disk is looked up by a thread (replica_read.h). The
- * request waits for all its lookups, beyond max.wait if need be, and then makes the pass again. */
+ * A position that cannot be found without a disk is looked up by a thread
+ * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
+ * and then makes the pass again. */
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
-#include "broker/replica/replica_read.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/read.h"
+#include "broker/replica/log/txn.h"
 #include "daemon/door.h"
 
 enum {

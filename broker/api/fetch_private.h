@@ -4,7 +4,7 @@
 
 #include "broker/clients/read_replica.h"
 #include "broker/clients/sessions.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* What one pass found for an entry. */
 struct fetch_result {

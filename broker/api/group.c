@@ -2,8 +2,8 @@
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
 #include "broker/coordinator/groups.h"
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
 
 enum { FETCH_VERSION_BATCHED = 8, FETCH_VERSION_IDS = 10 };
 

@@ -4,7 +4,7 @@
 #include "broker/api/api.h"
 #include "broker/api/txn.h"
 #include "broker/link/producer_ids.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 static enum err check(const struct wire_init_producer_id_request *request)
 {

@@ -1,7 +1,7 @@
 /* ListConfigResources (KIP-1142; version 0 is KIP-1000's ListClientMetricsResources): what there is
  * that could have dynamic settings, and, for groups and client metrics, what has some. */
 #include "broker/api/api.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { VERSION_TYPES = 1 };
 

@@ -4,9 +4,9 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/time_search.h"
-#include "broker/replica/replica_txn.h"
-#include "wire/list_offsets.h"
-#include "wire/wire.h"
+#include "broker/replica/log/txn.h"
+#include "proto/kafka/list_offsets.h"
+#include "proto/kafka/wire.h"
 
 /* Who asks: a follower's number, or one of these. A debugging client may ask any replica. */
 enum { REPLICA_CONSUMER = -1, REPLICA_DEBUGGING = -2 };

@@ -3,7 +3,7 @@
 #include "broker/api/operations.h"
 #include "broker/api/topic_view.h"
 #include "broker/link/forward.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { METADATA_VERSION_NULL_IS_ALL = 1, METADATA_VERSION_MAY_REFUSE_CREATION = 4 };
 

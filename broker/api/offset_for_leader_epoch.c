@@ -1,7 +1,7 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320): where a leader epoch ends in our log. */
 #include "broker/api/api.h"
 #include "broker/replica/replica.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define ANSWER struct wire_offset_for_leader_epoch_response_topics_partitions
 

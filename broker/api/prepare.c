@@ -3,8 +3,8 @@
  * is done there. */
 #include "broker/api/api.h"
 #include "broker/api/produce_parts.h"
-#include "broker/replica/validate.h"
-#include "wire/wire.h"
+#include "broker/replica/ingest/validate.h"
+#include "proto/kafka/wire.h"
 
 static void recompress(struct net_request *req, struct broker_codec wish, size_t *room,
                        struct batch_facts *facts)

@@ -7,10 +7,10 @@
 #include "broker/api/produce_txn.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
-#include "broker/replica/inspect.h"
-#include "broker/replica/replica_submit.h"
-#include "wire/batch.h"
-#include "wire/wire.h"
+#include "broker/replica/ingest/inspect.h"
+#include "broker/replica/log/submit.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/wire.h"
 
 enum { PRODUCE_VERSION_MIN = 3, PRODUCE_VERSION_ZSTD = 7, PRODUCE_VERSION_HINTS = 10 };
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_API_PRODUCE_PARTS_H
 #define BROKER_API_PRODUCE_PARTS_H
 
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 static inline size_t produce_parts_count(const struct wire_produce_request *request)
 {

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/api/produce_parts.h"
 #include "broker/coordinator/txn_ask.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 enum {
     PRODUCE_VERSION_IDS = 13,

@@ -8,7 +8,7 @@
 
 #include "broker/broker.h"
 #include "broker/replica/replica.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 struct produce_txn;
 

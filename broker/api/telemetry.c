@@ -2,8 +2,8 @@
  * ApiVersions, so that clients do not ask. */
 #include "broker/api/api.h"
 #include "broker/clients/telemetry.h"
-#include "wire/compress.h"
-#include "wire/messages.h"
+#include "proto/kafka/compress.h"
+#include "proto/kafka/messages.h"
 
 /* Clients take what they know. */
 static const int8_t codecs[] = {WIRE_COMPRESSION_ZSTD, WIRE_COMPRESSION_LZ4, WIRE_COMPRESSION_GZIP,

@@ -2,9 +2,9 @@
 #include "broker/api/time_search.h"
 
 #include "base/mem.h"
-#include "wire/batch.h"
-#include "wire/legacy.h"
-#include "wire/list_offsets.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/legacy.h"
+#include "proto/kafka/list_offsets.h"
 
 enum { UNFOLDED_BYTES_MAX = 128 << 20, VOID_VIEWS_MAX = 16 };
 

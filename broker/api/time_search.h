@@ -3,7 +3,7 @@
 #ifndef BROKER_API_TIME_SEARCH_H
 #define BROKER_API_TIME_SEARCH_H
 
-#include "broker/replica/replica_read.h"
+#include "broker/replica/log/read.h"
 
 struct time_found {
     int64_t offset; /* −1: none */

@@ -3,7 +3,7 @@
 #define BROKER_API_TXN_H
 
 #include "broker/coordinator/txns.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* A client whose request a coordinator has. */
 struct txn_client {

@@ -2,10 +2,10 @@
 #include "broker/api/api.h"
 #include "broker/link/forward.h"
 #include "broker/permit.h"
-#include "metadata/describe_users.h"
+#include "metadata/describe/users.h"
 #include "security/security.h"
 #include "security/sasl/token.h"
-#include "wire/field.h"
+#include "proto/kafka/field.h"
 
 void broker_api_describe_user_scram_credentials(void *arg, struct net_request *req)
 {

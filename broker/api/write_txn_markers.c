@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
-#include "broker/replica/replica_submit.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/submit.h"
+#include "broker/replica/log/txn.h"
 
 enum { TRANSACTION_V2 = 2 };
 

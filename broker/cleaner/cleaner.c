@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "broker/cleaner/round.h"
-#include "broker/replica/replica_trim.h"
-#include "broker/replica/replica_write.h"
+#include "broker/replica/log/trim.h"
+#include "broker/replica/log/write.h"
 #include "broker/replica/replicas.h"
 
 /* Some microseconds each on the loop, with room for other work between the turns. Logs that are not

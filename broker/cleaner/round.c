@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/link/lifecycle.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 
 enum {
     SLICE_BYTES = 8 << 20, /* between two looks at whether the round should go on */

@@ -2,7 +2,7 @@
 #ifndef BROKER_CLEANER_ROUND_H
 #define BROKER_CLEANER_ROUND_H
 
-#include "broker/replica/replica_compact.h"
+#include "broker/replica/log/compact.h"
 #include "broker/throttle.h"
 
 struct cleaner_round;

@@ -25,7 +25,7 @@
 #define BROKER_CLIENT_H
 
 #include "broker/replica/replica.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Before this the broker that the client asks may not know the new leader either, nor that leader
  * itself; a producer tries again after 100 ms. */

@@ -7,7 +7,7 @@
 #include "daemon/logins.h"
 #include "daemon/secure.h"
 #include "daemon/trial.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/rows.h"
 
 enum { LISTENERS_MAX = 8, BACKLOG = 1024 };
 

@@ -15,7 +15,7 @@
 
 #include "base/map.h"
 #include "broker/replica/replica.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* A partition of a session. */
 struct fetch_entry {

@@ -1,7 +1,7 @@
 /* Brokers and controllers: who serves, since when, and why not. */
 #include "broker/console/private.h"
-#include "metadata/cause.h"
-#include "metadata/quote.h"
+#include "metadata/record/cause.h"
+#include "metadata/record/quote.h"
 #include "raft/node/node.h"
 
 static void put_text(struct buf *out, const char *name, struct slice text)

@@ -4,7 +4,7 @@
 #define BROKER_CONSOLE_FAR_GROUPS_H
 
 #include "broker/console/console.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { FAR_GROUPS_MAX = 2000 }; /* of a broker; others are not told */
 

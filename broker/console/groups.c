@@ -4,7 +4,7 @@
 #include "broker/console/far_groups.h"
 #include "broker/console/private.h"
 #include "broker/coordinator/groups.h"
-#include "metadata/quote.h"
+#include "metadata/record/quote.h"
 
 struct telling {
     const struct viewer *viewer;

@@ -6,13 +6,13 @@
  *
  * A change has what it changed: "leader", "isr", "replicas" of a partition, "state" of a broker.
  * The first one may be the state of a snapshot, which has no reason. */
-#include "net/http_request.h"
+#include "net/http/http_request.h"
 #include "base/mem.h"
 #include "broker/console/private.h"
-#include "metadata/cause.h"
-#include "metadata/quote.h"
-#include "metadata/record.h"
-#include "metadata/settings_rows.h"
+#include "metadata/record/cause.h"
+#include "metadata/record/quote.h"
+#include "metadata/record/record.h"
+#include "metadata/settings/rows.h"
 #include "raft/node/log_reader.h"
 #include "raft/node/node.h"
 #include "raft/node/snapshot.h"

@@ -9,7 +9,7 @@
  * machine alone. */
 #include <jansson.h>
 
-#include "net/http_request.h"
+#include "net/http/http_request.h"
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/console/private.h"

@@ -7,13 +7,13 @@
  *         &until=O  &max=N  &key=TEXT         records before, at most, whose key has the text
  *         &uncommitted=1                      with those of transactions that aborted or go on
  *     /console/message?topic=T&partition=N&offset=O&part=key|value   the bytes, whole */
-#include "net/http_request.h"
+#include "net/http/http_request.h"
 #include "base/mem.h"
 #include "broker/console/private.h"
 #include "broker/console/records.h"
 #include "broker/link/peers.h"
-#include "metadata/settings_rows.h"
-#include "wire/list_offsets.h"
+#include "metadata/settings/rows.h"
+#include "proto/kafka/list_offsets.h"
 
 enum {
     LOOKS_MAX = 8, /* at once: each may hold a few batches */

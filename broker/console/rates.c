@@ -8,7 +8,7 @@
  * page makes rates. */
 #include "broker/console/private.h"
 #include "broker/replica/replicas.h"
-#include "metadata/quote.h"
+#include "metadata/record/quote.h"
 
 enum { SAMPLE_S = 10 };
 

@@ -2,9 +2,9 @@
 #include "broker/console/records.h"
 
 #include "base/text.h"
-#include "metadata/quote.h"
-#include "wire/aborted.h"
-#include "wire/legacy.h"
+#include "metadata/record/quote.h"
+#include "proto/kafka/aborted.h"
+#include "proto/kafka/legacy.h"
 
 /* ---- bytes ---- */
 

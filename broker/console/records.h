@@ -8,7 +8,7 @@
 #define BROKER_CONSOLE_RECORDS_H
 
 #include "base/buf.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     CONSOLE_SHOWN_BYTES_MAX = 8192,        /* of a key or a value that is text */

@@ -2,7 +2,7 @@
  * be very many; all of them are of one image. */
 #include "base/mem.h"
 #include "broker/console/private.h"
-#include "metadata/quote.h"
+#include "metadata/record/quote.h"
 
 enum { PIECE_BYTES = 32 << 10 };
 

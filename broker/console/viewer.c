@@ -7,9 +7,9 @@
 #include "base/system.h"
 #include "broker/console/private.h"
 #include "broker/console/ways.h"
-#include "metadata/acls.h"
-#include "metadata/network.h"
-#include "net/http_request.h"
+#include "metadata/security/acls.h"
+#include "metadata/security/network.h"
+#include "net/http/http_request.h"
 #include "security/acl/shows.h"
 #include "security/sasl/secret.h"
 

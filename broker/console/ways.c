@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "daemon/logins.h"
-#include "metadata/settings.h"
-#include "net/http_request.h"
+#include "metadata/settings/settings.h"
+#include "net/http/http_request.h"
 #include "security/sasl/secret.h"
 
 /* ---- listeners ---- */

@@ -5,7 +5,7 @@
 #define BROKER_CONSOLE_WAYS_H
 
 #include "broker/broker.h"
-#include "net/http.h"
+#include "net/http/http.h"
 #include "security/sasl/gate.h"
 
 /* The SASL settings of the listener, if the sender of `req` may use its passwords; else NULL.

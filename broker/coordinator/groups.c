@@ -4,9 +4,9 @@
 #include "base/mem.h"
 #include "broker/coordinator/groups_private.h"
 #include "broker/group/records.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "security/acl/guard.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/unsupported.h"
 
 enum { MS_PER_MINUTE = 60000 };
 

@@ -5,7 +5,7 @@
 
 #include "broker/group/group.h"
 #include "broker/replica/replica.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
 

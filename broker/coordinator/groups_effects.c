@@ -2,7 +2,7 @@
 #include "base/mem.h"
 #include "broker/permit.h"
 #include "broker/coordinator/groups_private.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 /* ---- replies ---- */
 

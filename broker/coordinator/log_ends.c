@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "broker/coordinator/groups.h"
 #include "broker/link/peers.h"
-#include "wire/list_offsets.h"
-#include "wire/messages.h"
+#include "proto/kafka/list_offsets.h"
+#include "proto/kafka/messages.h"
 
 enum {
     LOOK_MS = 5000,

@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "broker/coordinator/state_records.h"
-#include "broker/replica/dirs.h"
-#include "broker/replica/replica_read.h"
+#include "broker/replica/logdir/dirs.h"
+#include "broker/replica/log/read.h"
 
 /* The larger a piece, the more of its records are replaced by others. */
 enum { LOAD_BYTES = 16 << 20, LOAD_RETRY_MS = 500, REPLAY_MAX = 2000 /* records, some ms */ };

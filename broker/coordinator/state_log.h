@@ -4,7 +4,7 @@
 #define BROKER_STATE_LOG_H
 
 #include "broker/replica/replica.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 struct state_log_owner {
     /* A record of the log, in order, but for those that later ones replace (state_records.h); also

@@ -2,7 +2,7 @@
 #include "broker/coordinator/state_records.h"
 
 #include "base/mem.h"
-#include "wire/legacy.h"
+#include "proto/kafka/legacy.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -4,7 +4,7 @@
 #ifndef BROKER_STATE_RECORDS_H
 #define BROKER_STATE_RECORDS_H
 
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 struct state_record {
     struct wire_record record; /* without headers */

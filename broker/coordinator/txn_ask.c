@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "broker/coordinator/txns.h"
 #include "broker/link/peers.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     ASK_VERSION = 5,

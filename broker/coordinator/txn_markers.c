@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "broker/coordinator/txns_private.h"
 #include "broker/link/peers.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     MARKERS_VERSION = 2,

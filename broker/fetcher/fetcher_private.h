@@ -4,8 +4,8 @@
 
 #include "base/arena.h"
 #include "broker/fetcher/fetcher.h"
-#include "broker/replica/replica_write.h"
-#include "wire/messages.h"
+#include "broker/replica/log/write.h"
+#include "proto/kafka/messages.h"
 
 enum {
     FETCH_VERSION = 15,        /* topic ids, broker epoch (KIP-903) */

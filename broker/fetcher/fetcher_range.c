@@ -5,9 +5,9 @@
  * everything and begin at its start. */
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
-#include "broker/replica/replica_cut.h"
-#include "wire/list_offsets.h"
-#include "wire/wire.h"
+#include "broker/replica/log/cut.h"
+#include "proto/kafka/list_offsets.h"
+#include "proto/kafka/wire.h"
 
 enum { RANGE_TIMEOUT_MS = 10000 };
 

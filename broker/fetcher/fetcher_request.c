@@ -1,6 +1,6 @@
 /* The follower's Fetch request: a full one to begin a session, then what changed (KIP-227). */
 #include "broker/fetcher/fetcher_private.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* Requests are built from the list of changes; consecutive partitions of one topic share an entry.
  */

@@ -1,10 +1,10 @@
 /* A leader's answer: append what came, cut where the logs diverge, note who must be asked later. */
 #include "broker/fetcher/fetcher_private.h"
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_flush.h"
-#include "broker/replica/replica_log.h"
-#include "broker/replica/replica_trim.h"
-#include "wire/legacy.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/log/trim.h"
+#include "proto/kafka/legacy.h"
 
 #define RESPONSE_PARTITION struct wire_fetch_response_responses_partitions
 

@@ -14,7 +14,7 @@
 #include "base/prng.h"
 #include "broker/group/group.h"
 #include "broker/group/timers.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 struct consumer_group;
 struct group_key;

@@ -3,7 +3,7 @@
 
 #include "broker/group/private.h"
 #include "metadata/way_back.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* Versions. Value 3 of both came with Kafka 2.1 and 2.3 and is what Kafka still writes; value 4 is
  * flexible and reserved for a later time (KIP-915). */

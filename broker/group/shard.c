@@ -1,6 +1,6 @@
 /* The shard: its life, and its events handed on. */
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 
 struct group_config group_config_defaults(void)
 {

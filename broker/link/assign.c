@@ -3,10 +3,10 @@
 
 #include "base/mem.h"
 #include "broker/link/channel.h"
-#include "broker/replica/replica_move.h"
+#include "broker/replica/move/move.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replicas.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     ASSIGN_VERSION = 0,

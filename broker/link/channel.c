@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "broker/link/lifecycle.h"
 #include "raft/node/node.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { CHANNEL_LINES = 3, CHANNEL_RETRY_MS = 20 };
 

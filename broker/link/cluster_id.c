@@ -2,7 +2,7 @@
 #include "broker/link/cluster_id.h"
 
 #include "base/mem.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { DESCRIBE_VERSION = 1, ENDPOINT_CONTROLLERS = 2, TIMEOUT_MS = 2000, RETRY_MS = 100 };
 

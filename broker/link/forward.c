@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "daemon/door.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     ENVELOPE_VERSION = 0,

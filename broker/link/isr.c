@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/replica/replicas.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 enum {
     ISR_REQUEST_TIMEOUT_MS = 5000,

@@ -4,11 +4,11 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/link/replica_logs.h"
-#include "broker/replica/dirs.h"
-#include "broker/replica/replica_write.h"
+#include "broker/replica/logdir/dirs.h"
+#include "broker/replica/log/write.h"
 #include "broker/replica/replicas.h"
 #include "raft/node/node.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     REGISTRATION_VERSION = 4,

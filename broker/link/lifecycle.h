@@ -4,7 +4,7 @@
  *     RUNNING → broker_lifecycle_shutdown() → PENDING_CONTROLLED_SHUTDOWN → SHUTTING_DOWN
  *
  * (KIP-631). Heartbeats have their own connection and depend on nothing but the loop; they are held
- * back while a disk hangs (replica_write.h). */
+ * back while a disk hangs (broker/replica/log/write.h). */
 #ifndef BROKER_LIFECYCLE_H
 #define BROKER_LIFECYCLE_H
 

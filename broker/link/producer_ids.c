@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/link/channel.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { ALLOCATE_VERSION = 0, ALLOCATE_TIMEOUT_MS = 5000, WAITING_MAX = 10000, FEW = 100 };
 

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replica_place.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* It could not be created for lack of space, which may last. */
 static bool has_no_log(const struct replica *r)

@@ -7,7 +7,7 @@
 #define BROKER_REPLICA_LOGS_H
 
 #include "broker/broker.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* What was asked last and not told yet. Zeroed at first. */
 struct broker_wanted_logs {

@@ -1,6 +1,6 @@
 /* Log directories: what is free, what has failed, how long flushes take. */
 #include "broker/metrics/private.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 
 enum { OFFLINE_DIRS };

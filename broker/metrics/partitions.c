@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "broker/metrics/private.h"
 #include "broker/replica/replicas.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/txn.h"
 #include "store/store.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* Is the broker ready? A supervisor that restarts one node after the other waits for that. */
 #include "broker/link/lifecycle.h"
 #include "broker/metrics/private.h"
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "raft/node/node.h"

@@ -1,9 +1,9 @@
 /* Finding replicas, who waits on them, and obeying the replication core. */
 #include "broker/replica/replica.h"
 
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replica_place.h"
-#include "broker/replica/replica_trim.h"
+#include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/metadata.h"
 

@@ -4,17 +4,16 @@
  *   replicas.h       all of them, opened and changed as the metadata say
  *   dirs.h           the log directories, each of which may fail alone
  *   replica_place.h  in which directory a replica is, and should be
- *   replica_move.h   moving it to another one
- *   replica_trim.h   the beginning of its log: DeleteRecords, the low watermark
- *   replica_read.h   reading its log without waiting for a disk
- *   replica_txn.h    transactions in its log
- *   replica_compact.h  its compaction
- *   replica_cut.h    for the fetchers: cutting a log that has other records than its leader's,
- *   replica_log.h    what goes with appended batches,
- *   replica_write.h  who writes them,
- *   replica_flush.h  and when they count
- *   replica_submit.h  appends of clients; inspect.h, validate.h and codecs.h for what comes before
- *   traffic.h        what is counted of it
+ *   broker/replica/move/move.h   moving it to another one
+ *   broker/replica/log/trim.h   the beginning of its log: DeleteRecords, the low watermark
+ *   broker/replica/log/read.h   reading its log without waiting for a disk
+ *   broker/replica/log/txn.h    transactions in its log
+ *   broker/replica/log/compact.h  its compaction
+ *   broker/replica/log/cut.h    for the fetchers: cutting a log that has other records than its
+ * leader's, broker/replica/log/log.h    what goes with appended batches, broker/replica/log/write.h
+ * who writes them, broker/replica/log/flush.h  and when they count broker/replica/log/submit.h
+ * appends of clients; inspect.h, validate.h and codecs.h for what comes before traffic.h what is
+ * counted of it
  *
  * Produce, Fetch, the replica fetchers and the group coordinator work on this. Everything happens
  * on the broker's loop. A replica lives as long as the metadata says that this broker hosts it;
@@ -65,24 +64,25 @@ struct replica {
     uint8_t key[REPLICA_KEY_LEN]; /* topic id and index, the key in the map of replicas */
 
     struct partition part;
-    struct broker_dir *dir;    /* where the log is; NULL: nowhere, its directory is offline */
-    struct store_log *log;     /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
-    struct replica_job *job;   /* a thread has the log, or will open it: see replica_job.h */
-    struct replica_move *move; /* on its way to another directory, or NULL */
+    struct broker_dir *dir; /* where the log is; NULL: nowhere, its directory is offline */
+    struct store_log *log;  /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
+    struct replica_job
+        *job; /* a thread has the log, or will open it: see broker/replica/log/job.h */
+    struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */
     struct producers producers;
     struct replica_config config;
     struct topic_traffic *traffic; /* its topic's: counts are added there */
     int isr_counted;               /* size of the ISR that the last change was counted from */
 
-    struct replica_write *write;    /* a thread has it, or NULL: replica_write.h */
+    struct replica_write *write;    /* a thread has it, or NULL: broker/replica/log/write.h */
     bool change_waits;              /* for its end: what the metadata say by then is applied */
     struct list appends_waiting;    /* for its end: struct replica_submission */
     bool appends_go_on;             /* that is deferred */
     struct list acks_waiting;       /* struct replica_ack, by required offset */
     struct list writes_waiting;     /* the same, for this broker's own disk */
     struct list data_waiting;       /* struct replica_wait */
-    struct list starts_waiting;     /* struct replica_low, see replica_trim.h */
+    struct list starts_waiting;     /* struct replica_low, see broker/replica/log/trim.h */
     void *fetcher_state;            /* the fetcher's own, NULL: not being fetched */
     struct list in_isr_queue;       /* of broker/link/isr.c; alone: not queued */
     struct list in_assign_queue;    /* of broker/link/assign.c */
@@ -151,7 +151,7 @@ bool replica_note_no_space(struct replica *r, enum err e, size_t bytes);
  * against `current_leader_epoch` (−1: none given). */
 enum err replica_check_leader(const struct replica *r, int32_t current_leader_epoch) MUST_USE;
 
-/* ---- writing as the leader (replica_append.c) ---- */
+/* ---- writing as the leader (broker/replica/log/append.c) ---- */
 
 /* A record that the topic does not take. */
 struct replica_bad_record {
@@ -180,12 +180,12 @@ struct replica_append {
     struct replica_refusal refusal; /* its arena is given when from_client */
 };
 
-/* Validates (broker/replica/validate.c) and appends, at once and on the loop. A duplicate of an
- * idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
+/* Validates (broker/replica/ingest/validate.c) and appends, at once and on the loop. A duplicate of
+ * an idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
  * (NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE,
  * INVALID_TIMESTAMP, INVALID_RECORD, OUT_OF_ORDER_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, …); nothing
  * is appended then. No write of this leader may be under way: where clients write, too, the caller
- * waits for its turn (replica_submit.h). */
+ * waits for its turn (broker/replica/log/submit.h). */
 enum err replica_append(struct replica *r, struct replica_append *append) MUST_USE;
 
 /* Does the log have records that do not count yet? With flush.messages they do when they are

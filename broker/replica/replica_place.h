@@ -2,7 +2,7 @@
 #ifndef BROKER_REPLICA_PLACE_H
 #define BROKER_REPLICA_PLACE_H
 
-#include "broker/replica/dirs.h"
+#include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replica.h"
 
 /* Where the log is, or where it is to be made: where it was found; else where the metadata want it;

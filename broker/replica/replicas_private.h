@@ -6,8 +6,8 @@
 
 #include "base/histogram.h"
 #include "base/map.h"
-#include "broker/replica/dirs.h"
-#include "broker/replica/idle_files.h"
+#include "broker/replica/logdir/dirs.h"
+#include "broker/replica/logdir/idle_files.h"
 #include "broker/replica/replicas.h"
 
 /* Segment files kept open; the process's limit is raised far above it at start. */
@@ -60,7 +60,7 @@ struct broker_replicas {
     struct broker *broker;
     struct map by_key; /* struct replica */
     struct traffic traffic;
-    struct net_work_queue *lookups; /* replica_read.h */
+    struct net_work_queue *lookups; /* broker/replica/log/read.h */
     struct net_work_queue *urgent_lookups;
     struct histogram flushes_took; /* from the wish to have records on the disk to the deed */
     struct store_files *files;
@@ -115,7 +115,7 @@ static inline bool replicas_is_claimed(const struct broker_dir *dir, const char 
 
 void replica_make_key(struct uuid topic_id, int32_t index, uint8_t key[REPLICA_KEY_LEN]);
 
-/* ---- checkpoints: broker/replica/replicas_checkpoint.c ---- */
+/* ---- checkpoints: broker/replica/logdir/checkpoint.c ---- */
 
 enum err replicas_checkpoints_read(struct broker_dir *dir) MUST_USE;
 void replicas_checkpoints_start(struct broker *broker);
@@ -149,14 +149,14 @@ struct replicas_checkpoint *replicas_checkpoint_find(const struct broker_dir *di
 /* Any log may still be at its place in the checkpoints: the next writing is of everything. */
 void replicas_checkpoints_rewrite(struct broker_dir *dir);
 
-/* ---- the first look: broker/replica/replicas_scan.c ---- */
+/* ---- the first look: broker/replica/logdir/scan.c ---- */
 
 /* Looks through the directories on a thread, then calls `next` on the loop. `again`: there were too
  * few descriptors to read all of them, which is no failure of a directory; look again later. */
 void replicas_scan(struct broker *broker, const struct metadata_image *image,
                    void (*next)(struct broker *broker, bool again));
 
-/* ---- directories of partitions: broker/replica/replicas_dirs.c ---- */
+/* ---- directories of partitions: broker/replica/logdir/strays.c ---- */
 
 /* Renames every partition directory that `image` does not place on this broker, future ones too.
  * Any thread. */

@@ -1,6 +1,6 @@
 /* The records of `__transaction_state`. */
 #include "broker/txn/private.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     KEY_VERSION = 0,

@@ -2,7 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "cli/acls.h"
+#include "cli/client/admin/acls.h"
 #include "cli/kafka/tool.h"
 
 /* ---- as Java prints them ---- */

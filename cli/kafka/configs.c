@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/groups.h"
+#include "cli/client/admin/groups.h"
 #include "cli/kafka/configs_alter.h"
 #include "cli/kafka/configs_quotas.h"
 #include "cli/kafka/configs_tool.h"

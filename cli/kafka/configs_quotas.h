@@ -2,7 +2,7 @@
 #ifndef CLI_KAFKA_CONFIGS_QUOTAS_H
 #define CLI_KAFKA_CONFIGS_QUOTAS_H
 
-#include "cli/quotas.h"
+#include "cli/client/admin/quotas.h"
 
 /* What --describe shows of the entities that the query names. */
 void configs_quotas_describe(struct cli *cli, const struct quota_query *query);

@@ -2,9 +2,9 @@
 #ifndef CLI_KAFKA_CONFIGS_TOOL_H
 #define CLI_KAFKA_CONFIGS_TOOL_H
 
-#include "cli/configs.h"
+#include "cli/client/admin/configs.h"
 #include "cli/kafka/tool.h"
-#include "cli/quotas.h"
+#include "cli/client/admin/quotas.h"
 
 /* What Kafka calls the kinds of resources. */
 struct kind {

@@ -6,8 +6,8 @@
 
 #include "base/system.h"
 #include "cli/kafka/configs_tool.h"
-#include "cli/users.h"
-#include "metadata/record.h"
+#include "cli/client/admin/users.h"
+#include "metadata/record/record.h"
 #include "security/sasl/secret.h"
 
 static int8_t mechanism_of(struct cli *cli, struct slice name)

@@ -5,7 +5,7 @@
 
 #include "base/prng.h"
 #include "base/uuid.h"
-#include "cli/consumer.h"
+#include "cli/client/consumer/consumer.h"
 #include "cli/kafka/message_formatter.h"
 
 enum {

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "cli/feeder.h"
+#include "cli/client/producer/feeder.h"
 #include "cli/kafka/line_reader.h"
 
 enum {

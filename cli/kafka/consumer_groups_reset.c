@@ -3,8 +3,8 @@
 
 #include "cli/kafka/consumer_groups_tool.h"
 #include "cli/kafka/java_order.h"
-#include "cli/reset_csv.h"
-#include "cli/times.h"
+#include "cli/formats/reset_csv.h"
+#include "cli/frame/times.h"
 
 /* ---- the command line ---- */
 

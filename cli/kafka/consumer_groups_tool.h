@@ -2,9 +2,9 @@
 #ifndef CLI_KAFKA_CONSUMER_GROUPS_TOOL_H
 #define CLI_KAFKA_CONSUMER_GROUPS_TOOL_H
 
-#include "cli/groups.h"
+#include "cli/client/admin/groups.h"
 #include "cli/kafka/tool.h"
-#include "cli/reset.h"
+#include "cli/client/admin/reset.h"
 
 /* What cli->state is. */
 struct groups_tool {

@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "cli/kafka/tool.h"
-#include "cli/tokens.h"
+#include "cli/client/admin/tokens.h"
 
 /* ---- the command line ---- */
 

@@ -3,8 +3,8 @@
 
 #include "cli/kafka/java_order.h"
 #include "cli/kafka/tool.h"
-#include "cli/partition_file.h"
-#include "cli/cluster.h"
+#include "cli/formats/partition_file.h"
+#include "cli/client/cluster.h"
 
 static void check(struct cli *cli)
 {

@@ -1,10 +1,10 @@
 /* kafka-dump-log: indexes and producer snapshots; see dump_log_tool.h. */
 #include <stdio.h>
 
-#include "cli/entries.h"
+#include "cli/logfiles/entries.h"
 #include "cli/kafka/dump_log_tool.h"
-#include "cli/segment.h"
-#include "wire/legacy.h"
+#include "cli/logfiles/segment.h"
+#include "proto/kafka/legacy.h"
 
 enum { INDEX_BYTES_MAX = 1 << 30, RECORDS_BYTES_MAX = 1 << 30 };
 

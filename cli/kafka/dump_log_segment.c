@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "cli/kafka/dump_log_tool.h"
-#include "cli/segment.h"
-#include "wire/legacy.h"
+#include "cli/logfiles/segment.h"
+#include "proto/kafka/legacy.h"
 
 enum { FLUSH_BYTES = 1 << 20, RECORDS_BYTES_MAX = 1 << 30, LEAST_SIZE = 14 };
 

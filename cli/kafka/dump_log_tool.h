@@ -4,7 +4,7 @@
 
 #include "cli/kafka/tool.h"
 #include "store/store.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 /* A record for people: `key` and `payload` as far as there are any. */
 struct dump_log_text {

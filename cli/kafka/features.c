@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/cluster.h"
-#include "cli/features.h"
+#include "cli/client/cluster.h"
+#include "cli/client/admin/features.h"
 #include "cli/kafka/tool.h"
-#include "metadata/format.h"
+#include "metadata/record/format.h"
 #include "metadata/metadata.h"
 
 enum { UPDATES_MAX = 100 };

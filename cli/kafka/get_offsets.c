@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/cluster.h"
+#include "cli/client/cluster.h"
 #include "cli/kafka/tool.h"
 
 /* Kafka's special timestamps. */

@@ -4,8 +4,8 @@
 #define CLI_KAFKA_INTERNAL_RECORDS_H
 
 #include "base/buf.h"
-#include "wire/batch.h"
-#include "wire/wire.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/wire.h"
 
 enum internal_kind { INTERNAL_OFFSETS, INTERNAL_GROUPS, INTERNAL_TRANSACTIONS };
 

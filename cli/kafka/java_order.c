@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "cli/parts.h"
+#include "cli/client/parts.h"
 
 uint32_t java_hash(struct slice text)
 {

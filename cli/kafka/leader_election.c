@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "cli/election.h"
+#include "cli/client/admin/election.h"
 #include "cli/kafka/java_order.h"
 #include "cli/kafka/tool.h"
-#include "cli/partition_file.h"
+#include "cli/formats/partition_file.h"
 
 /* ---- the command line ---- */
 

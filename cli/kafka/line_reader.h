@@ -4,7 +4,7 @@
 #define CLI_KAFKA_LINE_READER_H
 
 #include "cli/kafka/properties.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 struct line_reader {
     bool parses_key;

@@ -3,7 +3,7 @@
 
 #include "cli/kafka/java_order.h"
 #include "cli/kafka/tool.h"
-#include "cli/log_dirs.h"
+#include "cli/client/admin/log_dirs.h"
 
 struct brokers {
     int32_t *ids;

@@ -4,7 +4,7 @@
 #define CLI_KAFKA_MESSAGE_FORMATTER_H
 
 #include "cli/kafka/properties.h"
-#include "cli/puller.h"
+#include "cli/client/consumer/puller.h"
 
 struct message_formatter;
 

@@ -2,7 +2,7 @@
 #include "cli/kafka/metadata_record.h"
 
 #include "metadata/kafka/kafka.h"
-#include "metadata/redact.h"
+#include "metadata/record/redact.h"
 
 enum { REGISTER_BROKER_VERSION = 3 };
 

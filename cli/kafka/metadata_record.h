@@ -2,8 +2,8 @@
 #ifndef CLI_KAFKA_METADATA_RECORD_H
 #define CLI_KAFKA_METADATA_RECORD_H
 
-#include "metadata/record.h"
-#include "wire/wire.h"
+#include "metadata/record/record.h"
+#include "proto/kafka/wire.h"
 
 struct kafka_record {
     const struct wire_record_type *type;

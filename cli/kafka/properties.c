@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "base/grow.h"
-#include "cli/client_secure.h"
-#include "metadata/settings_file.h"
-#include "metadata/settings_lines.h"
+#include "cli/client/secure.h"
+#include "metadata/settings/file.h"
+#include "metadata/settings/lines.h"
 
 static void add(struct properties *p, struct slice name, struct slice value)
 {

@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "cli/node_settings.h"
+#include "cli/frame/node_settings.h"
 #include "daemon/daemon.h"
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 #include "store/store.h"
 
 /* ---- the quorum ---- */

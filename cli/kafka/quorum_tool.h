@@ -3,7 +3,7 @@
 #define CLI_KAFKA_QUORUM_TOOL_H
 
 #include "cli/kafka/tool.h"
-#include "cli/quorum.h"
+#include "cli/client/admin/quorum.h"
 
 void quorum_tool_add(struct cli *cli);
 void quorum_tool_remove(struct cli *cli);

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "cli/kafka/reassign_tool.h"
-#include "cli/rebalance/throttle.h"
+#include "cli/commands/rebalance/throttle.h"
 
 static struct configs_resource broker_resource(struct cli *cli, int32_t id)
 {

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cli/partition_file.h"
+#include "cli/formats/partition_file.h"
 
 const struct wire_list_partition_reassignments_response *reassign_moves(struct cli *cli)
 {

@@ -3,8 +3,8 @@
 #define CLI_KAFKA_REASSIGN_TOOL_H
 
 #include "cli/kafka/tool.h"
-#include "cli/log_dirs.h"
-#include "cli/reassignments.h"
+#include "cli/client/admin/log_dirs.h"
+#include "cli/client/admin/reassignments.h"
 
 /* What cli->state is. */
 struct reassign_tool {

@@ -6,7 +6,7 @@
 #ifndef CLI_KAFKA_TOOL_H
 #define CLI_KAFKA_TOOL_H
 
-#include "cli/client.h"
+#include "cli/client/client.h"
 #include "metadata/pattern.h"
 
 /* ---- complaints ---- */

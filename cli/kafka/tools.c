@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cli/help.h"
+#include "cli/frame/help.h"
 #include "cli/kafka/tool.h"
 
 /* The release of Apache Kafka whose tools these are like. */

@@ -7,7 +7,7 @@
 #ifndef CLI_KAFKA_TOOLS_H
 #define CLI_KAFKA_TOOLS_H
 
-#include "cli/cli.h"
+#include "cli/frame/cli.h"
 
 /* The tool that a program of this path is; NULL: none. `more` is what stands in front of a
  * complaint about an option. */

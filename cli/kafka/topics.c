@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "cli/kafka/topics_describe.h"
-#include "cli/topics.h"
-#include "metadata/settings.h"
+#include "cli/client/admin/topics.h"
+#include "metadata/settings/settings.h"
 
 /* ---- the topics that are meant ---- */
 

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/configs.h"
+#include "cli/client/admin/configs.h"
 #include "cli/kafka/java_order.h"
-#include "cli/reassignments.h"
+#include "cli/client/admin/reassignments.h"
 
 enum { DETAILS_VERSION = 0 };
 

@@ -3,7 +3,7 @@
 
 #include "base/system.h"
 #include "cli/kafka/tool.h"
-#include "cli/txns.h"
+#include "cli/client/admin/txns.h"
 
 enum { MS_PER_MINUTE = 60000, SEARCH_MINUTES = 15 };
 

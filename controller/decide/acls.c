@@ -2,8 +2,8 @@
 #include "controller/decide/acls.h"
 
 #include "base/map.h"
-#include "metadata/acl_filter.h"
-#include "metadata/twins.h"
+#include "metadata/security/acl_filter.h"
+#include "metadata/security/twins.h"
 
 /* ---- CreateAcls ---- */
 

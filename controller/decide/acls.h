@@ -5,7 +5,7 @@
 #define CONTROLLER_DECIDE_ACLS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each by itself; the records are one batch. One that is there already succeeds without a
  * record. Per ACL: INVALID_REQUEST (not a type that can be stored, an empty name, a principal

@@ -17,7 +17,7 @@
 #define CONTROLLER_DECIDE_BROKERS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 enum decide_broker_state {
     DECIDE_BROKER_FENCED,

@@ -6,8 +6,8 @@
 #include "base/map.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
 
 /* What is being configured. */
 struct resource {

@@ -3,8 +3,8 @@
 #define CONTROLLER_DECIDE_CONFIGS_H
 
 #include "controller/decide/decision.h"
-#include "metadata/config_change.h"
-#include "wire/messages.h"
+#include "metadata/settings/config_change.h"
+#include "proto/kafka/messages.h"
 
 enum { DECIDE_CONFIG_BYTES_MAX = METADATA_CONFIG_BYTES_MAX };
 

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "metadata/format.h"
+#include "metadata/record/format.h"
 
 void decision_init(struct decision *out, struct arena *arena)
 {

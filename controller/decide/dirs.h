@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_DIRS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each partition by itself: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
  * NOT_LEADER_OR_FOLLOWER (the broker has no replica of it). A replica in a directory that is not

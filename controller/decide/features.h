@@ -1,11 +1,11 @@
 /* Feature levels (KIP-584) that the cluster has finalized; what a release supports is in
- * metadata/supported.h. */
+ * metadata/features/supported.h. */
 #ifndef CONTROLLER_DECIDE_FEATURES_H
 #define CONTROLLER_DECIDE_FEATURES_H
 
 #include "controller/decide/decision.h"
-#include "metadata/format.h"
-#include "wire/messages.h"
+#include "metadata/record/format.h"
+#include "proto/kafka/messages.h"
 
 /* Is every finalized level inside the given ranges? A feature that is not among them counts as
  * 0..0. Errors: ERR_UNSUPPORTED_VERSION. */

@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_ISR_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each partition by itself. The checks are made in the order of Kafka's controller, as the
  * leader draws conclusions from which error it gets. */

@@ -4,7 +4,7 @@
 #define CONTROLLER_DECIDE_LEADERS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Elections of one periodic run; the next run follows at once when this many were needed. */
 enum { DECIDE_ELECTIONS_MAX = 1000 };

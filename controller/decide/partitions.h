@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_PARTITIONS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each topic by itself; the new partitions of a topic are one batch. Per topic:
  * INVALID_REQUEST (twice in the request), UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (not more

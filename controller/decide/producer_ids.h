@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_PRODUCER_IDS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 enum { DECIDE_PRODUCER_ID_BLOCK = 1000 };
 

@@ -3,8 +3,8 @@
 
 #include <math.h>
 
-#include "metadata/describe_quotas.h"
-#include "metadata/network.h"
+#include "metadata/describe/quotas.h"
+#include "metadata/security/network.h"
 
 #define ENTRY struct wire_alter_client_quotas_request_entries
 #define OP struct wire_alter_client_quotas_request_entries_ops

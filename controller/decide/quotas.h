@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_QUOTAS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each entity by itself, all or nothing of it. Per entity: INVALID_REQUEST (no such kind of
  * entity or quota, a value that is none, a quota named twice, an address together with others or

@@ -12,7 +12,7 @@
 #define CONTROLLER_DECIDE_REASSIGN_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* One atomic batch for the whole request; partitions that are refused do not stop the others.
  *

@@ -3,7 +3,7 @@
 #define CONTROLLER_DECIDE_TOPICS_H
 
 #include "controller/decide/decision.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 /* Answers each topic by itself; the records of one topic are one batch: topic, configurations,
  * partitions. Per topic: INVALID_REQUEST (twice in the request; internal name),

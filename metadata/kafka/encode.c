@@ -1,6 +1,6 @@
 /* A record of ours becomes a value in Kafka's encoding. */
 #include "metadata/kafka/private.h"
-#include "metadata/levels.h"
+#include "metadata/features/levels.h"
 
 /* The versions that Apache Kafka writes, from which metadata.version on, newest first. All other
  * records have version 0. */

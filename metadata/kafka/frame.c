@@ -1,6 +1,6 @@
 /* What stands around Kafka's messages: the frame in front, and tagged fields of ours at the end. */
 #include "metadata/kafka/private.h"
-#include "wire/tags.h"
+#include "proto/kafka/tags.h"
 
 struct kafka_head metadata_kafka_head(struct reader *r)
 {

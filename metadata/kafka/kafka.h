@@ -1,12 +1,13 @@
 /* Records of `__cluster_metadata` in Apache Kafka's own encoding (KIP-631).
  *
  * A value is frame version 1, the record's type, its version (unsigned varints) and the message of
- * wire/schema/metadata_records.msg. Ours differ by their type: they are inside of a NoOpRecord
- * (metadata/record.h). So each record says how it is encoded, and a log may hold both kinds. */
+ * proto/kafka/schema/metadata_records.msg. Ours differ by their type: they are inside of a
+ * NoOpRecord (metadata/record/record.h). So each record says how it is encoded, and a log may hold
+ * both kinds. */
 #ifndef METADATA_KAFKA_KAFKA_H
 #define METADATA_KAFKA_KAFKA_H
 
-#include "metadata/record.h"
+#include "metadata/record/record.h"
 
 /* Tagged fields of ours on Kafka's messages, which Kafka's nodes skip: why a batch was written, as
  * METADATA_CAUSE_TAG in our own encoding; since when a broker is in its state. */

@@ -3,7 +3,7 @@
 #define METADATA_KAFKA_PRIVATE_H
 
 #include "metadata/kafka/kafka.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 /* In front of a message. */
 struct kafka_head {

@@ -5,7 +5,7 @@
 #ifndef MIGRATE_TREE_BACK_H
 #define MIGRATE_TREE_BACK_H
 
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 #include "migrate/tree/change.h"
 #include "migrate/tree/findings.h"
 #include "migrate/tree/tree.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
-#include "metadata/redact.h"
+#include "metadata/record/redact.h"
 
 static json_t *with_config(json_t *take_config)
 {

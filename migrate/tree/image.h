@@ -8,7 +8,7 @@
 #define MIGRATE_TREE_IMAGE_H
 
 #include "base/buf.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 #include "migrate/tree/findings.h"
 #include "migrate/tree/tree.h"
 

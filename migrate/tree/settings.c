@@ -1,8 +1,8 @@
 /* /config/topics and /config/brokers: settings that were changed while the cluster ran. */
 #include "migrate/tree/reading.h"
 
-#include "metadata/redact.h"
-#include "metadata/settings_rows.h"
+#include "metadata/record/redact.h"
+#include "metadata/settings/rows.h"
 
 struct source {
     const struct migrate_znode *znode;

@@ -3,8 +3,8 @@
 
 #include <jansson.h>
 
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
 
 enum { NAMES_SHOWN = 10 };
 

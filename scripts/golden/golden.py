@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""Makes tests/golden/messages.gz anew: every message of wire/schema in every version, as Apache
+"""Makes tests/golden/messages.gz anew: every message of the schemas in every version, as Apache
 Kafka's own classes encode it.
 
     scripts/golden/golden.py [--seed N]
 
 Needs a JDK (17 or newer) and Apache Kafka's jars, which scripts/kafka-tool.sh brings. Versions
 that 4.1.0 does not have are made by 4.4.0 or 3.9.1. The test of the file needs none of this:
-tests/unit/wire/test_golden.c.
+tests/unit/proto/kafka/test_golden.c.
 """
 import argparse
 import glob
@@ -26,7 +26,7 @@ API_OURS = 10000  # what is ours no class of Kafka's has
 def wanted_messages():
     """{name: (first version, last version)}, from the schemas."""
     found = {}
-    for path in sorted(glob.glob(os.path.join(ROOT, "wire/schema/*.msg"))):
+    for path in sorted(glob.glob(os.path.join(ROOT, "proto/kafka/schema/*.msg"))):
         api = None
         with open(path, encoding="utf-8") as schema:
             for line in schema:

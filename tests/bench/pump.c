@@ -31,8 +31,8 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "wire/batch.h"
-#include "wire/wire.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/wire.h"
 
 enum {
     /* The last versions whose requests end with the records, and whose answers name topics. */

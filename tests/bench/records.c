@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 enum { RUNS = 101, BATCH_BYTES = 1000000, UNFOLDED_MAX = 4 * BATCH_BYTES, WORDS = 500 };
 

@@ -4,7 +4,7 @@
     answer = node.call("DeleteGroups", 2, GroupsNames=["g"])
     answer["Results"][0]["ErrorCode"]
 
-Structures are dictionaries with the names of wire/schema; a field that is left out has the
+Structures are dictionaries with the names of proto/kafka/schema; a field that is left out has the
 schema's default. Uuids are 16 bytes. Encoder and decoder know nothing of the C ones but the
 schemas, so that they disagree where one of them is wrong.
 """
@@ -16,12 +16,12 @@ import sys
 from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "wire"))
+sys.path.insert(0, os.path.join(ROOT, "proto/kafka"))
 import generate  # noqa: E402
 
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i",
            "int64": ">q", "float64": ">d"}
-SCHEMA = generate.Schema(sorted(glob.glob(os.path.join(ROOT, "wire/schema/*.msg"))))
+SCHEMA = generate.Schema(sorted(glob.glob(os.path.join(ROOT, "proto/kafka/schema/*.msg"))))
 APIS = {api.name: api for api in SCHEMA.apis}
 
 

@@ -1,21 +1,22 @@
-/* Fuzzing of wire/: any bytes as any message, as a request with its header, as record batches, as
- * compressed bytes.
+/* Fuzzing of proto/kafka/: any bytes as any message, as a request with its header, as record
+ * batches, as compressed bytes.
  *
  * Build and run by `make V=fuzz build/fuzz/tests/fuzz/fuzz_wire`, then
  * `build/fuzz/tests/fuzz/fuzz_wire -max_total_time=60 CORPUS`; with files as arguments it runs each
- * of them once. Without make, after `wire/generate.py --out build/gen/wire wire/schema/x.msg …`:
+ * of them once. Without make, after `proto/kafka/generate.py --out build/gen/wire wire/schema/x.msg
+ * …`:
  *
  *     clang -g -O1 -std=gnu11 -D_GNU_SOURCE -I. -Ibuild/gen -fsanitize=fuzzer,address,undefined \
- *         tests/fuzz/fuzz_wire.c wire/[a-z]*.c build/gen/wire/messages.c base/[a-z]*.c \
+ *         tests/fuzz/fuzz_wire.c proto/kafka/[a-z]*.c build/gen/wire/messages.c base/[a-z]*.c \
  *         -lz -llz4 -lzstd -lsnappy -lisal -o fuzz_wire
  *
  * No corpus is kept: the mutator makes well-formed inputs of every message by itself. The first
  * byte of an input is the kind of target, the next two choose message and version, the rest is
  * what is decoded. */
-#include "wire/batch.h"
-#include "wire/wire.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/wire.h"
 
-#include "tests/unit/wire/random.h"
+#include "tests/unit/proto/kafka/random.h"
 
 enum kind { MESSAGE, REQUEST, BATCHES, COMPRESSED, KINDS };
 

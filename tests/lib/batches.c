@@ -2,7 +2,7 @@
 #include "tests/lib/batches.h"
 
 #include "base/mem.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 size_t batch_put(struct buf *out, const struct batch_spec *spec)
 {

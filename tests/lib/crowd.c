@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/uuid.h"
-#include "metadata/supported.h"
+#include "metadata/features/supported.h"
 
 enum {
     HEARTBEAT_MS = 2000, /* broker.heartbeat.interval.ms */

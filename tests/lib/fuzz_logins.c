@@ -1,8 +1,8 @@
 /* See fuzz_logins.h. */
 #include "tests/lib/fuzz_logins.h"
 
-#include "metadata/settings_rows.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
 #include "security/sasl/bearer.h"
 #include "security/sasl/bearer_client.h"
 #include "security/sasl/gate.h"

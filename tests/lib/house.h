@@ -16,8 +16,8 @@
 #include "controller/server.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
-#include "sim/fs/sim_fs.h"
-#include "sim/net/sim_net.h"
+#include "tests/sim/fs/sim_fs.h"
+#include "tests/sim/net/sim_net.h"
 #include "tests/unit/unit.h"
 
 #define HOUSE_CLUSTER_ID "bootbootbootbootbootbA"

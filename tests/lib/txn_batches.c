@@ -1,7 +1,7 @@
 /* See txn_batches.h. */
 #include "tests/lib/txn_batches.h"
 
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 void txn_batch_put(struct buf *out, struct txn_batch batch)
 {

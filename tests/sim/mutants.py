@@ -53,12 +53,12 @@ class Builder:
         objects = []
         for source in sources:
             target = os.path.join(folder, source)[:-2] + ".o"
-            subprocess.run([*self.cc, "-I" + folder, *self.cflags, "-w", "-c",
+            subprocess.run([*self.cc, "-I" + folder, f"-I{folder}/lib", *self.cflags, "-w", "-c",
                             os.path.join(folder, source), "-o", target], cwd=ROOT, check=True,
                            capture_output=True, text=True)
             objects.append(target)
         program = os.path.join(folder, "sim_cluster")
-        whole = [path for path in self.linked if path.endswith("/sim-net.a")]
+        whole = [path for path in self.linked if path.endswith("/tests-sim-net.a")]
         rest = [path for path in self.linked if path.endswith(".a") and path not in whole]
         mains = [path for path in self.linked if path.endswith(".o")]
         subprocess.run([*self.cc, *self.ldflags, *mains, *objects, "-Wl,--whole-archive", *whole,

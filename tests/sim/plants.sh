@@ -36,7 +36,8 @@ compile() {
     shift 2
     mkdir -p "$objects"
     for file in "$@"; do
-        $CC $FLAGS -I"$root" -I. -c "$file" -o "$objects/$(basename "${file%.c}").o" || return 1
+        $CC $FLAGS -I"$root" -I. -Ilib -c "$file" \
+            -o "$objects/$(basename "${file%.c}").o" || return 1
     done
 }
 
@@ -84,7 +85,7 @@ try_all() {
     choose "$1"
     shift
     mkdir -p "$OUT"
-    compile . "$OUT/common/base" base/*.c || exit 1
+    compile . "$OUT/common/base" lib/base/*.c || exit 1
     compile . "$OUT/common/sim" $SIMULATOR || exit 1
     rm -rf "$OUT/none"
     compile . "$OUT/none/objects" $FOLDER/*.c || exit 1

@@ -1,6 +1,6 @@
 /* ConsumerGroupDescribe. */
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 
 #define GROUP struct wire_consumer_group_describe_response_groups
 #define MEMBER struct wire_consumer_group_describe_response_groups_members

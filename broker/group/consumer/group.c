@@ -1,6 +1,6 @@
 /* A consumer group as a whole. */
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 
 struct consumer_group *consumer_group_new(struct group *g)
 {

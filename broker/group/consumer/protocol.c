@@ -1,7 +1,7 @@
 /* The bytes that consumers of the classic protocol put into JoinGroup and SyncGroup. */
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
-#include "wire/wire.h"
+#include "metadata/image/image.h"
+#include "proto/kafka/wire.h"
 
 /* A version that we do not know yet is read as the highest that we do; the rest is ignored. */
 static enum err read(const struct wire_message *m, struct slice bytes, struct arena *arena,

@@ -2,7 +2,7 @@
 #include "broker/group/records.h"
 
 #include "broker/group/consumer/consumer.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum {
     KEY_GROUP = 3,

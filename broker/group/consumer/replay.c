@@ -2,7 +2,7 @@
  * keys, so that each makes what it is about. */
 #include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 struct replay {
     struct group_shard *shard;

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 
 /* The group's own value, within what the broker allows; without one the broker's. */
 static int32_t setting_of(const struct consumer_group *cg, const char *name, int32_t otherwise,

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image.h"
+#include "metadata/image/image.h"
 #include "metadata/pattern.h"
 
 /* Bounds for what somebody else's expression may cost us. */

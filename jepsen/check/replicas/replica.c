@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "jepsen/check/replicas/replica.h"
-#include "wire/legacy.h"
+#include "proto/kafka/legacy.h"
 
 #define SEGMENT_BYTES_MAX (UINT32_C(1) << 31)
 

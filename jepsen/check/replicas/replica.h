@@ -6,7 +6,7 @@
 #define JEPSEN_CHECK_REPLICAS_REPLICA_H
 
 #include "store/store.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 struct replica_log {
     const char *dir;

@@ -3,9 +3,9 @@
 #include "tests/lib/tenants.h"
 
 #include "controller/decide/acls.h"
-#include "metadata/acl_filter.h"
-#include "metadata/describe_quotas.h"
-#include "metadata/describe_users.h"
+#include "metadata/security/acl_filter.h"
+#include "metadata/describe/quotas.h"
+#include "metadata/describe/users.h"
 #include "security/acl/authorizer.h"
 #include "security/sasl/token.h"
 #include "security/sasl/token_index.h"

@@ -2,8 +2,8 @@
  * each have an open transaction. Opening, recovery, truncation and compaction run on threads in a
  * broker; they are measured as well, as the partition waits for them. */
 #include "broker/link/assign.h"
-#include "broker/replica/replica_move.h"
-#include "broker/replica/replica_producers.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/producers.h"
 #include "store/cleaning.h"
 #include "tests/bench/growth/growth.h"
 #include "tests/lib/txn_batches.h"

@@ -2,8 +2,8 @@
 #include <arpa/inet.h>
 
 #include "tests/e2e/versions/versions.h"
-#include "tests/unit/wire/random.h"
-#include "wire/batch.h"
+#include "tests/unit/proto/kafka/random.h"
+#include "proto/kafka/batch.h"
 
 enum { NOBODY = 77 };
 

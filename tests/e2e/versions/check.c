@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "tests/e2e/versions/versions.h"
-#include "wire/table.h"
+#include "proto/kafka/table.h"
 
 static void look_at(struct exchange *x, const struct wire_field *f, const void *in)
 {

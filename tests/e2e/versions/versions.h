@@ -3,7 +3,7 @@
 #ifndef TESTS_E2E_VERSIONS_VERSIONS_H
 #define TESTS_E2E_VERSIONS_VERSIONS_H
 
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { CODES_MAX = 32 };
 

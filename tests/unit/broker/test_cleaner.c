@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_move.h"
-#include "broker/replica/replica_trim.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/trim.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 

@@ -2,7 +2,7 @@
 #include "broker/console/records.h"
 #include "store/store.h"
 #include "tests/unit/unit.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 /* One batch of records at offsets from `base` on. */
 static void put_batch(struct buf *out, int64_t base, enum wire_compression codec,

@@ -2,7 +2,7 @@
 #ifndef TEST_GROUP_CONSUMER_FIXTURE_H
 #define TEST_GROUP_CONSUMER_FIXTURE_H
 
-#include "metadata/delta.h"
+#include "metadata/image/delta.h"
 #include "tests/unit/broker/test_group_fixture.h"
 
 enum { OWNED_MAX = 256 };

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "broker/group/group.h"
 #include "tests/unit/broker/test_compacted.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 enum { FIX_MAX = 4096 };
 

@@ -1,6 +1,6 @@
 /* Producers that have expired stay forgotten when a log is read again or copied, and those that
  * have not are kept whatever their timestamps say. */
-#include "broker/replica/replica_producers.h"
+#include "broker/replica/log/producers.h"
 #include "tests/lib/log_bench.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/prng.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/txn.h"
 
 enum { PRODUCER = 7 };
 

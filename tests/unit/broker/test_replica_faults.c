@@ -2,8 +2,8 @@
  * what is known was appended. */
 #include <stdlib.h>
 
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/log/txn.h"
 #include "store/snapshot.h"
 #include "tests/lib/batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"

@@ -12,7 +12,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
 #include "tests/lib/fault_fs.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 enum { FIXTURE_ME = 1, FIXTURE_OTHER = 2, FIXTURE_PRODUCER = 42, FIXTURE_EPOCH = 3 };
 

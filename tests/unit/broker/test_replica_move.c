@@ -4,8 +4,8 @@
 #include <semaphore.h>
 
 #include "broker/link/assign.h"
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_move_private.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/move/private.h"
 #include "store/meta.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"

@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "broker/coordinator/state_log.h"
-#include "broker/replica/replica_compact.h"
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_move.h"
-#include "broker/replica/replica_read.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/read.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"

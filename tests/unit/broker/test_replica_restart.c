@@ -7,11 +7,11 @@
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/isr.h"
 #include "broker/news.h"
-#include "broker/replica/replica_producers.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/producers.h"
+#include "broker/replica/log/txn.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 enum { PRODUCER = 42, BATCHES = 7, TURNS_MAX = 6000 };
 

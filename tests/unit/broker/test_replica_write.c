@@ -3,10 +3,10 @@
 #include <stdatomic.h>
 
 #include "broker/link/assign.h"
-#include "broker/replica/replica_job.h"
-#include "broker/replica/replica_move_private.h"
-#include "broker/replica/replica_submit.h"
-#include "broker/replica/replica_txn.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/move/private.h"
+#include "broker/replica/log/submit.h"
+#include "broker/replica/log/txn.h"
 #include "store/snapshot.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"

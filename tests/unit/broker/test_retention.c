@@ -1,9 +1,9 @@
 /* What retention.ms and retention.bytes delete of a hosted partition, and what they leave. */
 #include <stdio.h>
 
-#include "broker/replica/replica_flush.h"
-#include "broker/replica/replica_trim.h"
-#include "broker/replica/retention.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/trim.h"
+#include "broker/replica/log/retention.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 

@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "broker/clients/sessions.h"
-#include "metadata/settings.h"
-#include "wire/wire.h"
+#include "metadata/settings/settings.h"
+#include "proto/kafka/wire.h"
 
 enum { BY_NAME = 12, BY_ID = 17, TWO_MINUTES_MS = 120000, PARTITIONS_MAX = 64 };
 

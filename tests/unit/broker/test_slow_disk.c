@@ -9,12 +9,12 @@
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/isr.h"
 #include "broker/news.h"
-#include "broker/replica/replica_cut.h"
-#include "broker/replica/replica_flush.h"
-#include "broker/replica/replica_log.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/log.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 enum { PARTITIONS = 450, TURNS_MAX = 60000, TURN_MS = 1 };
 

@@ -4,7 +4,7 @@
 #include <lz4frame.h>
 
 #include "base/crc32c.h"
-#include "broker/replica/validate.h"
+#include "broker/replica/ingest/validate.h"
 
 enum { NOW_MS = 1700000000 };
 

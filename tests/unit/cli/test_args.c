@@ -1,5 +1,5 @@
 /* Options and words of a command line. */
-#include "cli/args.h"
+#include "cli/frame/args.h"
 
 #include "tests/unit/unit.h"
 

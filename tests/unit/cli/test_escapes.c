@@ -1,5 +1,5 @@
 /* Escapes of the command line. */
-#include "cli/escapes.h"
+#include "cli/frame/escapes.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* What members of a consumer group were given. */
-#include "cli/groups.h"
+#include "cli/client/admin/groups.h"
 
 #include "tests/unit/unit.h"
 

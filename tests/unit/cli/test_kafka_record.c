@@ -5,7 +5,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "metadata/record_fields.h"
+#include "metadata/record/fields.h"
 
 static struct arena arena;
 static struct buf out;

@@ -1,5 +1,5 @@
 /* Lines of input as records. */
-#include "cli/lines.h"
+#include "cli/client/producer/lines.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* Metadata as text: random images there and back, and texts that are wrong. */
-#include "cli/metadata_text.h"
+#include "cli/formats/metadata_text.h"
 #include "tests/unit/metadata/random_records.h"
 #include "tests/unit/unit.h"
 

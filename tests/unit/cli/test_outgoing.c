@@ -1,5 +1,5 @@
 /* Batches on their way, and what they are built into when they are refused. */
-#include "cli/outgoing.h"
+#include "cli/client/producer/outgoing.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* Files that list partitions, as they are saved. */
-#include "cli/partition_file.h"
+#include "cli/formats/partition_file.h"
 
 #include <unistd.h>
 

@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/local/local.h"
+#include "cli/commands/cluster/local.h"
 #include "tests/unit/unit.h"
 
 enum { LOOKS = 1000, PAUSE_MS = 10 };

@@ -1,5 +1,5 @@
 /* The range assignor. */
-#include "cli/range.h"
+#include "cli/client/consumer/range.h"
 
 #include "base/prng.h"
 #include "tests/unit/unit.h"

@@ -1,5 +1,5 @@
 /* Records as text. */
-#include "cli/record_print.h"
+#include "cli/formats/record_print.h"
 
 #include "tests/unit/unit.h"
 

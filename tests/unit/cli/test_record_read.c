@@ -1,8 +1,8 @@
 /* JSON lines as records: what record_print() writes comes back. */
-#include "cli/record_read.h"
+#include "cli/formats/record_read.h"
 
 #include "base/prng.h"
-#include "cli/record_print.h"
+#include "cli/formats/record_print.h"
 #include "tests/unit/unit.h"
 
 START_TEST(wrong_lines)

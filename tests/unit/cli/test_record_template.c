@@ -1,5 +1,5 @@
 /* Records printed as a template says. */
-#include "cli/record_template.h"
+#include "cli/formats/record_template.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* Files of offsets, and partitions as people name them. */
-#include "cli/reset_csv.h"
+#include "cli/formats/reset_csv.h"
 
 #include "tests/unit/unit.h"
 

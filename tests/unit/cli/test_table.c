@@ -1,5 +1,5 @@
 /* Tables in their three forms. */
-#include "cli/table.h"
+#include "cli/frame/table.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* Points in time and spans. */
-#include "cli/times.h"
+#include "cli/frame/times.h"
 
 #include "tests/unit/unit.h"
 

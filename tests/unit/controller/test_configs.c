@@ -2,7 +2,7 @@
 #include "tests/unit/controller/world.h"
 
 #include "controller/decide/configs.h"
-#include "metadata/settings_rows.h"
+#include "metadata/settings/rows.h"
 
 enum { SET, DELETE, APPEND, SUBTRACT };
 

@@ -1,7 +1,7 @@
 /* Sessions of brokers: who is stale, and when. */
 #include "tests/unit/controller/world.h"
 
-#include "controller/heartbeats.h"
+#include "controller/liveness/heartbeats.h"
 #include "net/net.h"
 
 enum { SESSION_MS = 150, GRACE_MS = 30, LONG_MS = 60 * 1000, DEADLINE_MS = 5000 };

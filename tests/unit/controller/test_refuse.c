@@ -1,8 +1,8 @@
 /* Requests that are refused as a whole: the error stands wherever their API has a place for it. */
-#include "controller/api.h"
-#include "controller/refuse.h"
+#include "controller/api/api.h"
+#include "controller/api/refuse.h"
 #include "tests/unit/unit.h"
-#include "wire/field.h"
+#include "proto/kafka/field.h"
 
 struct refused {
     struct net_request request;

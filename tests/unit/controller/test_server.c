@@ -1,5 +1,5 @@
 /* One controller with its real log, over loopback. */
-#include "controller/rpc.h"
+#include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "tests/unit/controller/server_fixture.h"
 

@@ -1,7 +1,7 @@
 /* Answers wait for the brokers that they concern. */
 #include "tests/unit/controller/server_fixture.h"
 
-#include "controller/settle.h"
+#include "controller/api/settle.h"
 
 enum { BROKERS = 3, TIMEOUT_MS = 1500 };
 

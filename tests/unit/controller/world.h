@@ -12,7 +12,7 @@
 #include "controller/decide/isr.h"
 #include "controller/decide/topics.h"
 #include "tests/unit/unit.h"
-#include "wire/wire.h"
+#include "proto/kafka/wire.h"
 
 #define CLUSTER_ID "MkU3OEVBNTcwNTJENDM2Qk"
 

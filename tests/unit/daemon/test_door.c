@@ -1,8 +1,8 @@
 /* The front door: what every request leaves behind there. */
 #include "daemon/door.h"
 
-#include "metadata/delta.h"
-#include "metadata/settings.h"
+#include "metadata/image/delta.h"
+#include "metadata/settings/settings.h"
 #include "tests/unit/net/client_fixture.h"
 #include "tests/unit/unit.h"
 

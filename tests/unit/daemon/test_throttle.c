@@ -3,11 +3,11 @@
 
 #include <stdio.h>
 
-#include "metadata/delta.h"
-#include "metadata/settings.h"
-#include "net/conn_struct.h"
+#include "metadata/image/delta.h"
+#include "metadata/settings/settings.h"
+#include "net/server/conn_struct.h"
 #include "tests/unit/unit.h"
-#include "wire/field.h"
+#include "proto/kafka/field.h"
 
 struct gate {
     struct net_loop *loop;

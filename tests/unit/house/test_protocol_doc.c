@@ -4,10 +4,10 @@
 
 #include "base/mem.h"
 #include "broker/dispatch.h"
-#include "controller/api.h"
+#include "controller/api/api.h"
 #include "security/acl/needs.h"
 #include "tests/unit/unit.h"
-#include "wire/table.h"
+#include "proto/kafka/table.h"
 
 enum { NEVER_FLEXIBLE = 127 };
 
@@ -15,7 +15,8 @@ enum { NEVER_FLEXIBLE = 127 };
 
 static const char intro[] =
     "# The Kafka protocol, as far as it is spoken here\n\n"
-    "*encoded*: what `wire/` can encode and decode: from the first version to that of Apache "
+    "*encoded*: what `proto/kafka/` can encode and decode: from the first version to that of "
+    "Apache "
     "Kafka 4.4. *broker* and\n*controller*: what they serve, which is exactly what their "
     "ApiVersions answers name. Versions that Kafka 4 has\ndropped are served on.\n\n"
     "What is not served is not named there, and clients do without. GetTelemetrySubscriptions and "

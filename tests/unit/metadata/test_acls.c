@@ -1,7 +1,7 @@
 /* ACLs of an image: names, hosts, and what covers a name, compared with a look at each of them. */
 #include "random_records.h"
 
-#include "metadata/acls.h"
+#include "metadata/security/acls.h"
 
 START_TEST(names_are_kafkas)
 {

@@ -1,5 +1,5 @@
 /* Listeners and controllers in settings: what is refused, in which words, and what is read. */
-#include "metadata/addresses.h"
+#include "metadata/settings/addresses.h"
 
 #include "tests/unit/unit.h"
 

@@ -4,11 +4,11 @@
 
 #include <stdio.h>
 
-#include "metadata/format.h"
-#include "metadata/record_fields.h"
+#include "metadata/record/format.h"
+#include "metadata/record/fields.h"
 #include "random_records.h"
 #include "tests/unit/unit.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 #define GOLDEN "tests/golden/metadata/"
 

@@ -1,7 +1,7 @@
 /* Records: bad bytes, the frame as Kafka's decoders read it, round trips, text. */
 #include "random_records.h"
 
-#include "metadata/record.h"
+#include "metadata/record/record.h"
 
 #include <stdio.h>
 

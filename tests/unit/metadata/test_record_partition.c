@@ -1,8 +1,8 @@
 /* Partition records are read by hand where there are many: whatever the bytes, the outcome is that
  * of protobuf-c. */
-#include "metadata/record_partition.h"
+#include "metadata/record/partition.h"
 
-#include "metadata/record_frame.h"
+#include "metadata/record/frame.h"
 #include "proto/metadata.pb-c.h"
 #include "random_records.h"
 

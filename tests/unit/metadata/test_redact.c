@@ -1,5 +1,5 @@
 /* Secrets among settings, and records that carry them. */
-#include "metadata/redact.h"
+#include "metadata/record/redact.h"
 #include "tests/unit/unit.h"
 
 static bool is_secret(int8_t type, const char *name)

@@ -1,9 +1,9 @@
 /* Among many ACLs and quotas, a request that names something finds what a scan of all would find,
  * and examines no more than that. */
-#include "metadata/acl_filter.h"
-#include "metadata/describe_quotas.h"
+#include "metadata/security/acl_filter.h"
+#include "metadata/describe/quotas.h"
 #include "metadata/metadata.h"
-#include "metadata/twins.h"
+#include "metadata/security/twins.h"
 #include "tests/lib/tenants.h"
 #include "tests/unit/unit.h"
 

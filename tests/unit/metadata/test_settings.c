@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "metadata/settings.h"
+#include "metadata/settings/settings.h"
 
 /* Reads `text` as server.properties; returns the message, to be freed. */
 static char *parse(struct settings *s, const char *text, enum err expected)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/unsupported.h"
 
 static const char *type_name(const struct setting *row)
 {

@@ -1,6 +1,6 @@
 /* Every setting without effect is sorted: it is refused, or it is harmless for a reason named here.
  */
-#include "metadata/settings_unsupported.h"
+#include "metadata/settings/unsupported.h"
 
 #include <fnmatch.h>
 

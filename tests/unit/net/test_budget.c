@@ -1,6 +1,6 @@
 /* The budget under peers that announce much, send half, or all come at once. */
-#include "net/budget.h"
-#include "net/conn_struct.h"
+#include "net/stream/budget.h"
+#include "net/server/conn_struct.h"
 #include "tests/unit/net/fixture.h"
 
 enum { BUDGET = 4 << 20, LARGE = 2 << 20, READ_MAX = 256 << 10 };

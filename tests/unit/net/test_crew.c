@@ -2,9 +2,9 @@
 #include <dirent.h>
 #include <semaphore.h>
 
-#include "net/budget.h"
-#include "net/server_struct.h"
-#include "net/warm.h"
+#include "net/stream/budget.h"
+#include "net/server/server_struct.h"
+#include "net/stream/warm.h"
 #include "tests/unit/net/fixture.h"
 
 enum { MANY = 24 };

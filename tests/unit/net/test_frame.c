@@ -1,10 +1,10 @@
 /* The pool of frame buffers, and the budget that they are charged to. */
-#include "net/frame.h"
+#include "net/stream/frame.h"
 
 #include <pthread.h>
 
-#include "net/budget.h"
-#include "net/loop_struct.h"
+#include "net/stream/budget.h"
+#include "net/loop/loop_struct.h"
 #include "tests/unit/net/fixture.h"
 
 START_TEST(buffers_are_recycled_newest_first)

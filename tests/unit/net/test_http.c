@@ -2,7 +2,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#include "net/http_request.h"
+#include "net/http/http_request.h"
 #include "tests/unit/net/fixture.h"
 #include "tests/unit/net/tls_fixture.h"
 #include "tests/unit/unit.h"

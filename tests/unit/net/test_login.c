@@ -3,7 +3,7 @@
  * tests/unit/security/sasl/test_gate.c. */
 #include <arpa/inet.h>
 
-#include "net/tokens.h"
+#include "net/client/tokens.h"
 #include "security/sasl/gate.h"
 #include "tests/lib/logins.h"
 #include "tests/unit/net/client_fixture.h"

@@ -1,5 +1,5 @@
 /* Loops: timers, tasks, work, signals, and that an idle loop sleeps. */
-#include "net/loop.h"
+#include "net/loop/loop.h"
 
 #include <check.h>
 #include <pthread.h>

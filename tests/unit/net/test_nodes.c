@@ -4,9 +4,9 @@
 #include <sys/mman.h>
 
 #include "base/prng.h"
-#include "net/client_struct.h"
-#include "net/conn_struct.h"
-#include "net/relief.h"
+#include "net/client/client_struct.h"
+#include "net/server/conn_struct.h"
+#include "net/server/relief.h"
 #include "tests/unit/net/client_fixture.h"
 #include "tests/unit/net/tls_fixture.h"
 #include "tests/unit/unit.h"

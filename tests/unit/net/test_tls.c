@@ -4,9 +4,9 @@
 #include <openssl/ssl.h>
 #include <sys/mman.h>
 
-#include "net/client_struct.h"
-#include "net/conn_struct.h"
-#include "net/tls.h"
+#include "net/client/client_struct.h"
+#include "net/server/conn_struct.h"
+#include "net/stream/tls.h"
 #include "tests/unit/net/client_fixture.h"
 #include "tests/unit/net/tls_fixture.h"
 #include "tests/unit/unit.h"

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/wire/hex.h"
+#include "tests/unit/proto/kafka/hex.h"
 
 enum { PRODUCER = 7, RETENTION_MS = 6000, BATCHES_MAX = 32 };
 

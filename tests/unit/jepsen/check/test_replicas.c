@@ -6,7 +6,7 @@
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/unit/unit.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 struct pair {
     char roots[2][64];

@@ -2,7 +2,7 @@
 #include "tests/unit/security/acl/world.h"
 #include "tests/unit/metadata/random_records.h"
 
-#include "metadata/settings.h"
+#include "metadata/settings/settings.h"
 
 static bool may(struct acl_authorizer *a, struct world *w, const char *who, const char *what)
 {

@@ -5,8 +5,8 @@
 
 #include "security/acl/cases.h"
 #include "security/acl/needs.h"
-#include "wire/field.h"
-#include "wire/wire.h"
+#include "proto/kafka/field.h"
+#include "proto/kafka/wire.h"
 
 #define SEEN "seen"
 #define HIDDEN "hidden"

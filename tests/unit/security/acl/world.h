@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "metadata/delta.h"
+#include "metadata/image/delta.h"
 #include "security/acl/guard.h"
 #include "tests/unit/unit.h"
 

@@ -3,7 +3,7 @@
 
 #include "tests/lib/logins.h"
 #include "tests/unit/unit.h"
-#include "wire/messages.h"
+#include "proto/kafka/messages.h"
 
 enum { REAUTH_MS = 5000, START_MS = 100000, WALL_MS = 900000 };
 

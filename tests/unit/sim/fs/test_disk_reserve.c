@@ -1,5 +1,5 @@
 /* The disk reserve of store/, on a simulated disk that fills up. */
-#include "sim/fs/sim_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "store/disk_reserve.h"
 #include "tests/unit/unit.h"
 

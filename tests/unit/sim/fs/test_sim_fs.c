@@ -1,5 +1,5 @@
 /* The simulated disk: like a real one while nothing fails, and what is left when something does. */
-#include "sim/fs/sim_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 #include <check.h>
 #include <stdio.h>

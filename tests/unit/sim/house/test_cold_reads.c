@@ -4,8 +4,8 @@
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/house.h"
-#include "wire/batch.h"
-#include "wire/list_offsets.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/list_offsets.h"
 
 enum {
     PARTITIONS = 6,

@@ -1,7 +1,7 @@
 /* Disks that are slow, or hang: brokers go on, and so does the cluster. */
 #include "store/store.h"
 #include "tests/lib/house.h"
-#include "wire/batch.h"
+#include "proto/kafka/batch.h"
 
 /* Asks a broker the same again and again, and remembers how long the slowest answer took. */
 struct prober {

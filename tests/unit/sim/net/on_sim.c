@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "sim/net/sim_net.h"
+#include "tests/sim/net/sim_net.h"
 
 static struct sim_net *world;
 

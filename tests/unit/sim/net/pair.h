@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "net/net.h"
-#include "sim/net/sim_net.h"
+#include "tests/sim/net/sim_net.h"
 #include "tests/unit/unit.h"
 
 enum { PAIR_PORT = 9092, PAIR_MS = 1000, PAIR_S = 1000 * 1000 };

@@ -1,0 +1,53 @@
+/* Looking at batches by themselves; see inspect.h. */
+#include "broker/replica/ingest/inspect.h"
+
+/* The CRC was right, so that sending it again would not help: no error that is tried again. */
+enum err broker_unfold(const struct wire_batch *batch, struct buf *plain, const char **problem)
+{
+    struct slice packed = wire_batch_payload(batch);
+    enum wire_compression codec = wire_batch_compression(batch);
+    if (codec == WIRE_COMPRESSION_LZ4 && wire_lz4_is_linked(packed)) {
+        *problem = "blocks of LZ4 must not need one another";
+        return ERR_INVALID_RECORD;
+    }
+    enum err e = wire_decompress(codec, packed, BROKER_UNFOLDED_BYTES_MAX, plain);
+    if (e == ERR_MESSAGE_TOO_LARGE) {
+        *problem = "the record batch is too large when it is decompressed";
+        return e;
+    }
+    *problem = "the batch cannot be decompressed";
+    return e == ERR_NONE ? e : ERR_INVALID_RECORD;
+}
+
+void broker_inspect_records(const struct wire_batch *batch, struct batch_facts *out)
+{
+    struct buf unfolded = {0};
+    struct slice plain = wire_batch_payload(batch);
+    out->is_open = true;
+    out->form = ERR_NONE;
+    if (wire_batch_compression(batch) != WIRE_COMPRESSION_NONE) {
+        out->form = broker_unfold(batch, &unfolded, &out->problem);
+        plain = buf_slice(&unfolded);
+    }
+    if (out->form == ERR_NONE && wire_records_scan(batch, plain, &out->scan) != ERR_NONE) {
+        out->form = ERR_INVALID_RECORD;
+        out->problem = "the batch's records are not well formed";
+    }
+    buf_fini(&unfolded);
+}
+
+void broker_inspect(struct slice records, bool opens, struct batch_facts *out)
+{
+    struct wire_batch batch;
+    *out = (struct batch_facts){.records = records};
+    if (slice_is_null(records) || wire_batch_parse(records, &batch) != ERR_NONE ||
+        batch.bytes.len != records.len) {
+        return;
+    }
+    out->has_crc = true;
+    out->crc = wire_batch_check_crc(&batch);
+    if (out->crc == ERR_NONE &&
+        (opens || wire_batch_compression(&batch) == WIRE_COMPRESSION_NONE)) {
+        broker_inspect_records(&batch, out);
+    }
+}

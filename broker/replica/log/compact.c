@@ -1,0 +1,97 @@
+/* See compact.h. */
+#include "broker/replica/log/compact.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/log/read.h"
+#include "broker/replica/log/txn.h"
+
+/* ---- claims ---- */
+
+struct replica_claim *replica_claim(const struct replica *r)
+{
+    struct replica_claim *claim = MEM_NEW(struct replica_claim);
+    claim->dir = r->dir;
+    claim->name = store_dir_format(slice_str(r->topic), r->index);
+    list_add_tail(&r->broker->replicas->claims, &claim->node);
+    return claim;
+}
+
+void replica_claim_end(struct broker *broker, struct replica_claim *claim)
+{
+    list_remove(&claim->node);
+    mem_free(claim);
+    replica_jobs_look(broker);
+}
+
+/* ---- rounds ---- */
+
+bool replica_may_compact(const struct replica *r)
+{
+    return r->config.compact && !r->uncleanable && r->move == NULL &&
+           r->broker->replicas->all_open && replica_is_online(r);
+}
+
+enum err replica_compact_range(struct replica *r, struct clean_range *range)
+{
+    *range = (struct clean_range){0};
+    if (store_log_active_base(r->log) <= max_i64(r->compacted_to, r->part.log_start_offset)) {
+        return ERR_NONE; /* as most logs are: no setting needs to be looked up */
+    }
+    struct settings_view view = broker_settings_view(r->broker);
+    struct clean_wishes wishes = {.cleaned_to = r->compacted_to,
+                                  .last_stable_offset = replica_last_stable_offset(r),
+                                  .now_ms = net_wall_ms(r->broker->loop),
+                                  .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
+                                  .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
+                                  .min_ratio = settings_topic_double(&view, slice_str(r->topic),
+                                                                     "min.cleanable.dirty.ratio")};
+    store_log_nowait_begin(r->log);
+    enum err e = store_log_clean_range(r->log, &wishes, range);
+    int64_t missed = store_log_nowait_end(r->log);
+    if (e == ERR_WOULD_BLOCK) {
+        replica_preload(r, missed, INT64_MAX, NULL);
+        return ERR_NONE; /* not due yet; the cleaner asks again */
+    }
+    return e;
+}
+
+static struct clean_producer *active_producers(const struct producers *ps, size_t *count)
+{
+    struct clean_producer *list = mem_zalloc(ps->by_id.count + 1, sizeof *list);
+    size_t at = 0;
+    *count = 0;
+    for (const struct producer *p = producers_next(ps, &at); p != NULL;
+         p = producers_next(ps, &at)) {
+        int64_t last = p->batches_count == 0 ? -1 : p->batches[p->batches_count - 1].last_offset;
+        list[(*count)++] = (struct clean_producer){p->id, last, p->epoch};
+    }
+    return list;
+}
+
+void replica_compact_options(struct replica *r, struct store_clean_options *options)
+{
+    options->high_watermark = r->part.high_watermark;
+    options->now_ms = net_wall_ms(r->broker->loop);
+    options->delete_retention_ms = replica_log_setting(r, "delete.retention.ms");
+    options->take_producers = active_producers(&r->producers, &options->producers_count);
+}
+
+void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning)
+{
+    store_cleaning_swap(cleaning, r->log);
+    replicas_empty_later(r->broker, store_log_take_trash(r->log),
+                         replica_log_setting(r, "file.delete.delay.ms"));
+}
+
+void replica_compacted(struct replica *r, int64_t offset)
+{
+    r->compacted_to = offset;
+    replicas_checkpoints_hurry(r->broker);
+}
+
+void replica_compact_cut(struct replica *r, const struct store_log *log)
+{
+    r->compacted_to = min_i64(r->compacted_to, store_log_active_base(log));
+}

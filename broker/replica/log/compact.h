@@ -1,0 +1,33 @@
+/* What compaction (broker/cleaner/) needs of the replica whose log it works on. */
+#ifndef BROKER_REPLICA_LOG_COMPACT_H
+#define BROKER_REPLICA_LOG_COMPACT_H
+
+#include "broker/replica/replica.h"
+
+/* A thread has files of the log's directory by their names. Until the claim is given back no other
+ * log of that name is opened there. */
+struct replica_claim;
+struct replica_claim *replica_claim(const struct replica *r);
+void replica_claim_end(struct broker *broker, struct replica_claim *claim);
+
+/* Not while the replica moves to another log directory: what was copied may have records, e.g. of
+ * aborted transactions, that the log would forget. Nor before moves from before the start are known
+ * again. */
+bool replica_may_compact(const struct replica *r);
+
+/* What a round that begins now would compact; `is_due` says whether it should. */
+enum err replica_compact_range(struct replica *r, struct clean_range *range) MUST_USE;
+
+/* Fills in what is known of the log and its producers. */
+void replica_compact_options(struct replica *r, struct store_clean_options *options);
+
+/* Exchanges segments; the old files are removed after file.delete.delay.ms. */
+void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning);
+
+/* Everything below was compacted: the checkpoint will say so. */
+void replica_compacted(struct replica *r, int64_t offset);
+
+/* The log was cut: what comes now was not compacted. */
+void replica_compact_cut(struct replica *r, const struct store_log *log);
+
+#endif

@@ -1,0 +1,118 @@
+/* Cutting logs. */
+#include "broker/replica/log/cut.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/producers.h"
+
+enum { RETRY_MS = 500 /* without a descriptor left */ };
+
+struct cut {
+    struct replica_job job;
+    struct net_timer retry;
+    int64_t offset;
+    bool anew; /* everything goes, the log begins at the offset */
+    bool read; /* what is known of producers is not whole: the log has to say it */
+};
+
+/* On a thread. A cut takes a few batches away, as a rule: what is known of their producers loses
+ * those, and the log is read only for who may have written before them. */
+static enum err cut_log(struct cut *cut)
+{
+    struct replica_job *job = &cut->job;
+    if (cut->anew) {
+        producers_clear(&job->producers);
+        return store_log_truncate_fully(job->log, cut->offset);
+    }
+    TRY(store_log_truncate_to(job->log, cut->offset));
+    if (!cut->read && producers_cut(&job->producers, store_log_end_offset(job->log))) {
+        return ERR_NONE;
+    }
+    cut->read = true;
+    return replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms);
+}
+
+static void work(struct replica_job *job)
+{
+    job->result = cut_log(container_of(job, struct cut, job));
+}
+
+static void retry(void *arg)
+{
+    replica_job_again(arg);
+}
+
+static void done(struct replica_job *job)
+{
+    struct replica *r = job->replica;
+    if (job->result == ERR_BUSY) {
+        net_timer_set(&container_of(job, struct cut, job)->retry, RETRY_MS);
+        return;
+    }
+    if (job->result != ERR_NONE) {
+        replica_job_give_back(job);
+        replica_offline(r, "a log cannot be cut");
+        return;
+    }
+    partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
+    replica_compact_cut(r, job->log);
+    replica_move_cut(r);
+    replica_job_finish(job);
+}
+
+static void cut_free(struct replica_job *job)
+{
+    struct cut *cut = container_of(job, struct cut, job);
+    net_timer_stop(&cut->retry);
+    mem_free(cut);
+}
+
+static void start(struct replica *r, int64_t offset, bool anew)
+{
+    struct cut *cut = MEM_NEW(struct cut);
+    cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
+    cut->offset = offset;
+    cut->anew = anew;
+    net_timer_init(&cut->retry, r->broker->loop, retry, &cut->job);
+    replica_tell(r, BROKER_NEWS_BUSY);
+    replica_job_start(r, &cut->job);
+}
+
+bool replica_cut(struct replica *r, int64_t offset)
+{
+    log_info(r->broker->log, "replica", "log cut",
+             "partition=%s-%d from=%" PRId64 " to=%" PRId64 " hw=%" PRId64 " epoch=%d", r->topic,
+             r->index, store_log_end_offset(r->log), offset, r->part.high_watermark,
+             r->part.state.leader_epoch);
+    if (offset >= store_log_end_offset(r->log)) {
+        return false;
+    }
+    start(r, offset, false);
+    return true;
+}
+
+static void log_restart(const struct replica *r, int64_t offset)
+{
+    log_info(r->broker->log, "replica", "log begun anew at the leader's start",
+             "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
+             store_log_end_offset(r->log), offset);
+}
+
+void replica_begin_anew(struct replica *r, int64_t offset)
+{
+    log_restart(r, offset);
+    start(r, offset, true);
+}
+
+enum err replica_begin_at(struct replica *r, int64_t offset)
+{
+    log_restart(r, offset);
+    TRY(store_log_truncate_fully(r->log, offset));
+    producers_clear(&r->producers);
+    partition_truncated(&r->part, store_log_start_offset(r->log), store_log_end_offset(r->log));
+    replica_compact_cut(r, r->log);
+    replica_move_cut(r);
+    return ERR_NONE;
+}

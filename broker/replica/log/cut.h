@@ -1,0 +1,17 @@
+/* A follower's log is cut where it parts from its leader's, on a thread of its directory. */
+#ifndef BROKER_REPLICA_LOG_CUT_H
+#define BROKER_REPLICA_LOG_CUT_H
+
+#include "broker/replica/replica.h"
+
+/* Cuts the log at `offset`, or only takes note when it ends there. True: that takes a while; the
+ * replica is busy and out of its fetcher until it is done. */
+bool replica_cut(struct replica *r, int64_t offset);
+
+/* The leader's log begins behind our end: starts anew at `offset`, after a while. */
+void replica_begin_anew(struct replica *r, int64_t offset);
+
+/* The same at once, for a log without a batch: there is nothing to remove or to read. */
+enum err replica_begin_at(struct replica *r, int64_t offset) MUST_USE;
+
+#endif

@@ -1,0 +1,201 @@
+/* Background flushes: begun and ended on the loop, run by the disk queue. */
+#include "broker/replica/log/flush.h"
+
+#include "base/mem.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/replicas_private.h"
+
+enum { FLUSH_RETRY_MS = 1000 /* without a descriptor or space left */, FLUSH_NAMES_MS = 1000 };
+
+static void begin(void *arg);
+static void begin_due(struct replica *r);
+static void set_timer(struct replica *r, int64_t delay_ms);
+
+struct replica_flush {
+    struct list node;        /* in the broker's list of flushes under way */
+    struct replica *replica; /* NULL: gone meanwhile */
+    int64_t since_us;
+    bool over; /* but the log is busy, and has to be told */
+    struct store_flush flush;
+};
+
+/* Everything below `end` counts. */
+static void count(struct replica *r, int64_t end)
+{
+    struct partition_effects effects = {0};
+    if (r->part.role == PARTITION_ROLE_LEADER) {
+        struct partition_eligibility may_join = replica_eligibility(r);
+        partition_appended(&r->part, end, net_now_ms(r->broker->loop), &may_join, &effects);
+        replica_data_appended(r);
+    } else if (r->part.role == PARTITION_ROLE_FOLLOWER) {
+        partition_follower_appended(&r->part, end, r->leader_hw, &effects);
+    } else {
+        partition_truncated(&r->part, r->part.log_start_offset, end);
+    }
+    replica_move_appended(r);
+    replica_obey(r, &effects);
+}
+
+/* A flush is done. What came meanwhile may need one of its own. */
+static void count_flushed(struct replica *r)
+{
+    if (!replica_has_uncounted(r)) {
+        return;
+    }
+    bool due = store_log_flush_due(r->log);
+    int64_t end = due ? store_log_recovery_point(r->log) : store_log_end_offset(r->log);
+    count(r, max_i64(end, r->part.log_end_offset));
+    if (due) {
+        begin_due(r);
+    } else {
+        r->broker->replicas->log_ready(r);
+    }
+}
+
+static void run(void *arg)
+{
+    store_flush_run(&((struct replica_flush *)arg)->flush);
+}
+
+static void done(void *arg)
+{
+    struct replica_flush *flush = arg;
+    struct replica *r = flush->replica;
+    if (r != NULL && r->log == NULL) {
+        flush->over = true;
+        return;
+    }
+    list_remove(&flush->node);
+    if (r == NULL) {
+        store_flush_drop(&flush->flush);
+    } else {
+        r->flushing = NULL;
+        enum err e = store_log_flush_done(r->log, &flush->flush);
+        if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
+            replica_flush_soon(r, FLUSH_RETRY_MS);
+        } else if (e != ERR_NONE) {
+            replica_offline(r, "a flush failed; what was written since the last one may be lost");
+        } else {
+            histogram_add(&r->broker->replicas->flushes_took,
+                          net_now_us(r->broker->loop) - flush->since_us);
+            count_flushed(r);
+        }
+    }
+    mem_free(flush);
+}
+
+static void begin(void *arg)
+{
+    struct replica *r = arg;
+    if (r->log == NULL) {
+        r->flush_waits = true;
+        return;
+    }
+    if (r->flushing != NULL) {
+        if (!r->flush_names_only) {   /* names go with any flush */
+            replica_flush_soon(r, 1); /* what came since needs a flush of its own */
+        }
+        return;
+    }
+    struct replica_flush *flush = MEM_NEW(struct replica_flush);
+    bool names_only = r->flush_names_only && !replica_has_uncounted(r);
+    enum err e = names_only ? store_log_flush_names_begin(r->log, &flush->flush)
+                            : store_log_flush_begin(r->log, &flush->flush);
+    if (e != ERR_NONE) {
+        mem_free(flush);
+        if (e == ERR_BUSY || replica_has_uncounted(r)) {
+            set_timer(r, FLUSH_RETRY_MS);
+        }
+        return;
+    }
+    r->flush_names_only = false;
+    flush->replica = r;
+    flush->since_us = net_now_us(r->broker->loop);
+    list_add_tail(&r->broker->replicas->flushes, &flush->node);
+    r->flushing = flush;
+    net_work_on(r->dir->queue, run, done, flush);
+}
+
+/* For records that wait for it. One that is under way has a look when it is done. */
+static void begin_due(struct replica *r)
+{
+    if (r->flushing == NULL) {
+        r->flush_names_only = false;
+        begin(r);
+    }
+}
+
+static void set_timer(struct replica *r, int64_t delay_ms)
+{
+    if (r->flush_timer.loop == NULL) {
+        net_timer_init(&r->flush_timer, r->broker->loop, begin, r);
+    }
+    if (!net_timer_is_set(&r->flush_timer) ||
+        delay_ms < net_timer_due_ms(&r->flush_timer) - net_now_ms(r->broker->loop)) {
+        net_timer_set(&r->flush_timer, delay_ms);
+    }
+}
+
+void replica_flush_soon(struct replica *r, int64_t delay_ms)
+{
+    r->flush_names_only = false;
+    set_timer(r, delay_ms);
+}
+
+void replica_flush_names_soon(struct replica *r)
+{
+    r->flush_names_only = true;
+    set_timer(r, FLUSH_NAMES_MS);
+}
+
+void replica_flush_appended(struct replica *r)
+{
+    bool has_more = replica_has_uncounted(r);
+    if (has_more && store_log_flush_due(r->log)) {
+        begin_due(r);
+        return;
+    }
+    bool is_due = net_timer_is_set(&r->flush_timer) && !r->flush_names_only;
+    if (has_more && r->config.flush_ms < INT64_MAX && !is_due) {
+        replica_flush_soon(r, r->config.flush_ms);
+    }
+    count(r, store_log_end_offset(r->log));
+}
+
+void replica_flush_resume(struct replica *r)
+{
+    if (r->log != NULL && r->flushing != NULL && r->flushing->over) {
+        done(r->flushing);
+    }
+    if (r->log != NULL && r->flush_waits) {
+        r->flush_waits = false;
+        begin(r);
+    }
+}
+
+void replica_flush_detach(struct replica *r)
+{
+    r->flush_waits = false;
+    if (r->flush_timer.loop != NULL) {
+        net_timer_stop(&r->flush_timer);
+    }
+    struct replica_flush *flush = r->flushing;
+    r->flushing = NULL;
+    if (flush != NULL) {
+        flush->replica = NULL;
+        if (flush->over) {
+            done(flush);
+        }
+    }
+}
+
+void replica_flushes_detach(struct broker *broker)
+{
+    LIST_EACH(node, &broker->replicas->flushes)
+    {
+        struct replica *r = LIST_ENTRY(node, struct replica_flush, node)->replica;
+        if (r != NULL) {
+            replica_flush_detach(r);
+        }
+    }
+}

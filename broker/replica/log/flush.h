@@ -1,0 +1,33 @@
+/* Making a replica's log durable in the background.
+ *
+ * Data survives by replication; fsync only bounds what a restart must scan, unless the topic asks
+ * for more: a rolled segment is flushed soon, flush.ms flushes
+ * that long after an append, and with flush.messages an append counts when it is durable. */
+#ifndef BROKER_REPLICA_LOG_FLUSH_H
+#define BROKER_REPLICA_LOG_FLUSH_H
+
+#include "broker/replica/replica.h"
+
+/* Flushes after `delay_ms` unless a flush is due earlier. */
+void replica_flush_soon(struct replica *r, int64_t delay_ms);
+
+/* Makes the names of a new partition durable, not its records: a client may have written a lot by
+ * then, and all writes to the disk would wait for it. */
+void replica_flush_names_soon(struct replica *r);
+
+/* After every append of a leader, and every answer to a follower: obeys flush.messages and
+ * flush.ms. What was appended counts now, or as soon as it is durable: the partition's state, its
+ * followers, those who wait for it and a move are told then (one flush for all that came during the
+ * last one). */
+void replica_flush_appended(struct replica *r);
+
+/* The log is back from a thread: what waited for it goes on. */
+void replica_flush_resume(struct replica *r);
+
+/* The log is about to be closed or deleted: a flush under way ends without it. */
+void replica_flush_detach(struct replica *r);
+
+/* The same for all of them: the broker ends. */
+void replica_flushes_detach(struct broker *broker);
+
+#endif

@@ -1,0 +1,308 @@
+/* Jobs on logs: who has the log, who waits for whom, how they end. */
+#include "broker/replica/log/job.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/log.h"
+
+static void run(void *arg)
+{
+    struct replica_job *job = arg;
+    job->skipped = job->may_skip && atomic_load(&job->broker->replicas->stopped);
+    if (!job->skipped) {
+        job->work(job);
+    }
+}
+
+static void completed(void *arg);
+
+bool replica_job_is_left(const struct broker_dir *dir, const char *name)
+{
+    LIST_EACH(node, &dir->broker->replicas->jobs_left)
+    {
+        const struct replica_job *job = LIST_ENTRY(node, struct replica_job, node);
+        if (job->dir == dir && strcmp(job->name.text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_free(const struct replica_job *job)
+{
+    bool opens = job->log == NULL;
+    return !replica_job_is_left(job->dir, job->name.text) &&
+           !(opens && replicas_is_claimed(job->dir, job->name.text));
+}
+
+static void give_to_thread(struct replica_job *job, struct net_work_queue *queue)
+{
+    job->running = true;
+    job->now_ms = net_wall_ms(job->broker->loop);
+    net_work_on(queue, run, completed, job);
+}
+
+static void try_to_run(struct replica_job *job)
+{
+    if (is_free(job)) {
+        list_remove(&job->node);
+        list_add_tail(&job->broker->replicas->jobs, &job->node);
+        if (job->begin != NULL) {
+            job->begin(job);
+        }
+        give_to_thread(job, job->dir->log_queue);
+    }
+}
+
+void replica_jobs_look(struct broker *broker)
+{
+    struct list *waiting = &broker->replicas->jobs_waiting;
+    LIST_EACH(node, waiting)
+    {
+        try_to_run(LIST_ENTRY(node, struct replica_job, node));
+    }
+}
+
+void replica_job_start(struct replica *r, struct replica_job *job)
+{
+    ASSERT(r->job == NULL);
+    ASSERT(r->write == NULL);
+    struct broker_replicas *replicas = r->broker->replicas;
+    job->broker = r->broker;
+    job->replica = r;
+    job->may_skip = true;
+    job->dir = r->dir;
+    job->name = store_dir_format(slice_str(r->topic), r->index);
+    job->log = r->log;
+    job->recovery_point = r->log == NULL ? 0 : store_log_recovery_point(r->log);
+    job->producers = r->producers;
+    list_init(&job->written.node);
+    r->log = NULL;
+    r->producers = (struct producers){0};
+    r->job = job;
+    list_add_tail(&replicas->jobs_waiting, &job->node);
+    try_to_run(job);
+}
+
+void replica_job_again(struct replica_job *job)
+{
+    give_to_thread(job, job->dir->log_queue);
+}
+
+/* ---- the end of a job ---- */
+
+static void end(struct replica_job *job)
+{
+    list_remove(&job->node);
+    list_remove(&job->written.node);
+    producers_fini(&job->producers);
+    job->free(job);
+}
+
+void replica_job_give_back(struct replica_job *job)
+{
+    struct replica *r = job->replica;
+    bool outdated = job->outdated;
+    r->job = NULL;
+    r->log = job->log;
+    r->producers = job->producers;
+    r->noted_end = r->log == NULL ? 0 : store_log_end_offset(r->log);
+    job->producers = (struct producers){0};
+    end(job);
+    if (outdated) {
+        replica_log_configure(r);
+    }
+    replica_flush_resume(r);
+}
+
+static void ready(struct replica_job *job)
+{
+    struct replica *r = job->replica;
+    replica_job_give_back(job);
+    if (!r->broker->replicas->stopped) {
+        r->broker->replicas->log_ready(r);
+    }
+}
+
+static void checkpoints_written(struct replicas_checkpoint_wait *wait)
+{
+    ready(container_of(wait, struct replica_job, written));
+}
+
+/* The files may name at most what there is. */
+static bool is_promised_too_much(const struct replica *r, const struct replica_job *job)
+{
+    return r->checkpointed_recovery_point > job->recovery_point ||
+           r->checkpointed_hw > r->part.log_end_offset ||
+           r->checkpointed_log_start > r->part.log_start_offset ||
+           r->checkpointed_compacted > r->compacted_to;
+}
+
+void replica_job_finish(struct replica_job *job)
+{
+    job->recovery_point = store_log_recovery_point(job->log);
+    if (!job->broker->replicas->stopped && is_promised_too_much(job->replica, job)) {
+        job->written.written = checkpoints_written;
+        replicas_checkpoint_wait(job->dir, &job->written);
+    } else {
+        ready(job);
+    }
+}
+
+/* ---- jobs without a replica ---- */
+
+struct deletion {
+    struct replica_job job;
+    const struct broker_dir *successor; /* NULL: the log has none */
+    char *path;                         /* of what is left to remove; NULL: nothing */
+};
+
+static void delete_work(struct replica_job *job)
+{
+    struct deletion *deletion = container_of(job, struct deletion, job);
+    char *path = mem_strdup(store_log_dir(job->log));
+    job->result = store_log_delete(job->log, uuid_random(), &deletion->path);
+    job->log = NULL;
+    /* A new name needs space. A log that has a successor must go, whatever the reason. */
+    if (job->result == ERR_NO_SPACE || (job->result != ERR_NONE && deletion->successor != NULL)) {
+        job->result = store_fs_remove_tree(job->broker->fs, path);
+    }
+    mem_free(path);
+}
+
+static void retire_work(struct replica_job *job)
+{
+    const struct deletion *deletion = container_of(job, struct deletion, job);
+    const struct store_fs *fs = job->broker->fs;
+    enum err ignored = store_fs_sync_dir(fs, deletion->successor->path); /* its own flush tells */
+    (void)ignored;
+    delete_work(job);
+    if (job->result == ERR_NONE) {
+        job->result = store_fs_sync_dir(fs, job->dir->path);
+    }
+}
+
+static void deletion_free(struct replica_job *job)
+{
+    mem_free(container_of(job, struct deletion, job));
+}
+
+static void deleted(struct replica_job *job)
+{
+    struct deletion *deletion = container_of(job, struct deletion, job);
+    if (job->result != ERR_NONE) {
+        log_error(job->broker->log, "replicas", "directory not renamed for deletion",
+                  "partition=%s dir=%s error=%s", job->name.text, job->dir->path,
+                  err_name(job->result));
+    }
+    if (deletion->path != NULL) {
+        replicas_remove_later(job->dir, deletion->path);
+    }
+    if (deletion->path != NULL || job->result == ERR_NONE) {
+        replicas_checkpoint_gone(job->dir, job->name.text);
+    }
+}
+
+static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
+                           const struct broker_dir *successor)
+{
+    struct deletion *deletion = MEM_NEW(struct deletion);
+    struct replica_job *job = &deletion->job;
+    struct store_dir_name name;
+    store_dir_parse(strrchr(store_log_dir(take_log), '/') + 1, &name);
+    *job = (struct replica_job){.broker = dir->broker,
+                                .dir = dir,
+                                .name = store_dir_format(slice_str(name.topic), name.partition),
+                                .log = take_log,
+                                .work = successor == NULL ? delete_work : retire_work,
+                                .done = deleted,
+                                .free = deletion_free};
+    deletion->successor = successor;
+    list_init(&job->written.node);
+    list_add_tail(&dir->broker->replicas->jobs_left, &job->node);
+    /* Behind flushes of that log, which write files by their names. */
+    give_to_thread(job, dir->queue);
+}
+
+void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
+{
+    start_deletion(dir, take_log, NULL);
+}
+
+void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
+                        const struct broker_dir *successor)
+{
+    start_deletion(dir, take_log, successor);
+}
+
+/* Nobody waits for it any more. */
+static void end_left(struct replica_job *job)
+{
+    struct broker *broker = job->broker;
+    if (job->done == deleted) {
+        deleted(job);
+    } else if (job->log != NULL && !job->keep) {
+        replica_job_delete(job->dir, job->log);
+    } else {
+        store_log_abandon(job->log);
+    }
+    end(job);
+    replica_jobs_look(broker);
+}
+
+void replica_job_leave(struct replica *r, bool keep)
+{
+    struct replica_job *job = r->job;
+    if (job == NULL) {
+        return;
+    }
+    r->job = NULL;
+    job->replica = NULL;
+    job->keep = keep;
+    list_remove(&job->node);
+    list_remove(&job->written.node);
+    list_add_tail(&job->broker->replicas->jobs_left, &job->node);
+    if (!job->running) {
+        end_left(job);
+    }
+}
+
+static void completed(void *arg)
+{
+    struct replica_job *job = arg;
+    job->running = false;
+    if (job->replica == NULL) {
+        end_left(job);
+    } else if (job->skipped) {
+        replica_job_give_back(job);
+    } else {
+        job->done(job);
+    }
+}
+
+/* Those that no thread has: they wait for a name, for checkpoints or for their next try. A log that
+ * was left half done is not closed, so that the next start recovers it. */
+static void give_all_back(struct list *jobs)
+{
+    while (!list_empty(jobs)) {
+        struct replica_job *job = LIST_ENTRY(jobs->next, struct replica_job, node);
+        if (job->result != ERR_NONE) {
+            store_log_abandon(job->log);
+            job->log = NULL;
+        }
+        replica_job_give_back(job);
+    }
+}
+
+void replica_jobs_end(struct broker *broker)
+{
+    struct broker_replicas *replicas = broker->replicas;
+    atomic_store(&replicas->stopped, true);
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        struct broker_dir *dir = broker->dirs->items[i];
+        net_work_queue_free(dir->log_queue);
+        dir->log_queue = NULL;
+    }
+    give_all_back(&replicas->jobs);
+    give_all_back(&replicas->jobs_waiting);
+}

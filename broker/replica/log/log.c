@@ -1,0 +1,228 @@
+/* The log of a replica and the producer state that goes with it. */
+#include "broker/replica/log/log.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/prng.h"
+#include "broker/replica/ingest/codecs.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/replica_place.h"
+#include "broker/replica/log/producers.h"
+#include "broker/replica/replicas_private.h"
+#include "proto/kafka/compress.h"
+
+/* ---- producer state ---- */
+
+/* Nobody was told of these batches yet, and no flush has seen them. */
+static enum err take_back(struct replica *r, struct slice batches)
+{
+    struct store_batch first;
+    TRY(store_batch_parse(batches, &first));
+    return store_log_truncate_to(r->log, first.base_offset);
+}
+
+enum err replica_log_note_producers(struct replica *r, struct slice batches, int64_t fresh_from)
+{
+    struct replica_appended appended = {.batches = batches,
+                                        .previous_end = r->noted_end,
+                                        .fresh_from = fresh_from,
+                                        .now_ms = net_wall_ms(r->broker->loop)};
+    enum err e = replica_producers_note(&r->producers, r->log, &appended);
+    bool full = e == ERR_NO_SPACE;
+    if (full) {
+        e = take_back(r, appended.batches);
+    }
+    if (e != ERR_NONE) {
+        replica_offline(r, err_text(e)); /* readers would not be told of an aborted transaction */
+    }
+    r->noted_end = store_log_end_offset(r->log);
+    return full && e == ERR_NONE ? ERR_NO_SPACE : ERR_NONE;
+}
+
+void replica_log_drop_stale_producers(struct replica *r)
+{
+    if (r->producers.compacted_below > 0) {
+        int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
+        producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
+    }
+}
+
+static enum err save_producers(struct replica *r, int64_t offset)
+{
+    return replica_producers_save(&r->producers, r->broker->fs, r->log, offset);
+}
+
+/* A snapshot at each segment's base bounds how much has to be scanned after a crash. */
+void replica_log_rolled(void *arg, int64_t base_offset)
+{
+    struct replica *r = arg;
+    /* In the middle of an append the producers of its first batches are not noted yet: without a
+     * snapshot here a restart only scans more. */
+    bool whole = base_offset == r->noted_end;
+    enum err e = whole ? save_producers(r, base_offset) : ERR_NONE;
+    if (e != ERR_NONE) {
+        log_warn(r->broker->log, "replica", "producer snapshot not written",
+                 "partition=%s-%d offset=%" PRId64 " error=%s", r->topic, r->index, base_offset,
+                 err_name(e));
+    }
+    replica_flush_soon(r, 0); /* the segment that is full now */
+}
+
+/* ---- settings ---- */
+
+int64_t replica_log_setting(const struct replica *r, const char *name)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    return settings_topic_long(&view, slice_str(r->topic), name);
+}
+
+static int compression_of(const struct replica *r)
+{
+    static const char *const names[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
+    struct settings_view view = broker_settings_view(r->broker);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (settings_topic_has(&view, slice_str(r->topic), "compression.type", names[i])) {
+            return (int)i;
+        }
+    }
+    return BROKER_CODEC_OF_PRODUCER;
+}
+
+/* Partitions that were made together shall not all roll at once; each keeps what it has drawn. */
+static int64_t segment_jitter_ms(const struct replica *r, int64_t segment_ms)
+{
+    struct prng draw;
+    uint64_t seed = 0;
+    memcpy(&seed, r->key, sizeof seed);
+    prng_init(&draw, seed + (uint64_t)r->index * 31 + (uint64_t)r->broker->id);
+    int64_t most_ms = min_i64(replica_log_setting(r, "segment.jitter.ms"), segment_ms);
+    return most_ms == 0 ? 0 : (int64_t)(prng_next(&draw) % (uint64_t)most_ms);
+}
+
+struct store_log_config replica_log_config(const struct replica *r)
+{
+    struct store_log_config config = STORE_LOG_CONFIG_DEFAULT;
+    config.segment_ms = replica_log_setting(r, "segment.ms");
+    if (r->config.compact) { /* only closed segments are compacted */
+        config.segment_ms =
+            min_i64(config.segment_ms, replica_log_setting(r, "max.compaction.lag.ms"));
+    }
+    config.segment_jitter_ms = segment_jitter_ms(r, config.segment_ms);
+    config.segment_bytes = (int32_t)replica_log_setting(r, "segment.bytes");
+    config.index_interval_bytes = (int32_t)replica_log_setting(r, "index.interval.bytes");
+    config.index_bytes_max = (int32_t)replica_log_setting(r, "segment.index.bytes");
+    if (broker_topic_is_internal(slice_str(r->topic))) {
+        config.disk_reserve = STORE_RESERVE_HALF;
+    }
+    config.flush_messages = replica_log_setting(r, "flush.messages");
+    config.removals_max = REPLICA_REMOVALS_MAX;
+    return config;
+}
+
+/* "*", or this partition on this broker. */
+static bool is_throttled(const struct replica *r, const char *name)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    struct slice topic = slice_str(r->topic);
+    char pair[32];
+    snprintf(pair, sizeof pair, "%" PRId32 ":%" PRId32, r->index, r->broker->id);
+    return settings_topic_has(&view, topic, name, "*") ||
+           settings_topic_has(&view, topic, name, pair);
+}
+
+void replica_log_configure(struct replica *r)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    struct slice topic = slice_str(r->topic);
+    r->config = (struct replica_config){
+        .max_message_bytes = (int32_t)replica_log_setting(r, "max.message.bytes"),
+        .compact = settings_topic_has(&view, topic, "cleanup.policy", "compact"),
+        .delete = settings_topic_has(&view, topic, "cleanup.policy", "delete"),
+        .log_append_time =
+            settings_topic_has(&view, topic, "message.timestamp.type", "LogAppendTime"),
+        .timestamp_before_max_ms = replica_log_setting(r, "message.timestamp.before.max.ms"),
+        .flush_ms = replica_log_setting(r, "flush.ms"),
+        .leader_throttled = is_throttled(r, "leader.replication.throttled.replicas"),
+        .follower_throttled = is_throttled(r, "follower.replication.throttled.replicas"),
+        .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),
+        .compression = compression_of(r),
+        .check_compressed = settings_bool(r->broker->settings, "craft.produce.check.compressed")};
+    broker_codecs_set(r->broker->codecs, r->topic_id, r->topic,
+                      (struct broker_codec){r->config.compression, r->config.max_message_bytes});
+    r->part.config = (struct partition_config){
+        .min_insync_replicas = (int32_t)replica_log_setting(r, "min.insync.replicas"),
+        .replica_lag_time_max_ms = settings_long(r->broker->settings, "replica.lag.time.max.ms")};
+    if (r->job != NULL) {
+        r->job->outdated = true;
+    }
+    if (r->log != NULL) {
+        struct store_log_config config = replica_log_config(r);
+        store_log_configure(r->log, &config);
+    }
+}
+
+/* ---- close and delete ---- */
+
+enum err replica_log_close(struct replica *r)
+{
+    if (r->log == NULL) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    replica_flush_detach(r);
+    /* In a directory that has failed they may not know the last write. */
+    enum err saved =
+        replica_is_online(r) ? save_producers(r, store_log_end_offset(r->log)) : ERR_IO;
+    /* The checkpoint of the recovery point is written after this: everything is flushed then. */
+    r->part.log_end_offset = store_log_end_offset(r->log);
+    enum err closed = store_log_close(r->log);
+    r->log = NULL;
+    return closed != ERR_NONE ? closed : saved;
+}
+
+void replica_log_delete(struct replica *r)
+{
+    replica_flush_detach(r);
+    replica_job_leave(r, false);
+    if (r->log != NULL) {
+        replica_job_delete(r->dir, r->log);
+        r->log = NULL;
+    }
+}
+
+void replica_log_give_up(struct replica *r)
+{
+    replica_job_leave(r, true);
+    replica_flush_detach(r);
+    store_log_abandon(r->log);
+    r->log = NULL;
+}
+
+/* ---- into another directory ---- */
+
+enum err replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to)
+{
+    ASSERT(store_log_end_offset(log) == store_log_end_offset(r->log));
+    char *path = replica_path_in(r, to);
+    enum err e = store_log_rename(log, path);
+    mem_free(path);
+    TRY(e);
+    replica_flush_detach(r);
+    if (r->part.role == PARTITION_ROLE_LEADER) {
+        store_log_assign_epoch(log, r->part.state.leader_epoch);
+    }
+    replica_job_retire(r->dir, r->log, to);
+    r->log = log;
+    r->dir->logs--;
+    to->logs++;
+    r->dir = to;
+    store_log_set_owner(log, replica_log_rolled, r);
+    replica_log_configure(r);
+    if (save_producers(r, store_log_end_offset(log)) != ERR_NONE) {
+        log_warn(r->broker->log, "replica", "producer snapshot not written", "partition=%s-%d",
+                 r->topic, r->index);
+    }
+    replica_flush_soon(r, 0); /* its name is new, and records may wait to count */
+    return ERR_NONE;
+}

@@ -1,0 +1,332 @@
+/* Opening logs, in three parts: what the loop knows, what the thread does, what comes of it. */
+#include "broker/replica/log/open.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/replica_place.h"
+#include "broker/replica/log/producers.h"
+#include "metadata/way_back.h"
+
+struct opening {
+    struct replica_job job;
+    struct replicas_making making;
+    char *path;
+    struct uuid topic_id;
+    struct store_log_options options;
+    bool may_make;    /* the checkpoints speak of no log of that name */
+    bool must_forget; /* they do, and there is none */
+    bool is_new;
+    bool is_ours;     /* the metadata leave no doubt whose directory of that name this is */
+    bool counts;      /* they count on what this broker has of the partition */
+    bool migrating;   /* it was copied from ZooKeeper, and not served since */
+    bool mended;      /* it says so again; what the checkpoints say may be of another log */
+    bool lacks_space; /* no new log is made: many would use up the disk reserve */
+    struct store_error why;
+};
+
+/* ---- on the thread ---- */
+
+/* partition.metadata is damaged, though the checkpoints say that it was durable: they are of an
+ * older log of that name, or the disk has lost it. It is durable before the checkpoints forget the
+ * log, or the directory would be set aside after a power cut. */
+static enum err mend_topic_id(struct opening *o)
+{
+    struct broker *broker = o->job.broker;
+    log_warn(broker->log, "replica", "damaged file written anew, as the metadata know the topic",
+             "file=%s/" STORE_PARTITION_META_FILE " topic_id=%s", o->path,
+             uuid_text(o->topic_id).text);
+    enum err e = store_partition_meta_write(broker->fs, o->path, o->topic_id, true);
+    o->mended = e == ERR_NONE;
+    o->is_new = false;
+    return o->mended ? e : store_fail_errno(&o->why, e, "write partition.metadata in", o->path);
+}
+
+/* Apache Kafka before 2.8 gave topics no ids. What the checkpoints call durable, ours would be with
+ * its id; and this broker is in sync, so that the log is not of an older topic of that name. */
+static bool is_before_ids(const struct opening *o)
+{
+    return o->counts && (o->migrating || o->options.recovery_point > 0) &&
+           store_fs_exists(o->job.broker->fs, o->path);
+}
+
+static enum err adopt(struct opening *o)
+{
+    struct broker *broker = o->job.broker;
+    log_info(broker->log, "replica", "log of a release without topic ids adopted",
+             "dir=%s topic_id=%s", o->path, uuid_text(o->topic_id).text);
+    enum err e = store_partition_meta_write(broker->fs, o->path, o->topic_id, true);
+    o->is_new = false;
+    return e == ERR_NONE
+               ? e
+               : store_fail_errno(&o->why, e, "write " STORE_PARTITION_META_FILE " in", o->path);
+}
+
+/* A directory that was made for another topic of that name (deleted and made again while this
+ * broker was away) must never be written: it is set aside. So is one that does not say any more
+ * whose it is: a power cut has torn its partition.metadata before its first flush, which would have
+ * synced that file, too. Nothing in there was promised to be durable. */
+static enum err check_topic_id(struct opening *o)
+{
+    struct broker *broker = o->job.broker;
+    struct uuid found;
+    enum err e = store_partition_meta_read(broker->fs, o->path, &found, &o->why);
+    bool torn = e == ERR_CORRUPT && o->options.recovery_point == 0 && !o->options.clean;
+    o->is_new = e != ERR_NONE || !uuid_eq(found, o->topic_id);
+    if (e == ERR_NOT_FOUND && is_before_ids(o)) {
+        return adopt(o);
+    }
+    if (e == ERR_NOT_FOUND || !o->is_new) {
+        return ERR_NONE;
+    }
+    if (e != ERR_NONE && !torn) {
+        return e == ERR_CORRUPT && o->is_ours ? mend_topic_id(o) : e;
+    }
+    log_warn(broker->log, "replica", "directory is of another topic, set aside",
+             "dir=%s found=%s wanted=%s", o->path, torn ? "torn" : uuid_text(found).text,
+             uuid_text(o->topic_id).text);
+    return replicas_set_aside(broker, o->path);
+}
+
+/* Before there is a log in the directory it says whose it is, so that no crash leaves records of
+ * nobody knows which topic. */
+static enum err make_dir(const struct store_fs *fs, const char *path, struct uuid topic_id,
+                         struct store_error *why)
+{
+    enum err e = store_fs_mkdir(fs, path);
+    if (e == ERR_NONE || e == ERR_EXISTS) {
+        e = store_partition_meta_write(fs, path, topic_id, false);
+    }
+    return e == ERR_NONE ? e : store_fail_errno(why, e, "make the partition directory", path);
+}
+
+static enum err open_log(struct opening *o)
+{
+    const struct store_fs *fs = o->job.broker->fs;
+    TRY(check_topic_id(o));
+    if (o->is_new && o->lacks_space && !store_fs_exists(fs, o->path)) {
+        return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the disk is full");
+    }
+    o->must_forget = (o->is_new || o->mended) && !o->may_make;
+    if (o->must_forget) {
+        return ERR_NONE;
+    }
+    if (o->is_new || o->mended) {
+        o->options.recovery_point = 0;
+        o->options.log_start_offset = 0;
+        o->options.clean = o->options.clean && !o->mended;
+    }
+    if (o->is_new) {
+        TRY(make_dir(fs, o->path, o->topic_id, &o->why));
+    }
+    TRY(store_log_open(&o->options, &o->job.log, &o->why));
+    /* One that is new to us may have records: of a release without topic ids, or after a crash. */
+    return o->is_new && store_log_end_offset(o->job.log) == 0
+               ? ERR_NONE
+               : replica_producers_load(&o->job.producers, fs, o->job.log, o->job.now_ms);
+}
+
+static void work(struct replica_job *job)
+{
+    struct opening *o = container_of(job, struct opening, job);
+    job->result = open_log(o);
+    if (job->result != ERR_NONE) {
+        store_log_abandon(job->log);
+        job->log = NULL;
+    }
+}
+
+/* ---- on the loop ---- */
+
+static void forgotten(struct replicas_checkpoint_wait *wait)
+{
+    struct replica_job *job = container_of(wait, struct replica_job, written);
+    container_of(job, struct opening, job)->may_make = true;
+    replica_job_again(job);
+}
+
+/* What the directory's checkpoints said of the partition's log that is there, or NULL. */
+static struct replicas_checkpoint *checkpoint_in(const struct replica *r,
+                                                 const struct broker_dir *dir)
+{
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
+    return c == NULL || c->used ? NULL : c;
+}
+
+static void failed(struct opening *o)
+{
+    struct replica *r = o->job.replica;
+    enum err e = o->job.result;
+    bool no_space = e == ERR_KAFKA_STORAGE_ERROR || replica_note_no_space(r, e, 0);
+    if (!no_space || !r->open_fails) { /* it is tried again and again */
+        log_error(r->broker->log, "replica", "log not opened", "dir=%s error=%s reason=\"%s\"",
+                  o->path, err_name(e), o->why.text);
+    }
+    r->open_fails = no_space;
+    e = no_space ? ERR_NO_SPACE : e;
+    replica_job_give_back(&o->job);
+    r->broker->replicas->log_refused(r, e);
+}
+
+static void done(struct replica_job *job)
+{
+    struct opening *o = container_of(job, struct opening, job);
+    struct replica *r = job->replica;
+    if (job->result != ERR_NONE) {
+        failed(o);
+        return;
+    }
+    if (o->must_forget) {
+        replicas_checkpoint_note_gone(job->dir, job->name.text);
+        job->written.written = forgotten;
+        replicas_checkpoint_wait(job->dir, &job->written);
+        return;
+    }
+    struct replicas_checkpoint *known = checkpoint_in(r, job->dir);
+    store_log_set_owner(job->log, replica_log_rolled, r);
+    partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
+                      known == NULL ? 0 : known->high_watermark);
+    if (known != NULL) {
+        r->checkpointed_recovery_point = known->recovery_point;
+        r->checkpointed_log_start = known->log_start;
+        r->checkpointed_hw = known->high_watermark;
+        r->checkpointed_compacted = known->compacted;
+        r->compacted_to = known->compacted;
+        replica_compact_cut(r, job->log); /* recovery may have cut it */
+        known->used = true;
+    }
+    r->never_opened = false;
+    if (o->is_new) {
+        replica_flush_names_soon(r);
+    }
+    replica_job_finish(job);
+}
+
+static void opening_free(struct replica_job *job)
+{
+    struct opening *o = container_of(job, struct opening, job);
+    replicas_made(job->broker, &o->making);
+    mem_free(o->path);
+    mem_free(o);
+}
+
+/* `known` NULL: it is new, as far as we know. */
+static struct store_log_options log_options(struct replica *r, const struct broker_dir *dir,
+                                            const char *path,
+                                            const struct replicas_checkpoint *known)
+{
+    return (struct store_log_options){.files = r->broker->replicas->files,
+                                      .dir = path,
+                                      .config = replica_log_config(r),
+                                      .recovery_point = known ? known->recovery_point : 0,
+                                      .log_start_offset = known ? known->log_start : 0,
+                                      .clean = dir->clean,
+                                      .gapless = !r->config.compact && r->compacted_to < 0 &&
+                                                 (known == NULL || known->compacted < 0),
+                                      .now_ms = net_wall_ms(r->broker->loop),
+                                      .log = r->broker->log};
+}
+
+/* Is it in the ISR, or has it been, without anybody taking its place since? */
+static bool counts(const struct metadata_partition *p, int32_t id)
+{
+    return metadata_ids_contain(metadata_isr(p), id) || metadata_ids_contain(metadata_elr(p), id) ||
+           metadata_ids_contain(metadata_last_known_elr(p), id);
+}
+
+static bool counts_here(const struct replica *r)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p != NULL && counts(p, r->broker->id);
+}
+
+static bool is_migrating(const struct replica *r)
+{
+    const struct metadata_image *image = r->broker->image;
+    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p != NULL && metadata_replica_is_migrating(image, p, r->broker->id);
+}
+
+/* Is a directory of the partition's name certainly of its topic, and not of an older one? It is if
+ * the controller has this very directory for it, and counts on what is in there: a broker that was
+ * away when the topic was made again is not in its ISR. */
+static bool is_ours(const struct replica *r, const struct broker_dir *dir)
+{
+    return counts_here(r) && !uuid_eq(dir->id, UUID_ZERO) &&
+           uuid_eq(replica_assigned_dir(r), dir->id);
+}
+
+/* Only now is it known what the checkpoints say: an older log of that name may have been removed
+ * while this waited for it. */
+static void begin(struct replica_job *job)
+{
+    struct opening *o = container_of(job, struct opening, job);
+    struct replica *r = job->replica;
+    o->lacks_space = replica_lacks_space(r);
+    o->options = log_options(r, job->dir, o->path, checkpoint_in(r, job->dir));
+    o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
+}
+
+void replica_open(struct replica *r)
+{
+    struct broker_dir *dir = r->dir;
+    if (dir == NULL && replica_place(r, &dir) != ERR_NONE) {
+        log_warn(r->broker->log, "replica", "in a log directory that is offline", "partition=%s-%d",
+                 r->topic, r->index);
+        return;
+    }
+    if (r->dir == NULL) {
+        r->dir = dir;
+        dir->logs++;
+    }
+    struct opening *o = MEM_NEW(struct opening);
+    o->job = (struct replica_job){.begin = begin, .work = work, .done = done, .free = opening_free};
+    o->path = replica_path_in(r, dir);
+    o->topic_id = r->topic_id;
+    o->is_ours = is_ours(r, dir);
+    o->counts = counts_here(r);
+    o->migrating = is_migrating(r);
+    replicas_make(r->broker, &o->making);
+    replica_job_start(r, &o->job);
+}
+
+/* ---- future logs ---- */
+
+/* Nothing in the checkpoints says which log they mean: they must not speak of an old one when one
+ * of its name is made. */
+static enum err make_future(struct replica *r, struct broker_dir *in, const char *path,
+                            struct store_error *why)
+{
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    if (replicas_checkpoint_find(in, name.text) != NULL || replica_job_is_left(in, name.text)) {
+        replicas_checkpoint_note_gone(in, name.text);
+        enum err e = replicas_checkpoints_write(in);
+        if (e != ERR_NONE) {
+            return store_fail_errno(why, e, "write the checkpoints before making", path);
+        }
+    }
+    return make_dir(r->broker->fs, path, r->topic_id, why);
+}
+
+enum err replica_open_future(struct replica *r, const char *path, int64_t base,
+                             struct store_log **out, struct store_error *why)
+{
+    struct slice root = slice_of(path, (size_t)(strrchr(path, '/') - path));
+    struct broker_dir *dir = broker_dir_by_path(r->broker, root);
+    struct replicas_checkpoint *known = base < 0 ? checkpoint_in(r, dir) : NULL;
+    struct store_log_options options = log_options(r, dir, path, known);
+    if (base >= 0) {
+        options.log_start_offset = base;
+        TRY(make_future(r, dir, path, why));
+    }
+    TRY(store_log_open(&options, out, why));
+    if (known != NULL) {
+        known->used = true;
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,276 @@
+/* The state of producers and their transactions from a log and its snapshots. */
+#include "broker/replica/log/producers.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "broker/replica/log/txn.h"
+
+enum {
+    PRODUCER_TAIL_MAX = 200000, /* bounds what is read again for the producers' state */
+    PRODUCER_SEARCH_MAX = 20000 /* the same, for batches that are not where they were expected */
+};
+
+/* The last use of a producer that only batches from before the snapshot name: before any other. */
+enum { USED_BEFORE_SNAPSHOT_MS = -1 };
+
+/* Who reads, and for whom. */
+struct reading {
+    struct producers *producers;
+    struct store_log *log;
+    int64_t now_ms;
+    int64_t fresh_from;  /* batches from this offset on were written just now */
+    int64_t next_offset; /* behind the last batch that was noted */
+    const struct store_snapshot *snapshot;
+    bool reached; /* the snapshot: from there on transactions count */
+    enum err error;
+};
+
+static struct producer_batch producer_batch_of(const struct store_batch *b)
+{
+    return (struct producer_batch){.producer_id = b->producer_id,
+                                   .producer_epoch = b->producer_epoch,
+                                   .transactional = (b->attributes & WIRE_BATCH_TRANSACTIONAL) != 0,
+                                   .first_sequence = b->base_sequence,
+                                   .last_sequence = b->last_sequence,
+                                   .first_offset = b->base_offset,
+                                   .last_offset = b->last_offset,
+                                   .timestamp_ms = b->max_timestamp};
+}
+
+/* When a batch that is copied or read again was first written, only its timestamp can say. */
+static int64_t written_ms(const struct reading *r, int64_t timestamp_ms)
+{
+    return max_i64(0, min_i64(timestamp_ms, r->now_ms));
+}
+
+static int64_t used_ms(const struct reading *r, const struct store_batch *batch)
+{
+    if (!r->reached) {
+        return USED_BEFORE_SNAPSHOT_MS;
+    }
+    return batch->last_offset >= r->fresh_from ? r->now_ms : written_ms(r, batch->max_timestamp);
+}
+
+/* `bytes` of the batch, or null: they are in its file. */
+static enum err note(struct reading *r, const struct store_batch *batch, struct slice bytes)
+{
+    if (batch->base_offset > r->next_offset) {
+        r->producers->compacted_below = batch->base_offset;
+    }
+    r->next_offset = batch->last_offset + 1;
+    if (batch->producer_id < 0) {
+        return ERR_NONE;
+    }
+    if ((batch->attributes & WIRE_BATCH_CONTROL) != 0) {
+        struct replica_control control = {batch, bytes, used_ms(r, batch)};
+        return replica_note_control(r->producers, r->log, &control);
+    }
+    if (batch->base_sequence >= 0) {
+        struct producer_batch noted = producer_batch_of(batch);
+        producer_append(r->producers, &noted, used_ms(r, batch));
+    }
+    return ERR_NONE;
+}
+
+enum err replica_producers_note(struct producers *ps, struct store_log *log,
+                                struct replica_appended *appended)
+{
+    struct slice *batches = &appended->batches;
+    struct reading reading = {.producers = ps,
+                              .log = log,
+                              .now_ms = appended->now_ms,
+                              .fresh_from = appended->fresh_from,
+                              .next_offset = appended->previous_end,
+                              .reached = true};
+    while (batches->len > 0) {
+        struct store_batch batch;
+        enum err e = store_batch_parse(*batches, &batch);
+        ASSERT(e == ERR_NONE);
+        TRY(note(&reading, &batch, slice_of(batches->data, batch.size)));
+        *batches = slice_of(batches->data + batch.size, batches->len - batch.size);
+    }
+    return ERR_NONE;
+}
+
+static void restore_entry(const struct reading *r, const struct store_producer_entry *entry)
+{
+    int32_t last = entry->last_sequence;
+    struct producer_entry known = {
+        .last = {.producer_id = entry->producer_id,
+                 .producer_epoch = entry->producer_epoch,
+                 .last_sequence = last,
+                 .first_sequence = last < 0 ? -1 : last - entry->offset_delta,
+                 .first_offset = entry->last_offset - entry->offset_delta,
+                 .last_offset = entry->last_offset,
+                 .timestamp_ms = entry->timestamp},
+        .txn_first_offset = entry->txn_first_offset,
+        .coordinator_epoch = entry->coordinator_epoch,
+        .snapshot_offset = r->snapshot->offset};
+    if (last >= 0 && known.last.first_sequence < 0) {
+        known.last.first_sequence = (int32_t)((int64_t)known.last.first_sequence + INT32_MAX + 1);
+    }
+    producer_restore(r->producers, &known, written_ms(r, entry->timestamp));
+}
+
+/* What is open at the snapshot's offset only the snapshot knows. If records behind it are gone, its
+ * producers may have written some of those: none is better than one who knows an older sequence
+ * number. For the same reason those that the snapshot does not name are forgotten: they had
+ * expired, and compaction may have removed their last batches. */
+static void reach_snapshot(struct reading *r)
+{
+    bool is_current = r->snapshot->offset >= store_log_base_offset(r->log);
+    r->reached = true;
+    for (size_t i = 0; is_current && i < r->snapshot->count; i++) {
+        restore_entry(r, &r->snapshot->entries[i]);
+    }
+    producers_expire(r->producers, USED_BEFORE_SNAPSHOT_MS + 1);
+}
+
+static bool note_scanned(void *arg, const struct store_batch *batch)
+{
+    struct reading *r = arg;
+    struct store_batch noted = *batch;
+    if (!r->reached && batch->base_offset >= r->snapshot->offset) {
+        reach_snapshot(r);
+    }
+    if (!r->reached) {
+        noted.attributes &= (int16_t)~WIRE_BATCH_TRANSACTIONAL;
+    }
+    r->error = note(r, &noted, SLICE_NULL);
+    return r->error == ERR_NONE;
+}
+
+/* A snapshot remembers one batch a producer, but a retry may be of any of the last five: those near
+ * the end are read again from the log. Where that has to begin: five batches of the size of the
+ * last one for every producer that wrote there, at first. */
+static int64_t tail_start(const struct reading *r)
+{
+    const struct store_snapshot *snapshot = r->snapshot;
+    int64_t end = store_log_end_offset(r->log);
+    int64_t span = 0;
+    for (size_t i = 0; i < snapshot->count && span < PRODUCER_TAIL_MAX; i++) {
+        const struct store_producer_entry *entry = &snapshot->entries[i];
+        if (entry->last_offset >= end - PRODUCER_TAIL_MAX) {
+            span += PRODUCER_BATCHES * ((int64_t)entry->offset_delta + 1);
+        }
+    }
+    return end - min_i64(span, PRODUCER_TAIL_MAX);
+}
+
+/* Has every producer that wrote from `lowest` on all the batches that it may retry? */
+static bool has_all_batches(const struct reading *r, int64_t lowest)
+{
+    size_t at = 0;
+    for (const struct producer *p = producers_next(r->producers, &at); p != NULL;
+         p = producers_next(r->producers, &at)) {
+        bool lacks = p->batches_count > 0 && p->batches_count < PRODUCER_BATCHES &&
+                     p->batches[0].first_sequence != 0;
+        if (lacks && p->batches[p->batches_count - 1].last_offset >= lowest) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err scan_from(struct reading *r, int64_t from)
+{
+    r->reached = false;
+    r->next_offset = from;
+    producers_clear(r->producers);
+    TRY(store_log_scan(r->log, from, note_scanned, r));
+    if (!r->reached) {
+        reach_snapshot(r);
+    }
+    return r->error;
+}
+
+/* Batches before the last one may be larger than that: then more is read, as far as is reasonable.
+ */
+static enum err scan_tail(struct reading *r)
+{
+    int64_t from = min_i64(r->snapshot->offset, tail_start(r));
+    int64_t end = store_log_end_offset(r->log);
+    /* Deleted records count, as long as they are there: their producers go on behind them. */
+    int64_t base = store_log_base_offset(r->log);
+    int64_t lowest = max_i64(base, end - PRODUCER_SEARCH_MAX);
+    for (;;) {
+        from = max_i64(from, base);
+        TRY(scan_from(r, from));
+        if (from <= lowest || has_all_batches(r, lowest)) {
+            return ERR_NONE;
+        }
+        from = max_i64(lowest, end - 4 * (end - from));
+    }
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct store_producer_entry *x = a;
+    const struct store_producer_entry *y = b;
+    if (x->txn_first_offset != y->txn_first_offset) {
+        return x->txn_first_offset < y->txn_first_offset ? -1 : 1;
+    }
+    return (x->producer_id > y->producer_id) - (x->producer_id < y->producer_id);
+}
+
+enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
+                                struct store_log *log, int64_t now_ms)
+{
+    const char *dir = store_log_dir(log);
+    int64_t end = store_log_end_offset(log);
+    struct store_snapshot snapshot;
+    struct reading reading = {.producers = ps,
+                              .log = log,
+                              .now_ms = now_ms,
+                              .fresh_from = INT64_MAX,
+                              .snapshot = &snapshot};
+    /* One from behind the end is of records that are gone; the log may grow past it again. */
+    TRY(store_snapshot_remove(fs, dir, end + 1, INT64_MAX));
+    enum err e = store_snapshot_load(fs, dir, end, &snapshot);
+    if (e == ERR_NONE && snapshot.count > 1) {
+        qsort(snapshot.entries, snapshot.count, sizeof *snapshot.entries, compare_entries);
+    }
+    if (e == ERR_NONE) {
+        e = scan_tail(&reading);
+    }
+    mem_free(snapshot.entries);
+    return e;
+}
+
+static struct store_producer_entry entry_of(const struct producer *p)
+{
+    struct store_producer_entry entry = {.producer_id = p->id,
+                                         .last_offset = -1,
+                                         .timestamp = p->timestamp_ms,
+                                         .txn_first_offset =
+                                             p->txn == NULL ? -1 : p->txn->first_offset,
+                                         .last_sequence = -1,
+                                         .coordinator_epoch = p->coordinator_epoch,
+                                         .producer_epoch = p->epoch};
+    if (p->batches_count > 0) {
+        const struct producer_batch *last = &p->batches[p->batches_count - 1];
+        entry.last_offset = last->last_offset;
+        entry.last_sequence = last->last_sequence;
+        entry.offset_delta = (int32_t)(last->last_offset - last->first_offset);
+    }
+    return entry;
+}
+
+enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
+                                const struct store_log *log, int64_t offset)
+{
+    if (offset == 0) {
+        return ERR_NONE; /* nobody ever wrote: a broker has thousands of such logs to close */
+    }
+    struct store_producer_entry *entries = mem_zalloc(ps->by_id.count + 1, sizeof *entries);
+    size_t used = 0;
+    size_t at = 0;
+    for (const struct producer *p = producers_next(ps, &at); p != NULL;
+         p = producers_next(ps, &at)) {
+        entries[used++] = entry_of(p);
+    }
+    enum err e = store_snapshot_write(fs, store_log_dir(log), offset, entries, used);
+    mem_free(entries);
+    return e;
+}

@@ -1,0 +1,33 @@
+/* What a log says of its producers and their transactions: read when it is opened or cut, and kept
+ * in snapshots beside it, so that little has to be read. Any thread; the caller owns what he gives.
+ */
+#ifndef BROKER_REPLICA_LOG_PRODUCERS_H
+#define BROKER_REPLICA_LOG_PRODUCERS_H
+
+#include "broker/partition/producer.h"
+#include "store/store.h"
+
+struct replica_appended {
+    struct slice batches;
+    int64_t previous_end; /* of the log, before them */
+    /* Batches from this offset on were written just now, and their producers age by our clock.
+     * Earlier ones are copies of old ones: their producers age by the batches' timestamps. */
+    int64_t fresh_from;
+    int64_t now_ms;
+};
+
+/* Notes batches that were appended to `log` and takes them off `appended->batches`, up to the first
+ * that it cannot note: an aborted transaction did not get into the .txnindex. */
+enum err replica_producers_note(struct producers *ps, struct store_log *log,
+                                struct replica_appended *appended) MUST_USE;
+
+/* From the end of the log, and from the newest usable snapshot for those who are silent there. What
+ * was known is forgotten. Producers age by the timestamps of their last batches. */
+enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
+                                struct store_log *log, int64_t now_ms) MUST_USE;
+
+/* Writes a snapshot at `offset`. */
+enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
+                                const struct store_log *log, int64_t offset) MUST_USE;
+
+#endif

@@ -1,0 +1,142 @@
+/* Raising log starts. */
+#include "broker/replica/log/trim.h"
+
+#include "broker/replica/log/log.h"
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/read.h"
+#include "broker/replica/replicas_private.h"
+
+/* Makes retention.c come back soon for segments beyond REPLICA_REMOVALS_MAX. */
+static void remove_more_soon(struct broker *broker)
+{
+    struct broker_replicas *replicas = broker->replicas;
+    replicas->retention_again = true;
+    if (replicas->retention_at == 0) {
+        net_timer_set(&replicas->retention_timer, 0);
+    }
+}
+
+/* The log begins elsewhere. Segments that lie wholly below are renamed already; to unlink large
+ * files takes long, and somebody may just be reading them. */
+static enum err note_start(struct replica *r, enum err e)
+{
+    replicas_empty_later(r->broker, store_log_take_trash(r->log),
+                         replica_log_setting(r, "file.delete.delay.ms"));
+    TRY(e);
+    r->part.log_start_offset = store_log_start_offset(r->log);
+    r->part.high_watermark = max_i64(r->part.high_watermark, r->part.log_start_offset);
+    replica_move_changed(r);
+    replicas_checkpoints_hurry(r->broker);
+    if (store_log_needs_trim(r->log)) {
+        remove_more_soon(r->broker);
+    }
+    return ERR_NONE;
+}
+
+static enum err raise_start(struct replica *r, int64_t offset)
+{
+    return note_start(r, store_log_set_start(r->log, offset));
+}
+
+static enum err lead_start(struct replica *r, int64_t offset)
+{
+    enum err e = raise_start(r, offset);
+    if (e == ERR_NONE) {
+        replica_log_start_moved(r);
+        return ERR_NONE;
+    }
+    if (replica_is_disk_error(r, e)) {
+        replica_offline(r, err_text(e));
+    }
+    return ERR_KAFKA_STORAGE_ERROR;
+}
+
+enum err replica_trim(struct replica *r, int64_t *offset)
+{
+    TRY(replica_check_leader(r, -1));
+    if (!r->config.delete) {
+        return ERR_POLICY_VIOLATION;
+    }
+    if (*offset == REPLICA_TRIM_TO_HIGH_WATERMARK) {
+        *offset = r->part.high_watermark;
+    }
+    if (*offset < 0 || *offset > r->part.high_watermark) {
+        return ERR_OFFSET_OUT_OF_RANGE;
+    }
+    if (*offset > r->part.log_start_offset) {
+        log_info(r->broker->log, "replica", "records deleted",
+                 "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
+                 r->part.log_start_offset, *offset);
+        return lead_start(r, *offset);
+    }
+    return ERR_NONE;
+}
+
+enum err replica_follow_start(struct replica *r, int64_t leader_start)
+{
+    return raise_start(r, leader_start);
+}
+
+static void retention_failed(struct replica *r, enum err e)
+{
+    if (!r->retention_fails) {
+        log_warn(r->broker->log, "replica", "old records not deleted",
+                 "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
+    }
+    if (!replica_note_no_space(r, e, 0) && replica_is_disk_error(r, e)) {
+        replica_offline(r, err_text(e));
+    }
+}
+
+/* Segments whose timestamps are still on the disk follow when a thread has loaded them. */
+static enum err remove_expired(struct replica *r)
+{
+    struct store_retention retention = {.bytes = replica_log_setting(r, "retention.bytes"),
+                                        .ms = replica_log_setting(r, "retention.ms"),
+                                        .high_watermark = r->part.high_watermark,
+                                        .now_ms = net_wall_ms(r->broker->loop)};
+    uint32_t removed = 0;
+    store_log_nowait_begin(r->log);
+    enum err e = store_log_retain(r->log, &retention, &removed);
+    int64_t missed = store_log_nowait_end(r->log);
+    if (e == ERR_WOULD_BLOCK) {
+        int64_t until_ms = retention.ms < 0 ? INT64_MIN : retention.now_ms - retention.ms;
+        replica_preload(r, missed, until_ms, replica_retain);
+        return ERR_NONE;
+    }
+    if (removed == REPLICA_REMOVALS_MAX) {
+        remove_more_soon(r->broker);
+    }
+    return e;
+}
+
+void replica_retain(struct replica *r)
+{
+    if (!replica_is_online(r) || r->compacting) {
+        return;
+    }
+    bool trims = store_log_needs_trim(r->log);
+    if (!trims && !r->config.delete) {
+        return;
+    }
+    int64_t start = store_log_start_offset(r->log);
+    enum err e = trims ? store_log_trim(r->log) : remove_expired(r);
+    bool moved = store_log_start_offset(r->log) != start;
+    if (e != ERR_NONE) {
+        retention_failed(r, e); /* the next check tries again; closed segments may be gone */
+    }
+    r->retention_fails = e != ERR_NONE;
+    if (!replica_is_online(r) || (!trims && !moved) || note_start(r, ERR_NONE) != ERR_NONE) {
+        return;
+    }
+    if (!moved) {
+        return;
+    }
+    log_info(r->broker->log, "replica", "old records deleted",
+             "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index, start,
+             r->part.log_start_offset);
+    if (r->part.role == PARTITION_ROLE_LEADER) {
+        replica_log_start_moved(r);
+        replica_check_low(r);
+    }
+}

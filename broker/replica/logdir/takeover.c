@@ -1,0 +1,172 @@
+/* The first start after a copy from ZooKeeper: do the log directories fit the metadata? */
+#include "broker/replica/logdir/dirs.h"
+
+#include "metadata/way_back.h"
+
+enum { NAMED_MAX = 10 }; /* partitions in a message */
+
+struct takeover {
+    struct broker *broker;
+    const struct metadata_image *image;
+    struct arena arena;
+    struct map found;       /* the names of the partitions that have a directory */
+    size_t user_logs;       /* those of them that are of no internal topic */
+    size_t user_logs_known; /* of these, replicas of this broker in the metadata */
+    size_t missing;         /* replicas in an ISR that were not served yet and have no directory */
+    struct buf missing_names;
+};
+
+/* Every cluster has the same internal topics. */
+static bool is_user_topic(struct slice topic)
+{
+    return topic.len < 2 || memcmp(topic.data, "__", 2) != 0;
+}
+
+static void note_dir(void *arg, const char *path, const struct store_dir_name *name)
+{
+    (void)path;
+    struct takeover *t = arg;
+    if (name->kind == STORE_DIR_PARTITION) {
+        struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
+        map_put(&t->found, arena_dup(&t->arena, slice_str(text.text)), t);
+        t->user_logs += is_user_topic(slice_str(name->topic));
+    }
+}
+
+static enum err list_dirs(struct takeover *t, struct buf *why)
+{
+    const struct broker_dirs *dirs = t->broker->dirs;
+    for (size_t i = 0; i < dirs->count; i++) {
+        const struct broker_dir *dir = dirs->items[i];
+        enum err e = dir->online ? store_dir_scan(t->broker->fs, dir->path, note_dir, t) : ERR_NONE;
+        if (e != ERR_NONE) {
+            buf_printf(why, "%s cannot be read: %s", dir->path, err_text(e));
+            return e;
+        }
+    }
+    return ERR_NONE;
+}
+
+static void count_replicas(struct takeover *t)
+{
+    int32_t id = t->broker->id;
+    struct metadata_partition_iter it = metadata_partition_set(t->image, METADATA_SET_BROKER(id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        struct store_dir_text name = store_dir_format(it.topic->name, it.index);
+        if (map_get(&t->found, slice_str(name.text)) != NULL) {
+            t->user_logs_known += is_user_topic(it.topic->name);
+        } else if (metadata_replica_is_migrating(t->image, p, id) &&
+                   metadata_ids_contain(metadata_isr(p), id) && ++t->missing <= NAMED_MAX) {
+            buf_printf(&t->missing_names, "%s%s", t->missing == 1 ? "" : ", ", name.text);
+        }
+    }
+}
+
+static enum err check(struct takeover *t, struct buf *why)
+{
+    const struct broker *broker = t->broker;
+    TRY(list_dirs(t, why));
+    count_replicas(t);
+    if (t->missing > 0) {
+        buf_printf(
+            why,
+            "broker %" PRId32 " is in the ISR of %zu partitions that are in none of its "
+            "log.dirs: %.*s%s. It would lead with empty logs, and the other replicas would "
+            "truncate theirs. Mount the volume, or name it in log.dirs. If the data are lost, "
+            "let another replica lead (craft partition elect --unclean), or create the empty "
+            "directory of a partition that has no other replica",
+            broker->id, t->missing, SLICE_ARG(buf_slice(&t->missing_names)),
+            t->missing > NAMED_MAX ? " and others" : "");
+        return ERR_CONFIG;
+    }
+    if (broker->dirs->cluster_id_is_unconfirmed && t->user_logs > 0 && t->user_logs_known == 0) {
+        buf_printf(why,
+                   "meta.properties has no cluster.id, and cluster %s knows none of the %zu "
+                   "partitions in log.dirs. If these are the wrong controllers, name the right "
+                   "ones and remove %s/__cluster_metadata-0. Otherwise add the line cluster.id=%s "
+                   "to meta.properties",
+                   broker->dirs->cluster_id, t->user_logs, broker->metadata_dir,
+                   broker->dirs->cluster_id);
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
+static enum err write_cluster_id(const struct broker *broker, const char *path, struct buf *why)
+{
+    struct store_error problem = {""};
+    struct store_meta meta;
+    enum err e = store_meta_read(broker->fs, path, &meta, &problem);
+    if (e == ERR_NONE) {
+        if (meta.cluster_id[0] == '\0') {
+            memcpy(meta.cluster_id, broker->dirs->cluster_id, sizeof meta.cluster_id);
+            e = store_meta_write(broker->fs, path, &meta, &problem);
+        }
+        store_meta_fini(&meta);
+    }
+    if (e != ERR_NONE) {
+        buf_printf(why, "the cluster id cannot be written to %s: %s", path,
+                   problem.text[0] != '\0' ? problem.text : err_text(e));
+    }
+    return e;
+}
+
+static enum err write_cluster_ids(struct broker *broker, struct buf *why)
+{
+    struct broker_dirs *dirs = broker->dirs;
+    for (size_t i = 0; i < dirs->count; i++) {
+        if (dirs->items[i]->online) {
+            TRY(write_cluster_id(broker, dirs->items[i]->path, why));
+        }
+    }
+    TRY(write_cluster_id(broker, broker->metadata_dir, why));
+    log_info(broker->log, "dirs", "cluster id written to meta.properties", "cluster=%s",
+             dirs->cluster_id);
+    dirs->lacks_cluster_id = false;
+    dirs->cluster_id_is_unconfirmed = false;
+    return ERR_NONE;
+}
+
+void broker_dirs_set_cluster_id(struct broker *broker, struct slice id)
+{
+    struct broker_dirs *dirs = broker->dirs;
+    ASSERT(id.len <= STORE_CLUSTER_ID_MAX);
+    memcpy(dirs->cluster_id, id.data, id.len);
+    dirs->cluster_id[id.len] = '\0';
+    dirs->cluster_id_is_unconfirmed = true;
+    broker->cluster_id = slice_str(dirs->cluster_id);
+}
+
+bool broker_dirs_are_migrating(const struct broker *broker, const struct metadata_image *image)
+{
+    if (!metadata_way_back_is_open(image)) {
+        return false;
+    }
+    struct metadata_partition_iter it =
+        metadata_partition_set(image, METADATA_SET_BROKER(broker->id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        if (metadata_replica_is_migrating(image, p, broker->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err broker_dirs_take_over(struct broker *broker, const struct metadata_image *image,
+                               struct buf *why)
+{
+    if (!broker->dirs->lacks_cluster_id && !broker_dirs_are_migrating(broker, image)) {
+        return ERR_NONE;
+    }
+    struct takeover t = {.broker = broker, .image = image};
+    broker->waits = "the first start after a migration: the broker serves nobody yet";
+    enum err e = check(&t, why);
+    if (e == ERR_NONE && broker->dirs->lacks_cluster_id) {
+        e = write_cluster_ids(broker, why);
+    }
+    broker->waits = NULL;
+    buf_fini(&t.missing_names);
+    map_fini(&t.found);
+    arena_fini(&t.arena);
+    return e;
+}

@@ -1,0 +1,532 @@
+/* Moves between log directories: the copying, and the exchange at its end. */
+#include "broker/replica/move/move.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/move/private.h"
+#include "broker/replica/replica_place.h"
+#include "broker/replica/log/write.h"
+
+enum { NAME_TAKEN_MS = 100 }; /* until it is looked at again */
+
+static void step(void *arg);
+
+/* ---- life ---- */
+
+static size_t count_running(const struct broker *broker)
+{
+    size_t count = 0;
+    LIST_EACH(node, &broker->replicas->moves)
+    {
+        count += LIST_ENTRY(node, struct replica_move, node)->state != MOVE_WAITING;
+    }
+    return count;
+}
+
+static void start_waiting(struct broker *broker)
+{
+    size_t running = count_running(broker);
+    LIST_EACH(node, &broker->replicas->moves)
+    {
+        struct replica_move *move = LIST_ENTRY(node, struct replica_move, node);
+        if (running < REPLICA_MOVES_MAX && move->state == MOVE_WAITING && move->replica != NULL) {
+            move->state = MOVE_COPYING;
+            running++;
+            move_step_soon(move);
+        }
+    }
+}
+
+void move_note_log(struct replica_move *move)
+{
+    move->view.start_offset = store_log_start_offset(move->log);
+    move->view.end_offset = store_log_end_offset(move->log);
+    move->view.recovery_point = store_log_recovery_point(move->log);
+    move->view.size = store_log_size(move->log);
+}
+
+void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_log)
+{
+    struct broker *broker = r->broker;
+    struct replica_move *move = MEM_NEW(struct replica_move);
+    move->broker = broker;
+    move->replica = r;
+    move->view.to = to;
+    move->log = take_log;
+    move->cut_to = INT64_MAX;
+    move->end_seen = INT64_MAX;
+    /* A future log that was found at the start may lack any of them: recovery removes indexes. */
+    move->aborted_to = store_log_base_offset(take_log);
+    net_timer_init(&move->timer, broker->loop, step, move);
+    list_add_tail(&broker->replicas->moves, &move->node);
+    to->logs++;
+    r->move = move;
+    r->future = &move->view;
+    if (broker->replicas->move_queue == NULL) {
+        broker->replicas->move_queue = net_work_queue_new(broker->loop, "craft-move", 1);
+    }
+    move_note_log(move);
+    log_info(broker->log, "move", "begun", "partition=%s-%d from=%s to=%s", r->topic, r->index,
+             r->dir->path, to->path);
+    start_waiting(broker);
+}
+
+/* Of a move without replica; its log is closed already or is given up here. */
+static void move_free(struct replica_move *move)
+{
+    struct broker *broker = move->broker;
+    ASSERT(!move->busy);
+    if (move->log != NULL && !move->keep) {
+        replica_job_delete(move->view.to, move->log);
+    } else {
+        store_log_abandon(move->log);
+    }
+    move->view.to->logs--;
+    net_timer_stop(&move->timer);
+    list_remove(&move->node);
+    replica_lookup_free(move->lookup);
+    mem_free(move);
+    start_waiting(broker);
+}
+
+void replica_move_give_up(struct replica *r, bool keep)
+{
+    struct replica_move *move = r->move;
+    if (move == NULL) {
+        return;
+    }
+    log_info(r->broker->log, "move", "given up", "partition=%s-%d to=%s", r->topic, r->index,
+             move->view.to->path);
+    r->move = NULL;
+    r->future = NULL;
+    move->replica = NULL;
+    move->keep = keep;
+    if (!move->busy) {
+        move_free(move);
+    }
+}
+
+struct uuid replica_move_wanted_dir(const struct replica *r)
+{
+    bool almost = r->move != NULL && r->move->state == MOVE_TELLING;
+    return (almost ? r->move->view.to : r->dir)->id;
+}
+
+/* ---- following the log ---- */
+
+/* The future log ends where the log is about to be read: at or below its log start offset, as that
+ * may lie inside of a batch. */
+static enum err begin_anew(struct replica_move *move)
+{
+    int64_t base;
+    TRY(move_first_offset(move->replica, &base));
+    move->aborted_to = base;
+    return store_log_truncate_fully(move->log, base);
+}
+
+static enum err follow_start(struct replica_move *move)
+{
+    int64_t start = move->replica->part.log_start_offset;
+    if (start <= store_log_start_offset(move->log) || start > store_log_end_offset(move->log)) {
+        return ERR_NONE;
+    }
+    enum err e = store_log_set_start(move->log, start);
+    replicas_empty_later(move->broker, store_log_take_trash(move->log), 0);
+    return e;
+}
+
+/* Does to the future log what was done to the log. */
+static enum err follow_log(struct replica_move *move)
+{
+    const struct partition *part = &move->replica->part;
+    int64_t cut_to = move->cut_to;
+    bool lost_start = move->view.end_offset < part->log_start_offset && move->view.size > 0;
+    enum err e = ERR_NONE;
+    move->aborted_to = min_i64(move->aborted_to, cut_to);
+    if (lost_start || cut_to < move->view.start_offset) {
+        e = begin_anew(move);
+    } else if (cut_to < move->view.end_offset) {
+        e = store_log_truncate_to(move->log, cut_to);
+        move->aborted_to = min_i64(move->aborted_to, store_log_end_offset(move->log));
+    }
+    move->cut_to = INT64_MAX;
+    if (e == ERR_NONE) {
+        e = follow_start(move);
+    }
+    move_note_log(move);
+    return e;
+}
+
+/* ---- copying ---- */
+
+static struct slice whole_batches(struct slice bytes)
+{
+    size_t end = 0;
+    while (end < bytes.len) {
+        struct store_batch batch;
+        enum err e = store_batch_parse(slice_of(bytes.data + end, bytes.len - end), &batch);
+        if (e != ERR_NONE || batch.size > bytes.len - end) {
+            break;
+        }
+        end += batch.size;
+    }
+    return slice_of(bytes.data, end);
+}
+
+static enum err copy_records(struct replica_move *move)
+{
+    uint8_t *bytes = mem_alloc(move->read.length);
+    enum err e = store_read_copy(&move->read, bytes);
+    move->read_failed = e != ERR_NONE;
+    if (e == ERR_NONE) {
+        struct slice whole = whole_batches(slice_of(bytes, move->read.length));
+        e = whole.len == 0 ? ERR_CORRUPT : store_log_append(move->log, &whole, 1, move->now_ms);
+    }
+    mem_free(bytes);
+    return e;
+}
+
+/* Those whose markers the future log has by now. */
+static enum err copy_aborted(struct replica_move *move)
+{
+    struct buf list = {0};
+    int64_t end = min_i64(move->aborted.to, store_log_end_offset(move->log));
+    enum err e = store_aborted_piece_read(&move->aborted, end, &list);
+    move->read_failed = e != ERR_NONE;
+    const struct store_aborted_txn *txns = (const void *)list.data;
+    for (size_t i = 0; e == ERR_NONE && i < list.len / sizeof *txns; i++) {
+        move->backfilled |= txns[i].last_offset < store_log_recovery_point(move->log);
+        e = store_log_add_aborted(move->log, &txns[i]);
+    }
+    buf_fini(&list);
+    if (e == ERR_NONE) {
+        move->aborted_to = max_i64(move->aborted.from, end);
+    }
+    return e;
+}
+
+/* On the thread of moves, or on the loop for the last piece. */
+static void copy_piece(void *arg)
+{
+    struct replica_move *move = arg;
+    move->result = move->read.length == 0 ? ERR_NONE : copy_records(move);
+    if (move->result == ERR_NONE) {
+        move->result = copy_aborted(move);
+    }
+    store_read_done(&move->read);
+    store_aborted_piece_done(&move->aborted);
+}
+
+static void lookup_done(void *arg)
+{
+    struct replica_move *move = arg;
+    if (!move->closed && move->replica != NULL) {
+        move_step_soon(move);
+    }
+}
+
+/* ERR_WOULD_BLOCK: the next step comes when a thread has found the position. */
+static enum err read_nowait(struct replica_move *move, const struct store_read_query *query)
+{
+    struct replica_read read = {
+        .query = *query, .ready = lookup_done, .arg = move, .lookup = move->lookup};
+    move->lookup_end = move->lookup == NULL ? query->end_offset : move->lookup_end;
+    enum err e = replica_read(move->replica, &read, &move->read);
+    move->lookup = read.lookup;
+    if (e != ERR_WOULD_BLOCK) {
+        move->end_seen = min_i64(move->end_seen, move->lookup_end);
+        replica_lookup_free(move->lookup);
+        move->lookup = NULL;
+    }
+    return e;
+}
+
+/* Records that wait for a flush to count are copied like others: there may never be a moment
+ * without them. */
+static enum err find_records(struct replica_move *move)
+{
+    struct replica *r = move->replica;
+    struct store_read_query query = {.offset =
+                                         max_i64(move->view.end_offset, r->part.log_start_offset),
+                                     .end_offset = move->end_seen,
+                                     .max_bytes = MOVE_PIECE_BYTES,
+                                     .min_one = true};
+    move->read = (struct store_read){0};
+    if (move->view.end_offset == move->end_seen) {
+        return ERR_NONE; /* only aborted transactions are missing */
+    }
+    TRY(move->broker->waits != NULL ? store_log_read(r->log, &query, &move->read)
+                                    : read_nowait(move, &query));
+    move->unflushed_bytes += move->read.length;
+    /* There is something between here and the log end. */
+    return move->read.length == 0 ? ERR_CORRUPT : ERR_NONE;
+}
+
+/* The next piece of the log, into move->read and move->aborted. */
+static enum err read_piece(struct replica_move *move)
+{
+    struct store_log *log = move->replica->log;
+    move->end_seen = store_log_end_offset(log);
+    move->now_ms = net_wall_ms(move->broker->loop);
+    int64_t from = max_i64(move->aborted_to, store_log_base_offset(move->log));
+    enum err e = store_log_aborted_piece(log, from, &move->aborted);
+    if (e == ERR_NONE) {
+        e = find_records(move);
+    }
+    move->read_failed = e != ERR_NONE;
+    if (move->read_failed) {
+        store_aborted_piece_done(&move->aborted);
+    }
+    return e;
+}
+
+static void failed(struct replica_move *move, enum err e, bool reading)
+{
+    struct replica *r = move->replica;
+    struct broker_dir *dir = reading ? r->dir : move->view.to;
+    log_error(move->broker->log, "move", "failed", "partition=%s-%d to=%s %s=%s error=%s", r->topic,
+              r->index, move->view.to->path, reading ? "reading" : "writing", dir->path,
+              err_name(e));
+    bool disk = e == ERR_IO || e == ERR_NOT_FOUND;
+    if (!disk) {
+        replica_move_give_up(r, false); /* no room, or a log that cannot be copied */
+        replica_tell(r, BROKER_NEWS_PLACE);
+    } else {
+        broker_dir_fail(dir, "a replica cannot be moved");
+    }
+}
+
+static void work_done(void *arg)
+{
+    struct replica_move *move = arg;
+    if (move->closed) {
+        return;
+    }
+    move->busy = false;
+    if (move->replica == NULL) {
+        move_free(move);
+        return;
+    }
+    move_note_log(move);
+    /* If the log was cut while it was read, what was read is nothing, and is cut in the next step.
+     * The truncation may still be running on its thread. */
+    bool was_cut = move->cut_to != INT64_MAX || replica_is_busy(move->replica);
+    bool of_disk = move->result == ERR_IO && !move->read_failed;
+    if (move->result != ERR_NONE && (!was_cut || of_disk)) {
+        failed(move, move->result, move->read_failed);
+        return;
+    }
+    move->fresh = true;
+    move_step_soon(move);
+}
+
+static void work(struct replica_move *move, net_fn *run, net_fn *done)
+{
+    move->busy = true;
+    net_work_on(move->broker->replicas->move_queue, run, done, move);
+}
+
+static void flush_piece(void *arg)
+{
+    store_flush_run(&((struct replica_move *)arg)->flush);
+}
+
+static void flush_done(void *arg)
+{
+    struct replica_move *move = arg;
+    if (!move->closed) {
+        move->flushing = false;
+        move->read_failed = false;
+        move->result = store_log_flush_done(move->log, &move->flush);
+    }
+    work_done(move);
+}
+
+/* ---- the exchange ---- */
+
+/* Up to where the future log has the records and their aborted transactions. */
+static int64_t copied_to(const struct replica_move *move)
+{
+    return min_i64(move->view.end_offset, move->aborted_to);
+}
+
+static bool has_all(const struct replica_move *move)
+{
+    return copied_to(move) == store_log_end_offset(move->replica->log);
+}
+
+/* What is durable in the old log must be durable in the new one. */
+static bool is_durable(const struct replica_move *move)
+{
+    return move->view.recovery_point >= store_log_recovery_point(move->replica->log) &&
+           !move->backfilled;
+}
+
+/* Appends that came since the last piece, on the loop: they are few, and none can come between. */
+static enum err copy_rest(struct replica_move *move)
+{
+    for (int i = 0; i < MOVE_REST_PIECES; i++) {
+        if (has_all(move)) {
+            break;
+        }
+        TRY(read_piece(move));
+        copy_piece(move);
+        TRY(move->result);
+        move_note_log(move);
+    }
+    return ERR_NONE;
+}
+
+static enum err exchange(struct replica_move *move, bool *exchanged)
+{
+    struct replica *r = move->replica;
+    *exchanged = false;
+    TRY(copy_rest(move));
+    if (!has_all(move) || replica_is_writing(r)) {
+        return ERR_NONE;
+    }
+    if (!is_durable(move)) {
+        TRY(store_log_flush(move->log));
+        move->backfilled = false;
+        move_note_log(move);
+    }
+    struct broker_dir *from = r->dir;
+    TRY(replica_log_replace(r, move->log, move->view.to));
+    log_info(move->broker->log, "move", "done", "partition=%s-%d from=%s to=%s", r->topic, r->index,
+             from->path, r->dir->path);
+    *exchanged = true;
+    return ERR_NONE;
+}
+
+static void forget(struct replica_move *move)
+{
+    struct replica *r = move->replica;
+    r->move = NULL;
+    r->future = NULL;
+    move->replica = NULL;
+    move->log = NULL;
+    move_free(move);
+    replicas_checkpoints_rewrite(r->dir);
+    replica_tell(r, BROKER_NEWS_PLACE);
+}
+
+/* ---- one step ---- */
+
+static bool is_told(const struct replica_move *move)
+{
+    return replica_is_assigned_to(move->replica, move->view.to->id);
+}
+
+/* Is the log of before an earlier move still there under its name? After a crash only the metadata
+ * would tell it from the present one (replica_place.c), so they must not change yet. */
+static bool has_old_log(const struct replica *r)
+{
+    const struct broker_dirs *dirs = r->broker->dirs;
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    for (size_t i = 0; i < dirs->count; i++) {
+        if (dirs->items[i]->online && replica_job_is_left(dirs->items[i], name.text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void copy_on(struct replica_move *move)
+{
+    enum err e = read_piece(move);
+    if (e == ERR_NONE) {
+        work(move, copy_piece, work_done);
+    } else if (e != ERR_WOULD_BLOCK) {
+        failed(move, e, true);
+    }
+}
+
+static void flush_on(struct replica_move *move)
+{
+    enum err e = store_log_flush_begin(move->log, &move->flush);
+    if (e == ERR_NONE) {
+        move->flushing = true;
+        move->unflushed_bytes = 0;
+        move->backfilled = false;
+        move->end_seen = INT64_MAX;
+        work(move, flush_piece, flush_done);
+    } else {
+        failed(move, e, false);
+    }
+}
+
+static void end_now(struct replica_move *move)
+{
+    bool exchanged = false;
+    struct store_dir_text name =
+        store_dir_format(slice_str(move->replica->topic), move->replica->index);
+    move->awaits_write = replica_is_writing(move->replica);
+    if (replicas_is_claimed(move->view.to, name.text) || move->awaits_write) {
+        net_timer_set(&move->timer, NAME_TAKEN_MS); /* until a compaction or the write has ended */
+        return;
+    }
+    move->read_failed = false;
+    struct broker *broker = move->broker;
+    broker->waits = REPLICA_MOVE_WAITS;
+    enum err e = exchange(move, &exchanged);
+    broker->waits = NULL;
+    if (e != ERR_NONE) {
+        failed(move, e, move->read_failed);
+    } else if (exchanged) {
+        forget(move);
+    } else {
+        move_step_soon(move);
+    }
+}
+
+static void step(void *arg)
+{
+    struct replica_move *move = arg;
+    struct replica *r = move->replica;
+    if (r == NULL || move->busy || !replica_is_online(r) || !move->view.to->online) {
+        return; /* who took it offline ends the move, too */
+    }
+    enum err e = follow_log(move);
+    if (e != ERR_NONE) {
+        failed(move, e, false);
+        return;
+    }
+    bool all = has_all(move);
+    bool fresh = move->fresh;
+    move->fresh = false;
+    /* Under a steady load it is always a little behind, in what it has and in what is durable. */
+    bool caught_up = all || (fresh && copied_to(move) >= move->end_seen);
+    bool must_flush = move->backfilled ||
+                      (!is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES);
+    if (caught_up && must_flush) {
+        flush_on(move);
+        return;
+    }
+    if (move->state == MOVE_COPYING && caught_up) {
+        if (has_old_log(r)) {
+            net_timer_set(&move->timer, NAME_TAKEN_MS);
+            return;
+        }
+        move->state = MOVE_TELLING;
+        replica_tell(r, BROKER_NEWS_PLACE);
+    }
+    if (move->state == MOVE_TELLING && is_told(move) && (all || fresh) && !must_flush) {
+        end_now(move); /* little has come since the last piece */
+    } else if (!all) {
+        copy_on(move);
+    } else if (!is_durable(move)) {
+        flush_on(move);
+    }
+}
+
+void replica_move_write_ended(struct replica *r)
+{
+    struct replica_move *move = r->move;
+    bool broker_leaves = r->broker->waits != NULL;
+    if (move != NULL && move->awaits_write && !broker_leaves) {
+        move->awaits_write = false;
+        move->fresh = true; /* it lacks only this write */
+        step(move);
+    }
+}

@@ -1,0 +1,69 @@
+/* What the files of broker/replica/move/move.h share. */
+#ifndef BROKER_REPLICA_MOVE_PRIVATE_H
+#define BROKER_REPLICA_MOVE_PRIVATE_H
+
+#include "broker/replica/move/move.h"
+#include "broker/replica/log/read.h"
+#include "broker/replica/replicas_private.h"
+
+enum {
+    MOVE_PIECE_BYTES = 1 << 20,
+    MOVE_REST_PIECES = 2,               /* copied on the loop at the end */
+    MOVE_REST_UNFLUSHED_BYTES = 8 << 20 /* flushed there; more by a thread, before */
+};
+
+enum move_state {
+    MOVE_WAITING, /* for one of REPLICA_MOVES_MAX places */
+    MOVE_COPYING,
+    MOVE_TELLING /* it has caught up once; the metadata do not name the new directory yet */
+};
+
+struct replica_move {
+    struct list node; /* in the broker's list */
+    struct broker *broker;
+    struct replica *replica; /* NULL: given up; freed when the work under way is done */
+    enum move_state state;
+    struct replica_move_view view; /* of the log, as of the last time it was ours */
+    struct store_log *log;         /* the thread's while `busy` */
+    bool busy;
+    bool flushing;            /* and that is what it does */
+    bool closed;              /* the broker stops; what is still under way is not heard any more */
+    bool keep;                /* given up, and the files are left alone */
+    uint64_t unflushed_bytes; /* copied since the last flush began */
+    int64_t end_seen; /* of the log when the last piece was read; INT64_MAX: a flush came since */
+    int64_t cut_to;   /* the log was cut there meanwhile; INT64_MAX: it was not */
+    /* Like `log`, these two belong to the thread while `busy`. */
+    int64_t aborted_to; /* aborted transactions with a marker below it are in the future log */
+    bool backfilled;    /* some were added below its recovery point, so it needs another flush */
+    struct net_timer timer;
+    /* The work under way. */
+    struct replica_lookup *lookup; /* for the position of the next piece, or NULL */
+    int64_t lookup_end;            /* the log end when it was started */
+    struct store_read read;
+    struct store_aborted_piece aborted;
+    struct store_flush flush;
+    int64_t now_ms;
+    enum err result;
+    bool read_failed;  /* and not the writing */
+    bool awaits_write; /* it would have ended, but a thread is writing to the log */
+    bool fresh;        /* the last step ended a moment ago */
+};
+
+/* Looks what there is to do. */
+static inline void move_step_soon(struct replica_move *move)
+{
+    if (!net_timer_is_set(&move->timer)) {
+        net_timer_set(&move->timer, 0);
+    }
+}
+
+/* Where a copy of the replica's log has to begin: the base of its first batch. */
+enum err move_first_offset(struct replica *r, int64_t *base) MUST_USE;
+
+/* Begins a move with a future log that is open. */
+void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_log);
+
+/* Notes what the log says about itself. */
+void move_note_log(struct replica_move *move);
+
+#endif

@@ -1,0 +1,94 @@
+/* DescribeConfigs and IncrementalAlterConfigs; see configs.h. */
+#include "cli/client/admin/configs.h"
+
+#include "base/grow.h"
+
+enum { DESCRIBE_VERSION = 4, ALTER_VERSION = 1 };
+
+/* Sources that other clusters have. */
+enum { SETTINGS_SOURCE_LOGGER = 6, SETTINGS_SOURCE_CLIENT_METRICS = 7 };
+
+/* A broker answers for itself; any broker, or the active controller, for the rest. */
+static int32_t node_for(const struct configs_resource *resource)
+{
+    bool is_of_broker = resource->name.len > 0 && (resource->type == METADATA_CONFIG_BROKER ||
+                                                   resource->type == METADATA_CONFIG_BROKER_LOGGER);
+    int64_t id;
+    return is_of_broker && args_parse_number(resource->name, &id) ? (int32_t)id : ASK_ACTIVE;
+}
+
+const char *configs_source(int8_t source)
+{
+    static const char *const names[] = {
+        [SETTINGS_SOURCE_UNKNOWN] = "unknown", [SETTINGS_SOURCE_TOPIC] = "topic",
+        [SETTINGS_SOURCE_BROKER] = "broker",   [SETTINGS_SOURCE_CLUSTER] = "defaults",
+        [SETTINGS_SOURCE_STATIC] = "file",     [SETTINGS_SOURCE_DEFAULT] = "default",
+        [SETTINGS_SOURCE_LOGGER] = "logger",   [SETTINGS_SOURCE_CLIENT_METRICS] = "client metrics",
+        [SETTINGS_SOURCE_GROUP] = "group",
+    };
+    bool is_known = source >= 0 && (size_t)source < ARRAY_LEN(names) && names[source] != NULL;
+    return is_known ? names[source] : "unknown";
+}
+
+enum err configs_describe(struct cli *cli, const char *about,
+                          const struct configs_question *question,
+                          const struct wire_describe_configs_response **out)
+{
+    struct wire_describe_configs_request request;
+    wire_init(&wire_msg_describe_configs_request, &request);
+    request.include_synonyms = question->with_synonyms;
+    request.include_documentation = question->with_documentation;
+    request.resources =
+        wire_new_array(&wire_msg_describe_configs_request_resources, &cli->arena, question->count);
+    request.resources_count = question->count;
+    for (int32_t i = 0; i < question->count; i++) {
+        request.resources[i].resource_type = question->resources[i].type;
+        request.resources[i].resource_name = question->resources[i].name;
+        request.resources[i].configuration_keys_count = -1; /* all */
+    }
+    int32_t node = question->count == 0 ? ASK_ACTIVE : node_for(question->resources);
+    if (node >= 0 && !client_has_node(cli, node)) {
+        TRY(cluster_learn_nodes(cli));
+    }
+    const void *answer;
+    enum err e = ask_try(cli, about,
+                         CLIENT_CALL(node, DESCRIBE_CONFIGS, DESCRIBE_VERSION, &request), &answer);
+    *out = answer;
+    return e == ERR_NONE && (*out)->results_count != question->count ? ERR_MALFORMED : e;
+}
+
+void configs_add(struct configs_changes *changes, struct slice name, struct slice value,
+                 struct arena *arena)
+{
+    enum { SET = 0, DELETE = 1 };
+    changes->items = GROW(arena, changes->items, changes->count);
+    changes->items[changes->count++] =
+        (struct wire_incremental_alter_configs_request_resources_configs){
+            .name = name, .config_operation = slice_is_null(value) ? DELETE : SET, .value = value};
+}
+
+/* Brokers of Kafka take the settings of a broker from itself only; one that is not there may be
+ * changed nevertheless, by anybody of ours. A logger is set by its node alone. */
+void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes)
+{
+    struct wire_incremental_alter_configs_request_resources resource = {
+        .resource_type = changes->resource.type,
+        .resource_name = changes->resource.name,
+        .configs = changes->items,
+        .configs_count = changes->count};
+    struct wire_incremental_alter_configs_request request = {
+        .resources = &resource, .resources_count = 1, .validate_only = changes->validate_only};
+    struct client_call call = {node_for(&changes->resource), WIRE_API_INCREMENTAL_ALTER_CONFIGS,
+                               ALTER_VERSION, &request, 0};
+    enum err e = ERR_NONE;
+    bool is_logger = changes->resource.type == METADATA_CONFIG_BROKER_LOGGER;
+    bool asks_active = client_asks_controllers(cli) && !is_logger;
+    if (call.node >= 0 && !asks_active && !client_has_node(cli, call.node)) {
+        e = cluster_learn_nodes(cli);
+    }
+    ask_need(cli, about, e);
+    if (asks_active || !client_has_node(cli, call.node)) {
+        call.node = ASK_ACTIVE;
+    }
+    (void)ask_cluster(cli, about, &call);
+}

@@ -1,0 +1,44 @@
+/* Settings that a cluster stores: of topics, brokers, groups, and the defaults of all brokers. */
+#ifndef CLI_CLIENT_ADMIN_CONFIGS_H
+#define CLI_CLIENT_ADMIN_CONFIGS_H
+
+#include "cli/client/cluster.h"
+#include "metadata/settings/settings.h"
+
+struct configs_resource {
+    int8_t type;       /* METADATA_CONFIG_… */
+    struct slice name; /* "" with METADATA_CONFIG_BROKER: the default of all brokers */
+};
+
+struct configs_question {
+    const struct configs_resource *resources;
+    int32_t count;
+    bool with_synonyms;
+    bool with_documentation;
+};
+
+/* All settings of the resources, which must not be of different brokers: those of a broker are
+ * asked from itself. `about` is the resource if it is one. Errors: of ask_try() (NOT_FOUND: there
+ * is no such broker); the answer has the resources in the order of the question. */
+enum err configs_describe(struct cli *cli, const char *about,
+                          const struct configs_question *question,
+                          const struct wire_describe_configs_response **out) MUST_USE;
+
+/* "topic", "broker", "defaults", …: where a value comes from; the number is Kafka's. */
+const char *configs_source(int8_t source);
+
+struct configs_changes {
+    struct configs_resource resource;
+    struct wire_incremental_alter_configs_request_resources_configs *items;
+    int32_t count;
+    bool validate_only;
+};
+
+/* Sets a value; null: takes the setting back. */
+void configs_add(struct configs_changes *changes, struct slice name, struct slice value,
+                 struct arena *arena);
+
+/* All or nothing; or the command ends. `about` names the resource. */
+void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes);
+
+#endif

@@ -1,0 +1,37 @@
+/* ElectLeaders; see election.h. */
+#include "cli/client/admin/election.h"
+
+enum { ELECT_VERSION = 2, TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
+
+struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_unclean)
+{
+    struct wire_elect_leaders_request request;
+    wire_init(&wire_msg_elect_leaders_request, &request);
+    request.election_type = is_unclean ? TYPE_UNCLEAN : TYPE_PREFERRED;
+    request.timeout_ms = (int32_t)client_left_ms(cli);
+    request.topic_partitions_count = -1; /* all */
+    if (wanted != NULL) {
+        request.topic_partitions_count = wanted->count;
+        request.topic_partitions = wire_new_array(&wire_msg_elect_leaders_request_topic_partitions,
+                                                  &cli->arena, wanted->count);
+        for (int32_t i = 0; i < wanted->count; i++) {
+            request.topic_partitions[i].topic = wanted->items[i].topic;
+            request.topic_partitions[i].partitions = &wanted->items[i].partition;
+            request.topic_partitions[i].partitions_count = 1;
+        }
+    }
+    const struct wire_elect_leaders_response *response =
+        ask_cluster(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ELECT_LEADERS, ELECT_VERSION, &request));
+    struct parts found = {0};
+    for (int32_t i = 0; i < response->replica_election_results_count; i++) {
+        const struct wire_elect_leaders_response_replica_election_results *topic =
+            &response->replica_election_results[i];
+        for (int32_t k = 0; k < topic->partition_result_count; k++) {
+            struct part *part = parts_add(&found, &cli->arena, topic->topic,
+                                          topic->partition_result[k].partition_id);
+            part->error = (enum err)topic->partition_result[k].error_code;
+            part->message = topic->partition_result[k].error_message;
+        }
+    }
+    return found;
+}

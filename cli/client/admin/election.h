@@ -1,0 +1,13 @@
+/* Elections of partition leaders (KIP-183, KIP-460). */
+#ifndef CLI_CLIENT_ADMIN_ELECTION_H
+#define CLI_CLIENT_ADMIN_ELECTION_H
+
+#include "cli/client/cluster.h"
+
+/* Lets the preferred replicas lead, or (`is_unclean`) some that are not in sync. `wanted` NULL: of
+ * all partitions. In the answer each has its error; ELECTION_NOT_NEEDED: that leader leads already.
+ * An unclean leader has a message without an error, from our controllers: what it may have cost.
+ * The command ends if the cluster refuses. */
+struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_unclean);
+
+#endif

@@ -1,0 +1,19 @@
+/* The levels of the cluster's features (KIP-584): asked for, and changed. */
+#ifndef CLI_CLIENT_ADMIN_FEATURES_H
+#define CLI_CLIENT_ADMIN_FEATURES_H
+
+#include "cli/client/ask.h"
+
+enum { FEATURES_UPGRADE = 1, FEATURES_SAFE_DOWNGRADE = 2, FEATURES_UNSAFE_DOWNGRADE = 3 };
+
+/* What `node` (CLIENT_ANY: whoever answers) supports, and what the cluster uses. */
+const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t node);
+
+/* 0: the cluster has not finalized it. */
+int16_t features_finalized(const struct wire_api_versions_response *response, struct slice feature);
+
+/* All of the request or nothing. Errors: of ask_try(). */
+enum err features_update(struct cli *cli,
+                         const struct wire_update_features_request *request) MUST_USE;
+
+#endif

@@ -1,0 +1,357 @@
+/* Consumer groups, as their coordinators tell of them; see groups.h. */
+#include "cli/client/admin/groups.h"
+
+#include <stdlib.h>
+
+enum {
+    CONSUMER_DESCRIBE_VERSION = 1,
+    DESCRIBE_VERSION = 6,
+    OFFSET_FETCH_VERSION = 7,
+    ASSIGNMENT_VERSION_MAX = 3,
+    LIST_VERSION = 5,
+    COMMIT_VERSION = 8,
+    FORGET_VERSION = 0,
+    DELETE_VERSION = 2,
+};
+
+/* ---- partitions ---- */
+
+void group_assignment(struct slice bytes, struct arena *arena,
+                      struct wire_consumer_protocol_assignment *out)
+{
+    wire_init(&wire_msg_consumer_protocol_assignment, out);
+    struct reader r = reader_of(bytes);
+    int16_t version = reader_i16(&r);
+    if (r.bad || version < 0) {
+        return;
+    }
+    version = version < ASSIGNMENT_VERSION_MAX ? version : ASSIGNMENT_VERSION_MAX;
+    if (wire_decode_prefix(&wire_msg_consumer_protocol_assignment, version, &r, arena, out) !=
+        ERR_NONE) {
+        wire_init(&wire_msg_consumer_protocol_assignment, out);
+    }
+}
+
+/* Partitions of one topic more. */
+static void add(struct parts *to, struct slice topic, const int32_t *ids, int32_t count,
+                struct arena *arena)
+{
+    for (int32_t i = 0; i < count; i++) {
+        parts_add(to, arena, topic, ids[i]);
+    }
+    parts_sort(to);
+}
+
+static struct parts classic_partitions(struct slice bytes, struct arena *arena)
+{
+    struct wire_consumer_protocol_assignment given;
+    struct parts parts = {0};
+    group_assignment(bytes, arena, &given);
+    for (int32_t i = 0; i < given.assigned_partitions_count; i++) {
+        const struct wire_consumer_protocol_assignment_assigned_partitions *topic =
+            &given.assigned_partitions[i];
+        add(&parts, topic->topic, topic->partitions, topic->partitions_count, arena);
+    }
+    return parts;
+}
+
+/* ---- groups of the new protocol ---- */
+
+static void take_member(const struct wire_consumer_group_describe_response_groups_members *from,
+                        struct arena *arena, struct group_member *out)
+{
+    *out = (struct group_member){.id = from->member_id,
+                                 .instance_id = from->instance_id,
+                                 .client_id = from->client_id,
+                                 .host = from->client_host,
+                                 .epoch = from->member_epoch};
+    for (int32_t i = 0; i < from->assignment.topic_partitions_count; i++) {
+        add(&out->assigned, from->assignment.topic_partitions[i].topic_name,
+            from->assignment.topic_partitions[i].partitions,
+            from->assignment.topic_partitions[i].partitions_count, arena);
+    }
+    for (int32_t i = 0; i < from->target_assignment.topic_partitions_count; i++) {
+        add(&out->target, from->target_assignment.topic_partitions[i].topic_name,
+            from->target_assignment.topic_partitions[i].partitions,
+            from->target_assignment.topic_partitions[i].partitions_count, arena);
+    }
+}
+
+static void take_consumer_group(const struct wire_consumer_group_describe_response_groups *from,
+                                struct arena *arena, struct group *out)
+{
+    out->type = "consumer";
+    out->state = from->group_state;
+    out->protocol_type = slice_str("consumer");
+    out->assignor = from->assignor_name;
+    out->epoch = from->group_epoch;
+    out->assignment_epoch = from->assignment_epoch;
+    out->members = ARENA_ARRAY(arena, (size_t)from->members_count + 1, struct group_member);
+    out->member_count = from->members_count;
+    for (int32_t i = 0; i < from->members_count; i++) {
+        take_member(&from->members[i], arena, &out->members[i]);
+    }
+}
+
+/* ---- classic groups ---- */
+
+static void take_classic_group(const struct wire_describe_groups_response_groups *from,
+                               struct arena *arena, struct group *out)
+{
+    bool is_of_consumers = slice_eq_str(from->protocol_type, "consumer");
+    out->type = "classic";
+    out->state = from->group_state;
+    out->protocol_type = from->protocol_type;
+    out->assignor = from->protocol_data;
+    out->members = ARENA_ARRAY(arena, (size_t)from->members_count + 1, struct group_member);
+    out->member_count = from->members_count;
+    for (int32_t i = 0; i < from->members_count; i++) {
+        const struct wire_describe_groups_response_groups_members *m = &from->members[i];
+        struct slice bytes = is_of_consumers ? m->member_assignment : SLICE_NULL;
+        out->members[i] = (struct group_member){.id = m->member_id,
+                                                .instance_id = m->group_instance_id,
+                                                .client_id = m->client_id,
+                                                .host = m->client_host,
+                                                .assigned = classic_partitions(bytes, arena),
+                                                .epoch = -1};
+        out->members[i].target = out->members[i].assigned;
+    }
+}
+
+/* A group that is not of the new protocol, or not at all, is GROUP_ID_NOT_FOUND there. */
+enum err group_describe(struct cli *cli, struct slice name, struct group *out)
+{
+    const char *about = arena_str(&cli->arena, name);
+    struct wire_consumer_group_describe_request request = {.group_ids = &name,
+                                                           .group_ids_count = 1};
+    struct client_call call = {ASK_GROUP, WIRE_API_CONSUMER_GROUP_DESCRIBE,
+                               CONSUMER_DESCRIBE_VERSION, &request, 0};
+    const void *answer;
+    *out = (struct group){.name = name, .epoch = -1, .assignment_epoch = -1};
+    enum err e = ask_try(cli, about, &call, &answer);
+    if (e == ERR_GROUP_ID_NOT_FOUND || e == ERR_UNSUPPORTED_VERSION) {
+        struct slice message = cli->message;
+        struct wire_describe_groups_request classic;
+        wire_init(&wire_msg_describe_groups_request, &classic);
+        classic.groups = &name;
+        classic.groups_count = 1;
+        call = (struct client_call){ASK_GROUP, WIRE_API_DESCRIBE_GROUPS, DESCRIBE_VERSION, &classic,
+                                    0};
+        e = ask_try(cli, about, &call, &answer);
+        cli->message = message.len > 0 ? message : cli->message;
+        const struct wire_describe_groups_response *response = answer;
+        if (e == ERR_NONE && response->groups_count == 1) {
+            take_classic_group(response->groups, &cli->arena, out);
+        }
+    } else if (e == ERR_NONE) {
+        const struct wire_consumer_group_describe_response *response = answer;
+        if (response->groups_count == 1) {
+            take_consumer_group(response->groups, &cli->arena, out);
+        }
+    }
+    out->coordinator = cli->node;
+    return e == ERR_NONE && out->type == NULL ? ERR_MALFORMED : e;
+}
+
+/* ---- offsets ---- */
+
+/* Room for every committed offset and every assigned partition. */
+static int32_t count_rows(const struct group *group,
+                          const struct wire_offset_fetch_response *fetched)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < fetched->topics_count; i++) {
+        count += fetched->topics[i].partitions_count;
+    }
+    for (int32_t m = 0; m < group->member_count; m++) {
+        count += group->members[m].assigned.count;
+    }
+    return count;
+}
+
+static void add_committed(struct group *group, const struct wire_offset_fetch_response *fetched)
+{
+    for (int32_t i = 0; i < fetched->topics_count; i++) {
+        const struct wire_offset_fetch_response_topics *topic = &fetched->topics[i];
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            const struct wire_offset_fetch_response_topics_partitions *p = &topic->partitions[k];
+            if (p->committed_offset < 0) {
+                continue;
+            }
+            group->offsets[group->offset_count++] =
+                (struct group_offset){.topic = topic->name,
+                                      .partition = p->partition_index,
+                                      .committed = p->committed_offset,
+                                      .leader_epoch = p->committed_leader_epoch,
+                                      .log_end = -1,
+                                      .metadata = p->metadata};
+        }
+    }
+    qsort(group->offsets, (size_t)group->offset_count, sizeof *group->offsets, parts_compare);
+}
+
+/* A partition that a member was given has its row already if an offset was committed. */
+static void add_assigned(struct group *group)
+{
+    int32_t committed_count = group->offset_count;
+    for (int32_t m = 0; m < group->member_count; m++) {
+        const struct parts *assigned = &group->members[m].assigned;
+        for (int32_t i = 0; i < assigned->count; i++) {
+            struct group_offset row = {.topic = assigned->items[i].topic,
+                                       .partition = assigned->items[i].partition,
+                                       .committed = -1,
+                                       .leader_epoch = -1,
+                                       .log_end = -1,
+                                       .metadata = SLICE_NULL};
+            struct group_offset *found =
+                bsearch(&row, group->offsets, (size_t)committed_count, sizeof row, parts_compare);
+            if (found == NULL) {
+                found = &group->offsets[group->offset_count++];
+                *found = row;
+            }
+            found->member = &group->members[m];
+        }
+    }
+    qsort(group->offsets, (size_t)group->offset_count, sizeof *group->offsets, parts_compare);
+}
+
+enum err group_add_offsets(struct cli *cli, struct group *group)
+{
+    struct wire_offset_fetch_request request;
+    wire_init(&wire_msg_offset_fetch_request, &request);
+    request.group_id = group->name;
+    request.topics_count = -1; /* all */
+    struct client_call call = {ASK_GROUP, WIRE_API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &request, 0};
+    const void *answer;
+    TRY(ask_try(cli, arena_str(&cli->arena, group->name), &call, &answer));
+    group->offsets =
+        ARENA_ARRAY(&cli->arena, (size_t)count_rows(group, answer) + 1, struct group_offset);
+    group->offset_count = 0;
+    add_committed(group, answer);
+    add_assigned(group);
+    return ERR_NONE;
+}
+
+/* Learns who leads the partitions of the group. */
+static enum err find_leaders(struct cli *cli, const struct group *group)
+{
+    struct slice *topics = ARENA_ARRAY(&cli->arena, (size_t)group->offset_count + 1, struct slice);
+    int32_t count = 0;
+    for (int32_t i = 0; i < group->offset_count; i++) {
+        struct slice topic = group->offsets[i].topic;
+        if (count == 0 || !slice_eq(topics[count - 1], topic)) {
+            topics[count++] = topic;
+        }
+    }
+    return count == 0 ? ERR_NONE : cluster_refresh(cli, topics, count);
+}
+
+enum err group_add_log_ends(struct cli *cli, struct group *group)
+{
+    struct parts ends = {0};
+    enum err why;
+    struct group_offset **led =
+        ARENA_ARRAY(&cli->arena, (size_t)group->offset_count + 1, struct group_offset *);
+    TRY(find_leaders(cli, group));
+    for (int32_t i = 0; i < group->offset_count; i++) {
+        struct group_offset *offset = &group->offsets[i];
+        offset->log_end = -1;
+        /* One without a leader would be waited for until the time is up (KAFKA-19435). */
+        if (cluster_leader(cli, offset->topic, offset->partition, &why) >= 0) {
+            led[ends.count] = offset;
+            parts_add(&ends, &cli->arena, offset->topic, offset->partition);
+        }
+    }
+    TRY(cluster_offsets(cli, &ends, CLUSTER_LATEST));
+    for (int32_t i = 0; i < ends.count; i++) {
+        led[i]->log_end = ends.items[i].error == ERR_NONE ? ends.items[i].offset : -1;
+    }
+    return ERR_NONE;
+}
+
+/* ---- lists ---- */
+
+static void take(struct group_list *list, const struct wire_list_groups_response *response,
+                 int32_t broker, struct arena *arena)
+{
+    size_t total = (size_t)list->count + (size_t)max_i64(response->groups_count, 0);
+    struct group_listing *all = ARENA_ARRAY(arena, total + 1, struct group_listing);
+    if (list->count > 0) {
+        memcpy(all, list->items, (size_t)list->count * sizeof *all);
+    }
+    list->items = all;
+    for (int32_t i = 0; i < response->groups_count; i++) {
+        const struct wire_list_groups_response_groups *group = &response->groups[i];
+        all[list->count++] = (struct group_listing){.name = group->group_id,
+                                                    .type = group->group_type,
+                                                    .state = group->group_state,
+                                                    .protocol_type = group->protocol_type,
+                                                    .coordinator = broker};
+    }
+}
+
+enum err group_list(struct cli *cli, struct group_list *list)
+{
+    struct wire_list_groups_request request = {.states_filter = (struct slice *)list->states,
+                                               .states_filter_count = list->state_count,
+                                               .types_filter = (struct slice *)list->types,
+                                               .types_filter_count = list->type_count};
+    list->items = ARENA_ARRAY(&cli->arena, 1, struct group_listing);
+    list->failed_broker = -1;
+    enum err failed = cluster_refresh(cli, &SLICE_NULL, 0);
+    for (int32_t i = 0; failed == ERR_NONE && i < cli->metadata->brokers_count; i++) {
+        int32_t broker = cli->metadata->brokers[i].node_id;
+        const void *answer;
+        failed =
+            ask_try(cli, NULL, CLIENT_CALL(broker, LIST_GROUPS, LIST_VERSION, &request), &answer);
+        if (failed == ERR_NONE) {
+            take(list, answer, broker, &cli->arena);
+        } else {
+            list->failed_broker = broker;
+        }
+    }
+    qsort(list->items, (size_t)list->count, sizeof *list->items, parts_compare_names);
+    return failed;
+}
+
+/* ---- changes ---- */
+
+/* Each partition has its error, unless there is no answer. */
+static enum err change(struct cli *cli, const char *group, struct parts *parts,
+                       const struct client_call *call)
+{
+    const void *answer;
+    enum err e = ask_try(cli, group, call, &answer);
+    if (answer != NULL) {
+        parts_take(parts, call->api, answer, NULL);
+        e = wire_error(wire_response(call->api), answer, false, &cli->message);
+    }
+    return e;
+}
+
+enum err group_commit(struct cli *cli, const char *group, struct parts *parts)
+{
+    struct wire_offset_commit_request *request =
+        parts_request(parts, WIRE_API_OFFSET_COMMIT, "committedOffset", &cli->arena);
+    request->group_id = slice_str(group);
+    return change(cli, group, parts,
+                  CLIENT_CALL(ASK_GROUP, OFFSET_COMMIT, COMMIT_VERSION, request));
+}
+
+enum err group_forget(struct cli *cli, const char *group, struct parts *parts)
+{
+    struct wire_offset_delete_request *request =
+        parts_request(parts, WIRE_API_OFFSET_DELETE, NULL, &cli->arena);
+    request->group_id = slice_str(group);
+    return change(cli, group, parts,
+                  CLIENT_CALL(ASK_GROUP, OFFSET_DELETE, FORGET_VERSION, request));
+}
+
+enum err group_delete(struct cli *cli, const char *group)
+{
+    struct slice name = slice_str(group);
+    struct wire_delete_groups_request request = {.groups_names = &name, .groups_names_count = 1};
+    const void *answer;
+    return ask_try(cli, group, CLIENT_CALL(ASK_GROUP, DELETE_GROUPS, DELETE_VERSION, &request),
+                   &answer);
+}

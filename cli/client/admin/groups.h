@@ -1,0 +1,90 @@
+/* What a cluster knows of consumer groups, of the classic and of the new protocol (KIP-848). */
+#ifndef CLI_CLIENT_ADMIN_GROUPS_H
+#define CLI_CLIENT_ADMIN_GROUPS_H
+
+#include "cli/client/cluster.h"
+
+struct group_member {
+    struct slice id;
+    struct slice instance_id; /* null: none */
+    struct slice client_id;
+    struct slice host;
+    struct parts assigned; /* by topic and number */
+    struct parts target;   /* what it shall have; as `assigned` in a classic group */
+    int32_t epoch;         /* −1: of a classic group */
+};
+
+/* A partition that the group has committed an offset of, or that a member consumes. */
+struct group_offset {
+    struct slice topic;
+    int32_t partition;
+    int64_t committed;    /* −1: none */
+    int32_t leader_epoch; /* −1: none */
+    int64_t log_end;      /* −1: not known */
+    struct slice metadata;
+    const struct group_member *member; /* NULL: nobody */
+};
+
+struct group {
+    struct slice name;
+    const char *type; /* "classic", "consumer" */
+    struct slice state;
+    struct slice protocol_type;
+    struct slice assignor;
+    int32_t coordinator;
+    int32_t epoch; /* −1: of a classic group */
+    int32_t assignment_epoch;
+    struct group_member *members;
+    int32_t member_count;
+    struct group_offset *offsets; /* by topic and partition */
+    int32_t offset_count;
+};
+
+/* The partitions that a member was given, by the embedded protocol of consumers; nothing if the
+ * bytes are of another protocol. Arrays come from the arena. Pure. */
+void group_assignment(struct slice bytes, struct arena *arena,
+                      struct wire_consumer_protocol_assignment *out);
+
+/* State and members. A group that does not exist is GROUP_ID_NOT_FOUND. */
+enum err group_describe(struct cli *cli, struct slice name, struct group *out) MUST_USE;
+
+/* Adds offsets: what is committed and what members have, and where logs end. */
+enum err group_add_offsets(struct cli *cli, struct group *group) MUST_USE;
+enum err group_add_log_ends(struct cli *cli, struct group *group) MUST_USE;
+
+/* ---- lists ---- */
+
+struct group_listing {
+    struct slice name;
+    struct slice type; /* "" if the broker does not tell, so is the state */
+    struct slice state;
+    struct slice protocol_type;
+    int32_t coordinator;
+};
+
+struct group_list {
+    const struct slice *states; /* only groups in these; none: all */
+    int32_t state_count;
+    const struct slice *types;
+    int32_t type_count;
+    struct group_listing *items; /* the answer, by name */
+    int32_t count;
+    int32_t failed_broker; /* −1, or one that could not be asked */
+};
+
+/* Asks every broker: each knows the groups that it coordinates. Errors: of ask_try(); `items` has
+ * what came nevertheless. */
+enum err group_list(struct cli *cli, struct group_list *list) MUST_USE;
+
+/* ---- changes; errors: of ask_try() ---- */
+
+/* Commits offsets of a group without members; each has its error. */
+enum err group_commit(struct cli *cli, const char *group, struct parts *parts) MUST_USE;
+
+/* Forgets offsets; each has its error. */
+enum err group_forget(struct cli *cli, const char *group, struct parts *parts) MUST_USE;
+
+/* Removes a group without members. */
+enum err group_delete(struct cli *cli, const char *group) MUST_USE;
+
+#endif

@@ -1,0 +1,96 @@
+/* What several commands do with topics; see topics.h. */
+#include "cli/client/admin/topics.h"
+
+enum { CREATE_VERSION = 7, DELETE_VERSION = 6, GROW_VERSION = 3 };
+
+/* ---- changes ---- */
+
+enum err topics_create(struct cli *cli, struct wire_create_topics_request *request,
+                       const struct wire_create_topics_response_topics **out)
+{
+    struct client_call call = {ASK_ACTIVE, WIRE_API_CREATE_TOPICS, CREATE_VERSION, request, 0};
+    request->timeout_ms = (int32_t)client_left_ms(cli);
+    const void *answer;
+    enum err e = ask_try(cli, arena_str(&cli->arena, request->topics->name), &call, &answer);
+    const struct wire_create_topics_response *response = answer;
+    *out = response == NULL || response->topics_count != 1 ? NULL : response->topics;
+    return e == ERR_NONE && *out == NULL ? ERR_MALFORMED : e;
+}
+
+enum err topics_delete(struct cli *cli, struct slice name)
+{
+    struct wire_delete_topics_request_topics topic = {.name = name};
+    struct wire_delete_topics_request request;
+    wire_init(&wire_msg_delete_topics_request, &request);
+    request.topics = &topic;
+    request.topics_count = 1;
+    request.topic_names = &topic.name; /* for servers before version 6 */
+    request.topic_names_count = 1;
+    request.timeout_ms = (int32_t)client_left_ms(cli);
+    struct client_call call = {ASK_ACTIVE, WIRE_API_DELETE_TOPICS, DELETE_VERSION, &request, 0};
+    const void *answer;
+    return ask_try(cli, arena_str(&cli->arena, name), &call, &answer);
+}
+
+void topics_grow(struct cli *cli, struct slice name, int32_t count, const struct parts *brokers)
+{
+    struct wire_create_partitions_request_topics topic = {
+        .name = name, .count = count, .assignments_count = brokers == NULL ? -1 : brokers->count};
+    topic.assignments = wire_new_array(&wire_msg_create_partitions_request_topics_assignments,
+                                       &cli->arena, brokers == NULL ? 0 : brokers->count);
+    for (int32_t i = 0; i < topic.assignments_count; i++) {
+        topic.assignments[i].broker_ids = (int32_t *)brokers->items[i].replicas;
+        topic.assignments[i].broker_ids_count = brokers->items[i].replica_count;
+    }
+    struct wire_create_partitions_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = (int32_t)client_left_ms(cli)};
+    (void)ask_cluster(cli, arena_str(&cli->arena, name),
+                      CLIENT_CALL(ASK_ACTIVE, CREATE_PARTITIONS, GROW_VERSION, &request));
+}
+
+/* ---- assignments ---- */
+
+/* "1:2:3": the brokers of one partition. */
+static bool read_brokers(struct slice text, struct arena *arena, struct part *out)
+{
+    int32_t *ids = ARENA_ARRAY(arena, text.len / 2 + 1, int32_t);
+    struct slice item;
+    while (args_item(&text, ':', &item)) {
+        int64_t id;
+        if (!args_parse_number(item, &id) || id < 0 || id > INT32_MAX) {
+            return false;
+        }
+        ids[out->replica_count++] = (int32_t)id;
+    }
+    out->replicas = ids;
+    return true;
+}
+
+enum err topics_read_assignment(struct slice text, struct arena *arena, struct parts *out,
+                                struct buf *why)
+{
+    struct slice item;
+    while (args_item(&text, ',', &item)) {
+        if (!read_brokers(item, arena, parts_add(out, arena, SLICE_NULL, out->count))) {
+            buf_printf(why,
+                       "\"%.*s\" is no list of brokers; two partitions on three brokers are "
+                       "1:2:3,2:3:1",
+                       SLICE_ARG(item));
+            return ERR_INVALID_REQUEST;
+        }
+    }
+    return ERR_NONE;
+}
+
+void topics_put_assignment(struct wire_create_topics_request_topics *topic,
+                           const struct parts *brokers, struct arena *arena)
+{
+    topic->assignments =
+        wire_new_array(&wire_msg_create_topics_request_topics_assignments, arena, brokers->count);
+    topic->assignments_count = brokers->count;
+    for (int32_t i = 0; i < brokers->count; i++) {
+        topic->assignments[i].partition_index = i;
+        topic->assignments[i].broker_ids = (int32_t *)brokers->items[i].replicas;
+        topic->assignments[i].broker_ids_count = brokers->items[i].replica_count;
+    }
+}

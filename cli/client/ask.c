@@ -1,0 +1,179 @@
+/* Questions and answers; see ask.h. */
+#include "cli/client/ask.h"
+
+enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
+enum { FIND_VERSION = 3, KEY_GROUP = 0, KEY_TRANSACTION = 1 };
+
+/* ---- nodes ---- */
+
+static enum err describe_cluster(struct cli *cli, int32_t node, enum ask_nodes kind, bool once,
+                                 const struct wire_describe_cluster_response **out)
+{
+    struct wire_describe_cluster_request request;
+    wire_init(&wire_msg_describe_cluster_request, &request);
+    request.endpoint_type = kind == ASK_CONTROLLERS ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
+    request.include_fenced_brokers = kind == ASK_BROKERS_AND_FENCED;
+    struct client_call call = {.node = node,
+                               .api = WIRE_API_DESCRIBE_CLUSTER,
+                               .version = kind == ASK_BROKERS_AND_FENCED ? 2 : 1,
+                               .request = &request};
+    const void *answer;
+    TRY(once ? client_call_once(cli, &call, &answer) : client_call(cli, &call, &answer));
+    *out = answer;
+    return (enum err)(*out)->error_code;
+}
+
+enum err ask_nodes(struct cli *cli, int32_t node, enum ask_nodes kind,
+                   const struct wire_describe_cluster_response **out)
+{
+    return describe_cluster(cli, node, kind, false, out);
+}
+
+enum err ask_nodes_once(struct cli *cli, int32_t node, enum ask_nodes kind,
+                        const struct wire_describe_cluster_response **out)
+{
+    return describe_cluster(cli, node, kind, true, out);
+}
+
+void ask_learn(struct cli *cli, const struct wire_describe_cluster_response *response)
+{
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        const struct wire_describe_cluster_response_brokers *node = &response->brokers[i];
+        client_set_node(cli, node->broker_id, node->host, node->port);
+    }
+}
+
+enum err ask_active(struct cli *cli, int32_t *out)
+{
+    const struct wire_describe_cluster_response *response;
+    TRY(ask_nodes(cli, CLIENT_ANY, ASK_CONTROLLERS, &response));
+    ask_learn(cli, response);
+    *out = response->controller_id;
+    if (response->brokers_count == 0 && *out >= 0) {
+        *out = CLIENT_ANY; /* below metadata.version 3.7-IV0 nobody says where they are */
+        return ERR_NONE;
+    }
+    return client_has_node(cli, *out) ? ERR_NONE : ERR_NOT_CONTROLLER; /* none is elected yet */
+}
+
+/* ---- questions ---- */
+
+static enum err find_coordinator(struct cli *cli, int8_t type, const char *name, int32_t *out)
+{
+    struct wire_find_coordinator_request request;
+    wire_init(&wire_msg_find_coordinator_request, &request);
+    request.key = slice_str(name);
+    request.key_type = type;
+    struct client_call call = {CLIENT_ANY, WIRE_API_FIND_COORDINATOR, FIND_VERSION, &request, 0};
+    const void *answer;
+    TRY(client_call(cli, &call, &answer));
+    const struct wire_find_coordinator_response *response = answer;
+    TRY((enum err)response->error_code);
+    client_set_node(cli, response->node_id, response->host, response->port);
+    *out = response->node_id;
+    return ERR_NONE;
+}
+
+enum err ask_coordinator(struct cli *cli, const char *group, int32_t *out)
+{
+    enum err e;
+    do {
+        e = find_coordinator(cli, KEY_GROUP, group, out);
+    } while (client_retry(cli, e));
+    return e;
+}
+
+/* Who can answer; it may be somebody else in the next moment. */
+static enum err find_node(struct cli *cli, const char *about, int32_t *node)
+{
+    switch (*node) {
+    case ASK_ACTIVE:
+        *node = CLIENT_ANY;
+        return client_asks_controllers(cli) ? ask_active(cli, node) : ERR_NONE;
+    case ASK_GROUP:
+        return find_coordinator(cli, KEY_GROUP, about, node);
+    case ASK_TRANSACTION:
+        return find_coordinator(cli, KEY_TRANSACTION, about, node);
+    default:
+        return ERR_NONE;
+    }
+}
+
+/* What does not exist is not waited for. */
+static bool may_pass(enum err e)
+{
+    switch ((int)e) {
+    case ERR_UNKNOWN_TOPIC_OR_PARTITION:
+    case ERR_UNKNOWN_TOPIC_ID:
+    case ERR_ELECTION_NOT_NEEDED:
+    case ERR_PREFERRED_LEADER_NOT_AVAILABLE:
+    case ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
+        return false;
+    default:
+        return true;
+    }
+}
+
+enum err ask_try(struct cli *cli, const char *about, const struct client_call *call,
+                 const void **answer)
+{
+    enum err e;
+    do {
+        struct client_call to = *call;
+        *answer = NULL;
+        cli->message = SLICE_NULL;
+        e = find_node(cli, about, &to.node);
+        if (e == ERR_NONE) {
+            bool is_found = to.node != call->node && to.node != CLIENT_ANY;
+            e = is_found ? client_call_once(cli, &to, answer) : client_call(cli, &to, answer);
+        }
+        if (e == ERR_NONE) {
+            cli->node = to.node;
+            e = wire_error(wire_response(call->api), *answer, about != NULL, &cli->message);
+        }
+        if (e != ERR_NONE && client_why(cli)[0] == '\0') {
+            client_turn(cli); /* another server may know more */
+        }
+    } while (may_pass(e) && client_retry(cli, e));
+    return e;
+}
+
+const void *ask_cluster(struct cli *cli, const char *about, const struct client_call *call)
+{
+    const void *answer;
+    ask_need(cli, about, ask_try(cli, about, call, &answer));
+    return answer;
+}
+
+/* ---- complaints ---- */
+
+void ask_complain(struct cli *cli, const char *about, enum err e)
+{
+    const char *why = client_why(cli);
+    const char *text = why[0] != '\0' ? why : arena_str(&cli->arena, cli->message);
+    bool has_text = text != NULL && text[0] != '\0';
+    if (cli->verb->complain != NULL) {
+        cli->has_failed = true;
+        cli->verb->complain(cli, about, e, has_text ? text : NULL);
+    } else if (why[0] != '\0') {
+        cli_complain(cli, "%s", why);
+    } else if (about == NULL) {
+        cli_complain(cli, "the cluster refuses: %s (%s)", err_text(e), err_name(e));
+    } else {
+        cli_complain(cli, "%s: %s%s%s", about, has_text ? err_name(e) : err_text(e),
+                     has_text ? ": " : "", has_text ? text : "");
+    }
+}
+
+void ask_fail(struct cli *cli, const char *about, enum err e)
+{
+    ask_complain(cli, about, e);
+    cli_end(cli, CLI_OK); /* unless cli->has_failed, which some tools take back */
+}
+
+void ask_need(struct cli *cli, const char *about, enum err e)
+{
+    if (e != ERR_NONE) {
+        ask_fail(cli, about, e);
+    }
+}

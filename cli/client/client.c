@@ -1,0 +1,426 @@
+/* Blocking calls to the servers of a cluster; see client.h. */
+#include "cli/client/client.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "metadata/metadata.h"
+
+enum {
+    SERVERS_MAX = 64,
+    TIMEOUT_S = 10,
+    STEP_MS = 1000,
+    PAUSE_FIRST_MS = 50,
+    PAUSE_MAX_MS = 500,
+    /* One server that hangs must not use up the time of the others. */
+    ATTEMPT_MS = 5000,
+};
+
+struct peer {
+    struct list link;
+    int32_t id; /* CLIENT_ANY: of the list of servers */
+    const char *address;
+    struct net_client *net;
+    char *reason; /* why it could not be reached the last time; NULL: it could */
+};
+
+struct kept {
+    struct list link;
+    struct net_kept *response;
+};
+
+struct client {
+    struct net_loop *loop;
+    struct list servers; /* the first is asked next */
+    struct list nodes;
+    struct list kept;
+    struct buf why;
+    int64_t timeout_ms;
+    int64_t deadline_ms;
+    int64_t pause_ms;
+    int turns; /* of servers that the time must do for: that of the one asked, and of the next */
+    const char *client_id;
+    const struct net_security *security;
+    bool tells_of_waiting; /* once */
+    bool controllers;
+};
+
+/* ---- servers ---- */
+
+const char *client_address(struct arena *arena, struct slice host, int32_t port)
+{
+    bool is_v6 = host.len > 0 && memchr(host.data, ':', host.len) != NULL;
+    return arena_printf(arena, "%s%.*s%s:%" PRId32, is_v6 ? "[" : "", SLICE_ARG(host),
+                        is_v6 ? "]" : "", port);
+}
+
+static struct peer *add_peer(struct cli *cli, struct list *list, int32_t id,
+                             const struct metadata_address *address)
+{
+    struct peer *peer = ARENA_NEW(&cli->arena, struct peer);
+    struct net_client_options options = {.host = address->host,
+                                         .port = address->port,
+                                         .client_id = cli->client->client_id,
+                                         .connect_timeout_ms = ATTEMPT_MS,
+                                         .security = cli->client->security,
+                                         .api_versions = true};
+    peer->id = id;
+    peer->address = client_address(&cli->arena, slice_str(address->host), address->port);
+    peer->net = net_client_new(cli->client->loop, &options);
+    list_add_tail(list, &peer->link);
+    return peer;
+}
+
+static struct peer *find_node(const struct client *client, int32_t id)
+{
+    LIST_EACH(at, &client->nodes)
+    {
+        struct peer *peer = LIST_ENTRY(at, struct peer, link);
+        if (peer->id == id) {
+            return peer;
+        }
+    }
+    return NULL;
+}
+
+void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port)
+{
+    struct metadata_address address = {arena_str(&cli->arena, host), port};
+    struct peer *peer = find_node(cli->client, id);
+    if (peer == NULL) {
+        add_peer(cli, &cli->client->nodes, id, &address);
+    } else {
+        net_client_set_address(peer->net, address.host, port);
+    }
+}
+
+bool client_has_node(const struct cli *cli, int32_t id)
+{
+    return find_node(cli->client, id) != NULL;
+}
+
+const char *client_node_address(const struct cli *cli, int32_t id)
+{
+    struct peer *peer = find_node(cli->client, id);
+    return peer == NULL ? "(unknown)" : peer->address;
+}
+
+struct net_client *client_node_net(struct cli *cli, int32_t id)
+{
+    struct peer *peer = find_node(cli->client, id);
+    return peer == NULL ? NULL : peer->net;
+}
+
+static int server_count(const struct client *client)
+{
+    int count = 0;
+    LIST_EACH(at, &client->servers)
+    {
+        count++;
+    }
+    return count;
+}
+
+void client_turn(struct cli *cli)
+{
+    struct list *first = cli->client->servers.next;
+    list_remove(first);
+    list_add_tail(&cli->client->servers, first);
+}
+
+/* ---- opening ---- */
+
+static void read_servers(struct cli *cli, const struct client_options *options)
+{
+    struct slice rest = slice_str(options->servers);
+    struct slice item;
+    int count = 0;
+    while (args_item(&rest, ',', &item)) {
+        struct metadata_address address;
+        /* Java's clients take "PLAINTEXT://host:port" here. */
+        const uint8_t *scheme = item.len == 0 ? NULL : memmem(item.data, item.len, "://", 3);
+        struct slice text = item;
+        if (scheme != NULL) {
+            text = slice_of(scheme + 3, (size_t)(item.data + item.len - scheme) - 3);
+        }
+        cli_require(cli,
+                    metadata_address_parse(&cli->arena, text, &address) && address.port != 0 &&
+                        address.host[0] != '\0',
+                    "--%s: \"%.*s\" is not HOST:PORT", options->name, SLICE_ARG(item));
+        cli_require(cli, ++count <= SERVERS_MAX, "--%s names more than %d servers", options->name,
+                    SERVERS_MAX);
+        add_peer(cli, &cli->client->servers, CLIENT_ANY, &address);
+    }
+}
+
+void client_open(struct cli *cli, const struct client_options *options)
+{
+    struct client *client = cli->client = ARENA_NEW(&cli->arena, struct client);
+    client->loop = net_loop_new(NULL);
+    client->timeout_ms = options->timeout_ms;
+    client->turns = 1;
+    client->controllers = options->controllers;
+    client->client_id = options->client_id == NULL ? "craft" : options->client_id;
+    client->tells_of_waiting = options->tells_of_waiting;
+    client->security = client_secure(cli, &options->properties);
+    list_init(&client->servers);
+    list_init(&client->nodes);
+    list_init(&client->kept);
+    read_servers(cli, options);
+    client_restart_clock(cli);
+}
+
+void client_open_usual(struct cli *cli)
+{
+    bool may_ask_controllers = (cli->verb->uses & CLI_USES_CONTROLLERS) != 0;
+    bool brokers = cli_has(cli, "bootstrap-server");
+    bool controllers = may_ask_controllers && cli_has(cli, "bootstrap-controller");
+    cli_require(cli, brokers || controllers, "--bootstrap-server HOST:PORT,…%s is missing",
+                may_ask_controllers ? " (or --bootstrap-controller HOST:PORT,…)" : "");
+    cli_require(cli, !brokers || !controllers,
+                "give --bootstrap-server or --bootstrap-controller, not both");
+    const char *name = brokers ? "bootstrap-server" : "bootstrap-controller";
+    client_open(
+        cli, &(struct client_options){.name = name,
+                                      .servers = cli_text(cli, name),
+                                      .controllers = controllers,
+                                      .properties = client_read_properties(cli, "command-config"),
+                                      .timeout_ms = cli_number(cli, "timeout", TIMEOUT_S) * 1000});
+}
+
+bool client_asks_controllers(const struct cli *cli)
+{
+    return cli->client->controllers;
+}
+
+struct net_loop *client_loop(const struct cli *cli)
+{
+    return cli->client->loop;
+}
+
+int64_t client_now_ms(const struct cli *cli)
+{
+    return net_now_ms(cli->client->loop);
+}
+
+void client_pause(struct cli *cli, int64_t ms)
+{
+    int64_t until_ms = client_now_ms(cli) + ms;
+    do {
+        net_loop_step(cli->client->loop, until_ms - client_now_ms(cli));
+    } while (client_now_ms(cli) < until_ms);
+}
+
+int64_t client_left_ms(const struct cli *cli)
+{
+    return max_i64(cli->client->deadline_ms - client_now_ms(cli), 0);
+}
+
+void client_restart_clock(struct cli *cli)
+{
+    cli->client->deadline_ms = client_now_ms(cli) + cli->client->timeout_ms;
+    cli->client->pause_ms = PAUSE_FIRST_MS;
+}
+
+const char *client_why(const struct cli *cli)
+{
+    const struct buf *why = &cli->client->why;
+    return why->len == 0 ? "" : (const char *)why->data;
+}
+
+PRINTF_LIKE(3, 4)
+static enum err fail(struct client *client, enum err e, const char *fmt, ...)
+{
+    char text[512];
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    buf_reset(&client->why);
+    buf_put(&client->why, text, strlen(text) + 1);
+    return e;
+}
+
+/* ---- connecting ---- */
+
+static enum err connect_peer(struct client *client, struct peer *peer, int64_t until_ms)
+{
+    net_client_connect(peer->net);
+    while (!net_client_is_open(peer->net)) {
+        const char *failure = net_client_failure(peer->net);
+        if (failure != NULL && strcmp(failure, err_text(ERR_CLOSED)) == 0) {
+            failure = "it closes the connection at once, or does not speak the Kafka protocol in "
+                      "plain text (is it a TLS listener?)";
+        }
+        if (failure != NULL) {
+            mem_free(peer->reason);
+            peer->reason = mem_strdup(failure);
+            return fail(client, ERR_CLOSED, "cannot reach %s: %s", peer->address, failure);
+        }
+        int64_t left_ms = until_ms - net_now_ms(client->loop);
+        if (left_ms <= 0) {
+            return fail(client, ERR_TIMED_OUT, "cannot reach %s: %s", peer->address,
+                        peer->reason == NULL ? "no answer in time" : peer->reason);
+        }
+        net_loop_step(client->loop, min_i64(left_ms, STEP_MS));
+    }
+    mem_free(peer->reason);
+    peer->reason = NULL;
+    return ERR_NONE;
+}
+
+/* `wanted`, or the highest below that the peer has; −1: none. */
+static int16_t version_for(const struct net_client *peer, int16_t api, int16_t wanted)
+{
+    int16_t max = net_client_max_version(peer, api);
+    int16_t min = net_client_min_version(peer, api);
+    if (max < 0 || min > wanted) {
+        return -1;
+    }
+    return max < wanted ? max : wanted;
+}
+
+/* ---- calls ---- */
+
+/* A call that is waited for. */
+struct wait {
+    struct client *client;
+    bool is_done;
+    enum err error;
+    const void *response;
+};
+
+static void answered(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    struct wait *wait = arg;
+    wait->is_done = true;
+    wait->error = e;
+    wait->response = response;
+    if (e == ERR_NONE) {
+        struct kept *kept = MEM_NEW(struct kept);
+        kept->response = net_response_take(raw);
+        list_add_tail(&wait->client->kept, &kept->link);
+    }
+}
+
+static enum err fail_call(struct client *client, const struct peer *peer,
+                          const struct client_call *call, enum err e)
+{
+    const char *api = wire_api(call->api)->name;
+    switch ((int)e) {
+    case ERR_CLOSED:
+        return fail(client, e, "%s closed the connection while it was asked (%s)", peer->address,
+                    api);
+    case ERR_TIMED_OUT:
+        return fail(client, e, "%s did not answer in time (%s)", peer->address, api);
+    case ERR_MALFORMED:
+        return fail(client, e, "%s gave an answer that cannot be read (%s)", peer->address, api);
+    default:
+        return fail(client, e, "%s cannot be asked this (%s): %s", peer->address, api, err_text(e));
+    }
+}
+
+static enum err call_peer(struct cli *cli, struct peer *peer, const struct client_call *call,
+                          const void **response)
+{
+    struct client *client = cli->client;
+    int64_t left_ms = client_left_ms(cli) / client->turns;
+    int64_t attempt_ms = server_count(client) > 1 ? min_i64(left_ms, ATTEMPT_MS) : left_ms;
+    TRY(connect_peer(client, peer, client_now_ms(cli) + attempt_ms));
+    int16_t version = version_for(peer->net, call->api, call->version);
+    if (version < 0) {
+        return fail(client, ERR_UNSUPPORTED_VERSION, "%s does not support %s", peer->address,
+                    wire_api(call->api)->name);
+    }
+    struct wait wait = {.client = client};
+    struct net_call_args args = {.api = call->api,
+                                 .version = version,
+                                 .request = call->request,
+                                 .timeout_ms = max_i64(attempt_ms + call->wait_ms, 1),
+                                 .done = answered,
+                                 .arg = &wait};
+    net_call(peer->net, &args);
+    while (!wait.is_done) {
+        net_loop_step(client->loop, STEP_MS);
+    }
+    *response = wait.response;
+    if (wait.error != ERR_NONE) {
+        return fail_call(client, peer, call, wait.error);
+    }
+    buf_reset(&client->why);
+    return ERR_NONE;
+}
+
+enum err client_call_once(struct cli *cli, const struct client_call *call, const void **response)
+{
+    *response = NULL;
+    if (call->node == CLIENT_ANY) {
+        struct peer *peer = LIST_ENTRY(cli->client->servers.next, struct peer, link);
+        enum err e = call_peer(cli, peer, call, response);
+        if (e != ERR_NONE) {
+            client_turn(cli);
+        }
+        return e;
+    }
+    struct peer *peer = find_node(cli->client, call->node);
+    if (peer == NULL) {
+        return fail(cli->client, ERR_NOT_FOUND, "broker %" PRId32 " is not known", call->node);
+    }
+    return call_peer(cli, peer, call, response);
+}
+
+/* Every server of the list has its turn before there is a pause; then all that failed is told. */
+static enum err call_around(struct cli *cli, const struct client_call *call, const void **response)
+{
+    int attempts = call->node == CLIENT_ANY ? server_count(cli->client) : 1;
+    struct buf why = {0};
+    enum err e;
+    do {
+        cli->client->turns = attempts;
+        e = client_call_once(cli, call, response);
+        buf_printf(&why, "%s%s", why.len == 0 ? "" : "; ", client_why(cli));
+    } while (err_class(e) == ERR_CLASS_RETRY && --attempts > 0 && client_left_ms(cli) > 0);
+    cli->client->turns = 1;
+    if (e != ERR_NONE) {
+        buf_put(&why, "", 1);
+        buf_fini(&cli->client->why);
+        cli->client->why = why;
+    } else {
+        buf_fini(&why);
+    }
+    return e;
+}
+
+/* Scripts let a tool wait until the cluster is there; people want to know why nothing happens. */
+static void maybe_tell(struct cli *cli, enum err e)
+{
+    if (cli->client->tells_of_waiting && err_class(e) == ERR_CLASS_RETRY) {
+        cli_say(cli, "%s; trying for another %" PRId64 " s", client_why(cli),
+                client_left_ms(cli) / 1000);
+        cli->client->tells_of_waiting = false;
+    }
+}
+
+enum err client_call(struct cli *cli, const struct client_call *call, const void **response)
+{
+    enum err e;
+    do {
+        e = call_around(cli, call, response);
+        maybe_tell(cli, e);
+    } while (client_retry(cli, e));
+    return e;
+}
+
+/* ---- trying again ---- */
+
+bool client_retry(struct cli *cli, enum err e)
+{
+    if (err_class(e) != ERR_CLASS_RETRY) {
+        return false;
+    }
+    int64_t pause_ms = min_i64(cli->client->pause_ms, client_left_ms(cli));
+    cli->client->pause_ms = min_i64(cli->client->pause_ms * 2, PAUSE_MAX_MS);
+    client_pause(cli, pause_ms);
+    return client_left_ms(cli) > 0;
+}

@@ -1,0 +1,99 @@
+/* A cluster as a command sees it: calls that block until they are answered or time is up. What most
+ * commands call is above it, in cli/client/ask.h.
+ *
+ * What is not the command's fault is tried again, on the next server of the list, until the time of
+ * --timeout is over. Responses live as long as the command. */
+#ifndef CLI_CLIENT_CLIENT_H
+#define CLI_CLIENT_CLIENT_H
+
+#include "cli/frame/cli.h"
+#include "cli/client/secure.h"
+#include "net/net.h"
+#include "proto/kafka/wire.h"
+
+struct client_options {
+    const char *servers; /* "HOST:PORT,…" */
+    const char *name;    /* of the option that gave them, for complaints */
+    bool controllers;    /* they are controllers */
+    int64_t timeout_ms;
+    const char *client_id; /* as brokers know it; NULL: "craft" */
+    struct client_properties
+        properties;        /* of Kafka's clients: security.protocol, ssl.*; {0}: none */
+    bool tells_of_waiting; /* a first failure is told at once, though it is tried again */
+};
+
+/* Sets cli->client. */
+void client_open(struct cli *cli, const struct client_options *options);
+
+/* The same with --bootstrap-server, --bootstrap-controller (if the command has it) and --timeout.
+ */
+void client_open_usual(struct cli *cli);
+
+/* Are controllers asked, not brokers? */
+bool client_asks_controllers(const struct cli *cli);
+
+/* The loop that drives everything, for commands that do several things at once; its clock; and how
+ * to wait. */
+struct net_loop *client_loop(const struct cli *cli);
+int64_t client_now_ms(const struct cli *cli);
+void client_pause(struct cli *cli, int64_t ms);
+
+/* Milliseconds until --timeout is over; ≥ 0. */
+int64_t client_left_ms(const struct cli *cli);
+
+/* Begins the time of --timeout anew, for a command that runs on and on. */
+void client_restart_clock(struct cli *cli);
+
+/* ---- calls ---- */
+
+enum { CLIENT_ANY = -1 };
+
+struct client_call {
+    int32_t node; /* CLIENT_ANY: whoever of the servers answers */
+    int16_t api;
+    int16_t version; /* the highest wanted; the peer may have less */
+    const void *request;
+    int64_t wait_ms; /* the peer may take this long on top, e.g. a long poll */
+};
+
+/* One without wait_ms: CLIENT_CALL(node, LIST_GROUPS, 5, &request). */
+#define CLIENT_CALL(node, api, version, request) \
+    (&(struct client_call){node, WIRE_API_##api, version, request, 0})
+
+/* A connection that fails is tried again, as said above.
+ * Errors: TIMED_OUT (nobody was reached, or nobody answered), UNSUPPORTED_VERSION (the peer cannot
+ * do this), MALFORMED (no Kafka server), NOT_FOUND (the node is not known): client_why() says more.
+ */
+enum err client_call(struct cli *cli, const struct client_call *call,
+                     const void **response) MUST_USE;
+
+/* The same without a second attempt: ERR_CLOSED when it failed. */
+enum err client_call_once(struct cli *cli, const struct client_call *call,
+                          const void **response) MUST_USE;
+
+/* True if `e` is worth another attempt and there is time for one, after a short pause. */
+bool client_retry(struct cli *cli, enum err e);
+
+/* The sentence about the last call that failed, "" if it did not. */
+const char *client_why(const struct cli *cli);
+
+/* ---- servers ---- */
+
+/* Makes a node known, or its new address. */
+void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port);
+
+bool client_has_node(const struct cli *cli, int32_t id);
+
+/* "host:port" of a known node. */
+const char *client_node_address(const struct cli *cli, int32_t id);
+
+/* "host:port", "[::1]:port". */
+const char *client_address(struct arena *arena, struct slice host, int32_t port);
+
+/* The next CLIENT_ANY call begins with the next server of the list. */
+void client_turn(struct cli *cli);
+
+/* The connection to a known node, for calls that the command does not wait for; NULL: not known. */
+struct net_client *client_node_net(struct cli *cli, int32_t id);
+
+#endif

@@ -1,0 +1,415 @@
+/* Topics, leaders and offsets of a cluster; see cluster.h. */
+#include "cli/client/cluster.h"
+
+#include <stdlib.h>
+
+#include "proto/kafka/field.h"
+
+enum {
+    LIST_OFFSETS_VERSION = 11,
+    DELETE_RECORDS_VERSION = 2,
+    /* A topic that was just created is not known to every broker at once; but who mistypes a name
+     * should not wait for long. */
+    UNKNOWN_GRACE_MS = 1000,
+};
+
+/* ---- metadata ---- */
+
+static void learn(struct cli *cli, const struct wire_metadata_response *response)
+{
+    cli->metadata = response;
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        const struct wire_metadata_response_brokers *broker = &response->brokers[i];
+        client_set_node(cli, broker->node_id, broker->host, broker->port);
+    }
+    map_fini(&cli->topics);
+    cli->topics = (struct map){0};
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        if (!slice_is_null(response->topics[i].name)) {
+            map_put(&cli->topics, response->topics[i].name, &response->topics[i]);
+        }
+    }
+}
+
+struct wire_metadata_request *cluster_question(const struct slice *topics, int32_t count,
+                                               struct arena *arena)
+{
+    struct wire_metadata_request *request = wire_new(&wire_msg_metadata_request, arena);
+    struct map seen = {0};
+    request->allow_auto_topic_creation = false;
+    request->topics_count = topics == NULL ? -1 : 0;
+    request->topics =
+        topics == NULL ? NULL : wire_new_array(&wire_msg_metadata_request_topics, arena, count);
+    for (int32_t i = 0; topics != NULL && i < count; i++) {
+        if (map_put(&seen, topics[i], request) == NULL) {
+            request->topics[request->topics_count++].name = topics[i];
+        }
+    }
+    map_fini(&seen);
+    return request;
+}
+
+enum err cluster_refresh_from(struct cli *cli, int32_t broker, const struct slice *topics,
+                              int32_t count)
+{
+    struct arena arena = {0};
+    struct wire_metadata_request *request = cluster_question(topics, count, &arena);
+    request->allow_auto_topic_creation = cli->creates_topics;
+    const void *answer;
+    struct client_call call = {broker, WIRE_API_METADATA, CLUSTER_METADATA_VERSION, request, 0};
+    enum err e = broker == CLIENT_ANY ? client_call(cli, &call, &answer)
+                                      : client_call_once(cli, &call, &answer);
+    arena_fini(&arena);
+    if (e == ERR_NONE) {
+        learn(cli, answer);
+    }
+    return e;
+}
+
+enum err cluster_refresh(struct cli *cli, const struct slice *topics, int32_t count)
+{
+    return cluster_refresh_from(cli, CLIENT_ANY, topics, count);
+}
+
+void cluster_ask(struct cli *cli, const struct slice *topics, int32_t count)
+{
+    ask_need(cli, NULL, cluster_refresh(cli, topics, count));
+}
+
+void cluster_ask_brokers(struct cli *cli)
+{
+    cluster_ask(cli, &SLICE_NULL, 0);
+}
+
+enum err cluster_learn_nodes(struct cli *cli)
+{
+    if (!client_asks_controllers(cli)) {
+        return cluster_refresh(cli, &SLICE_NULL, 0);
+    }
+    int32_t active;
+    enum err e = ask_active(cli, &active);
+    return e == ERR_NOT_CONTROLLER ? ERR_NONE : e; /* the others are known nevertheless */
+}
+
+const struct wire_metadata_response_topics *cluster_find(const struct cli *cli, struct slice name)
+{
+    return map_get(&cli->topics, name);
+}
+
+const struct wire_metadata_response_topics_partitions *
+cluster_find_partition(const struct cli *cli, struct slice name, int32_t number)
+{
+    const struct wire_metadata_response_topics *topic = cluster_find(cli, name);
+    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+        /* They are in order as a rule. */
+        int32_t at = (int32_t)(((int64_t)number + i) % topic->partitions_count);
+        if (at >= 0 && topic->partitions[at].partition_index == number) {
+            return &topic->partitions[at];
+        }
+    }
+    return NULL;
+}
+
+static bool has_leaders(const struct wire_metadata_response_topics *topic)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].leader_id < 0) {
+            return false;
+        }
+    }
+    return topic->partitions_count > 0;
+}
+
+enum err cluster_wait_for(struct cli *cli, struct slice name,
+                          const struct wire_metadata_response_topics **out)
+{
+    int64_t give_up_ms = client_left_ms(cli) - UNKNOWN_GRACE_MS;
+    enum err e;
+    do {
+        TRY(cluster_refresh(cli, &name, 1));
+        *out = cluster_find(cli, name);
+        if (*out == NULL) {
+            return ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+        e = (enum err)(*out)->error_code;
+        if (e == ERR_UNKNOWN_TOPIC_OR_PARTITION && !cli->creates_topics &&
+            client_left_ms(cli) < give_up_ms) {
+            return e;
+        }
+        if (e == ERR_NONE && !has_leaders(*out)) {
+            e = ERR_LEADER_NOT_AVAILABLE;
+        }
+    } while (client_retry(cli, e));
+    return e == ERR_LEADER_NOT_AVAILABLE && (*out)->partitions_count > 0 ? ERR_NONE : e;
+}
+
+void cluster_complain_topic(struct cli *cli, struct slice topic, enum err e)
+{
+    if (e == ERR_UNKNOWN_TOPIC_OR_PARTITION && client_why(cli)[0] == '\0') {
+        cli_complain(cli, "there is no topic %.*s; `craft topic create` makes one",
+                     SLICE_ARG(topic));
+    } else {
+        cli->message = SLICE_NULL;
+        ask_complain(cli, arena_str(&cli->arena, topic), e);
+    }
+}
+
+static noreturn void fail_topic(struct cli *cli, struct slice topic, enum err e)
+{
+    cluster_complain_topic(cli, topic, e);
+    cli_end(cli, CLI_FAILED);
+}
+
+const struct wire_metadata_response_topics *cluster_need(struct cli *cli, struct slice name,
+                                                         int64_t partition)
+{
+    const struct wire_metadata_response_topics *topic;
+    enum err e = cluster_wait_for(cli, name, &topic);
+    if (e != ERR_NONE) {
+        fail_topic(cli, name, e);
+    }
+    if (partition >= topic->partitions_count) {
+        cli_fail(cli, "%.*s has no partition %" PRId64 ", only 0 to %" PRId32, SLICE_ARG(name),
+                 partition, topic->partitions_count - 1);
+    }
+    return topic;
+}
+
+/* ---- lists of partitions ---- */
+
+enum err cluster_expand(struct cli *cli, const struct parts *topics, struct parts *out,
+                        struct slice *missing)
+{
+    for (int32_t i = 0; i < topics->count; i++) {
+        const struct wire_metadata_response_topics *topic;
+        *missing = topics->items[i].topic;
+        TRY(cluster_wait_for(cli, *missing, &topic));
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            parts_add(out, &cli->arena, *missing, k);
+        }
+    }
+    return ERR_NONE;
+}
+
+void cluster_expand_all(struct cli *cli, const struct parts *topics, struct parts *out)
+{
+    struct slice missing;
+    enum err e = cluster_expand(cli, topics, out, &missing);
+    if (e != ERR_NONE) {
+        fail_topic(cli, missing, e);
+    }
+}
+
+static void read_parts(struct cli *cli, const char *text, struct parts *out, struct parts *topics)
+{
+    cli_need(cli, parts_read(slice_str(text), &cli->arena, out, topics, &cli->why));
+}
+
+struct parts cluster_parts_of_words(struct cli *cli)
+{
+    struct parts parts = {0};
+    struct parts topics = {0};
+    for (int i = 0; i < cli->args.word_count; i++) {
+        read_parts(cli, cli->args.words[i], &parts, &topics);
+    }
+    cluster_expand_all(cli, &topics, &parts);
+    return parts;
+}
+
+void cluster_parts_of_option(struct cli *cli, struct parts *out, struct parts *topics)
+{
+    for (const char **at = cli_texts(cli, "topic"); *at != NULL; at++) {
+        read_parts(cli, *at, out, topics);
+    }
+}
+
+/* ---- leaders ---- */
+
+int32_t cluster_leader(const struct cli *cli, struct slice name, int32_t number, enum err *why)
+{
+    const struct wire_metadata_response_topics *topic = cluster_find(cli, name);
+    const struct wire_metadata_response_topics_partitions *partition =
+        cluster_find_partition(cli, name, number);
+    if (partition == NULL) {
+        bool has_reason = topic != NULL && topic->error_code != 0;
+        *why = has_reason ? (enum err)topic->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        return -1;
+    }
+    if (!client_has_node(cli, partition->leader_id)) {
+        *why = ERR_LEADER_NOT_AVAILABLE;
+        return -1;
+    }
+    return partition->leader_id;
+}
+
+/* A question that only leaders answer. */
+struct question {
+    int16_t api;
+    int16_t version;
+    const char *field; /* that has the offset in a request, and in an answer */
+    const char *answer_field;
+};
+
+/* Asks one leader about those of its partitions that are still open. */
+static void ask_leader(struct cli *cli, int32_t leader, struct parts *parts,
+                       const struct question *question)
+{
+    struct arena arena = {0};
+    struct parts its = {0};
+    for (int32_t i = 0; i < parts->count; i++) {
+        struct part *part = &parts->items[i];
+        if (part->error != ERR_NONE &&
+            cluster_leader(cli, part->topic, part->partition, &part->error) == leader) {
+            *parts_add(&its, &arena, part->topic, part->partition) = *part;
+        }
+    }
+    if (its.count > 0) {
+        void *request = parts_request(&its, question->api, question->field, &arena);
+        wire_field_set(wire_request(question->api), request, "timeoutMs", client_left_ms(cli));
+        if (question->api == WIRE_API_LIST_OFFSETS) {
+            ((struct wire_list_offsets_request *)request)->replica_id = -1; /* no follower */
+        }
+        const void *answer;
+        enum err e = client_call_once(
+            cli, &(struct client_call){leader, question->api, question->version, request, 0},
+            &answer);
+        for (int32_t i = 0; i < its.count; i++) {
+            its.items[i].error = e;
+        }
+        if (e == ERR_NONE) {
+            parts_take(&its, question->api, answer, question->answer_field);
+        }
+        for (int32_t i = 0; i < its.count; i++) {
+            *parts_find(parts, its.items[i].topic, its.items[i].partition) = its.items[i];
+        }
+    }
+    arena_fini(&arena);
+}
+
+/* An error that is worth another attempt. */
+static enum err passing_error(const struct parts *parts)
+{
+    for (int32_t i = 0; i < parts->count; i++) {
+        enum err e = parts->items[i].error;
+        if (err_class(e) == ERR_CLASS_RETRY && e != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+            return e;
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Until all have answered or the client's time is over; what is not answered has its error. */
+static enum err ask_leaders(struct cli *cli, struct parts *parts, const struct question *question)
+{
+    const struct slice *topics = parts_topics(parts, &cli->arena);
+    for (int32_t i = 0; i < parts->count; i++) {
+        parts->items[i].error = ERR_LEADER_NOT_AVAILABLE; /* until it is asked */
+    }
+    do {
+        TRY(cluster_refresh(cli, topics, parts->count));
+        for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
+            ask_leader(cli, cli->metadata->brokers[i].node_id, parts, question);
+        }
+    } while (client_retry(cli, passing_error(parts)));
+    return ERR_NONE;
+}
+
+/* ---- offsets ---- */
+
+enum err cluster_offsets(struct cli *cli, struct parts *parts, int64_t timestamp)
+{
+    for (int32_t i = 0; i < parts->count; i++) {
+        parts->items[i].offset = timestamp;
+    }
+    enum err e = ask_leaders(
+        cli, parts,
+        &(struct question){WIRE_API_LIST_OFFSETS, LIST_OFFSETS_VERSION, "timestamp", "offset"});
+    for (int32_t i = 0; i < parts->count; i++) {
+        parts->items[i].offset = parts->items[i].error == ERR_NONE ? parts->items[i].offset : -1;
+    }
+    return e;
+}
+
+enum err cluster_delete_records(struct cli *cli, struct parts *parts)
+{
+    return ask_leaders(cli, parts,
+                       &(struct question){WIRE_API_DELETE_RECORDS, DELETE_RECORDS_VERSION, "offset",
+                                          "lowWatermark"});
+}
+
+void cluster_need_offsets(struct cli *cli, struct parts *parts, int64_t timestamp)
+{
+    ask_need(cli, NULL, cluster_offsets(cli, parts, timestamp));
+    for (int32_t i = 0; i < parts->count; i++) {
+        if (parts->items[i].error != ERR_NONE) {
+            cli->message = SLICE_NULL;
+            ask_fail(cli, part_name(&parts->items[i], &cli->arena), parts->items[i].error);
+        }
+    }
+}
+
+/* ---- lists ---- */
+
+struct cluster_health cluster_health(const struct cli *cli)
+{
+    struct cluster_health health = {0};
+    for (int32_t i = 0; i < cli->metadata->topics_count; i++) {
+        const struct wire_metadata_response_topics *topic = &cli->metadata->topics[i];
+        health.partitions += topic->partitions_count;
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            const struct wire_metadata_response_topics_partitions *p = &topic->partitions[k];
+            health.replicas += p->replica_nodes_count;
+            health.under_replicated += p->isr_nodes_count < p->replica_nodes_count;
+            health.without_leader += p->leader_id < 0;
+        }
+    }
+    return health;
+}
+
+bool cluster_is_internal(struct slice name)
+{
+    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
+           slice_eq_str(name, "__share_group_state");
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+    const struct wire_metadata_response_topics *const *x = a;
+    const struct wire_metadata_response_topics *const *y = b;
+    return slice_cmp((*x)->name, (*y)->name);
+}
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct wire_metadata_response_topics_partitions *const *x = a;
+    const struct wire_metadata_response_topics_partitions *const *y = b;
+    return (*x)->partition_index - (*y)->partition_index;
+}
+
+const struct wire_metadata_response_topics **cluster_topics(struct cli *cli)
+{
+    size_t total = (size_t)max_i64(cli->metadata->topics_count, 0);
+    const struct wire_metadata_response_topics **topics =
+        ARENA_ARRAY(&cli->arena, total + 1, const struct wire_metadata_response_topics *);
+    size_t count = 0;
+    for (size_t i = 0; i < total; i++) {
+        if (!slice_is_null(cli->metadata->topics[i].name)) {
+            topics[count++] = &cli->metadata->topics[i];
+        }
+    }
+    qsort(topics, count, sizeof *topics, compare_topics);
+    return topics;
+}
+
+const struct wire_metadata_response_topics_partitions **
+cluster_partitions(struct cli *cli, const struct wire_metadata_response_topics *topic)
+{
+    size_t count = (size_t)max_i64(topic->partitions_count, 0);
+    const struct wire_metadata_response_topics_partitions **partitions = ARENA_ARRAY(
+        &cli->arena, count + 1, const struct wire_metadata_response_topics_partitions *);
+    for (size_t i = 0; i < count; i++) {
+        partitions[i] = &topic->partitions[i];
+    }
+    qsort(partitions, count, sizeof *partitions, compare_partitions);
+    return partitions;
+}

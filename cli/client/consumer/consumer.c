@@ -1,0 +1,353 @@
+/* From partitions to the standard output; see consumer.h. */
+#include "cli/client/consumer/consumer.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/grow.h"
+#include "cli/frame/progress.h"
+
+enum {
+    STEP_MS = 100,
+    FLUSH_BYTES = 1 << 20,
+    LEAVE_MS = 5000,
+    ANSWER_MS = 30000,
+};
+
+/* A topic that may get partitions. */
+struct followed {
+    struct slice topic;
+    int32_t known;
+    int32_t found; /* as the last answer has it */
+};
+
+struct consumer {
+    struct consumer_options options;
+    struct cli *cli;
+    struct net_loop *loop;
+    struct puller *puller;
+    struct member *member; /* NULL: no group */
+    struct followed *followed;
+    int32_t followed_count;
+    int32_t turn;      /* of the brokers, each is asked in its turn */
+    int64_t follow_ms; /* when it is due again */
+    bool is_asking;
+    struct buf out;
+    struct progress progress;
+    int64_t count;
+    int64_t bytes;
+    int64_t last_ms; /* when a record came */
+    bool is_ended;
+    enum consumer_end end;
+    const struct member_partition *given; /* to be begun with; NULL: nothing */
+    int32_t given_count;
+};
+
+/* The first reason counts. */
+static void end(struct consumer *c, enum consumer_end why)
+{
+    if (!c->is_ended) {
+        c->is_ended = true;
+        c->end = why;
+    }
+}
+
+/* ---- output ---- */
+
+static void flush(void *arg)
+{
+    struct consumer *c = arg;
+    bool is_unread = c->is_ended && c->end == CONSUMER_UNREAD;
+    if (c->out.len > 0 && !is_unread && !cli_put(&c->out)) {
+        end(c, CONSUMER_UNREAD);
+    }
+}
+
+/* A reader that left is found even when there is nothing to write. */
+static bool is_output_closed(void)
+{
+    struct pollfd poll_fd = {.fd = STDOUT_FILENO};
+    return poll(&poll_fd, 1, 0) > 0 && (poll_fd.revents & POLLERR) != 0;
+}
+
+static bool take_record(void *arg, const struct puller_record *record)
+{
+    struct consumer *c = arg;
+    c->count++;
+    c->bytes += (int64_t)(record->record.key.len + record->record.value.len);
+    c->last_ms = net_now_ms(c->loop);
+    if (!c->options.print(c->options.arg, record, &c->out)) {
+        end(c, CONSUMER_BAD);
+    } else if (c->count >= c->options.records_max) {
+        end(c, CONSUMER_DONE);
+    }
+    if (c->out.len > FLUSH_BYTES) {
+        flush(c);
+    }
+    return !c->is_ended;
+}
+
+/* ---- the group ---- */
+
+static void revoked(void *arg)
+{
+    struct consumer *c = arg;
+    flush(c);
+    puller_clear(c->puller);
+    c->given = NULL;
+}
+
+static int64_t position(void *arg, struct slice topic, int32_t partition)
+{
+    const struct consumer *c = arg;
+    return puller_position(c->puller, topic, partition);
+}
+
+static void assigned(void *arg, const struct member_partition *partitions, int32_t count)
+{
+    struct consumer *c = arg;
+    c->given = partitions;
+    c->given_count = count;
+}
+
+static enum err begin_with(struct consumer *c, const struct part *part, int64_t committed)
+{
+    enum puller_reset reset = c->options.puller->reset;
+    if (committed < 0 && (part->error != ERR_NONE || reset == PULLER_NONE)) {
+        cli_complain(c->cli, "%.*s-%" PRId32 "%s%s", SLICE_ARG(part->topic), part->partition,
+                     part->error != ERR_NONE ? ": " : " has no committed offset",
+                     part->error != ERR_NONE ? err_text(part->error) : "");
+        return part->error != ERR_NONE ? part->error : ERR_OFFSET_OUT_OF_RANGE;
+    }
+    puller_add(c->puller,
+               &(struct puller_range){part->topic, part->partition,
+                                      committed >= 0 ? committed : part->offset, INT64_MAX});
+    return ERR_NONE;
+}
+
+/* Asks where the partitions begin, which also tells who leads them. */
+static enum err begin_given(struct consumer *c)
+{
+    struct arena arena = {0};
+    struct parts parts = {0};
+    for (int32_t i = 0; i < c->given_count; i++) {
+        parts_add(&parts, &arena, c->given[i].topic, c->given[i].partition);
+    }
+    client_restart_clock(c->cli);
+    bool from_begin = c->options.puller->reset == PULLER_EARLIEST;
+    enum err e = cluster_offsets(c->cli, &parts, from_begin ? CLUSTER_EARLIEST : CLUSTER_LATEST);
+    for (int32_t i = 0; i < c->given_count && e == ERR_NONE; i++) {
+        e = begin_with(c, &parts.items[i], c->given[i].committed);
+    }
+    if (e != ERR_NONE && client_why(c->cli)[0] != '\0') {
+        cli_complain(c->cli, "%s", client_why(c->cli));
+    }
+    c->given = NULL;
+    arena_fini(&arena);
+    return e;
+}
+
+static enum err step_group(struct consumer *c)
+{
+    TRY(member_step(c->member));
+    return c->given != NULL ? begin_given(c) : ERR_NONE;
+}
+
+/* ---- new partitions ---- */
+
+/* Unlike cluster_refresh(), nothing is kept of the answer: this goes on for days. */
+static void counted(void *arg, enum err e, const void *answer, struct net_response *raw)
+{
+    (void)raw;
+    struct consumer *c = arg;
+    const struct wire_metadata_response *response = answer;
+    c->is_asking = false;
+    for (int32_t i = 0; e == ERR_NONE && i < response->topics_count; i++) {
+        for (int32_t k = 0; k < c->followed_count; k++) {
+            if (response->topics[i].error_code == 0 &&
+                slice_eq(response->topics[i].name, c->followed[k].topic)) {
+                c->followed[k].found = response->topics[i].partitions_count;
+            }
+        }
+    }
+}
+
+static void ask_counts(struct consumer *c, const struct slice *names)
+{
+    const struct wire_metadata_response *metadata = c->cli->metadata;
+    struct arena arena = {0};
+    int32_t at = c->turn++ % (int32_t)max_i64(metadata->brokers_count, 1);
+    struct net_call_args args = {.api = WIRE_API_METADATA,
+                                 .version = CLUSTER_METADATA_VERSION,
+                                 .request = cluster_question(names, c->followed_count, &arena),
+                                 .timeout_ms = ANSWER_MS,
+                                 .done = counted,
+                                 .arg = c};
+    c->follow_ms = client_now_ms(c->cli) + c->options.metadata_ms;
+    if (metadata->brokers_count > 0) {
+        c->is_asking = true;
+        net_call(client_node_net(c->cli, metadata->brokers[at].node_id), &args);
+    }
+    arena_fini(&arena);
+}
+
+/* The partitions that topics got are read from their begin on. */
+static void follow(struct consumer *c)
+{
+    struct arena arena = {0};
+    struct slice *names = ARENA_ARRAY(&arena, (size_t)c->followed_count + 1, struct slice);
+    bool has_grown = false;
+    for (int32_t i = 0; i < c->followed_count; i++) {
+        names[i] = c->followed[i].topic;
+        has_grown = has_grown || c->followed[i].found > c->followed[i].known;
+    }
+    if (has_grown) {
+        client_restart_clock(c->cli);
+        has_grown = cluster_refresh(c->cli, names, c->followed_count) == ERR_NONE;
+    }
+    for (int32_t i = 0; has_grown && i < c->followed_count; i++) {
+        struct followed *f = &c->followed[i];
+        while (f->known < f->found) {
+            puller_add(c->puller, &(struct puller_range){f->topic, f->known++, 0, INT64_MAX});
+        }
+    }
+    if (!c->is_asking && c->followed_count > 0 && client_now_ms(c->cli) >= c->follow_ms) {
+        ask_counts(c, names);
+    }
+    arena_fini(&arena);
+}
+
+/* ---- life ---- */
+
+/* The second signal does not wait for anything. */
+static void stop(struct consumer *c, enum consumer_end why, int signo)
+{
+    if (c->is_ended) {
+        struct sigaction usual = {.sa_handler = SIG_DFL};
+        sigaction(signo, &usual, NULL);
+        raise(signo);
+    }
+    end(c, why);
+}
+
+static void interrupted(void *arg)
+{
+    stop(arg, CONSUMER_INTERRUPTED, SIGINT);
+}
+
+static void terminated(void *arg)
+{
+    stop(arg, CONSUMER_TERMINATED, SIGTERM);
+}
+
+struct consumer *consumer_new(const struct consumer_options *options)
+{
+    struct cli *cli = options->puller->cli;
+    struct consumer *c = ARENA_NEW(&cli->arena, struct consumer);
+    struct puller_options puller = *options->puller;
+    puller.each = take_record;
+    puller.after = flush;
+    puller.arg = c;
+    c->options = *options;
+    c->cli = cli;
+    c->loop = client_loop(cli);
+    c->puller = puller_new(&puller);
+    if (options->member != NULL) {
+        struct member_options member = *options->member;
+        member.assigned = assigned;
+        member.revoked = revoked;
+        member.position = position;
+        member.arg = c;
+        c->member = member_new(&member);
+    }
+    net_signal(c->loop, SIGINT, interrupted, c);
+    net_signal(c->loop, SIGTERM, terminated, c);
+    return c;
+}
+
+void consumer_add(struct consumer *c, const struct puller_range *range)
+{
+    puller_add(c->puller, range);
+}
+
+void consumer_follow(struct consumer *c, struct slice topic, int32_t partition_count)
+{
+    c->followed = GROW(&c->cli->arena, c->followed, c->followed_count);
+    c->followed[c->followed_count++] = (struct followed){topic, partition_count, partition_count};
+    c->follow_ms = client_now_ms(c->cli) + c->options.metadata_ms;
+}
+
+void consumer_put(struct consumer *c, struct slice text)
+{
+    buf_put_slice(&c->out, text);
+}
+
+int64_t consumer_count(const struct consumer *c)
+{
+    return c->count;
+}
+
+/* ---- reading ---- */
+
+static void check_end(struct consumer *c)
+{
+    int64_t silence_ms = c->options.silence_ms;
+    if (c->member == NULL && puller_is_done(c->puller)) {
+        end(c, CONSUMER_DONE);
+    } else if (silence_ms >= 0 && net_now_ms(c->loop) - c->last_ms >= silence_ms) {
+        end(c, CONSUMER_SILENT);
+    } else if (is_output_closed()) {
+        end(c, CONSUMER_UNREAD);
+    }
+}
+
+static void turn(struct consumer *c)
+{
+    follow(c);
+    if (c->member != NULL && step_group(c) != ERR_NONE) {
+        end(c, CONSUMER_FAILED);
+    } else if (puller_step(c->puller) != ERR_NONE) {
+        end(c, CONSUMER_FAILED);
+    }
+    flush(c);
+    check_end(c);
+    if (!c->is_ended) {
+        int64_t silence_ms = c->options.silence_ms;
+        net_loop_step(c->loop, silence_ms >= 0 ? min_i64(silence_ms, STEP_MS) : STEP_MS);
+        progress_maybe_show(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
+    }
+}
+
+enum consumer_end consumer_run(struct consumer *c)
+{
+    c->last_ms = net_now_ms(c->loop);
+    c->progress = (struct progress){.is_shown = c->options.shows_progress, .start_ms = c->last_ms};
+    while (!c->is_ended) {
+        turn(c);
+    }
+    flush(c);
+    if (c->member != NULL) {
+        member_leave(c->member, LEAVE_MS);
+    }
+    progress_end(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
+    return c->end;
+}
+
+enum cli_exit consumer_exit(enum consumer_end why)
+{
+    switch (why) {
+    case CONSUMER_DONE:
+    case CONSUMER_SILENT:
+        return CLI_OK;
+    case CONSUMER_INTERRUPTED:
+        return CLI_INTERRUPTED;
+    case CONSUMER_TERMINATED:
+        return CLI_TERMINATED;
+    case CONSUMER_UNREAD:
+    case CONSUMER_BAD:
+    case CONSUMER_FAILED:
+        break;
+    }
+    return CLI_FAILED;
+}

@@ -1,0 +1,255 @@
+/* craft consume: records of topics go to the standard output. */
+#include <unistd.h>
+
+#include "cli/client/consumer/consumer.h"
+#include "cli/frame/escapes.h"
+#include "cli/formats/record_print.h"
+
+enum {
+    SESSION_TIMEOUT_MS = 45000,
+    HEARTBEAT_MS = 3000,
+    REBALANCE_TIMEOUT_MS = 60000,
+    COMMIT_MS = 5000,
+    METADATA_MS = 60000,
+};
+
+struct consume {
+    struct cli *cli;
+    struct record_format format;
+    struct consumer *consumer;
+    int64_t partition; /* −1: all */
+    int64_t since_ms;
+    int64_t until_ms;
+};
+
+/* ---- where to begin, where to end ---- */
+
+/* Where the partitions of a topic are at a time; not asked for if it is not `wanted`, as each
+ * question costs time before the first record. */
+static struct parts offsets(struct consume *c, const struct wire_metadata_response_topics *topic,
+                            bool wanted, int64_t timestamp)
+{
+    struct parts parts = {0};
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (c->partition < 0 || c->partition == i) {
+            parts_add(&parts, &c->cli->arena, topic->name, i);
+        }
+    }
+    if (wanted) {
+        cluster_need_offsets(c->cli, &parts, timestamp);
+    }
+    return parts;
+}
+
+/* `since`: the offset of that time, −1: the log ends before. */
+static int64_t begin_of(struct cli *cli, const struct part *start, int64_t end, int64_t since)
+{
+    int64_t offset = cli_number(cli, "offset", 0);
+    if (cli_has(cli, "from-beginning")) {
+        return start->offset;
+    }
+    if (cli_has(cli, "since")) {
+        return since < 0 ? end : since;
+    }
+    if (!cli_has(cli, "offset")) {
+        return end;
+    }
+    if (offset < 0) { /* so many before the end */
+        return max_i64(end + offset, start->offset);
+    }
+    if (offset < start->offset || offset > end) {
+        cli_fail(cli,
+                 "%s has no offset %" PRId64 ": it begins with %" PRId64
+                 ", and the next record will have %" PRId64,
+                 part_name(start, &cli->arena), offset, start->offset, end);
+    }
+    return offset;
+}
+
+static void add_topic(struct consume *c, struct slice name)
+{
+    struct cli *cli = c->cli;
+    const struct wire_metadata_response_topics *topic = cluster_need(cli, name, c->partition);
+    client_restart_clock(cli); /* leaders may have been waited for as long as there was time */
+    bool from_begin = cli_has(cli, "from-beginning");
+    bool ends = cli_has(cli, "until-end") || cli_has(cli, "until");
+    struct parts starts = offsets(c, topic, from_begin || cli_has(cli, "offset"), CLUSTER_EARLIEST);
+    struct parts latest = offsets(c, topic, !from_begin || ends, CLUSTER_LATEST);
+    struct parts since = offsets(c, topic, cli_has(cli, "since"), c->since_ms);
+    struct parts until = offsets(c, topic, cli_has(cli, "until"), c->until_ms);
+    for (int32_t i = 0; i < starts.count; i++) {
+        const struct part *start = &starts.items[i];
+        /* The log may have grown since its start was asked for, not shrunk. */
+        int64_t end = max_i64(latest.items[i].offset, start->offset);
+        int64_t to = cli_has(cli, "until") ? until.items[i].offset : -1;
+        struct puller_range range = {name, start->partition,
+                                     begin_of(cli, start, end, since.items[i].offset),
+                                     ends ? end : INT64_MAX};
+        range.to = to >= 0 ? to : range.to;
+        consumer_add(c->consumer, &range);
+    }
+    if (c->partition < 0 && !ends) {
+        consumer_follow(c->consumer, name, topic->partitions_count);
+    }
+}
+
+/* ---- the command ---- */
+
+static bool print(void *arg, const struct puller_record *record, struct buf *out)
+{
+    const struct consume *c = arg;
+    record_print(&c->format, record, out);
+    return true;
+}
+
+static void pull(struct consume *c, const struct slice *topics)
+{
+    struct cli *cli = c->cli;
+    for (int i = 0; i < cli->args.word_count; i++) {
+        if (cli_has(cli, "group")) {
+            cluster_need(cli, topics[i], -1);
+        } else {
+            add_topic(c, topics[i]);
+        }
+    }
+    struct buf head = {0};
+    record_print_head(&c->format, &head);
+    consumer_put(c->consumer, buf_slice(&head));
+    buf_fini(&head);
+    cli_end(cli, consumer_exit(consumer_run(c->consumer)));
+}
+
+static void consume(struct cli *cli)
+{
+    struct consume *c = cli->state;
+    struct slice *topics = ARENA_ARRAY(&cli->arena, (size_t)cli->args.word_count, struct slice);
+    for (int i = 0; i < cli->args.word_count; i++) {
+        topics[i] = slice_str(cli->args.words[i]);
+    }
+    int64_t metadata_ms = cli_number(cli, "metadata-ms", METADATA_MS);
+    struct puller_options puller = {.cli = cli,
+                                    .timeout_ms = client_left_ms(cli),
+                                    .reads_committed = cli_has(cli, "read-committed"),
+                                    .reset = PULLER_NEAREST};
+    struct member_options member = {.cli = cli,
+                                    .group = slice_str(cli_text(cli, "group")),
+                                    .topics = topics,
+                                    .topic_count = cli->args.word_count,
+                                    .session_timeout_ms = SESSION_TIMEOUT_MS,
+                                    .heartbeat_ms = HEARTBEAT_MS,
+                                    .rebalance_timeout_ms = REBALANCE_TIMEOUT_MS,
+                                    .commit_ms = cli_has(cli, "no-commit") ? -1 : COMMIT_MS,
+                                    .metadata_ms = metadata_ms};
+    bool in_group = cli_has(cli, "group");
+    if (in_group) {
+        puller.reset = cli_has(cli, "from-beginning") ? PULLER_EARLIEST : PULLER_LATEST;
+    }
+    struct consumer_options options = {.puller = &puller,
+                                       .member = in_group ? &member : NULL,
+                                       .metadata_ms = metadata_ms,
+                                       .records_max = cli_number(cli, "max-messages", INT64_MAX),
+                                       .silence_ms = cli_number(cli, "timeout-ms", -1),
+                                       .shows_progress =
+                                           isatty(STDERR_FILENO) && !isatty(STDOUT_FILENO),
+                                       .print = print,
+                                       .arg = c};
+    c->consumer = consumer_new(&options);
+    pull(c, topics);
+}
+
+/* ---- the command line ---- */
+
+static void read_format(struct cli *cli, struct record_format *format)
+{
+    const char *template = cli_text(cli, "print");
+    const char *null_text = cli_text(cli, "null");
+    const char *separator = cli_text(cli, "key-separator");
+    format->format = cli->format;
+    format->null_text = slice_str(null_text == NULL ? "" : null_text);
+    cli_need(cli,
+             escapes_resolve(slice_str(separator), &cli->arena, &format->key_separator, &cli->why));
+    cli_require(cli, template == NULL || (!cli_has(cli, "format") && separator == NULL),
+                "give --print or --%s, not both", separator != NULL ? "key-separator" : "format");
+    if (template != NULL) {
+        format->print = record_template_new(template, format->null_text, &cli->arena, &cli->why);
+        if (format->print == NULL) {
+            cli_refuse(cli);
+        }
+    }
+}
+
+/* What a group decides is not the caller's to say. */
+static void check_group(struct cli *cli)
+{
+    static const char *const others[] = {"partition", "offset", "since", "until-end", "until"};
+    const char *group = cli_text(cli, "group");
+    for (size_t i = 0; i < ARRAY_LEN(others); i++) {
+        cli_require(cli, group == NULL || !cli_has(cli, others[i]),
+                    "give --group or --%s, not both: a group goes on where it was", others[i]);
+    }
+    cli_require(cli, group == NULL || group[0] != '\0', "--group must not be empty");
+    cli_require(cli, group != NULL || !cli_has(cli, "no-commit"),
+                "--no-commit is for groups: nothing is committed without --group");
+    cli_require(cli, cli->args.word_count == 1 || !cli_has(cli, "partition"),
+                "--partition is for one topic");
+}
+
+static void check(struct cli *cli)
+{
+    struct consume *c = cli->state = ARENA_NEW(&cli->arena, struct consume);
+    c->cli = cli;
+    c->partition = cli_number(cli, "partition", -1);
+    read_format(cli, &c->format);
+    cli_allow_one(cli, (const char *const[]){"from-beginning", "offset", "since", NULL});
+    cli_allow_one(cli, (const char *const[]){"until-end", "until", NULL});
+    c->since_ms = cli_moment(cli, "since", 0);
+    c->until_ms = cli_moment(cli, "until", 0);
+    check_group(cli);
+}
+
+static const struct args_option options[] = {
+    ARGS_TEXT("group,G", "GROUP", "as a member of this group: go on where it was, and commit"),
+    ARGS_FLAG("no-commit", "commit nothing in the group"),
+    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this one"),
+    ARGS_FLAG("from-beginning", "from the oldest record on; default: what is written from now on. "
+                                "In a group: where\nnothing "
+                                "is committed"),
+    ARGS_NUMBER("offset,o", "N", INT64_MIN, INT64_MAX,
+                "from this offset on, in every partition; -N: N before the end"),
+    ARGS_TEXT("since", "TIME",
+              "from the first record of this time on: a date, or milliseconds since 1970"),
+    ARGS_TEXT("until", "TIME",
+              "end in front of the first record of this time, or with those that are there"),
+    ARGS_FLAG("until-end,e", "end with the records that are there at the start"),
+    ARGS_NUMBER("max-messages,c", "N", 1, INT64_MAX, "end after so many"),
+    ARGS_NUMBER("timeout-ms", "MS", 0, INT64_MAX, "end when nothing came for so long"),
+    ARGS_NUMBER("metadata-ms", "MS", 1, INT64_MAX,
+                "how often to look for new partitions; default: 60000"),
+    ARGS_FLAG("read-committed", "leave out what aborted transactions wrote"),
+    ARGS_TEXT("key-separator,K", "TEXT", "print the key and this text in front of the value"),
+    ARGS_TEXT(
+        "print,f", "TEMPLATE",
+        "print so: %t topic %p partition %o offset %T time %h headers %k key %s value\n%K %S their "
+        "lengths %R the value's in 4 bytes %% \\n \\r \\t \\0 \\\\ \\xNN"),
+    ARGS_TEXT("null", "TEXT", "what is printed for null; default: nothing"),
+    {0}};
+
+const struct cli_verb cli_consume = {
+    .name = "consume",
+    .words = "TOPIC…",
+    .uses = CLI_USES_FORMAT,
+    .about = "Prints the records of topics",
+    .more = "Needs no group, and commits nothing without one. By default values are printed as "
+            "they are, a\nline each. --format json prints an object a line, with key, headers, "
+            "offset and time. A\npartition that cannot be read for --timeout ends it with exit "
+            "code 1.",
+    .examples =
+        "craft consume greetings --from-beginning {B}\n"
+        "craft consume greetings --partition 0 --offset 42 --max-messages 1 --format json {B}\n"
+        "craft consume greetings -o -10 -e -f '%p %o %T %k=%s\\n"
+        "' -b 127.0.0.1:9092\n"
+        "craft consume greetings orders --group readers {B}",
+    .options = options,
+    .check = check,
+    .ask = consume,
+};

@@ -1,0 +1,182 @@
+/* craft feature: the levels of the cluster's features (KIP-584), the second step of an upgrade. */
+#include <stdio.h>
+
+#include "cli/client/admin/features.h"
+#include "metadata/record/format.h"
+#include "metadata/metadata.h"
+
+enum { UPDATES_MAX = 100 };
+
+/* ---- describe ---- */
+
+static void describe(struct cli *cli)
+{
+    const struct wire_api_versions_response *response = features_ask(cli, CLIENT_ANY);
+    for (int32_t i = 0; i < response->supported_features_count; i++) {
+        const struct wire_api_versions_response_supported_features *feature =
+            &response->supported_features[i];
+        int16_t level = features_finalized(response, feature->name);
+        bool has_names = slice_eq_str(feature->name, METADATA_VERSION_FEATURE);
+        TABLE_ROW(&cli->out, feature->name, feature->min_version, feature->max_version, level,
+                  has_names ? metadata_level_name(level) : NULL,
+                  response->finalized_features_epoch);
+    }
+    table_sort(&cli->out);
+}
+
+static const struct table_column columns[] = {{"FEATURE", "feature", TABLE_TEXT},
+                                              {"SUPPORTED MIN", "supportedMin", TABLE_NUMBER},
+                                              {"SUPPORTED MAX", "supportedMax", TABLE_NUMBER},
+                                              {"FINALIZED", "finalized", TABLE_NUMBER},
+                                              {"NAME", "finalizedName", TABLE_TEXT},
+                                              {"EPOCH", "epoch", TABLE_NUMBER},
+                                              {0}};
+
+const struct cli_verb cli_feature_describe = {
+    .name = "feature describe",
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Shows the levels of features: what the node asked supports, what the cluster uses",
+    .more = "EPOCH is the offset of the metadata as of which the node answers.",
+    .examples = "craft feature describe {B}\n"
+                "craft feature describe {C} --format json",
+    .columns = columns,
+    .ask = describe,
+};
+
+/* ---- upgrade and downgrade ---- */
+
+struct update {
+    struct wire_update_features_request request;
+    struct wire_update_features_request_feature_updates items[UPDATES_MAX];
+};
+
+/* "group.version=1", "metadata.version=4.4-IV2". */
+static void parse_item(struct cli *cli, const char *word,
+                       struct wire_update_features_request_feature_updates *out)
+{
+    struct slice value;
+    int64_t number;
+    cli_require(cli, args_pair(word, &out->feature, &value),
+                "\"%s\" is no FEATURE=LEVEL like metadata.version=33", word);
+    if (args_parse_number(value, &number) && number >= 0 && number <= INT16_MAX) {
+        out->max_version_level = (int16_t)number;
+    } else {
+        cli_require(cli,
+                    slice_eq_str(out->feature, METADATA_VERSION_FEATURE) &&
+                        metadata_level_parse(value, &out->max_version_level),
+                    "\"%s\" is no level of a feature", word);
+    }
+}
+
+static void parse_items(struct cli *cli, int8_t type)
+{
+    struct update *out = cli->state = ARENA_NEW(&cli->arena, struct update);
+    wire_init(&wire_msg_update_features_request, &out->request);
+    out->request.feature_updates = out->items;
+    out->request.validate_only = cli_has(cli, "dry-run");
+    for (int i = 0; i < cli->args.word_count; i++) {
+        struct wire_update_features_request_feature_updates *item = &out->items[i];
+        wire_init(&wire_msg_update_features_request_feature_updates, item);
+        parse_item(cli, cli->args.words[i], item);
+        item->upgrade_type = type;
+        out->request.feature_updates_count++;
+    }
+}
+
+/* --latest: everything that the node asked supports. */
+static void take_latest(struct cli *cli, struct update *out)
+{
+    const struct wire_api_versions_response *response = features_ask(cli, CLIENT_ANY);
+    for (int32_t i = 0; i < response->supported_features_count; i++) {
+        const struct wire_api_versions_response_supported_features *feature =
+            &response->supported_features[i];
+        bool is_for_good = slice_eq_str(feature->name, METADATA_KRAFT_FEATURE) ||
+                           slice_eq_str(feature->name, METADATA_ENCODING_FEATURE);
+        if (is_for_good || features_finalized(response, feature->name) >= feature->max_version) {
+            continue;
+        }
+        struct wire_update_features_request_feature_updates *item =
+            &out->items[out->request.feature_updates_count++];
+        wire_init(&wire_msg_update_features_request_feature_updates, item);
+        item->feature = feature->name;
+        item->max_version_level = feature->max_version;
+        item->upgrade_type = FEATURES_UPGRADE;
+    }
+}
+
+static void update(struct cli *cli)
+{
+    struct update *u = cli->state;
+    if (u->request.feature_updates_count == 0) { /* --latest */
+        take_latest(cli, u);
+    }
+    if (u->request.feature_updates_count == 0) {
+        puts("every feature is at the highest level already");
+        return;
+    }
+    ask_need(cli, "features", features_update(cli, &u->request));
+    for (int32_t i = 0; i < u->request.feature_updates_count; i++) {
+        printf("%.*s is %s level %d\n", SLICE_ARG(u->items[i].feature),
+               u->request.validate_only ? "not changed; it could be at" : "at",
+               u->items[i].max_version_level);
+    }
+}
+
+static void check_upgrade(struct cli *cli)
+{
+    cli_require(cli, cli_has(cli, "latest") == (cli->args.word_count == 0),
+                "name FEATURE=LEVEL, or say --latest");
+    parse_items(cli, FEATURES_UPGRADE);
+}
+
+static void check_downgrade(struct cli *cli)
+{
+    parse_items(cli, cli_has(cli, "unsafe") ? FEATURES_UNSAFE_DOWNGRADE : FEATURES_SAFE_DOWNGRADE);
+}
+
+static const struct args_option upgrade_options[] = {
+    ARGS_FLAG("latest", "every feature to the highest level that the node asked supports,\nbut "
+                        "those without a way back"),
+    ARGS_FLAG("dry-run", "only ask whether it could be done"),
+    {0}};
+
+const struct cli_verb cli_feature_upgrade = {
+    .name = "feature upgrade",
+    .words = "[FEATURE=LEVEL…]",
+    .words_max = UPDATES_MAX,
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Raises levels of features, when all nodes run the new release",
+    .more = "All or none. It is refused while a registered node does not support the level. From\n"
+            "then on nodes of older releases are refused, and stop. Levels of metadata.version\n"
+            "have names, too: 33 is 4.4-IV2, and 4.4 means the last of that release.\n"
+            "kraft.version=1 makes the voters of controller.quorum.voters records of the log, so\n"
+            "that they can change (craft quorum add); there is no way back.\n"
+            "craft.metadata.encoding=1 ends a cluster's time with Apache Kafka: none of its nodes\n"
+            "can come back, and none may be left. New clusters are at that level.",
+    .examples = "craft feature upgrade --latest {B}\n"
+                "craft feature upgrade metadata.version=4.4-IV2 group.version=1 {C}",
+    .options = upgrade_options,
+    .check = check_upgrade,
+    .ask = update,
+};
+
+static const struct args_option downgrade_options[] = {
+    ARGS_FLAG("unsafe", "even if something would be lost, where the feature allows that"),
+    ARGS_FLAG("dry-run", "only ask whether it could be done"),
+    {0}};
+
+const struct cli_verb cli_feature_downgrade = {
+    .name = "feature downgrade",
+    .words = "FEATURE=LEVEL…",
+    .words_min = 1,
+    .words_max = UPDATES_MAX,
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Lowers levels of features, before nodes go back to an older release",
+    .more = "metadata.version is lowered only if nothing in the metadata needs the higher level.\n"
+            "Every node then writes a snapshot at once, so that an older release that is started\n"
+            "in its place finds nothing that it does not know.",
+    .examples = "craft feature downgrade metadata.version=25 {B}",
+    .options = downgrade_options,
+    .check = check_downgrade,
+    .ask = update,
+};

@@ -1,0 +1,69 @@
+/* See first_users.h. */
+#include "cli/commands/format/first_users.h"
+
+#include <errno.h>
+
+#include "base/system.h"
+#include "base/text.h"
+#include "daemon/daemon.h"
+#include "security/sasl/scram_user.h"
+#include "security/sasl/secret.h"
+
+/* "SCRAM-SHA-256=[name="admin",salt=…,saltedpassword=…]": no password in it. */
+static const char *written(struct cli *cli, enum sasl_mechanism mechanism, struct slice name,
+                           struct slice password)
+{
+    uint8_t random[SASL_RANDOM_BYTES];
+    struct buf text = {0};
+    struct scram_user user = {.mechanism = mechanism, .iterations = SCRAM_ITERATIONS_MIN};
+    system_random(random, sizeof random);
+    scram_user_set_password(&user, password, random, &cli->arena);
+    buf_printf(&text, "%s=[name=\"%.*s\",salt=", sasl_mechanism_name(mechanism), SLICE_ARG(name));
+    text_put_base64(&text, user.salt);
+    buf_put_str(&text, ",saltedpassword=");
+    text_put_base64(&text, scram_key_slice(&user.salted));
+    buf_put_u8(&text, ']');
+    const char *out = arena_str(&cli->arena, buf_slice(&text));
+    secret_buf_fini(&text);
+    secret_wipe(&user, sizeof user);
+    return out;
+}
+
+/* The first line of the file. */
+static struct slice read_password(struct cli *cli, const char *path)
+{
+    struct slice text;
+    struct slice line;
+    if (cli_read_file(cli, path, &text) != ERR_NONE) {
+        cli_fail(cli, "--add-user: %s: %s", path, strerror(errno));
+    }
+    if (!args_item(&text, '\n', &line) || line.len == 0) {
+        cli_fail(cli, "--add-user: %s: its first line has no password", path);
+    }
+    return line;
+}
+
+void first_users_read(struct cli *cli, struct daemon_format_options *options)
+{
+    static const enum sasl_mechanism mechanisms[] = {SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512};
+    int written_count = args_times(&cli->args, "add-scram");
+    int named_count = args_times(&cli->args, "add-user");
+    size_t most = (size_t)written_count + ARRAY_LEN(mechanisms) * (size_t)named_count;
+    const char **users = ARENA_ARRAY(&cli->arena, most + 1, const char *);
+    int at = 0;
+    for (const char *user; (user = args_next(&cli->args, "add-scram", &at)) != NULL;) {
+        users[options->user_count++] = user;
+    }
+    at = 0;
+    for (const char *user; (user = args_next(&cli->args, "add-user", &at)) != NULL;) {
+        struct slice name;
+        struct slice path;
+        cli_require(cli, args_pair(user, &name, &path), "--add-user %s: it has the form NAME=FILE",
+                    user);
+        struct slice password = read_password(cli, arena_str(&cli->arena, path));
+        for (size_t i = 0; i < ARRAY_LEN(mechanisms); i++) {
+            users[options->user_count++] = written(cli, mechanisms[i], name, password);
+        }
+    }
+    options->users = users;
+}

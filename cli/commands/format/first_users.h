@@ -1,0 +1,12 @@
+/* The users that `craft format` gives a new cluster: --add-scram and --add-user. */
+#ifndef CLI_COMMANDS_FORMAT_FIRST_USERS_H
+#define CLI_COMMANDS_FORMAT_FIRST_USERS_H
+
+#include "cli/frame/cli.h"
+
+struct daemon_format_options;
+
+/* Sets options->users; the command ends if one makes no sense. */
+void first_users_read(struct cli *cli, struct daemon_format_options *options);
+
+#endif

@@ -1,0 +1,126 @@
+/* craft format: makes the log directories of a node its own (daemon/format.h). */
+#include <stdio.h>
+
+#include "cli/commands/format/first_users.h"
+#include "cli/frame/node_settings.h"
+#include "daemon/daemon.h"
+#include "metadata/cluster_id.h"
+#include "metadata/metadata.h"
+#include "store/store.h"
+
+static void print_notes(struct cli *cli, const struct settings *settings)
+{
+    struct slice rest = settings_notes(settings);
+    struct slice line;
+    while (args_item(&rest, '\n', &line)) {
+        if (line.len > 0) {
+            cli_say(cli, "note: %.*s", SLICE_ARG(line));
+        }
+    }
+}
+
+static void print_line(void *arg, const char *line)
+{
+    (void)arg;
+    puts(line);
+}
+
+/* A quorum that exists may be one of static voters, too (KAFKA-19719). */
+static enum daemon_format_quorum quorum_of(struct cli *cli, const struct settings *settings)
+{
+    bool joins = cli_has(cli, "no-initial-controllers") &&
+                 settings_list(settings, "controller.quorum.voters", &cli->arena)[0] == NULL;
+    return cli_has(cli, "standalone")            ? DAEMON_FORMAT_STANDALONE
+           : cli_has(cli, "initial-controllers") ? DAEMON_FORMAT_INITIAL
+           : joins                               ? DAEMON_FORMAT_JOIN
+                                                 : DAEMON_FORMAT_STATIC;
+}
+
+/* An unquoted variable that is empty leaves the next option in the id's place. */
+static void need_id(struct cli *cli, const char *text)
+{
+    struct uuid id;
+    bool is_good = metadata_cluster_id_check(slice_str(text), &cli->why) == ERR_NONE;
+    cli_require(cli, is_good, "--cluster-id: %.*s; `craft format --new-id` makes one",
+                SLICE_ARG(buf_slice(&cli->why)));
+    cli_require(cli, strncmp(text, "--", 2) != 0 || uuid_parse(slice_str(text), &id),
+                "--cluster-id is followed by the option %s and not by a cluster id", text);
+}
+
+static void run_format(struct cli *cli)
+{
+    if (cli_has(cli, "new-id")) {
+        puts(uuid_text(uuid_random()).text);
+        return;
+    }
+    const char *text = cli_text(cli, "cluster-id");
+    cli_require(cli, cli_has(cli, "config"), "--config is missing");
+    cli_require(cli, text != NULL, "--cluster-id is missing; `craft format --new-id` makes one");
+    need_id(cli, text);
+    int ways = cli_has(cli, "standalone") + cli_has(cli, "initial-controllers") +
+               cli_has(cli, "no-initial-controllers");
+    cli_require(cli, ways <= 1,
+                "--standalone, --initial-controllers and --no-initial-controllers exclude each "
+                "other");
+    struct settings *settings = settings_new();
+    struct daemon_format_options options = {.fs = store_fs_posix(),
+                                            .settings = settings,
+                                            .cluster_id = slice_str(text),
+                                            .initial_controllers =
+                                                cli_text(cli, "initial-controllers"),
+                                            .release_version = cli_text(cli, "release-version"),
+                                            .features = cli_texts(cli, "feature"),
+                                            .feature_count = args_times(&cli->args, "feature"),
+                                            .tell = print_line};
+    first_users_read(cli, &options);
+    node_settings_read(cli, settings);
+    print_notes(cli, settings);
+    options.quorum = quorum_of(cli, settings);
+    if (daemon_format(&options, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    settings_free(settings);
+}
+
+static const struct args_option options[] = {
+    NODE_SETTINGS_OPTIONS,
+    ARGS_TEXT("cluster-id", "ID", "the same for all nodes of a cluster"),
+    ARGS_FLAG("standalone", "this controller is the first voter, others are added later"),
+    ARGS_TEXT("initial-controllers", "VOTERS",
+              "the first voters, the same on each of them:\nid@host:port:directory-id,…"),
+    ARGS_FLAG("no-initial-controllers", "this controller joins a quorum that exists"),
+    ARGS_TEXT("release-version", "VERSION",
+              "the levels of features that a release of Kafka begins with,\nlike 3.9 or 3.9-IV0"),
+    ARGS_TEXT("feature", "NAME=LEVEL",
+              "the level of one feature, like group.version=0; may be repeated"),
+    ARGS_TEXT("add-scram", "USER",
+              "a user that the cluster begins with, the same on each controller:\n"
+              "SCRAM-SHA-512=[name=admin,password=…]; may be repeated"),
+    ARGS_TEXT("add-user", "NAME=FILE",
+              "the same by all mechanisms of SCRAM; the file's first line is the\npassword, which "
+              "nobody else on the machine sees then"),
+    ARGS_FLAG("new-id", "print a new id, of a cluster or a directory, and nothing else"),
+    {0}};
+
+const struct cli_verb cli_format = {
+    .name = "format",
+    .about = "Prepares the log directories of a node",
+    .more =
+        "Every node is formatted once, with the same cluster id, before its first start. To do "
+        "it again\nchanges nothing. Data is never removed: a directory of another cluster or "
+        "node is refused.\n\nA controller says where its quorum begins, unless "
+        "controller.quorum.voters is set, which is\nfor static voters. One that "
+        "has lost its disk is another voter: format it with\n--no-initial-controllers and "
+        "use `craft quorum replace`.\n\n--release-version and --feature say with which levels of "
+        "features the cluster begins, the\nsame on each controller. Without them these are the "
+        "highest; `craft feature` changes them later.",
+    .examples = "craft format --new-id\n"
+                "craft format --config controller.properties --cluster-id 4L6g3nShT-eMCtK--X86sw "
+                "--standalone\n"
+                "craft format --config c.properties --cluster-id 4L6g3nShT-eMCtK--X86sw "
+                "--initial-controllers 1@h1:9093:pMyjhhPRSNaOYp0PMSGYFw\n"
+                "craft format --config broker.properties --cluster-id 4L6g3nShT-eMCtK--X86sw "
+                "--override log.dirs=/data/1",
+    .options = options,
+    .run = run_format,
+};

@@ -1,0 +1,51 @@
+/* craft metadata: what its commands share. */
+#ifndef CLI_COMMANDS_METADATA_METADATA_H
+#define CLI_COMMANDS_METADATA_METADATA_H
+
+#include "cli/logfiles/history.h"
+
+/* The log that the options name: a directory, or that of a running quorum, which is copied first.
+ */
+struct history *metadata_open(struct cli *cli);
+
+/* Prints the state at --at of that log. */
+void metadata_print(struct cli *cli,
+                    void (*put)(const struct cli *cli, const struct metadata_image *image,
+                                struct buf *out));
+
+#define METADATA_SOURCE_OPTIONS \
+    ARGS_TEXT("log-dir", "DIR", \
+              "one of log.dirs of a controller or broker, or a copy of its\n" \
+              "__cluster_metadata-0; its node may run or not"), \
+        ARGS_TEXT("bootstrap-controller", "HOST:PORT,…", \
+                  "read the log of a running quorum instead"), \
+        ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to try that; default: 10"), \
+        ARGS_TEXT("command-config", "FILE", "properties of the client, if it is secured")
+
+#define METADATA_SECRETS_OPTION \
+    ARGS_FLAG("show-sensitive", \
+              "values of passwords, too, and of settings not known; else (redacted)")
+
+/* The option --at; the end of the log if it is not given. */
+struct history_point metadata_point(struct cli *cli);
+
+/* A point given as a word. */
+struct history_point metadata_parse_point(struct cli *cli, const char *text);
+
+/* "offset 1234, epoch 5, 2026-…Z" */
+void metadata_put_position(const struct metadata_image *image, struct buf *out);
+
+/* ,"offset":…,"epoch":…,"timestampMs":…,"time":"…" */
+void metadata_put_position_json(const struct metadata_image *image, struct buf *out);
+
+/* "2026-…Z", or "?" for a time that is not known. */
+void metadata_put_time(int64_t ms, struct buf *out);
+
+/* [1,2,3] */
+void metadata_put_ids(struct metadata_ids ids, struct buf *out);
+
+/* fetch.c: copies snapshot and log of the quorum that --bootstrap-controller names into a new
+ * directory, cli->temporary. */
+const char *metadata_fetch(struct cli *cli);
+
+#endif

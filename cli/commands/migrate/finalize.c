@@ -1,0 +1,98 @@
+/* craft migrate finalize: the way back is given up. */
+#include <stdio.h>
+
+#include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/controllers.h"
+#include "cli/commands/migrate/mixed.h"
+#include "cli/commands/migrate/moved.h"
+
+static void need_moved(struct migration *m)
+{
+    struct moved moved;
+    struct buf out = {0};
+    struct local_controllers local = controllers_read(m);
+    moved_take(m, controllers_newest(m, &local)->image, &moved);
+    controllers_fini(&local);
+    if (moved.serving < moved.count) {
+        moved_print(&moved, &out);
+        cli_fail(m->cli,
+                 "%zu of %zu brokers do not serve with craft; the way back may be needed for them\n"
+                 "%.*s",
+                 moved.count - moved.serving, moved.count, SLICE_ARG(buf_slice(&out)));
+    }
+}
+
+/* Nobody may be left behind on the old side. */
+static void need_left(struct migration *m)
+{
+    struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    if (running.count > 0) {
+        cli_fail(m->cli, "brokers %s still run with ZooKeeper: stop them first",
+                 migration_ids(m, running.ids, running.count));
+    }
+}
+
+/* Every machine's rollback reads the guard. */
+static void mark_guard(struct migration *m)
+{
+    do {
+        migration_need_guard(m);
+        if (m->guard.stage == MIGRATE_ROLLING_BACK || m->guard.retired_count > 0) {
+            cli_fail(m->cli,
+                     "a rollback has begun: run `craft migrate rollback` to its end, or with "
+                     "--cancel on the machines of the retired controllers");
+        }
+        m->guard.stage = MIGRATE_FINALIZED;
+    } while (!migration_update_guard(m));
+}
+
+static void run_finalize(struct cli *cli)
+{
+    struct migration m;
+    if (mixed_is_asked(cli)) {
+        mixed_finalize(cli);
+        return;
+    }
+    migration_begin(cli, &m);
+    if (m.state.stage == MIGRATE_FINALIZED) {
+        cli_say(cli, "this migration is finalized already");
+        return;
+    }
+    migration_need_stage(&m, MIGRATE_COPIED);
+    bool was_guarded = m.is_joining || !slice_is_null(m.state.zookeeper);
+    migration_read_brokers(&m);
+    migration_connect(&m);
+    migration_read(&m);
+    need_moved(&m);
+    need_left(&m);
+    if (m.zookeeper != NULL && (was_guarded || !slice_is_null(m.guard.attempt))) {
+        mark_guard(&m);
+    }
+    migration_enter(&m, MIGRATE_FINALIZED);
+    puts("There is no way back any more. Next:\n"
+         "  raise the features that were kept back: craft feature upgrade --latest\n"
+         "  take zookeeper.* out of the brokers' settings, and switch ZooKeeper off");
+    migration_end(&m);
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("yes", "do not ask, where --bootstrap-server is given"),
+    MIGRATION_CONTROLLER_OPTION,
+    MIGRATION_SOURCE_OPTIONS,
+    MIGRATION_STATE_OPTION,
+    {0}};
+
+const struct cli_verb cli_migrate_finalize = {
+    .name = "migrate finalize",
+    .uses = CLI_USES_CLUSTER,
+    .about = "Ends a migration for good",
+    .more =
+        "Refused while a broker does not serve with craft, or runs with ZooKeeper: the way back "
+        "may\nbe needed. Afterwards there is none.\n\n"
+        "Of a cluster that never had ZooKeeper, or has left it, name --bootstrap-server: when all\n"
+        "nodes are craft's, its metadata are written as craft does.",
+    .examples = "craft migrate finalize\n"
+                "craft migrate finalize {B}",
+    .options = options,
+    .run = run_finalize,
+};

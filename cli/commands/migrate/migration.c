@@ -1,0 +1,393 @@
+/* What the commands of craft migrate share. */
+#include "cli/commands/migrate/migration.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/frame/node_settings.h"
+#include "metadata/metadata.h"
+#include "security/sasl/client.h"
+#include "security/sasl/encoded_password.h"
+#include "security/tls/tls.h"
+#include "store/store.h"
+
+enum { TREE_BYTES_MAX = 1 << 30, PRIVATE_MASK = S_IRWXG | S_IRWXO };
+
+#define STATE_DIR "craft-migration"
+
+bool migration_names_zookeeper(const struct cli *cli)
+{
+    return cli_has(cli, "broker") || cli_has(cli, "zookeeper") || cli_has(cli, "zookeeper-config");
+}
+
+const char *migration_ignored(struct migration *m)
+{
+    const char *list = "";
+    for (const char **name = cli_texts(m->cli, "ignore"); *name != NULL; name++) {
+        list = arena_printf(&m->cli->arena, "%s,%s", list, *name);
+    }
+    return list;
+}
+
+void migration_begin(struct cli *cli, struct migration *m)
+{
+    *m = (struct migration){.cli = cli, .dir = cli_text(cli, "state")};
+    m->dir = m->dir == NULL ? STATE_DIR : m->dir;
+    if (migrate_state_read(store_fs_posix(), m->dir, &cli->arena, &m->state, &cli->why) !=
+        ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    m->is_joining =
+        (m->state.stage == MIGRATE_NOT_BEGUN || m->state.stage == MIGRATE_ROLLED_BACK) &&
+        migration_names_zookeeper(cli);
+}
+
+static const char *tree_file(struct migration *m)
+{
+    return arena_printf(&m->cli->arena, "%s/" MIGRATE_TREE_FILE, m->dir);
+}
+
+void migration_enter(struct migration *m, enum migrate_stage stage)
+{
+    m->state.stage = stage;
+    if (m->is_joining) {
+        return;
+    }
+    mode_t before = umask(PRIVATE_MASK);
+    if (migrate_state_write(store_fs_posix(), m->dir, &m->state, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    (void)umask(before);
+    (void)chmod(tree_file(m), S_IRUSR | S_IWUSR); /* release cf807b4 left it readable */
+}
+
+void migration_need_stage(struct migration *m, enum migrate_stage stage)
+{
+    if (m->state.stage != stage && !m->is_joining) {
+        cli_fail(m->cli, "the migration in %s is %s; `craft migrate status` says what comes next",
+                 m->dir, migrate_stage_name(m->state.stage));
+    }
+}
+
+void migration_end(struct migration *m)
+{
+    migrate_zookeeper_close(m->zookeeper);
+    tls_free(m->tls);
+    sasl_login_free(m->kerberos);
+    for (size_t i = 0; i < m->source_count; i++) {
+        migrate_broker_fini(m->sources[i]);
+    }
+    migrate_tree_fini(&m->guard_tree);
+    metadata_image_unref(m->image);
+    migrate_tree_fini(&m->tree);
+    migrate_findings_fini(&m->findings);
+}
+
+/* ---- the brokers ---- */
+
+/* The state knows files by their whole paths. */
+struct slice migration_path(struct cli *cli, const char *file)
+{
+    char path[PATH_MAX];
+    return slice_str(realpath(file, path) == NULL ? file : arena_str(&cli->arena, slice_str(path)));
+}
+
+/* A state that was carried here names files of another machine. */
+static const char *if_here(struct cli *cli, struct slice file)
+{
+    const char *path = arena_str(&cli->arena, file);
+    return path != NULL && (access(path, F_OK) == 0 || errno != ENOENT) ? path : NULL;
+}
+
+const char *migration_file(struct migration *m, const char *option, struct slice *remembered)
+{
+    const char *given = cli_text(m->cli, option);
+    if (given == NULL) {
+        return if_here(m->cli, *remembered);
+    }
+    *remembered = migration_path(m->cli, given);
+    return given;
+}
+
+static const char **files_of(struct migration *m, const char *option, struct slice **remembered,
+                             size_t *count)
+{
+    struct cli *cli = m->cli;
+    size_t given = (size_t)args_times(&cli->args, option);
+    if (given > 0) {
+        const char **texts = cli_texts(cli, option);
+        *remembered = ARENA_ARRAY(&cli->arena, given, struct slice);
+        *count = given;
+        for (size_t i = 0; i < given; i++) {
+            (*remembered)[i] = migration_path(cli, texts[i]);
+        }
+    }
+    const char **files = ARENA_ARRAY(&cli->arena, *count + 1, const char *);
+    for (size_t i = 0, found = 0; i < *count; i++) {
+        files[found] =
+            given > 0 ? arena_str(&cli->arena, (*remembered)[i]) : if_here(cli, (*remembered)[i]);
+        found += files[found] != NULL;
+    }
+    return files;
+}
+
+const char **migration_controller_files(struct migration *m)
+{
+    return files_of(m, "controller", &m->state.controllers, &m->state.controller_count);
+}
+
+static void read_source(struct migration *m, const char *file, struct migrate_broker *out,
+                        struct migrate_findings *findings)
+{
+    if (migrate_broker_read(store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    m->sources[m->source_count++] = out;
+}
+
+void migration_read_brokers(struct migration *m)
+{
+    struct arena *arena = &m->cli->arena;
+    const char **files = files_of(m, "broker", &m->state.brokers, &m->state.broker_count);
+    const char *config = migration_file(m, "zookeeper-config", &m->state.config);
+    m->brokers = ARENA_ARRAY(arena, m->state.broker_count + 1, struct migrate_broker);
+    m->sources = ARENA_ARRAY(arena, m->state.broker_count + 1, struct migrate_broker *);
+    if (config != NULL) {
+        struct migrate_findings ignored = {.items = NULL};
+        read_source(m, config, &m->config, &ignored);
+        migrate_findings_fini(&ignored);
+    }
+    for (; *files != NULL; files++) {
+        read_source(m, *files, &m->brokers[m->broker_count++], &m->findings);
+    }
+}
+
+struct settings *migration_controller(struct migration *m, const char *file)
+{
+    struct settings *settings = settings_new();
+    node_settings_load(m->cli, file, settings);
+    return settings;
+}
+
+int32_t migration_controller_id(struct migration *m, const char *file)
+{
+    struct settings *settings = migration_controller(m, file);
+    int32_t id = settings_int(settings, "node.id");
+    settings_free(settings);
+    return id;
+}
+
+/* ---- saved trees ---- */
+
+static enum err read_saved(struct cli *cli, const char *file, struct migrate_tree *out)
+{
+    struct store_error problem = {""};
+    struct buf text = {0};
+    enum err e = store_fs_read_file(store_fs_posix(), file, TREE_BYTES_MAX, &text);
+    if (e != ERR_NONE) {
+        (void)store_fail_errno(&problem, e, "read", file);
+        buf_put_str(&cli->why, problem.text);
+    } else {
+        buf_printf(&cli->why, "%s: ", file);
+        e = migrate_tree_parse(buf_slice(&text), out, &cli->why);
+    }
+    if (e == ERR_NONE) {
+        buf_reset(&cli->why);
+    }
+    buf_fini(&text);
+    return e;
+}
+
+void migration_keep_tree(struct migration *m)
+{
+    struct buf text = {0};
+    migrate_tree_print(&m->tree, &text);
+    mode_t before = umask(PRIVATE_MASK);
+    if (migrate_state_keep_tree(store_fs_posix(), m->dir, buf_slice(&text), &m->cli->why) !=
+        ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    (void)umask(before);
+    buf_fini(&text);
+}
+
+bool migration_kafka_has_run(struct migration *m)
+{
+    struct migrate_tree saved = {.znodes = {0}};
+    bool has_run = m->is_joining || read_saved(m->cli, tree_file(m), &saved) != ERR_NONE ||
+                   !migrate_has_same_controller_epoch(&saved, &m->tree);
+    buf_reset(&m->cli->why);
+    migrate_tree_fini(&saved);
+    return has_run;
+}
+
+/* ---- the guard ---- */
+
+void migration_need_own(struct migration *m)
+{
+    struct migrate_findings others = {.items = NULL};
+    struct buf out = {0};
+    if (m->image == NULL) {
+        migration_need_clear(m);
+        UNREACHABLE();
+    }
+    struct slice cluster_id = metadata_image_cluster_id(m->image);
+    if (!m->is_joining && !slice_eq(cluster_id, m->state.cluster_id)) {
+        cli_fail(m->cli, "the migration in %s is of cluster %.*s, but ZooKeeper has %.*s", m->dir,
+                 SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
+    }
+    migrate_check_holder(&m->tree, m->state.attempt, &others);
+    if (migration_print(&others, MIGRATE_STOP, "To be mended first", &out) > 0) {
+        cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
+    }
+    migrate_findings_fini(&others);
+}
+
+void migration_need_guard(struct migration *m)
+{
+    if (slice_is_null(m->guard.attempt) || !slice_eq(m->guard.attempt, m->state.attempt)) {
+        cli_fail(m->cli, "/controller in ZooKeeper is not this migration's: it was rolled back, or "
+                         "has not begun");
+    }
+}
+
+void migration_read_guard(struct migration *m)
+{
+    migrate_tree_fini(&m->guard_tree);
+    m->guard_tree = (struct migrate_tree){.znodes = {0}};
+    if (migrate_zookeeper_glance(m->zookeeper, &m->guard_tree, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    m->guard = migrate_guard_read(&m->guard_tree, &m->cli->arena);
+    migration_need_guard(m);
+}
+
+bool migration_update_guard(struct migration *m)
+{
+    bool is_reread = migrate_tree_at(&m->guard_tree, "/controller") != NULL;
+    enum err e = migrate_guard_update(m->zookeeper, is_reread ? &m->guard_tree : &m->tree,
+                                      &m->guard, &m->cli->why);
+    if (e != ERR_NONE && e != ERR_BUSY) {
+        cli_fail_why(m->cli);
+    }
+    migration_read_guard(m);
+    return e == ERR_NONE;
+}
+
+/* ---- what it becomes ---- */
+
+static enum err decrypt(void *arg, struct slice text, struct buf *out, struct buf *why)
+{
+    static const char *const secrets[] = {"password.encoder.secret", "password.encoder.old.secret"};
+    const struct migration *m = arg;
+    enum err e = ERR_CONFIG;
+    for (size_t i = 0; i < m->source_count && e != ERR_NONE; i++) {
+        for (size_t k = 0; k < ARRAY_LEN(secrets) && e != ERR_NONE; k++) {
+            const char *secret = settings_str(m->sources[i]->settings, secrets[k]);
+            if (secret != NULL) {
+                buf_reset(why);
+                e = encoded_password_decrypt(text, slice_str(secret), out, why);
+            }
+        }
+    }
+    if (e == ERR_CONFIG) {
+        buf_put_str(why, "give --broker or --zookeeper-config with a server.properties that has "
+                         "password.encoder.secret");
+    }
+    return e;
+}
+
+static struct migrate_levels levels(struct migration *m)
+{
+    struct migrate_levels levels;
+    struct settings *settings = settings_new();
+    if (migrate_levels_read(settings, &levels, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    settings_free(settings);
+    return levels;
+}
+
+void migration_read(struct migration *m)
+{
+    struct cli *cli = m->cli;
+    migrate_tree_fini(&m->tree);
+    m->tree = (struct migrate_tree){.znodes = {0}};
+    metadata_image_unref(m->image);
+    m->image = NULL;
+    enum err e = m->zookeeper == NULL ? read_saved(cli, cli_text(cli, "tree"), &m->tree)
+                                      : migrate_zookeeper_read(m->zookeeper, &m->tree, &cli->why);
+    if (e != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    m->guard = migrate_guard_read(&m->tree, &cli->arena);
+    if (m->is_joining) {
+        m->state.attempt = m->guard.attempt;
+    }
+    struct migrate_levels first = levels(m);
+    struct migrate_image_options options = {.features = first.records,
+                                            .feature_count = first.count,
+                                            .decrypt = decrypt,
+                                            .arg = m,
+                                            .is_unmarked = !slice_is_null(m->guard.attempt) &&
+                                                           slice_is_null(m->guard.quorum)};
+    m->image = migrate_image(&m->tree, &options, &m->findings);
+    migrate_check(&m->tree, m->state.attempt, &m->findings);
+}
+
+/* ---- what there is to say ---- */
+
+size_t migration_print(const struct migrate_findings *findings, enum migrate_severity severity,
+                       const char *title, struct buf *out)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct migrate_finding *f = &findings->items[i];
+        if (f->severity == severity) {
+            buf_printf(out, "%s%s%s  %.*s\n      %.*s\n", count == 0 ? "\n" : "",
+                       count == 0 ? title : "", count == 0 ? "\n" : "", SLICE_ARG(f->about),
+                       SLICE_ARG(f->text));
+            count++;
+        }
+    }
+    return count;
+}
+
+json_t *migration_findings_json(const struct migrate_findings *findings)
+{
+    static const char *const severities[] = {[MIGRATE_STOP] = "stop",
+                                             [MIGRATE_CHANGE] = "change",
+                                             [MIGRATE_LOSS] = "loss",
+                                             [MIGRATE_NOTE] = "note"};
+    json_t *json = json_array();
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct migrate_finding *f = &findings->items[i];
+        json_array_append_new(
+            json, json_pack("{s:s, s:o, s:o}", "severity", severities[f->severity], "about",
+                            table_json_text(f->about), "text", table_json_text(f->text)));
+    }
+    return json;
+}
+
+void migration_need_clear(struct migration *m)
+{
+    if (m->findings.stops == 0) {
+        return;
+    }
+    struct buf out = {0};
+    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", &out);
+    cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
+}
+
+const char *migration_ids(struct migration *m, const int32_t *ids, size_t count)
+{
+    const char *text = "";
+    for (size_t i = 0; i < count; i++) {
+        const char *between = i == 0 ? "" : i + 1 == count ? " and " : ", ";
+        text = arena_printf(&m->cli->arena, "%s%s%" PRId32, text, between, ids[i]);
+    }
+    return text;
+}

@@ -1,0 +1,32 @@
+/* craft migrate for clusters without ZooKeeper: their nodes move one by one, and are asked by
+ * requests that Apache Kafka's and craft's answer alike. */
+#ifndef CLI_COMMANDS_MIGRATE_MIXED_H
+#define CLI_COMMANDS_MIGRATE_MIXED_H
+
+#include "cli/frame/cli.h"
+#include "migrate/migrate.h"
+
+struct mixed {
+    struct cli *cli;
+    const char *servers; /* the option that names the cluster, for commands that are proposed */
+    struct slice cluster_id;
+    int16_t metadata_version;
+    int64_t partitions;
+    struct migrate_mixed cluster;
+    struct migrate_findings findings;
+    struct buf idle; /* settings of Apache Kafka's nodes that have no effect in craft */
+};
+
+/* Was a running cluster named, not a ZooKeeper? */
+bool mixed_is_asked(const struct cli *cli);
+
+/* Asks the cluster that the options name, or the command ends. */
+void mixed_ask(struct cli *cli, struct mixed *out);
+void mixed_end(struct mixed *mixed);
+
+/* The commands of migrate for such a cluster. */
+void mixed_plan(struct cli *cli);
+void mixed_status(struct cli *cli);
+void mixed_finalize(struct cli *cli);
+
+#endif

@@ -1,0 +1,85 @@
+/* craft migrate finalize for a cluster without ZooKeeper: its metadata are written as craft does,
+ * which Apache Kafka cannot read. */
+#include <stdio.h>
+
+#include "cli/client/admin/features.h"
+#include "cli/commands/migrate/mixed.h"
+#include "metadata/record/format.h"
+#include "metadata/metadata.h"
+
+static void need_all(struct mixed *m)
+{
+    struct cli *cli = m->cli;
+    for (size_t i = 0; i < m->cluster.count; i++) {
+        const struct migrate_node *node = &m->cluster.nodes[i];
+        const char *role = node->is_controller ? "controller" : "broker";
+        if (node->maker != MIGRATE_CRAFT) {
+            cli_complain(cli, "%s %" PRId32 " %s", role, node->id,
+                         node->maker == MIGRATE_APACHE ? "is Apache Kafka's"
+                         : node->is_away               ? "is away"
+                                                       : "does not say who runs it");
+        }
+    }
+    if (cli->has_failed) {
+        cli_fail(cli,
+                 "the way back is needed while not all nodes are craft's; nothing was "
+                 "changed. See craft migrate plan %s",
+                 m->servers);
+    }
+}
+
+static void need_yes(struct cli *cli)
+{
+    char line[8] = "";
+    if (cli_has(cli, "yes")) {
+        return;
+    }
+    fputs("Apache Kafka cannot read this cluster's metadata afterwards: there is no way back.\n"
+          "Type yes to go on: ",
+          stdout);
+    fflush(stdout);
+    if (fgets(line, sizeof line, stdin) == NULL || strcmp(line, "yes\n") != 0) {
+        cli_fail(cli, "nothing was changed");
+    }
+}
+
+#define UPDATE struct wire_update_features_request_feature_updates
+
+static void raise(UPDATE *update, const char *feature, int16_t level)
+{
+    wire_init(&wire_msg_update_features_request_feature_updates, update);
+    update->feature = slice_str(feature);
+    update->max_version_level = level;
+    update->upgrade_type = FEATURES_UPGRADE;
+}
+
+/* Our encoding needs a level of metadata.version that a cluster of Apache Kafka 3.9 may not have:
+ * both are raised, or none. */
+static void raise_encoding(const struct mixed *m)
+{
+    struct wire_update_features_request request;
+    UPDATE updates[2];
+    wire_init(&wire_msg_update_features_request, &request);
+    raise(&updates[0], METADATA_ENCODING_FEATURE, METADATA_ENCODING_OURS);
+    raise(&updates[1], METADATA_VERSION_FEATURE, METADATA_LEVEL_SECURITY);
+    request.feature_updates = updates;
+    request.feature_updates_count = m->metadata_version < METADATA_LEVEL_SECURITY ? 2 : 1;
+    ask_need(m->cli, "features", features_update(m->cli, &request));
+}
+
+void mixed_finalize(struct cli *cli)
+{
+    struct mixed m;
+    mixed_ask(cli, &m);
+    if (m.cluster.is_craft_encoding) {
+        cli_say(cli, "this cluster is craft's already");
+        mixed_end(&m);
+        return;
+    }
+    need_all(&m);
+    need_yes(cli);
+    client_restart_clock(cli);
+    raise_encoding(&m);
+    puts("There is no way back any more.");
+    mixed_end(&m);
+}

@@ -1,0 +1,191 @@
+/* craft migrate plan and status for a cluster without ZooKeeper: its nodes, whether it is safe to
+ * go on, and who is next. */
+#include "cli/commands/migrate/migration.h"
+#include "cli/commands/migrate/mixed.h"
+#include "metadata/metadata.h"
+
+static const char *const makers[] = {
+    [MIGRATE_SOMEBODY] = "?", [MIGRATE_APACHE] = "Apache Kafka", [MIGRATE_CRAFT] = "craft"};
+
+static const char *state_of(const struct migrate_node *node)
+{
+    return node->is_away ? "away" : node->is_leader ? "leads" : "serves";
+}
+
+static const char *role_of(const struct migrate_node *node)
+{
+    return node->is_controller ? "controller" : "broker";
+}
+
+/* ---- what is next ---- */
+
+/* What is typed on the machine of a node that moves. */
+static void add_commands(const struct mixed *m, const struct migrate_node *node, json_t *commands)
+{
+    const char *role = role_of(node);
+    struct arena *arena = &m->cli->arena;
+    const char *const lines[] = {
+        "systemctl stop kafka",
+        arena_printf(arena, "systemctl start craft-%s@%" PRId32, role, node->id),
+        arena_printf(arena, "craft migrate status %s", m->servers),
+    };
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+        json_array_append_new(commands, json_string(lines[i]));
+    }
+}
+
+static const char *next_text(const struct mixed *m, const struct migrate_next *next,
+                             json_t *commands)
+{
+    struct arena *arena = &m->cli->arena;
+    const struct migrate_node *node = next->node;
+    const char *who =
+        node == NULL ? "" : arena_printf(arena, "%s %" PRId32, role_of(node), node->id);
+    if (m->findings.stops > 0 && next->step != MIGRATE_START && next->step != MIGRATE_WAIT) {
+        return "mend what stands under \"To be mended first\", then run this again";
+    }
+    switch (next->step) {
+    case MIGRATE_START:
+        return arena_printf(arena, "wait for %s, or start it: it does not serve", who);
+    case MIGRATE_WAIT:
+        return arena_printf(arena,
+                            "wait: %" PRId64 " partitions lack replicas that are in sync, %" PRId64
+                            " have no leader",
+                            m->cluster.under_replicated, m->cluster.without_leader);
+    case MIGRATE_MOVE:
+        add_commands(m, node, commands);
+        return arena_printf(arena, "move %s%s%s%s", who, node->address == NULL ? "" : " (",
+                            node->address == NULL ? "" : node->address,
+                            node->address == NULL ? "" : ")");
+    case MIGRATE_ASK:
+        return arena_printf(arena,
+                            "ask the controllers who runs them, as %s does not answer here: "
+                            "craft migrate plan --bootstrap-controller HOST:PORT",
+                            who);
+    case MIGRATE_FINALIZE:
+        if (!m->cluster.has_brokers) {
+            return "ask the brokers: craft migrate plan --bootstrap-server HOST:PORT";
+        }
+        return arena_printf(arena,
+                            "look at your clients for as long as you like; then "
+                            "craft migrate finalize %s",
+                            m->servers);
+    case MIGRATE_DONE:
+        return "nothing; this cluster is craft's";
+    }
+    return "";
+}
+
+static bool is_safe(const struct mixed *m, const struct migrate_next *next)
+{
+    return next->step != MIGRATE_START && next->step != MIGRATE_WAIT && next->step != MIGRATE_ASK &&
+           m->findings.stops == 0;
+}
+
+/* ---- for people ---- */
+
+static const struct table_column columns[] = {{"ID", "id", TABLE_NUMBER},
+                                              {"ROLE", "role", TABLE_TEXT},
+                                              {"RUNS", "runs", TABLE_TEXT},
+                                              {"STATE", "state", TABLE_TEXT},
+                                              {"ADDRESS", "address", TABLE_TEXT}};
+
+static void fill(const struct mixed *m, struct table *table)
+{
+    table_init(table, columns, ARRAY_LEN(columns));
+    for (size_t i = 0; i < m->cluster.count; i++) {
+        const struct migrate_node *node = &m->cluster.nodes[i];
+        TABLE_ROW(table, node->id, role_of(node),
+                  node->maker == MIGRATE_SOMEBODY ? NULL : makers[node->maker], state_of(node),
+                  node->address);
+    }
+}
+
+static void print_page(const struct mixed *m, const struct migrate_next *next, bool with_findings,
+                       struct buf *out)
+{
+    struct table table;
+    json_t *commands = json_array();
+    buf_printf(out, "Cluster %.*s: %zu of %zu nodes run craft; metadata are in %s encoding\n\n",
+               SLICE_ARG(m->cluster_id), migrate_mixed_count(&m->cluster, MIGRATE_CRAFT),
+               m->cluster.count, m->cluster.is_craft_encoding ? "craft's" : "Apache Kafka's");
+    fill(m, &table);
+    table_print(&table, TABLE_FOR_PEOPLE, out);
+    table_fini(&table);
+    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", out);
+    if (with_findings) {
+        (void)migration_print(&m->findings, MIGRATE_CHANGE,
+                              "To be changed in a copy of the node's settings, before it is "
+                              "started with craft",
+                              out);
+        (void)migration_print(&m->findings, MIGRATE_LOSS, "Does not come along", out);
+        (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
+    }
+    buf_printf(out, "\nNext: %s\n", next_text(m, next, commands));
+    for (size_t i = 0; i < json_array_size(commands); i++) {
+        buf_printf(out, "    %s\n", json_string_value(json_array_get(commands, i)));
+    }
+    json_decref(commands);
+}
+
+/* ---- for programs ---- */
+
+static void print_json(const struct mixed *m, const struct migrate_next *next, struct buf *out)
+{
+    struct table table;
+    json_t *commands = json_array();
+    fill(m, &table);
+    const char *text = next_text(m, next, commands);
+    table_print_json(json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o}",
+                               "cluster", table_json_text(m->cluster_id), "metadataVersion",
+                               metadata_level_name(m->metadata_version), "encoding",
+                               m->cluster.is_craft_encoding ? "craft" : "kafka", "partitions",
+                               (json_int_t)m->partitions, "underReplicated",
+                               (json_int_t)m->cluster.under_replicated, "withoutLeader",
+                               (json_int_t)m->cluster.without_leader, "nodes", table_json(&table),
+                               "findings", migration_findings_json(&m->findings), "isSafe",
+                               is_safe(m, next), "next", text, "node",
+                               next->node == NULL ? json_null() : json_integer(next->node->id),
+                               "commands", commands),
+                     out);
+    table_fini(&table);
+}
+
+/* ---- the commands ---- */
+
+static void find_idle(struct mixed *m)
+{
+    if (m->idle.len > 0) {
+        migrate_find(&m->findings, MIGRATE_NOTE, slice_str("settings"),
+                     "without effect in craft: %.*s", SLICE_ARG(buf_slice(&m->idle)));
+    }
+}
+
+static void look(struct cli *cli, bool is_plan)
+{
+    struct mixed m;
+    struct buf out = {0};
+    cli_require(cli, cli->format != TABLE_TSV,
+                "--format tsv is not possible here, as this is no table; use json");
+    mixed_ask(cli, &m);
+    find_idle(&m);
+    struct migrate_next next = migrate_mixed_next(&m.cluster);
+    if (cli->format == TABLE_JSON) {
+        print_json(&m, &next, &out);
+    } else {
+        print_page(&m, &next, is_plan, &out);
+    }
+    cli_print(cli, &out);
+    cli->has_failed = is_plan && !is_safe(&m, &next);
+    mixed_end(&m);
+}
+
+void mixed_plan(struct cli *cli)
+{
+    look(cli, true);
+}
+
+void mixed_status(struct cli *cli)
+{
+    look(cli, false);
+}

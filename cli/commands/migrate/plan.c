@@ -1,0 +1,237 @@
+/* craft migrate plan: one page about what will happen, and what must be mended first. */
+#include <jansson.h>
+
+#include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/controllers.h"
+#include "cli/commands/migrate/mixed.h"
+#include "cli/commands/migrate/new_settings.h"
+#include "metadata/metadata.h"
+#include "store/store.h"
+
+/* How much of each kind comes along. */
+struct row {
+    const char *name;  /* for programs */
+    const char *about; /* for people */
+    size_t count;
+};
+
+enum { ROWS = 8 };
+
+struct plan {
+    struct migration m;
+    bool has_served; /* with craft */
+    struct new_settings written;
+};
+
+static size_t count_settings(const struct metadata_image *image, int8_t type)
+{
+    struct metadata_iter it = metadata_configs(image);
+    const struct metadata_config_resource *r;
+    size_t count = 0;
+    while ((r = metadata_config_next(&it)) != NULL) {
+        count += r->key.type == type ? r->count : 0;
+    }
+    return count;
+}
+
+static size_t count_users(const struct metadata_image *image)
+{
+    struct metadata_iter it = metadata_scrams(image);
+    size_t count = 0;
+    while (metadata_scram_next(&it) != NULL) {
+        count++;
+    }
+    return count;
+}
+
+static void count_rows(const struct metadata_image *image, struct row rows[ROWS])
+{
+    const struct row all[ROWS] = {
+        {"topics", "topics, with their ids", metadata_topic_count(image)},
+        {"partitions", "partitions, with their replicas and epochs",
+         metadata_partition_count(image)},
+        {"topicSettings", "settings of topics", count_settings(image, METADATA_CONFIG_TOPIC)},
+        {"brokerSettings", "settings of brokers", count_settings(image, METADATA_CONFIG_BROKER)},
+        {"credentials", "passwords of users (SCRAM)", count_users(image)},
+        {"quotas", "users, clients and addresses with quotas", metadata_quota_count(image)},
+        {"acls", "ACLs", metadata_acl_count(image)},
+        {"tokens", "delegation tokens", metadata_token_count(image)},
+    };
+    memcpy(rows, all, sizeof all);
+}
+
+/* Of the first hop, which is Apache Kafka's own. */
+static const char *next_online(const struct migration *m)
+{
+    for (size_t i = 0; i < m->findings.count; i++) {
+        if (m->findings.items[i].severity == MIGRATE_CHANGE) {
+            return "change the brokers' settings, start them again one after the other, then run "
+                   "this again";
+        }
+    }
+    switch (migrate_kraft(&m->tree)) {
+    case MIGRATE_KRAFT_NONE:
+        return "start the controllers of Apache Kafka 3.9 with "
+               "zookeeper.metadata.migration.enable=true, and go on as docs/migrate.md says";
+    case MIGRATE_KRAFT_WAITS:
+        return "the controllers of Apache Kafka take over when the last broker has been started "
+               "with these settings; their log says so";
+    case MIGRATE_KRAFT_LEADS:
+        return "the controllers of Apache Kafka have taken over: start the brokers again without "
+               "ZooKeeper, as docs/migrate.md says";
+    }
+    return "";
+}
+
+static const char *next_step(struct plan *plan)
+{
+    struct migration *m = &plan->m;
+    struct migrate_brokers running = migrate_running(&m->tree, &m->cli->arena);
+    if (plan->has_served) {
+        return "craft migrate status";
+    }
+    if (m->findings.stops > 0) {
+        return "mend what stands under \"To be mended first\", then run this again";
+    }
+    if (cli_has(m->cli, "online")) {
+        return next_online(m);
+    }
+    if (running.count > 0) {
+        return arena_printf(&m->cli->arena, "stop the brokers (%s), then: craft migrate copy",
+                            migration_ids(m, running.ids, running.count));
+    }
+    return "craft migrate copy";
+}
+
+static void print_page(struct plan *plan, struct buf *out)
+{
+    struct migration *m = &plan->m;
+    struct row rows[ROWS];
+    if (m->image != NULL) {
+        count_rows(m->image, rows);
+        buf_printf(out, "Cluster %.*s\n\nComes along\n",
+                   SLICE_ARG(metadata_image_cluster_id(m->image)));
+        for (size_t i = 0; i < ROWS; i++) {
+            buf_printf(out, "  %8zu  %s\n", rows[i].count, rows[i].about);
+        }
+        buf_put_str(out, "  Records, offsets of groups and transactions stay where they are, in "
+                         "the brokers' directories.\n");
+    }
+    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", out);
+    (void)migration_print(&m->findings, MIGRATE_CHANGE,
+                          cli_has(m->cli, "online") ? "To be changed in the brokers' settings"
+                          : plan->written.count > 0
+                              ? "Done in the new settings files"
+                              : "To be changed in a copy of the brokers' settings, "
+                                "before craft-broker is started with it",
+                          out);
+    (void)migration_print(&m->findings, MIGRATE_LOSS, "Does not come along", out);
+    (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
+    for (size_t i = 0; i < plan->written.count; i++) {
+        buf_printf(out, "%s  %s\n", i == 0 ? "\nWritten\n" : "", plan->written.files[i]);
+    }
+    buf_printf(out, "\nNext: %s\n", next_step(plan));
+}
+
+static void print_json(struct plan *plan, struct buf *out)
+{
+    struct migration *m = &plan->m;
+    json_t *written = json_array();
+    struct row rows[ROWS];
+    json_t *root = json_object();
+    json_t *counts = json_object();
+    if (m->image != NULL) {
+        count_rows(m->image, rows);
+        json_object_set_new(root, "cluster", table_json_text(metadata_image_cluster_id(m->image)));
+        for (size_t i = 0; i < ROWS; i++) {
+            json_object_set_new(counts, rows[i].name, json_integer((json_int_t)rows[i].count));
+        }
+    }
+    json_object_set_new(root, "moves", counts);
+    json_object_set_new(root, "findings", migration_findings_json(&m->findings));
+    for (size_t i = 0; i < plan->written.count; i++) {
+        json_array_append_new(written, table_json_text(slice_str(plan->written.files[i])));
+    }
+    json_object_set_new(root, "written", written);
+    json_object_set_new(root, "next", json_string(next_step(plan)));
+    table_put_json(root, out);
+}
+
+static void check_stopped(struct plan *plan)
+{
+    struct migration *m = &plan->m;
+    struct local_controllers local = controllers_read(m);
+    const char *served = controllers_served(m, &local);
+    controllers_fini(&local);
+    if (served != NULL) {
+        migrate_findings_fini(&m->findings); /* they are about a cluster that is no more */
+        migrate_find(&m->findings, MIGRATE_STOP, slice_str("/controller"), "%s", served);
+        plan->has_served = true;
+        return;
+    }
+    for (size_t i = 0; i < m->broker_count; i++) {
+        (void)migrate_broker_check(store_fs_posix(), &m->brokers[i], m->image, MIGRATE_BEFORE,
+                                   &m->findings);
+    }
+    migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
+    migrate_check_support(&m->tree, migration_ignored(m), &m->findings);
+    plan->written = new_settings_make(m);
+}
+
+static void run_plan(struct cli *cli)
+{
+    struct plan plan = {.has_served = false};
+    struct migration *m = &plan.m;
+    struct buf out = {0};
+    new_settings_check_options(cli);
+    if (mixed_is_asked(cli)) {
+        cli_require(cli, !cli_has(cli, "write"), "--write is for a cluster on ZooKeeper");
+        mixed_plan(cli);
+        return;
+    }
+    cli_require(cli, cli->format != TABLE_TSV,
+                "--format tsv is not possible here, as this is no table; use json");
+    migration_begin(cli, m);
+    migration_read_brokers(m);
+    migration_connect(m);
+    migration_read(m);
+    if (m->image != NULL && cli_has(cli, "online")) {
+        migration_check_online(m);
+    } else if (m->image != NULL) {
+        check_stopped(&plan);
+    }
+    (cli->format == TABLE_JSON ? print_json : print_page)(&plan, &out);
+    cli_print(cli, &out);
+    cli->has_failed = m->findings.stops > 0;
+    migration_end(m);
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("online", "off ZooKeeper with no stop, by Apache Kafka's own migration: say what\n"
+                        "that needs"),
+    NEW_SETTINGS_OPTIONS,
+    MIGRATION_IGNORE_OPTION,
+    MIGRATION_CONTROLLER_OPTION,
+    MIGRATION_SOURCE_OPTIONS,
+    MIGRATION_STATE_OPTION,
+    {0}};
+
+const struct cli_verb cli_migrate_plan = {
+    .name = "migrate plan",
+    .uses = CLI_USES_FORMAT | CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
+    .about = "Says how an Apache Kafka cluster becomes one of craft, and what is in the way",
+    .more = "Nothing is changed in the cluster.\n\n"
+            "Of a cluster on ZooKeeper, give --broker for each broker of this machine: their\n"
+            "settings and directories are looked at, too; do so on every machine. With --write it\n"
+            "writes their settings for craft, and those of the controllers.\n\n"
+            "Without ZooKeeper (--bootstrap-server), nodes move one by one while the cluster\n"
+            "serves: it says who runs which, who is next, and the commands to type.\n\n"
+            "The exit code is 1 while something must be mended or waited for.",
+    .examples =
+        "craft migrate plan --broker /etc/kafka/server.properties\n"
+        "craft migrate plan --broker /etc/kafka/server.properties --write new --controllers a,b,c\n"
+        "craft migrate plan --zookeeper 10.0.0.1:2181,10.0.0.2:2181/kafka --format json\n"
+        "craft migrate plan {B}",
+    .options = options,
+    .run = run_plan,
+};

@@ -1,0 +1,441 @@
+/* craft migrate rollback: the cluster is Apache Kafka's again.
+ *
+ * The order is: retire the controllers, mark the guard, write the znodes, compare, clean the
+ * brokers' directories, remove the guard. Each step can be repeated. Without the guard ZooKeeper
+ * belongs to Apache Kafka, and is not written to. */
+#include <stdio.h>
+
+#include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/stopped.h"
+#include "metadata/way_back.h"
+#include "store/store.h"
+
+#define METADATA_LOG "__cluster_metadata-0"
+
+struct rollback {
+    struct migration m;
+    struct local_controllers local;
+    bool was_never_guarded; /* the copy was made from a file */
+};
+
+/* ---- which log ---- */
+
+/* The guard as it is once the controllers of this machine are retired. */
+static struct migrate_guard with_local(struct rollback *r)
+{
+    struct arena *arena = &r->m.cli->arena;
+    struct migrate_guard guard = r->m.guard;
+    guard.retired_count = 0;
+    guard.retired = NULL;
+    for (size_t i = 0; i < r->m.guard.retired_count; i++) {
+        migrate_guard_retire(&guard, &r->m.guard.retired[i], arena);
+    }
+    for (size_t i = 0; i < r->local.count; i++) {
+        migrate_guard_retire(&guard, &r->local.items[i].end, arena);
+    }
+    return guard;
+}
+
+static bool is_retired(const struct migrate_guard *guard, int32_t id)
+{
+    for (size_t i = 0; i < guard->retired_count; i++) {
+        if (guard->retired[i].id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The controllers of an interrupted copy on this machine, which may not be formatted yet. */
+static struct migrate_ids being_copied(struct migration *m)
+{
+    struct migrate_ids ids = {NULL, 0};
+    for (const char **file = migration_controller_files(m);
+         *file != NULL && m->state.stage == MIGRATE_COPYING; file++) {
+        migrate_ids_add(&ids, migration_controller_id(m, *file), &m->cli->arena);
+    }
+    return ids;
+}
+
+/* Whether no controller that got a copy can have decided anything. */
+static bool has_never_run(struct rollback *r, const struct migrate_guard *guard)
+{
+    struct migrate_ids here = being_copied(&r->m);
+    bool is_unused = !slice_is_null(guard->quorum) || r->m.state.stage == MIGRATE_COPYING;
+    for (size_t i = 0; i < guard->retired_count; i++) {
+        is_unused &= controller_is_unused(&guard->retired[i]);
+    }
+    for (size_t i = 0; i < guard->copied.count; i++) {
+        int32_t id = guard->copied.items[i];
+        is_unused &= is_retired(guard, id) || migrate_ids_have(&here, id);
+    }
+    return is_unused;
+}
+
+static bool is_elected(const struct rollback *r, const struct migrate_guard *guard)
+{
+    return r->local.count > 0 &&
+           migrate_log_is_elected(&r->local.items[0].end, &r->local.items[0].voters, guard->retired,
+                                  guard->retired_count);
+}
+
+/* What to do while the logs of this machine cannot be written back. */
+static const char *next_step(struct rollback *r, const struct migrate_guard *guard)
+{
+    struct arena *arena = &r->m.cli->arena;
+    const struct local_controller *own = &r->local.items[0];
+    const struct migrate_log_end *newest = &own->end;
+    struct migrate_ids missing = {NULL, 0};
+    for (int i = 0; i < own->voters.count; i++) {
+        if (!is_retired(guard, own->voters.items[i].id)) {
+            migrate_ids_add(&missing, own->voters.items[i].id, arena);
+        }
+    }
+    for (size_t i = 0; i < guard->retired_count; i++) {
+        newest = migrate_log_is_older(newest, &guard->retired[i]) ? &guard->retired[i] : newest;
+    }
+    if (newest != &own->end) {
+        return arena_printf(arena,
+                            "controller %" PRId32 " has a newer log: run `craft migrate rollback` "
+                            "on its machine",
+                            newest->id);
+    }
+    return arena_printf(arena,
+                        "the logs of a majority of the %d voters must be known: run `craft migrate "
+                        "rollback --retire` on the machines of the other controllers (%s)",
+                        own->voters.count, migration_ids(&r->m, missing.items, missing.count));
+}
+
+/* ---- what forbids it ---- */
+
+static void need_way_back(struct rollback *r)
+{
+    struct cli *cli = r->m.cli;
+    if (!slice_is_null(r->m.guard.attempt) && r->m.guard.stage == MIGRATE_FINALIZED) {
+        cli_fail(cli, "this migration is finalized; there is no way back");
+    }
+    for (size_t i = 0; i < r->local.count; i++) {
+        const struct local_controller *c = &r->local.items[i];
+        if (!metadata_way_back_is_open(c->image)) {
+            cli_fail(cli, "the level of a feature was raised, and Apache Kafka on ZooKeeper cannot "
+                          "read what is written since; there is no way back");
+        }
+        if (!slice_is_null(r->m.guard.attempt) && controller_is_stale(&r->m, c)) {
+            cli_fail(cli,
+                     "the log in %s is older than ZooKeeper: it is left from an earlier migration",
+                     c->dir);
+        }
+    }
+}
+
+/* What craft has decided since must be complete before it is written down. */
+static void need_brokers_stopped(struct migration *m, const struct metadata_image *quorum)
+{
+    struct moved moved;
+    moved_take(m, quorum, &moved);
+    if (moved.serving > 0 && !cli_has(m->cli, "brokers-are-stopped")) {
+        struct buf out = {0};
+        moved_print(&moved, &out);
+        cli_fail(
+            m->cli,
+            "%zu brokers still serve with craft: stop them, then the controllers. If they were "
+            "killed after the controllers, say --brokers-are-stopped\n%.*s",
+            moved.serving, SLICE_ARG(buf_slice(&out)));
+    }
+}
+
+/* ---- the controllers ---- */
+
+static void retire_dirs(struct rollback *r)
+{
+    struct cli *cli = r->m.cli;
+    struct slice attempt = r->m.state.attempt;
+    for (size_t i = 0; i < r->local.count; i++) {
+        if (migrate_retire(store_fs_posix(), r->local.items[i].dir,
+                           slice_is_null(attempt) ? slice_str("unknown") : attempt,
+                           &cli->why) != ERR_NONE) {
+            cli_fail_why(cli);
+        }
+    }
+}
+
+static void run_retire(struct rollback *r)
+{
+    struct migration *m = &r->m;
+    (void)controllers_newest(&r->m, &r->local);
+    retire_dirs(r);
+    do {
+        need_way_back(r);
+        m->guard = with_local(r);
+    } while (!migration_update_guard(m));
+    for (size_t i = 0; i < r->local.count; i++) {
+        const struct migrate_log_end *end = &r->local.items[i].end;
+        printf("controller %" PRId32 " is retired; its log ends at offset %" PRId64
+               ", epoch %" PRId32 "\n",
+               end->id, end->offset, end->epoch);
+    }
+    printf("Next: %s\n", is_elected(r, &m->guard) || has_never_run(r, &m->guard)
+                             ? "craft migrate rollback, on this machine"
+                             : next_step(r, &m->guard));
+}
+
+/* The guard forgets a controller before it can start again. */
+static void run_cancel(struct rollback *r)
+{
+    struct migration *m = &r->m;
+    (void)controllers_newest(&r->m, &r->local);
+    do {
+        if (m->guard.stage == MIGRATE_ROLLING_BACK) {
+            cli_fail(m->cli, "ZooKeeper is being written already: run `craft migrate rollback` to "
+                             "its end");
+        }
+        for (size_t i = 0; i < r->local.count; i++) {
+            migrate_guard_reinstate(&m->guard, r->local.items[i].end.id);
+        }
+    } while (!migration_update_guard(m));
+    for (size_t i = 0; i < r->local.count; i++) {
+        if (migrate_reinstate(store_fs_posix(), r->local.items[i].dir, m->state.attempt,
+                              &m->cli->why) != ERR_NONE) {
+            cli_fail_why(m->cli);
+        }
+        printf("controller %" PRId32 " can be started\n", r->local.items[i].end.id);
+    }
+}
+
+/* ---- ZooKeeper ---- */
+
+static void write_back(struct migration *m, const struct metadata_image *quorum)
+{
+    struct cli *cli = m->cli;
+    struct migrate_changes changes = {.items = NULL};
+    struct migrate_findings lost = {.items = NULL};
+    struct buf out = {0};
+    migrate_back(&m->tree, m->image, quorum, &changes, &lost);
+    if (migrate_zookeeper_write(m->zookeeper, changes.items, changes.count, &cli->why) !=
+        ERR_NONE) {
+        cli_fail(cli, "%.*s. ZooKeeper is partly written: run this again",
+                 SLICE_ARG(buf_slice(&cli->why)));
+    }
+    buf_printf(&out, "wrote %zu znodes\n", changes.count);
+    (void)migration_print(&lost, MIGRATE_LOSS, "To be told to Apache Kafka again", &out);
+    cli_print(cli, &out);
+    migrate_changes_fini(&changes);
+    migrate_findings_fini(&lost);
+    migration_read(m);
+    if (m->image != NULL) {
+        migrate_compare_back(m->image, quorum, &m->findings);
+    }
+    if (migration_print(&m->findings, MIGRATE_STOP, "Differences", &out) > 0) {
+        cli_fail(cli, "ZooKeeper is written, but stays guarded%.*s", SLICE_ARG(buf_slice(&out)));
+    }
+}
+
+/* The metadata to be written back; NULL: ZooKeeper has them already. */
+static const struct metadata_image *choose_log(struct rollback *r,
+                                               const struct migrate_guard *guard)
+{
+    need_way_back(r);
+    if (has_never_run(r, guard)) {
+        return NULL;
+    }
+    (void)controllers_newest(&r->m, &r->local);
+    if (!is_elected(r, guard)) {
+        cli_fail(r->m.cli, "nothing was changed, because %s", next_step(r, guard));
+    }
+    if (controller_is_unused(&r->local.items[0].end)) {
+        return NULL;
+    }
+    const struct metadata_image *quorum = metadata_image_stable(r->local.items[0].image);
+    need_brokers_stopped(&r->m, quorum);
+    migration_need_clear(&r->m);
+    return quorum;
+}
+
+static void take_back(struct rollback *r)
+{
+    struct migration *m = &r->m;
+    const struct metadata_image *quorum;
+    do {
+        m->guard = with_local(r);
+        quorum = choose_log(r, &m->guard);
+        retire_dirs(r);
+        m->guard.stage = MIGRATE_ROLLING_BACK;
+    } while (!migration_update_guard(m));
+    if (quorum != NULL) {
+        migration_enter(m, MIGRATE_ROLLING_BACK);
+        write_back(m, quorum);
+    }
+}
+
+/* There is no guard. That is the end of a rollback elsewhere, unless ZooKeeper lacks what a log
+ * here has. Then the guard was deleted by hand, and it may be put back while Apache Kafka has not
+ * run. */
+static void maybe_guard_again(struct rollback *r)
+{
+    struct migration *m = &r->m;
+    struct cli *cli = m->cli;
+    bool is_ahead =
+        r->local.count > 0 && migrate_has_later_epoch(r->local.items[0].image, m->image);
+    if (!is_ahead && !(r->was_never_guarded && m->state.stage == MIGRATE_COPIED)) {
+        return;
+    }
+    if (migration_kafka_has_run(m)) {
+        cli_fail(cli,
+                 "/controller is not this migration's, and Apache Kafka may have run since the "
+                 "copy: the metadata in %s are not written over its own. Nothing was changed",
+                 r->local.count > 0 ? r->local.items[0].dir : m->dir);
+    }
+    (void)controllers_newest(&r->m, &r->local);
+    m->guard = (struct migrate_guard){.attempt = m->state.attempt,
+                                      .stage = MIGRATE_COPIED,
+                                      .controller_id = r->local.items[0].end.id};
+    if (migrate_guard_put(m->zookeeper, &m->guard, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+    migration_read_guard(m);
+}
+
+/* ---- the brokers' directories ---- */
+
+struct cleaning {
+    struct migration *m;
+    size_t removed;
+    enum err error;
+};
+
+/* Topics without an id in ZooKeeper get one from Apache Kafka, which must not find ours. */
+static void forget_id(void *arg, const char *path, const struct store_dir_name *name)
+{
+    struct cleaning *c = arg;
+    const char *topic = arena_printf(&c->m->cli->arena, "/brokers/topics/%s", name->topic);
+    const struct migrate_znode *znode = migrate_tree_at(&c->m->tree, topic);
+    if (name->kind == STORE_DIR_PARTITION && znode != NULL && !migrate_has_topic_id(znode)) {
+        const char *file = arena_printf(&c->m->cli->arena, "%s/" STORE_PARTITION_META_FILE, path);
+        enum err e = store_fs_unlink(store_fs_posix(), file);
+        c->removed += e == ERR_NONE;
+        c->error = e == ERR_NONE || e == ERR_NOT_FOUND ? c->error : e;
+    }
+}
+
+static void clean_dir(struct migration *m, const char *dir)
+{
+    const struct store_fs *fs = store_fs_posix();
+    struct cleaning c = {m, 0, ERR_NONE};
+    enum err e = store_dir_scan(fs, dir, forget_id, &c);
+    e = e == ERR_NONE ? c.error : e;
+    if (e == ERR_NONE) {
+        e = store_fs_remove_tree(fs, arena_printf(&m->cli->arena, "%s/" METADATA_LOG, dir));
+    }
+    if (e != ERR_NONE) {
+        cli_complain(m->cli, "%s: %s", dir, err_text(e));
+        return;
+    }
+    printf("%s: without the log of craft's controllers%s\n", dir,
+           c.removed > 0 ? ", and without the ids of topics that have none in ZooKeeper" : "");
+}
+
+static void need_own_dirs(struct migration *m)
+{
+    struct slice cluster_id = metadata_image_cluster_id(m->image);
+    for (size_t i = 0; i < m->broker_count; i++) {
+        for (char **dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
+            struct store_meta meta;
+            if (store_meta_read(store_fs_posix(), *dir, &meta, NULL) != ERR_NONE) {
+                continue;
+            }
+            if (meta.cluster_id[0] != '\0' && !slice_eq_str(cluster_id, meta.cluster_id)) {
+                cli_fail(m->cli, "%s is of cluster %s, but ZooKeeper has %.*s", *dir,
+                         meta.cluster_id, SLICE_ARG(cluster_id));
+            }
+            store_meta_fini(&meta);
+        }
+    }
+}
+
+/* ---- the command ---- */
+
+static void give_back(struct rollback *r)
+{
+    struct migration *m = &r->m;
+    bool is_guarded = !slice_is_null(m->guard.attempt);
+    if (is_guarded) {
+        take_back(r);
+    } else {
+        retire_dirs(r);
+        puts("ZooKeeper is not guarded, so it is Apache Kafka's already and is left as it is");
+    }
+    for (size_t i = 0; i < m->broker_count; i++) {
+        for (char **dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
+            clean_dir(m, *dir);
+        }
+    }
+    if (is_guarded && migrate_guard_remove(m->zookeeper, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    migration_enter(m, MIGRATE_ROLLED_BACK);
+    puts("Next: run `craft migrate rollback --broker FILE` on the machine of each other broker. "
+         "Then\nstart the brokers of Apache Kafka with their old settings. The directories of "
+         "craft's controllers\nare not needed any more.");
+}
+
+static void run_rollback(struct cli *cli)
+{
+    struct rollback r = {.was_never_guarded = false};
+    struct migration *m = &r.m;
+    cli_allow_one(cli, (const char *const[]){"retire", "cancel", NULL});
+    migration_begin(cli, m);
+    if (m->state.stage != MIGRATE_COPYING && m->state.stage != MIGRATE_ROLLING_BACK) {
+        migration_need_stage(m, MIGRATE_COPIED);
+    }
+    cli_require(cli, !cli_has(cli, "tree"), "--tree: a saved tree cannot be given back");
+    r.was_never_guarded = !m->is_joining && slice_is_null(m->state.zookeeper);
+    migration_read_brokers(m);
+    migration_connect(m);
+    migration_read(m);
+    migration_need_own(m);
+    need_own_dirs(m);
+    if (!cli_has(cli, "cancel")) {
+        stopped_lock_dirs(m);
+    }
+    r.local = controllers_read(m);
+    if (cli_has(cli, "cancel")) {
+        migration_need_guard(m);
+        run_cancel(&r);
+    } else {
+        need_way_back(&r);
+        stopped_check_addresses(m, &r.local);
+        if (slice_is_null(m->guard.attempt)) {
+            maybe_guard_again(&r);
+        }
+        (cli_has(cli, "retire") && !slice_is_null(m->guard.attempt) ? run_retire : give_back)(&r);
+    }
+    controllers_fini(&r.local);
+    migration_end(m);
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("brokers-are-stopped", "though the log of the controllers does not say so"),
+    ARGS_FLAG("retire", "only keep the controllers of this machine from starting, and note in\n"
+                        "ZooKeeper where their logs end"),
+    ARGS_FLAG("cancel", "undo --retire on this machine"),
+    MIGRATION_CONTROLLER_OPTION,
+    MIGRATION_SOURCE_OPTIONS,
+    MIGRATION_TIMEOUT_OPTION,
+    MIGRATION_STATE_OPTION,
+    {0}};
+
+const struct cli_verb cli_migrate_rollback = {
+    .name = "migrate rollback",
+    .about = "Gives the cluster back to Apache Kafka on ZooKeeper, with all that happened since",
+    .more =
+        "The brokers and controllers of craft must be stopped. ZooKeeper gets what has changed "
+        "since\nthe copy, from the newest log of a majority of the controllers. If these are on "
+        "several\nmachines, run it with --retire on each of them first; it says where to go "
+        "on.\n\nAfterwards run it with --broker on the machine of each other broker. The "
+        "directories of the\nbrokers keep their records.",
+    .examples = "craft migrate rollback\n"
+                "craft migrate rollback --retire",
+    .options = options,
+    .run = run_rollback,
+};

@@ -1,0 +1,108 @@
+/* craft migrate status: where a migration stands, what it waits for, and what comes next. */
+#include <stdlib.h>
+
+#include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/controllers.h"
+#include "cli/commands/migrate/mixed.h"
+#include "cli/commands/migrate/moved.h"
+
+static const char *next_step(struct migration *m, const struct moved *moved)
+{
+    switch (m->state.stage) {
+    case MIGRATE_NOT_BEGUN:
+        return "craft migrate plan";
+    case MIGRATE_COPYING:
+        return "run the same `craft migrate copy` again: it was interrupted";
+    case MIGRATE_COPIED:
+        if (m->guard.retired_count > 0) {
+            return "craft migrate rollback, or with --cancel on the machines of the retired "
+                   "controllers";
+        }
+        if (moved->brokers == NULL) {
+            return "run this on the machine of a controller, to see which brokers serve";
+        }
+        return moved->serving == 0 ? "craft migrate verify, then start the controllers and brokers"
+               : moved->serving < moved->count ? "start the brokers that do not serve yet"
+                                               : "look at your clients for as long as you like; "
+                                                 "then craft migrate finalize, or "
+                                                 "craft migrate rollback";
+    case MIGRATE_ROLLING_BACK:
+        return "run `craft migrate rollback` again: it was interrupted";
+    case MIGRATE_ROLLED_BACK:
+        return "start the brokers of Apache Kafka with their old settings";
+    case MIGRATE_FINALIZED:
+        return "nothing; ZooKeeper is not needed any more";
+    }
+    return "";
+}
+
+/* The guard knows more than the state of one machine. */
+static void ask_zookeeper(struct migration *m)
+{
+    migration_read_brokers(m);
+    migration_connect(m);
+    migration_read(m);
+    migration_need_own(m);
+    m->state.cluster_id = metadata_image_cluster_id(m->image);
+    if (!slice_is_null(m->guard.attempt)) {
+        bool is_copying = m->state.stage == MIGRATE_COPYING && m->guard.stage == MIGRATE_COPIED;
+        m->state.stage = is_copying ? MIGRATE_COPYING : m->guard.stage;
+    }
+}
+
+static void print_brokers(struct migration *m, struct moved *moved, struct buf *out)
+{
+    struct local_controllers local = controllers_read(m);
+    if (local.count > 0) {
+        moved_take(m, local.items[0].image, moved);
+        buf_printf(out,
+                   "By the log of controller %" PRId32 ", which is out of date unless it runs:\n",
+                   local.items[0].end.id);
+        moved_print(moved, out);
+    }
+    controllers_fini(&local);
+}
+
+static void run_status(struct cli *cli)
+{
+    struct migration m;
+    struct moved moved = {.count = 0};
+    struct buf out = {0};
+    if (mixed_is_asked(cli)) {
+        mixed_status(cli);
+        return;
+    }
+    cli_require(cli, cli->format == TABLE_FOR_PEOPLE,
+                "--format is for a cluster that --bootstrap-server names");
+    migration_begin(cli, &m);
+    if (migration_names_zookeeper(cli)) {
+        ask_zookeeper(&m);
+    }
+    buf_printf(&out, "Migration in %s: %s\n", m.dir, migrate_stage_name(m.state.stage));
+    if (m.state.stage != MIGRATE_NOT_BEGUN) {
+        buf_printf(&out, "Cluster %.*s, ZooKeeper %.*s\n", SLICE_ARG(m.state.cluster_id),
+                   SLICE_ARG(m.state.zookeeper));
+    }
+    if (m.state.stage == MIGRATE_COPIED || m.state.stage == MIGRATE_FINALIZED) {
+        print_brokers(&m, &moved, &out);
+    }
+    buf_printf(&out, "\nNext: %s\n", next_step(&m, &moved));
+    cli_print(cli, &out);
+    migration_end(&m);
+}
+
+static const struct args_option options[] = {
+    MIGRATION_STATE_OPTION, MIGRATION_CONTROLLER_OPTION, MIGRATION_SOURCE_OPTIONS, {0}};
+
+const struct cli_verb cli_migrate_status = {
+    .name = "migrate status",
+    .uses = CLI_USES_FORMAT | CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
+    .about = "Says where a migration stands, what it waits for, and what comes next",
+    .more =
+        "From ZooKeeper: read from the state and from the log of a controller on this machine;\n"
+        "ZooKeeper is asked only if an option names it. Without it, name --bootstrap-server.",
+    .examples = "craft migrate status\n"
+                "craft migrate status {B} --format json",
+    .options = options,
+    .run = run_status,
+};

@@ -1,0 +1,190 @@
+/* craft ready: is a cluster, or one of its nodes, ready for work? For scripts and probes. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "cli/client/cluster.h"
+#include "cli/client/ask.h"
+#include "cli/client/admin/quorum.h"
+
+enum {
+    PAUSE_MS = 100,
+    /* A voter that works has had all records within this time of the leader. */
+    QUORUM_MS_MAX = 5000,
+};
+
+struct probe {
+    struct cli *cli;
+    int64_t brokers; /* so many must serve */
+    int64_t broker;  /* this one must serve, too; −1: none in particular */
+    struct quorum quorum;
+    char why[512]; /* what is not ready */
+};
+
+PRINTF_LIKE(2, 3)
+static bool no(struct probe *p, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(p->why, sizeof p->why, fmt, args);
+    va_end(args);
+    return false;
+}
+
+static bool failed(struct probe *p, enum err e)
+{
+    const char *why = client_why(p->cli);
+    return no(p, "%s", why[0] == '\0' ? err_text(e) : why);
+}
+
+/* ---- checks; false: not ready, and why ---- */
+
+/* A leader is known, and a majority of the voters is with it: so the high watermark moves. */
+static bool check_quorum(struct probe *p)
+{
+    const struct quorum *quorum = &p->quorum;
+    enum err e = quorum_ask_once(p->cli, &p->quorum);
+    if (e == ERR_UNSUPPORTED_VERSION) {
+        return true; /* it has no quorum to be asked for */
+    }
+    if (e == ERR_NOT_LEADER_OR_FOLLOWER) {
+        return no(p, "%s", quorum_leaderless(quorum, &p->cli->arena));
+    }
+    if (e != ERR_NONE) {
+        return failed(p, e);
+    }
+    int with_leader = 0;
+    const struct quorum_replica *leader = quorum_voter(quorum, quorum->leader_id);
+    int64_t now_ms = leader == NULL ? net_wall_ms(client_loop(p->cli)) : leader->last_caught_up_ms;
+    for (int i = 0; i < quorum->voter_count; i++) {
+        const struct quorum_replica *voter = &quorum->voters[i];
+        with_leader +=
+            voter->id == quorum->leader_id ||
+            (voter->last_caught_up_ms >= 0 && now_ms - voter->last_caught_up_ms <= QUORUM_MS_MAX);
+    }
+    return with_leader * 2 > quorum->voter_count ||
+           no(p, "only %d of %d controllers have the newest metadata", with_leader,
+              quorum->voter_count);
+}
+
+static bool check_brokers(struct probe *p)
+{
+    const struct wire_describe_cluster_response *response;
+    enum err e = ask_nodes_once(p->cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &response);
+    if (e != ERR_NONE) {
+        return failed(p, e);
+    }
+    int64_t serving = 0;
+    bool is_there = p->broker < 0;
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        serving += !response->brokers[i].is_fenced;
+        is_there = is_there ||
+                   (response->brokers[i].broker_id == p->broker && !response->brokers[i].is_fenced);
+    }
+    if (!is_there) {
+        return no(p, "broker %" PRId64 " does not serve", p->broker);
+    }
+    return serving >= p->brokers ||
+           no(p, "%" PRId64 " of %" PRId64 " brokers serve", serving, p->brokers);
+}
+
+static bool check_topic(struct probe *p, struct slice name)
+{
+    const struct wire_metadata_response_topics *topic = cluster_find(p->cli, name);
+    enum err e = topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : (enum err)topic->error_code;
+    if (e != ERR_NONE) {
+        return no(p, "%.*s: %s", SLICE_ARG(name), err_text(e));
+    }
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct wire_metadata_response_topics_partitions *partition = &topic->partitions[i];
+        if (partition->leader_id < 0) {
+            return no(p, "%.*s-%" PRId32 " has no leader", SLICE_ARG(name),
+                      partition->partition_index);
+        }
+        if (cli_has(p->cli, "in-sync") &&
+            partition->isr_nodes_count < partition->replica_nodes_count) {
+            return no(p, "%.*s-%" PRId32 " has %" PRId32 " of %" PRId32 " replicas in sync",
+                      SLICE_ARG(name), partition->partition_index, partition->isr_nodes_count,
+                      partition->replica_nodes_count);
+        }
+    }
+    return true;
+}
+
+static bool check_topics(struct probe *p)
+{
+    struct cli *cli = p->cli;
+    const char **texts = cli_texts(cli, "topic");
+    int count = args_times(&cli->args, "topic");
+    bool all = cli_has(cli, "in-sync") && count == 0;
+    if (count == 0 && !all) {
+        return true;
+    }
+    struct slice *names = ARENA_ARRAY(&cli->arena, (size_t)count, struct slice);
+    for (int i = 0; i < count; i++) {
+        names[i] = slice_str(texts[i]);
+    }
+    enum err e = cluster_refresh(cli, all ? NULL : names, count);
+    bool is_ready = e == ERR_NONE || failed(p, e);
+    for (int i = 0; i < count && is_ready; i++) {
+        is_ready = check_topic(p, names[i]);
+    }
+    for (int32_t i = 0; is_ready && all && i < cli->metadata->topics_count; i++) {
+        is_ready = check_topic(p, cli->metadata->topics[i].name);
+    }
+    return is_ready;
+}
+
+static bool is_ready(struct probe *p)
+{
+    return client_asks_controllers(p->cli) ? check_quorum(p)
+                                           : check_brokers(p) && check_quorum(p) && check_topics(p);
+}
+
+/* ---- the command ---- */
+
+static void ready(struct cli *cli)
+{
+    struct probe p = {.cli = cli,
+                      .brokers = cli_number(cli, "brokers", 1),
+                      .broker = cli_number(cli, "broker", -1)};
+    bool is_good;
+    /* An attempt without time would hide the reason of the one before. */
+    while (!(is_good = is_ready(&p)) && client_left_ms(cli) > PAUSE_MS * 2) {
+        client_pause(cli, PAUSE_MS);
+    }
+    cli->has_printed = cli->format == TABLE_FOR_PEOPLE;
+    if (!cli->has_printed) {
+        TABLE_ROW(&cli->out, is_good, is_good ? NULL : p.why);
+        cli_print_rows(cli);
+    } else if (is_good) {
+        puts("ready");
+    }
+    if (!is_good) {
+        cli_fail(cli, "%s", p.why);
+    }
+}
+
+static const struct table_column columns[] = {
+    {"READY", "ready", TABLE_BOOL}, {"REASON", "reason", TABLE_TEXT}, {0}};
+
+static const struct args_option options[] = {
+    ARGS_NUMBER("brokers", "N", 1, 100000, "so many brokers must serve; default: 1"),
+    ARGS_NUMBER("broker", "ID", 0, INT32_MAX, "this one must serve"),
+    ARGS_TEXT("topic", "NAME", "every partition of it must have a leader; may be repeated"),
+    ARGS_FLAG("in-sync", "every replica must be in sync, of these topics or of all"),
+    {0}};
+
+const struct cli_verb cli_ready = {
+    .name = "ready",
+    .uses = CLI_USES_CONTROLLERS | CLI_HAS_ONE_ROW,
+    .about = "Waits until a cluster is ready; exit code 0, or 1 when the time is up",
+    .more = "Ready: brokers serve (are not fenced), a controller leads and a majority of the "
+            "controllers is\nwith it. With --bootstrap-controller only the latter. A probe that "
+            "must not wait gives\n--timeout 1.",
+    .examples = "craft ready --brokers 3 --timeout 60 {B}\n"
+                "craft ready --topic clicks --in-sync {B}\n"
+                "craft ready --timeout 1 {C}",
+    .options = options,
+    .columns = columns,
+    .ask = ready,
+};

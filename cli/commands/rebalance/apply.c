@@ -1,0 +1,88 @@
+/* craft rebalance apply, cancel: a plan is carried out, or given up. */
+#include <stdio.h>
+
+#include "cli/formats/partition_file.h"
+#include "cli/commands/rebalance/carry.h"
+#include "cli/commands/rebalance/plan.h"
+#include "cli/commands/rebalance/throttle.h"
+
+/* ---- apply ---- */
+
+static void check(struct cli *cli)
+{
+    struct parts *file = cli->state = ARENA_NEW(&cli->arena, struct parts);
+    if (cli->args.word_count == 0) {
+        return;
+    }
+    const char *path = cli->args.words[0];
+    cli_require(cli, !cli_has(cli, "topic") && !cli_has(cli, "brokers"),
+                "%s says what moves: --topic and --brokers are for a new plan", path);
+    *file = partition_file_need(cli, path, PARTITION_FILE_REPLICAS);
+    const struct part *twice = parts_twice(file);
+    cli_require(cli, twice == NULL, "%s: %s stands there twice", path,
+                twice == NULL ? "" : part_name(twice, &cli->arena));
+    parts_sort(file);
+}
+
+static void apply(struct cli *cli)
+{
+    struct parts *moves = cli->state;
+    carry_mind_signals(cli);
+    bool has_file = cli->args.word_count > 0;
+    if (!has_file) {
+        struct survey survey;
+        plan_take(cli, &survey);
+        *moves = survey_moves(cli, &survey);
+    }
+    carry_out(cli, moves, has_file ? REASSIGNMENTS_MAY_RESIZE : REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+    if (!cli->has_failed) {
+        printf(moves->count == 0 ? "all is even: nothing moved\n" : "%" PRId32 " partitions done\n",
+               moves->count);
+    }
+}
+
+static const struct args_option apply_options[] = {PLAN_OPTIONS, CARRY_OPTIONS, {0}};
+
+const struct cli_verb cli_rebalance_apply = {
+    .name = "rebalance apply",
+    .words = "[FILE]",
+    .about = "Makes the brokers' shares equal: carries out a plan, and waits until it is done",
+    .more = "The plan is the FILE that `craft rebalance plan --format json` or "
+            "kafka-reassign-partitions printed,\nor made anew. The command can be interrupted and "
+            "run again: it goes on where it was.",
+    .examples = "craft rebalance apply --throttle 50000000 {B}\n"
+                "craft rebalance apply plan.json --batch 5 {B}",
+    .options = apply_options,
+    .check = check,
+    .ask = apply,
+};
+
+/* ---- cancel ---- */
+
+static void cancel(struct cli *cli)
+{
+    const struct wire_list_partition_reassignments_response *response;
+    enum err e = reassignments_list(cli, &response);
+    if (e != ERR_NONE) {
+        ask_fail(cli, NULL, e);
+    }
+    struct parts moves = reassignments_parts(response, &cli->arena);
+    if (moves.count > 0) {
+        reassignments_alter(cli, &moves, REASSIGNMENTS_MAY_RESIZE);
+    }
+    int32_t cancelled = 0;
+    for (int32_t i = 0; i < moves.count; i++) {
+        cancelled += moves.items[i].error == ERR_NONE;
+    }
+    carry_complain(cli, &moves, ERR_NO_REASSIGNMENT_IN_PROGRESS); /* it has ended meanwhile */
+    throttle_clear(cli);
+    printf("%" PRId32 " moves are given up, throttles are taken away\n", cancelled);
+}
+
+const struct cli_verb cli_rebalance_cancel = {
+    .name = "rebalance cancel",
+    .about = "Gives up all moves that are under way, and takes throttles away",
+    .more = "Replicas that have moved stay where they are now.",
+    .examples = "craft rebalance cancel {B}",
+    .ask = cancel,
+};

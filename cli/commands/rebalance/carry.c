@@ -1,0 +1,195 @@
+/* Carrying out moves; see carry.h. */
+#include "cli/commands/rebalance/carry.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/client/admin/election.h"
+#include "cli/commands/rebalance/arrival.h"
+#include "cli/commands/rebalance/throttle.h"
+
+enum { BATCH_USUAL = 20, PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 1000 };
+
+struct carrier {
+    struct cli *cli;
+    int32_t total;
+    int32_t done;  /* in batches that have ended */
+    int32_t shown; /* the number that was told last */
+};
+
+/* ---- signals ---- */
+
+static void interrupt(struct cli *cli, enum cli_exit code)
+{
+    cli_say(cli, "interrupted; moves under way go on, and so do throttles. The same command goes "
+                 "on with the rest, `craft rebalance cancel` gives up");
+    cli_end(cli, code);
+}
+
+static void interrupted(void *cli)
+{
+    interrupt(cli, CLI_INTERRUPTED);
+}
+
+static void terminated(void *cli)
+{
+    interrupt(cli, CLI_TERMINATED);
+}
+
+void carry_mind_signals(struct cli *cli)
+{
+    net_signal(client_loop(cli), SIGINT, interrupted, cli);
+    net_signal(client_loop(cli), SIGTERM, terminated, cli);
+}
+
+/* ---- progress ---- */
+
+/* A line that changes on a terminal, else a line for each change. */
+static void show(struct carrier *c, int32_t done)
+{
+    if (done == c->shown) {
+        return;
+    }
+    bool is_terminal = isatty(STDERR_FILENO) != 0;
+    fprintf(stderr, "%s%" PRId32 " of %" PRId32 " partitions are where they shall be%s",
+            is_terminal ? "\r" : "", done, c->total,
+            !is_terminal || done == c->total ? "\n" : "\033[K");
+    c->shown = done;
+}
+
+/* ---- a batch ---- */
+
+void carry_complain(struct cli *cli, const struct parts *parts, enum err expected)
+{
+    for (int32_t i = 0; i < parts->count; i++) {
+        const struct part *part = &parts->items[i];
+        if (part->error != ERR_NONE && part->error != expected) {
+            cli->message = part->message;
+            ask_complain(cli, part_name(part, &cli->arena), part->error);
+        }
+    }
+}
+
+/* Is the partition on its way to where it shall live? */
+static bool is_on_its_way(const struct wire_list_partition_reassignments_response *moves,
+                          const struct part *part)
+{
+    struct reassignment_move move;
+    int32_t same = 0;
+    if (!reassignments_find(moves, part->topic, part->partition, &move)) {
+        return false;
+    }
+    for (int32_t i = 0; i < move.replicas.count && same < part->replica_count; i++) {
+        int32_t id = move.replicas.ids[i];
+        same += id == part->replicas[same] &&
+                !move_plan_contains(move.removing.ids, move.removing.count, id);
+    }
+    return same == part->replica_count &&
+           move.replicas.count - move.removing.count == part->replica_count;
+}
+
+static const struct wire_list_partition_reassignments_response *ask_moves(struct cli *cli)
+{
+    const struct wire_list_partition_reassignments_response *moves;
+    client_restart_clock(cli); /* --timeout is for an answer, not for all moves */
+    enum err e = reassignments_list(cli, &moves);
+    if (e != ERR_NONE) {
+        ask_fail(cli, NULL, e);
+    }
+    return moves;
+}
+
+/* What the cluster refuses to move is told, and taken out of the batch. */
+static void begin(struct cli *cli, struct parts *batch, enum reassignments_size size)
+{
+    const struct wire_list_partition_reassignments_response *moves = ask_moves(cli);
+    struct parts open = {0};
+    cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct part *part = &batch->items[i];
+        struct reassignment_move move;
+        bool is_moving = reassignments_find(moves, part->topic, part->partition, &move);
+        bool is_done =
+            !is_moving &&
+            reassignments_is_done(cluster_find_partition(cli, part->topic, part->partition), part);
+        if (!is_done && !is_on_its_way(moves, part)) {
+            *parts_add(&open, &cli->arena, part->topic, part->partition) = *part;
+        }
+    }
+    if (open.count == 0) {
+        return;
+    }
+    reassignments_alter(cli, &open, size);
+    carry_complain(cli, &open, ERR_NONE);
+    int32_t kept = 0;
+    for (int32_t i = 0; i < batch->count; i++) {
+        const struct part *part = &batch->items[i];
+        const struct part *begun = parts_find(&open, part->topic, part->partition);
+        if (begun == NULL || begun->error == ERR_NONE) {
+            batch->items[kept++] = *part;
+        }
+    }
+    batch->count = kept;
+}
+
+static int32_t count_moving(const struct wire_list_partition_reassignments_response *moves,
+                            const struct parts *batch)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < batch->count; i++) {
+        struct reassignment_move move;
+        count += reassignments_find(moves, batch->items[i].topic, batch->items[i].partition, &move);
+    }
+    return count;
+}
+
+static void wait_for(struct carrier *c, const struct parts *batch)
+{
+    int64_t pause_ms = PAUSE_MS_MIN;
+    int32_t moving;
+    while ((moving = count_moving(ask_moves(c->cli), batch)) > 0) {
+        show(c, c->done + batch->count - moving);
+        client_pause(c->cli, pause_ms);
+        pause_ms = min_i64(2 * pause_ms, PAUSE_MS_MAX);
+    }
+    c->done += batch->count;
+    show(c, c->done);
+}
+
+/* One that is not in sync yet will lead when the cluster elects the next time. */
+void carry_elect(struct cli *cli, const struct parts *moves)
+{
+    struct parts results = election_hold(cli, moves, false);
+    for (int32_t i = 0; i < results.count; i++) {
+        if (results.items[i].error == ERR_PREFERRED_LEADER_NOT_AVAILABLE) {
+            results.items[i].error = ERR_NONE;
+        }
+    }
+    carry_complain(cli, &results, ERR_ELECTION_NOT_NEEDED);
+}
+
+/* ---- all of them ---- */
+
+void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size)
+{
+    struct carrier c = {.cli = cli, .total = moves->count, .shown = -1};
+    struct parts ended = {0};
+    int32_t step = (int32_t)cli_number(cli, "batch", BATCH_USUAL);
+    if (cli_has(cli, "throttle")) {
+        throttle_set(cli, moves, cli_text(cli, "throttle"));
+    }
+    for (int32_t at = 0; at < moves->count; at += step) {
+        struct parts batch = {.items = moves->items + at,
+                              .count = (int32_t)min_i64(step, moves->count - at)};
+        begin(cli, &batch, size);
+        wait_for(&c, &batch);
+        carry_elect(cli, &batch);
+        for (int32_t i = 0; i < batch.count; i++) {
+            const struct part *part = &batch.items[i];
+            *parts_add(&ended, &cli->arena, part->topic, part->partition) = *part;
+        }
+    }
+    throttle_clear(cli);
+    arrival_wait(cli, &ended);
+}

@@ -1,0 +1,28 @@
+/* Moves that are carried out: begun in batches, watched until they end, led by whom they shall be.
+ */
+#ifndef CLI_COMMANDS_REBALANCE_CARRY_H
+#define CLI_COMMANDS_REBALANCE_CARRY_H
+
+#include "cli/client/admin/reassignments.h"
+
+/* Of the commands that carry out moves. */
+#define CARRY_OPTIONS \
+    ARGS_NUMBER("throttle", "BYTES", 1, INT64_MAX, \
+                "so many bytes a second may leave or reach a broker for these moves"), \
+        ARGS_NUMBER("batch", "N", 1, 100000, "so many partitions move at a time; default: 20")
+
+/* SIGINT and SIGTERM end the command from now on, with a sentence about what goes on and how. */
+void carry_mind_signals(struct cli *cli);
+
+/* Returns when every partition lives where it shall, the brokers know it, and throttles are taken
+ * back. What is there already, or on its way, is not begun again. What the cluster refuses, or
+ * somebody gives up meanwhile, is told, and fails the command in the end. */
+void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size size);
+
+/* Tells what the cluster refused, but for the error that is `expected`. */
+void carry_complain(struct cli *cli, const struct parts *parts, enum err expected);
+
+/* Lets the first replicas lead, as far as they are in sync. */
+void carry_elect(struct cli *cli, const struct parts *moves);
+
+#endif

@@ -1,0 +1,180 @@
+/* craft broker drain: a broker gives all that it has to others. */
+#include <stdio.h>
+
+#include "cli/client/admin/log_dirs.h"
+#include "cli/commands/rebalance/carry.h"
+#include "cli/commands/rebalance/survey.h"
+
+enum { PAUSE_MS = 200 };
+
+/* ---- what can't move ---- */
+
+/* Says so of each partition, before anything moves. */
+static void check_partitions(struct cli *cli, const struct survey *survey)
+{
+    int32_t stuck = 0;
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *part = &survey->plan.partitions[i];
+        int32_t brokers;
+        if (!move_plan_has_room(&survey->plan, part, &brokers)) {
+            cli_complain(cli, "%.*s-%" PRId32 " has %" PRId32 " replicas, and %" PRId32 " %s left",
+                         SLICE_ARG(part->topic), part->partition, part->replica_count, brokers,
+                         brokers == 1 ? "broker is" : "brokers are");
+            stuck++;
+        } else if (!part->is_fixed && survey->now[i]->leader_id < 0) {
+            cli_complain(cli, "%.*s-%" PRId32 " has no leader to copy from", SLICE_ARG(part->topic),
+                         part->partition);
+            stuck++;
+        }
+    }
+    if (stuck > 0) {
+        cli_fail(cli, "%" PRId32 " partitions can't leave broker %" PRId32 "; nothing was moved",
+                 stuck, survey->drained);
+    }
+}
+
+/* ---- leaders ---- */
+
+/* The same replicas in another order: those that stay and are in sync, as the plan has them, then
+ * the others. */
+static void put_last(struct cli *cli, const struct wire_metadata_response_topics_partitions *now,
+                     const struct move_partition *from, struct part *part)
+{
+    int32_t *replicas = ARENA_ARRAY(&cli->arena, (size_t)now->replica_nodes_count + 1, int32_t);
+    for (int32_t i = 0; i < from->target_count; i++) {
+        if (move_plan_contains(now->isr_nodes, now->isr_nodes_count, from->target[i])) {
+            replicas[part->replica_count++] = from->target[i];
+        }
+    }
+    for (int32_t i = 0; i < now->replica_nodes_count; i++) {
+        if (!move_plan_contains(replicas, part->replica_count, now->replica_nodes[i])) {
+            replicas[part->replica_count++] = now->replica_nodes[i];
+        }
+    }
+    part->replicas = replicas;
+}
+
+/* Nothing is copied for that, so it is done at once. */
+static void move_leaders(struct cli *cli, const struct survey *survey)
+{
+    struct parts led = {0};
+    struct parts moving = survey->moving;
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *part = &survey->plan.partitions[i];
+        const struct wire_metadata_response_topics_partitions *now = survey->now[i];
+        if (!part->is_fixed && now->leader_id == survey->drained && now->isr_nodes_count > 1 &&
+            parts_find(&moving, part->topic, part->partition) == NULL) {
+            put_last(cli, now, part, parts_add(&led, &cli->arena, part->topic, part->partition));
+        }
+    }
+    if (led.count > 0) {
+        reassignments_alter(cli, &led, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+        carry_elect(cli, &led);
+    }
+}
+
+/* ---- the command ---- */
+
+static void survey_broker(struct cli *cli, int32_t id, struct survey *out)
+{
+    client_restart_clock(cli);
+    survey_take(cli, &(struct survey_choice){.drained = id}, out);
+    check_partitions(cli, out);
+    survey_plan(cli, out);
+}
+
+static bool is_registered(struct cli *cli, int32_t id)
+{
+    const struct wire_describe_cluster_response *response;
+    enum err e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &response);
+    for (int32_t i = 0; e == ERR_NONE && i < response->brokers_count; i++) {
+        if (response->brokers[i].broker_id == id) {
+            return true;
+        }
+    }
+    return e != ERR_NONE; /* Kafka before 4.0 does not tell */
+}
+
+/* A moment passes until a broker has heard that a replica is no longer its own. */
+static void wait_until_empty(struct cli *cli, int32_t id)
+{
+    int32_t left = 1;
+    client_restart_clock(cli);
+    cluster_ask_brokers(cli);
+    while (client_has_node(cli, id) && left > 0) {
+        struct log_dirs dirs = {0};
+        enum err e = log_dirs_describe(cli, id, &dirs);
+        if (e != ERR_NONE) {
+            ask_fail(cli, NULL, e);
+        }
+        left = 0;
+        for (int32_t i = 0; i < dirs.count; i++) {
+            left += dirs.items[i].partition_count;
+        }
+        if (left > 0 && client_left_ms(cli) <= PAUSE_MS) {
+            cli_fail(cli, "broker %" PRId32 " still has %" PRId32 " logs", id, left);
+        }
+        if (left > 0) {
+            client_pause(cli, PAUSE_MS);
+        }
+    }
+}
+
+static void begin(struct cli *cli, struct parts *moves, int32_t id)
+{
+    reassignments_alter(cli, moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+    carry_complain(cli, moves, ERR_NONE);
+    printf("%" PRId32 " partitions leave broker %" PRId32 "; the same with --wait says when it is "
+           "empty\n",
+           moves->count, id);
+}
+
+static void check(struct cli *cli)
+{
+    cli_require(cli, cli_has(cli, "wait") || !(cli_has(cli, "throttle") || cli_has(cli, "batch")),
+                "--throttle and --batch need --wait: somebody must begin the next batch, and take "
+                "the throttle away");
+    (void)cli_id(cli, "broker", cli->args.words[0]);
+}
+
+static void drain(struct cli *cli)
+{
+    int32_t id = cli_id(cli, "broker", cli->args.words[0]);
+    if (!is_registered(cli, id)) {
+        cli_fail(cli, "there is no broker %" PRId32, id);
+    }
+    struct survey survey;
+    survey_broker(cli, id, &survey);
+    struct parts moves = survey_moves(cli, &survey);
+    move_leaders(cli, &survey);
+    if (!cli_has(cli, "wait") && moves.count > 0) {
+        begin(cli, &moves, id);
+        return;
+    }
+    carry_mind_signals(cli);
+    while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
+        carry_out(cli, &moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
+        survey_broker(cli, id, &survey);
+        moves = survey_moves(cli, &survey);
+    }
+    if (!cli->has_failed) {
+        wait_until_empty(cli, id);
+        printf("broker %" PRId32 " holds nothing: it can be shut down for good\n", id);
+    }
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("wait", "until the broker holds nothing"), CARRY_OPTIONS, {0}};
+
+const struct cli_verb cli_broker_drain = {
+    .name = "broker drain",
+    .words = "ID",
+    .about = "Moves all that a broker has to the others, leaders first",
+    .more = "Nothing moves if a partition has no place to go. What is on other brokers stays "
+            "there. The broker\nmay be down. When it is empty, shut it down and run `craft broker "
+            "unregister`; or give it its share\nagain with `craft rebalance apply`.",
+    .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
+    .options = options,
+    .check = check,
+    .ask = drain,
+};

@@ -1,0 +1,252 @@
+/* Reading a cluster for a plan; see survey.h. */
+#include "cli/commands/rebalance/survey.h"
+
+#include <stdlib.h>
+
+#include "cli/client/admin/log_dirs.h"
+
+/* ---- brokers ---- */
+
+/* Kafka before 4.0 tells only of brokers that are not fenced. */
+static const struct wire_describe_cluster_response *ask_brokers(struct cli *cli)
+{
+    const struct wire_describe_cluster_response *response;
+    enum err e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &response);
+    if (e == ERR_UNSUPPORTED_VERSION) {
+        e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS, &response);
+    }
+    if (e != ERR_NONE) {
+        ask_fail(cli, NULL, e);
+    }
+    return response;
+}
+
+static const struct wire_describe_cluster_response_brokers *
+find_broker(const struct wire_describe_cluster_response *response, int64_t id)
+{
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        if (response->brokers[i].broker_id == id) {
+            return &response->brokers[i];
+        }
+    }
+    return NULL;
+}
+
+/* The ids of --brokers; all must serve. */
+static int32_t *read_ids(struct cli *cli, const struct wire_describe_cluster_response *response,
+                         const char *text, int32_t *count)
+{
+    struct slice rest = slice_str(text);
+    struct slice item;
+    int32_t *ids = ARENA_ARRAY(&cli->arena, rest.len + 1, int32_t);
+    *count = 0;
+    while (args_item(&rest, ',', &item)) {
+        int64_t id;
+        cli_require(cli, args_parse_number(item, &id),
+                    "--brokers takes ids of brokers, not \"%.*s\"", SLICE_ARG(item));
+        const struct wire_describe_cluster_response_brokers *broker = find_broker(response, id);
+        cli_require(cli, broker != NULL && !broker->is_fenced, "broker %" PRId64 " does not serve",
+                    id);
+        ids[(*count)++] = (int32_t)id;
+    }
+    return ids;
+}
+
+/* Those that may get something come first. */
+static void add_brokers(struct cli *cli, const struct survey_choice *choice,
+                        const struct wire_describe_cluster_response *response,
+                        struct move_plan *plan)
+{
+    int32_t count;
+    const int32_t *chosen = read_ids(cli, response, choice->brokers, &count);
+    struct move_broker *brokers =
+        ARENA_ARRAY(&cli->arena, (size_t)response->brokers_count + 1, struct move_broker);
+    plan->brokers = brokers;
+    for (int closed = 0; closed <= 1; closed++) {
+        for (int32_t i = 0; i < response->brokers_count; i++) {
+            const struct wire_describe_cluster_response_brokers *broker = &response->brokers[i];
+            bool is_chosen =
+                choice->brokers == NULL || move_plan_contains(chosen, count, broker->broker_id);
+            bool is_closed = broker->is_fenced || !is_chosen;
+            if (broker->broker_id != choice->drained && is_closed == (closed == 1)) {
+                brokers[plan->broker_count++] =
+                    (struct move_broker){broker->broker_id, broker->rack};
+                plan->closed_count += closed;
+            }
+        }
+    }
+}
+
+/* ---- partitions ---- */
+
+static bool is_named(const char **topics, struct slice topic)
+{
+    if (topics == NULL || *topics == NULL) {
+        return true;
+    }
+    while (*topics != NULL && !slice_eq_str(topic, *topics)) {
+        topics++;
+    }
+    return *topics != NULL;
+}
+
+/* Where a partition that moves will be: those that leave it are not counted. */
+static void end_move(struct cli *cli,
+                     const struct wire_list_partition_reassignments_response *moves,
+                     struct move_partition *part)
+{
+    struct reassignment_move move;
+    if (!reassignments_find(moves, part->topic, part->partition, &move)) {
+        return;
+    }
+    int32_t *replicas = ARENA_ARRAY(&cli->arena, (size_t)move.replicas.count + 1, int32_t);
+    part->replica_count = 0;
+    for (int32_t i = 0; i < move.replicas.count; i++) {
+        if (!move_plan_contains(move.removing.ids, move.removing.count, move.replicas.ids[i])) {
+            replicas[part->replica_count++] = move.replicas.ids[i];
+        }
+    }
+    part->replicas = replicas;
+}
+
+/* What need not move stays while it moves already, or while one of its brokers is away, which may
+ * come back. */
+static bool must_stay(struct survey *survey, const struct survey_choice *choice,
+                      const struct wire_describe_cluster_response *brokers,
+                      const struct move_partition *part)
+{
+    if (choice->drained != SURVEY_NOBODY) {
+        return !move_plan_contains(part->replicas, part->replica_count, choice->drained);
+    }
+    bool is_whole = true;
+    for (int32_t i = 0; i < part->replica_count; i++) {
+        const struct wire_describe_cluster_response_brokers *broker =
+            find_broker(brokers, part->replicas[i]);
+        is_whole = is_whole && broker != NULL && !broker->is_fenced;
+    }
+    return !is_whole || !is_named(choice->topics, part->topic) ||
+           parts_find(&survey->moving, part->topic, part->partition) != NULL;
+}
+
+static void add_partitions(struct cli *cli, const struct survey_choice *choice,
+                           const struct wire_describe_cluster_response *brokers,
+                           const struct wire_list_partition_reassignments_response *moves,
+                           struct survey *survey)
+{
+    survey->moving = reassignments_parts(moves, &cli->arena);
+    struct move_plan *plan = &survey->plan;
+    for (const struct wire_metadata_response_topics **topic = cluster_topics(cli); *topic != NULL;
+         topic++) {
+        reassignments_plan(cli, plan, *topic);
+    }
+    survey->now = arena_array(&cli->arena, (size_t)plan->partition_count + 1, sizeof *survey->now);
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        struct move_partition *part = &plan->partitions[i];
+        survey->now[i] = cluster_find_partition(cli, part->topic, part->partition);
+        if (parts_find(&survey->moving, part->topic, part->partition) != NULL) {
+            end_move(cli, moves, part);
+        }
+        part->is_fixed = must_stay(survey, choice, brokers, part);
+    }
+}
+
+/* ---- sizes ---- */
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct move_partition *x = a;
+    const struct move_partition *y = b;
+    int order = slice_cmp(x->topic, y->topic);
+    return order != 0 ? order : x->partition - y->partition;
+}
+
+/* The largest replica counts: others may not have all of it yet. */
+static void add_sizes(struct move_plan *plan, const struct log_dir *dir)
+{
+    for (int32_t i = 0; i < dir->partition_count; i++) {
+        const struct log_dir_partition *log = &dir->partitions[i];
+        struct move_partition key = {.topic = log->topic, .partition = log->partition};
+        struct move_partition *part = bsearch(&key, plan->partitions, (size_t)plan->partition_count,
+                                              sizeof key, compare_partitions);
+        if (part != NULL && !log->is_future) {
+            part->bytes = max_i64(part->bytes, log->size);
+        }
+    }
+}
+
+static void read_sizes(struct cli *cli, const struct wire_describe_cluster_response *brokers,
+                       struct move_plan *plan)
+{
+    for (int32_t i = 0; i < brokers->brokers_count && plan->partition_count > 0; i++) {
+        struct log_dirs dirs = {0};
+        if (brokers->brokers[i].is_fenced) {
+            continue;
+        }
+        enum err e = log_dirs_describe(cli, brokers->brokers[i].broker_id, &dirs);
+        if (e != ERR_NONE) {
+            ask_fail(cli, "sizes of logs", e);
+        }
+        for (int32_t k = 0; k < dirs.count; k++) {
+            add_sizes(plan, &dirs.items[k]);
+        }
+    }
+}
+
+/* ---- the survey ---- */
+
+static void check_names(struct cli *cli, const struct survey_choice *choice)
+{
+    for (const char **name = choice->topics; name != NULL && *name != NULL; name++) {
+        if (cluster_find(cli, slice_str(*name)) == NULL) {
+            cli_fail(cli, "%s: %s", *name, err_text(ERR_UNKNOWN_TOPIC_OR_PARTITION));
+        }
+    }
+}
+
+void survey_take(struct cli *cli, const struct survey_choice *choice, struct survey *out)
+{
+    *out = (struct survey){.drained = choice->drained,
+                           .plan.only_needed = choice->drained != SURVEY_NOBODY};
+    const struct wire_describe_cluster_response *brokers = ask_brokers(cli);
+    /* In this order: the metadata of a moving partition name the replicas of before and after
+     * together, so its move must be in the list, even if it ends between the two questions. */
+    const struct wire_list_partition_reassignments_response *moves;
+    ask_need(cli, NULL, reassignments_list(cli, &moves));
+    cluster_ask(cli, NULL, 0);
+    check_names(cli, choice);
+    add_brokers(cli, choice, brokers, &out->plan);
+    add_partitions(cli, choice, brokers, moves, out);
+    read_sizes(cli, brokers, &out->plan);
+}
+
+void survey_plan(struct cli *cli, struct survey *survey)
+{
+    if (move_plan_make(&survey->plan, &cli->arena, &cli->why) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+}
+
+bool survey_needs_election(const struct survey *survey, int32_t partition)
+{
+    const struct move_partition *part = &survey->plan.partitions[partition];
+    const struct wire_metadata_response_topics_partitions *now = survey->now[partition];
+    return !part->is_fixed && part->target_count > 0 && now->leader_id >= 0 &&
+           now->leader_id != part->target[0] &&
+           move_plan_contains(now->isr_nodes, now->isr_nodes_count, part->target[0]);
+}
+
+struct parts survey_moves(struct cli *cli, const struct survey *survey)
+{
+    struct parts moves = {0};
+    struct parts moving = survey->moving;
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *from = &survey->plan.partitions[i];
+        if (move_plan_changes(from) || survey_needs_election(survey, i) ||
+            parts_find(&moving, from->topic, from->partition) != NULL) {
+            struct part *part = parts_add(&moves, &cli->arena, from->topic, from->partition);
+            part->replicas = from->target;
+            part->replica_count = from->target_count;
+        }
+    }
+    return moves;
+}

@@ -1,0 +1,36 @@
+/* What brokers hold, and where it should be: a cluster is read, and a plan of moves is made. */
+#ifndef CLI_COMMANDS_REBALANCE_SURVEY_H
+#define CLI_COMMANDS_REBALANCE_SURVEY_H
+
+#include "cli/planner/plan.h"
+#include "cli/client/admin/reassignments.h"
+
+enum { SURVEY_NOBODY = -1 };
+
+struct survey_choice {
+    const char **topics; /* these may move, the others stay; NULL at the end; NULL or none: all */
+    const char *brokers; /* "1,2": only these give and get; NULL: all that serve */
+    int32_t drained;     /* this one shall hold nothing, and no more than that is moved */
+};
+
+struct survey {
+    int32_t drained;
+    struct move_plan plan; /* its partitions are sorted; not made yet */
+    /* Beside each of its partitions: what the cluster says of it. */
+    const struct wire_metadata_response_topics_partitions **now;
+    struct parts moving; /* moves under way; the plan has where they end */
+};
+
+/* Reads the cluster. What makes no sense ends the command. */
+void survey_take(struct cli *cli, const struct survey_choice *choice, struct survey *out);
+
+/* Makes the plan, or the command ends with the reason why there can be none. */
+void survey_plan(struct cli *cli, struct survey *survey);
+
+/* Does somebody else lead than the first one of the target, who could? */
+bool survey_needs_election(const struct survey *survey, int32_t partition);
+
+/* Where partitions shall live: those that change, that are moving, and that need an election. */
+struct parts survey_moves(struct cli *cli, const struct survey *survey);
+
+#endif

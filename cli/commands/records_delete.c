@@ -1,0 +1,86 @@
+/* craft records delete: the oldest records of partitions. */
+#include "cli/formats/partition_file.h"
+#include "cli/client/cluster.h"
+#include "cli/frame/times.h"
+
+static void read_options(struct cli *cli)
+{
+    const char *date = cli_text(cli, "before-datetime");
+    bool from_file = cli_has(cli, "from-file");
+    int ways = cli_has(cli, "before-offset") + (date != NULL) + cli_has(cli, "all") + from_file;
+    int64_t *time_ms = cli->state = ARENA_NEW(&cli->arena, int64_t);
+    cli_require(cli, ways == 1,
+                "give one of --before-offset, --before-datetime, --all or --from-file");
+    cli_require(cli, from_file != (cli->args.word_count > 0),
+                from_file ? "the file of --from-file says which partitions are meant"
+                          : "TOPIC[:PARTITION,…] is missing");
+    cli_require(cli, date == NULL || times_parse_date(slice_str(date), time_ms),
+                "--before-datetime takes e.g. 2026-11-21T14:50:00.000Z, not \"%s\"", date);
+}
+
+static struct parts find_partitions(struct cli *cli)
+{
+    if (cli_has(cli, "from-file")) {
+        return partition_file_need(cli, cli_text(cli, "from-file"), PARTITION_FILE_OFFSET);
+    }
+    struct parts parts = cluster_parts_of_words(cli);
+    if (cli_has(cli, "before-datetime")) {
+        /* Where the first record is that is not older; where there is none, −1: all records go. */
+        cluster_need_offsets(cli, &parts, *(const int64_t *)cli->state);
+        return parts;
+    }
+    for (int32_t i = 0; i < parts.count; i++) {
+        parts.items[i].offset = cli_number(cli, "before-offset", CLUSTER_LATEST);
+    }
+    return parts;
+}
+
+static void tell(struct cli *cli, const struct parts *parts)
+{
+    int failed = 0;
+    for (int32_t i = 0; i < parts->count; i++) {
+        const struct part *part = &parts->items[i];
+        bool is_good = part->error == ERR_NONE;
+        TABLE_ROW(&cli->out, part->topic, part->partition,
+                  is_good ? json_integer(part->offset) : json_null(),
+                  is_good ? "deleted" : err_name(part->error));
+        failed += !is_good;
+    }
+    cli_print_rows(cli);
+    if (failed > 0) {
+        cli_complain(cli, "%d of %" PRId32 " partitions failed", failed, parts->count);
+    }
+}
+
+static void delete_records(struct cli *cli)
+{
+    struct parts parts = find_partitions(cli);
+    ask_need(cli, NULL, cluster_delete_records(cli, &parts));
+    tell(cli, &parts);
+}
+
+static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
+                                              {"PARTITION", "partition", TABLE_NUMBER},
+                                              {"BEGINS AT", "lowWatermark", TABLE_NUMBER},
+                                              {"STATUS", "status", TABLE_TEXT},
+                                              {0}};
+
+static const struct args_option options[] = {
+    ARGS_NUMBER("before-offset", "N", 0, INT64_MAX, "records in front of this offset"),
+    ARGS_TEXT("before-datetime", "TIME", "records in front of the first that is not older"),
+    ARGS_FLAG("all", "all records that are there now"),
+    ARGS_TEXT("from-file", "FILE", "JSON, as kafka-delete-records takes it"),
+    {0}};
+
+const struct cli_verb cli_records_delete = {
+    .name = "records delete",
+    .words = "[TOPIC[:P,…]…]",
+    .about = "Deletes the oldest records of partitions",
+    .more = "They are gone for every reader at once; their space comes back a segment at a time.",
+    .examples = "craft records delete clicks:0,1 --before-offset 5000 {B}\n"
+                "craft records delete clicks --before-datetime 2026-11-01T00:00:00Z {B}",
+    .options = options,
+    .columns = columns,
+    .check = read_options,
+    .ask = delete_records,
+};

@@ -1,0 +1,49 @@
+/* The directory of `craft secure init`: keys, certificates, passwords and settings, as files. What
+ * cannot be written ends the command. */
+#ifndef CLI_COMMANDS_SECURE_DIR_H
+#define CLI_COMMANDS_SECURE_DIR_H
+
+#include <sys/stat.h>
+
+#include "cli/frame/cli.h"
+
+struct tls_authority;
+
+struct secure_dir {
+    struct cli *cli;
+    const char *path; /* absolute */
+    struct tls_authority *authority;
+    int days;       /* for which certificates are valid */
+    bool passwords; /* clients log in with them; else they show certificates */
+};
+
+/* Files that hold a secret can be read by their owner alone. */
+enum secure_mode { SECURE_SECRET = 0600, SECURE_PUBLIC = 0644 };
+
+/* "DIR/admin.pem" */
+const char *secure_path(const struct secure_dir *dir, const char *name, const char *ending);
+
+bool secure_exists(const char *path);
+
+/* Writes a file that is not there yet, and a row that says what it is. Wipes and frees `text`. */
+void secure_write(struct secure_dir *dir, const char *path, enum secure_mode mode, struct buf *text,
+                  const char *what);
+
+/* The same; one that is there may have been edited, and stays. */
+void secure_write_settings(struct secure_dir *dir, const char *path, struct buf *text,
+                           const char *what);
+
+/* Appends where a key, its certificate and the authority's are, for Kafka's programs. */
+void secure_put_stores(const struct secure_dir *dir, const char *name, struct buf *out);
+
+/* The name in the certificates of all nodes, and the first client's: both may do everything. */
+#define SECURE_NODE "node"
+#define SECURE_ADMIN "admin"
+
+/* Everything that a client needs, by dir->passwords. */
+void secure_make_client(struct secure_dir *dir, const char *name);
+
+/* Writes the key and certificate of a client, or of a node that is reached by `hosts`. */
+void secure_issue(struct secure_dir *dir, const char *name, const char *hosts, const char *what);
+
+#endif

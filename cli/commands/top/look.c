@@ -1,0 +1,141 @@
+/* craft top: one look at a cluster. */
+#include "cli/client/admin/groups.h"
+#include "cli/client/admin/log_dirs.h"
+#include "cli/client/admin/quorum.h"
+#include "cli/commands/top/top.h"
+
+enum { GROUPS_MAX = 100 /* each takes questions of its own */ };
+
+static json_t *object_of(json_t *all, const char *list, struct slice name)
+{
+    json_t *items = json_object_get(all, list);
+    json_t *key = table_json_text(name);
+    json_t *item = json_object_get(items, json_string_value(key));
+    if (item == NULL) {
+        item = json_object();
+        json_object_set_new(items, json_string_value(key), item);
+    }
+    json_decref(key);
+    return item;
+}
+
+static void add(json_t *item, const char *name, int64_t number)
+{
+    json_int_t sum = json_integer_value(json_object_get(item, name)) + number;
+    json_object_set_new(item, name, json_integer(sum));
+}
+
+static json_t *broker_of(struct cli *cli, json_t *look, int32_t id)
+{
+    return object_of(look, "brokers", slice_str(arena_printf(&cli->arena, "%" PRId32, id)));
+}
+
+/* ---- topics ---- */
+
+static void look_at_topics(struct cli *cli, json_t *look)
+{
+    struct parts ends = {0};
+    for (int32_t t = 0; t < cli->metadata->topics_count; t++) {
+        const struct wire_metadata_response_topics *topic = &cli->metadata->topics[t];
+        json_t *item = object_of(look, "topics", topic->name);
+        add(item, "partitions", topic->partitions_count);
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            const struct wire_metadata_response_topics_partitions *p = &topic->partitions[i];
+            add(look, "missing", p->replica_nodes_count - p->isr_nodes_count);
+            add(look, "unled", p->leader_id < 0);
+            for (int32_t k = 0; k < p->replica_nodes_count; k++) {
+                add(broker_of(cli, look, p->replica_nodes[k]), "replicas", 1);
+            }
+            if (p->leader_id >= 0) {
+                add(broker_of(cli, look, p->leader_id), "leaders", 1);
+                parts_add(&ends, &cli->arena, topic->name, p->partition_index);
+            }
+        }
+    }
+    if (ends.count > 0 && cluster_offsets(cli, &ends, CLUSTER_LATEST) != ERR_NONE) {
+        return; /* leaders change: the next look has them */
+    }
+    for (int32_t i = 0; i < ends.count; i++) {
+        const struct part *part = &ends.items[i];
+        add(object_of(look, "topics", part->topic), "end",
+            part->error == ERR_NONE ? part->offset : 0);
+    }
+}
+
+/* ---- brokers ---- */
+
+static void look_at_disks(struct cli *cli, json_t *look, int32_t broker)
+{
+    struct log_dirs dirs;
+    if (log_dirs_describe(cli, broker, &dirs) != ERR_NONE) {
+        return;
+    }
+    json_t *item = broker_of(cli, look, broker);
+    for (int32_t i = 0; i < dirs.count; i++) {
+        const struct log_dir *dir = &dirs.items[i];
+        add(item, "free", max_i64(dir->usable_bytes, 0));
+        for (int32_t k = 0; k < dir->partition_count; k++) {
+            add(item, "bytes", dir->partitions[k].size);
+            add(object_of(look, "topics", dir->partitions[k].topic), "bytes",
+                dir->partitions[k].size);
+        }
+    }
+}
+
+static void look_at_brokers(struct cli *cli, json_t *look)
+{
+    const struct wire_describe_cluster_response *cluster;
+    if (ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &cluster) == ERR_NONE) {
+        for (int32_t i = 0; i < cluster->brokers_count; i++) {
+            add(broker_of(cli, look, cluster->brokers[i].broker_id), "fenced",
+                cluster->brokers[i].is_fenced);
+        }
+    }
+    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
+        look_at_disks(cli, look, cli->metadata->brokers[i].node_id);
+    }
+}
+
+/* ---- groups ---- */
+
+static void look_at_group(struct cli *cli, json_t *look, struct slice name)
+{
+    struct group group;
+    if (group_describe(cli, name, &group) != ERR_NONE ||
+        group_add_offsets(cli, &group) != ERR_NONE || group_add_log_ends(cli, &group) != ERR_NONE) {
+        return; /* it has gone, or its coordinator moves */
+    }
+    json_t *item = object_of(look, "groups", name);
+    add(item, "members", group.member_count);
+    for (int32_t i = 0; i < group.offset_count; i++) {
+        const struct group_offset *offset = &group.offsets[i];
+        if (offset->committed >= 0) {
+            add(item, "committed", offset->committed);
+            add(item, "lag", max_i64(offset->log_end - offset->committed, 0));
+        }
+    }
+}
+
+static void look_at_groups(struct cli *cli, json_t *look)
+{
+    struct group_list list = {0};
+    enum err e = group_list(cli, &list);
+    for (int32_t i = 0; e == ERR_NONE && i < list.count && i < GROUPS_MAX; i++) {
+        look_at_group(cli, look, list.items[i].name);
+    }
+}
+
+json_t *top_look(struct cli *cli)
+{
+    struct quorum quorum;
+    json_t *look =
+        json_pack("{s:I, s:{}, s:{}, s:{}}", "at_ms", (json_int_t)net_wall_ms(client_loop(cli)),
+                  "brokers", "topics", "groups");
+    cluster_ask(cli, NULL, 0);
+    bool is_led = quorum_ask_once(cli, &quorum) == ERR_NONE;
+    json_object_set_new(look, "controller", json_integer(is_led ? quorum.leader_id : -1));
+    look_at_topics(cli, look);
+    look_at_brokers(cli, look);
+    look_at_groups(cli, look); /* asks for topics of its own */
+    return look;
+}

@@ -1,0 +1,294 @@
+/* craft topic describe: partitions, replicas and settings of topics. */
+#include <stdio.h>
+
+#include "base/uuid.h"
+#include "cli/client/admin/configs.h"
+#include "cli/client/admin/topics.h"
+
+/* ---- which topics ---- */
+
+static void refresh(struct cli *cli)
+{
+    int count = cli->args.word_count;
+    struct slice *names = ARENA_ARRAY(&cli->arena, (size_t)count + 1, struct slice);
+    for (int i = 0; i < count; i++) {
+        names[i] = slice_str(cli->args.words[i]);
+    }
+    cluster_ask(cli, count == 0 ? NULL : names, count);
+    for (int i = 0; i < count; i++) {
+        const struct wire_metadata_response_topics *topic = cluster_find(cli, names[i]);
+        enum err e = topic == NULL ? ERR_UNKNOWN_TOPIC_OR_PARTITION : (enum err)topic->error_code;
+        if (e != ERR_NONE) {
+            cli_complain(cli, "%s: %s", cli->args.words[i], err_text(e));
+        }
+    }
+}
+
+/* ---- settings ---- */
+
+/* Settings of all topics; NULL if the cluster does not tell. */
+static const struct wire_describe_configs_response *ask_configs(struct cli *cli)
+{
+    int32_t count = cli->metadata->topics_count;
+    struct configs_resource *resources =
+        ARENA_ARRAY(&cli->arena, (size_t)count + 1, struct configs_resource);
+    struct configs_question question = {.resources = resources};
+    for (int32_t i = 0; i < count; i++) {
+        if (cli->metadata->topics[i].error_code == 0) {
+            resources[question.count++] =
+                (struct configs_resource){METADATA_CONFIG_TOPIC, cli->metadata->topics[i].name};
+        }
+    }
+    const struct wire_describe_configs_response *response;
+    enum err e = configs_describe(cli, NULL, &question, &response);
+    return e == ERR_NONE ? response : NULL;
+}
+
+/* Those that were set for this topic. */
+static json_t *configs_of(const struct wire_describe_configs_response *configs, struct slice name)
+{
+    json_t *json = json_object();
+    for (int32_t i = 0; configs != NULL && i < configs->results_count; i++) {
+        const struct wire_describe_configs_response_results *result = &configs->results[i];
+        if (!slice_eq(result->resource_name, name)) {
+            continue;
+        }
+        for (int32_t k = 0; k < result->configs_count; k++) {
+            const struct wire_describe_configs_response_results_configs *config =
+                &result->configs[k];
+            if (config->config_source == SETTINGS_SOURCE_TOPIC) {
+                json_t *key = table_json_text(config->name);
+                json_object_set_new(json, json_string_value(key), table_json_text(config->value));
+                json_decref(key);
+            }
+        }
+    }
+    return json;
+}
+
+/* ---- eligible leader replicas (KIP-966) ---- */
+
+#define DETAILS struct wire_describe_topic_partitions_response_topics_partitions
+
+/* By number, what DescribeTopicPartitions says; empty where the cluster does not tell. */
+static const DETAILS *ask_details(struct cli *cli,
+                                  const struct wire_metadata_response_topics *topic)
+{
+    struct wire_describe_topic_partitions_request request;
+    struct wire_describe_topic_partitions_request_cursor cursor = {.topic_name = topic->name};
+    DETAILS *all = arena_array(&cli->arena, (size_t)topic->partitions_count + 1, sizeof *all);
+    memset(all, 0, ((size_t)topic->partitions_count + 1) * sizeof *all);
+    wire_init(wire_request(WIRE_API_DESCRIBE_TOPIC_PARTITIONS), &request);
+    request.topics =
+        wire_new_array(&wire_msg_describe_topic_partitions_request_topics, &cli->arena, 1);
+    request.topics_count = 1;
+    request.topics[0].name = topic->name;
+    do {
+        const void *answer;
+        struct client_call call = {CLIENT_ANY, WIRE_API_DESCRIBE_TOPIC_PARTITIONS, 0, &request, 0};
+        request.cursor = NULL;
+        if (client_call(cli, &call, &answer) != ERR_NONE) {
+            break;
+        }
+        const struct wire_describe_topic_partitions_response *page = answer;
+        for (int32_t i = 0; page->topics_count == 1 && i < page->topics[0].partitions_count; i++) {
+            const DETAILS *p = &page->topics[0].partitions[i];
+            if (p->partition_index >= 0 && p->partition_index < topic->partitions_count) {
+                all[p->partition_index] = *p;
+            }
+        }
+        if (page->next_cursor != NULL && page->next_cursor->partition_index > 0) {
+            cursor.partition_index = page->next_cursor->partition_index;
+            request.cursor = &cursor;
+        }
+    } while (request.cursor != NULL);
+    return all;
+}
+
+/* ---- rows ---- */
+
+static const struct table_column columns[] = {
+    {"TOPIC", "topic", TABLE_TEXT},
+    {"PARTITION", "partition", TABLE_NUMBER},
+    {"LEADER", "leader", TABLE_NUMBER},
+    {"EPOCH", "leaderEpoch", TABLE_NUMBER},
+    {"REPLICAS", "replicas", TABLE_LIST},
+    {"ISR", "isr", TABLE_LIST},
+    {"OFFLINE", "offlineReplicas", TABLE_LIST},
+    {"ELR", "eligibleLeaderReplicas", TABLE_LIST},
+    {"LAST ELR", "lastKnownElr", TABLE_LIST},
+};
+
+static bool is_wanted(const struct cli *cli,
+                      const struct wire_metadata_response_topics_partitions *p)
+{
+    if (cli_has(cli, "unavailable")) {
+        return p->leader_id < 0;
+    }
+    return !cli_has(cli, "under-replicated") || p->isr_nodes_count < p->replica_nodes_count;
+}
+
+#define PARTITION(p) \
+    (p)->partition_index, (p)->leader_id, (p)->leader_epoch, \
+        table_cell_list((p)->replica_nodes, (p)->replica_nodes_count), \
+        table_cell_list((p)->isr_nodes, (p)->isr_nodes_count), \
+        table_cell_list((p)->offline_replicas, (p)->offline_replicas_count)
+
+/* The last columns, which are there where there is something in them. */
+enum { ELR_COLUMNS = 2 };
+
+#define IDS(ids, count) table_cell_list(ids, (int32_t)max_i64(count, 0))
+#define ELR(d) \
+    IDS((d)->eligible_leader_replicas, (d)->eligible_leader_replicas_count), \
+        IDS((d)->last_known_elr, (d)->last_known_elr_count)
+
+/* A topic, and what is known of its partitions besides. */
+struct described {
+    const struct wire_metadata_response_topics *topic;
+    const DETAILS *details;
+    bool has_elr;
+};
+
+static struct described look_at(struct cli *cli, const struct wire_metadata_response_topics *topic)
+{
+    struct described d = {.topic = topic, .details = ask_details(cli, topic)};
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        d.has_elr = d.has_elr || d.details[i].eligible_leader_replicas_count > 0 ||
+                    d.details[i].last_known_elr_count > 0;
+    }
+    return d;
+}
+
+static int column_count(bool with_elr)
+{
+    return (int)ARRAY_LEN(columns) - (with_elr ? 0 : ELR_COLUMNS);
+}
+
+/* Rows of one topic; `with_name`: the first column is its name. */
+static void add_rows(struct cli *cli, struct table *t, const struct described *d, bool with_name)
+{
+    for (const struct wire_metadata_response_topics_partitions **at =
+             cluster_partitions(cli, d->topic);
+         *at != NULL; at++) {
+        int32_t index = (*at)->partition_index;
+        bool known = index >= 0 && index < d->topic->partitions_count;
+        const DETAILS *details = &d->details[known ? index : d->topic->partitions_count];
+        if (!is_wanted(cli, *at)) {
+            continue;
+        }
+        if (with_name && d->has_elr) {
+            TABLE_ROW(t, d->topic->name, PARTITION(*at), ELR(details));
+        } else if (with_name) {
+            TABLE_ROW(t, d->topic->name, PARTITION(*at));
+        } else if (d->has_elr) {
+            TABLE_ROW(t, PARTITION(*at), ELR(details));
+        } else {
+            TABLE_ROW(t, PARTITION(*at));
+        }
+    }
+}
+
+/* ---- printing ---- */
+
+static json_t *topic_json(const struct wire_metadata_response_topics *topic, json_t *configs,
+                          const struct table *partitions)
+{
+    return json_pack("{s:o, s:s, s:b, s:o, s:o}", "name", table_json_text(topic->name), "topicId",
+                     uuid_text(topic->topic_id).text, "internal", topic->is_internal, "configs",
+                     configs, "partitions", table_json(partitions));
+}
+
+static void print_for_people(const struct wire_metadata_response_topics *topic, json_t *configs,
+                             const struct table *partitions, struct buf *out)
+{
+    buf_printf(out, "%s%.*s  id %s", out->len == 0 ? "" : "\n", SLICE_ARG(topic->name),
+               uuid_text(topic->topic_id).text);
+    const char *key;
+    json_t *value;
+    json_object_foreach(configs, key, value)
+    {
+        buf_printf(out, "  %s=%s", key,
+                   json_is_string(value) ? json_string_value(value) : "(not shown)");
+    }
+    json_decref(configs);
+    buf_put_str(out, "\n");
+    table_print(partitions, TABLE_FOR_PEOPLE, out);
+}
+
+/* Topics with their settings and partitions. People who ask for partitions with a fault do not want
+ * to see topics that have none. */
+static void print(struct cli *cli, struct buf *out)
+{
+    const struct wire_describe_configs_response *configs = ask_configs(cli);
+    bool only_faults = cli_has(cli, "unavailable") || cli_has(cli, "under-replicated");
+    json_t *root = json_array();
+    for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
+        struct table t;
+        if ((*at)->error_code != 0) {
+            continue;
+        }
+        struct described d = look_at(cli, *at);
+        table_init(&t, columns + 1, (size_t)column_count(d.has_elr) - 1);
+        add_rows(cli, &t, &d, false);
+        if (cli->format == TABLE_JSON) {
+            json_array_append_new(root, topic_json(*at, configs_of(configs, (*at)->name), &t));
+        } else if (t.count > 0 || !only_faults) {
+            print_for_people(*at, configs_of(configs, (*at)->name), &t, out);
+        }
+        table_fini(&t);
+    }
+    if (cli->format == TABLE_JSON) {
+        table_print_json(root, out);
+    } else {
+        json_decref(root);
+    }
+}
+
+static void print_tsv(struct cli *cli, struct buf *out)
+{
+    struct described *all =
+        ARENA_ARRAY(&cli->arena, (size_t)cli->metadata->topics_count + 1, struct described);
+    size_t count = 0;
+    bool has_elr = false;
+    for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
+        if ((*at)->error_code == 0) {
+            all[count] = look_at(cli, *at);
+            has_elr = has_elr || all[count++].has_elr;
+        }
+    }
+    struct table t;
+    table_init(&t, columns, (size_t)column_count(has_elr));
+    for (size_t i = 0; i < count; i++) {
+        all[i].has_elr = has_elr;
+        add_rows(cli, &t, &all[i], true);
+    }
+    table_print(&t, TABLE_TSV, out);
+    table_fini(&t);
+}
+
+/* ---- the command ---- */
+
+static void describe(struct cli *cli)
+{
+    struct buf out = {0};
+    refresh(cli);
+    (cli->format == TABLE_TSV ? print_tsv : print)(cli, &out);
+    cli_print(cli, &out);
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("under-replicated", "only partitions with a replica that is not in sync"),
+    ARGS_FLAG("unavailable", "only partitions without a leader"),
+    {0}};
+
+const struct cli_verb cli_topic_describe = {
+    .name = "topic describe",
+    .words = "[NAME…]",
+    .uses = CLI_USES_FORMAT,
+    .about = "Shows partitions, leaders, replicas and settings of topics",
+    .more = "Without a name all topics are shown. Settings are those set for the topic itself.",
+    .examples = "craft topic describe clicks {B}\n"
+                "craft topic describe --under-replicated {B} --format tsv",
+    .options = options,
+    .ask = describe,
+};

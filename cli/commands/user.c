@@ -1,0 +1,181 @@
+/* craft user: who logs in by SCRAM. Passwords come from a terminal or standard input, never from
+ * the arguments, which everybody on the machine can read. */
+#include <stdio.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/system.h"
+#include "cli/client/admin/users.h"
+#include "metadata/record/record.h"
+#include "security/sasl/secret.h"
+
+enum { PASSWORD_MAX = 1024 };
+
+/* ---- passwords ---- */
+
+/* The next line without its end; the command ends if there is none. */
+static struct slice read_line(struct cli *cli, char line[PASSWORD_MAX])
+{
+    if (fgets(line, PASSWORD_MAX, stdin) == NULL) {
+        cli_fail(cli, "no password came from standard input");
+    }
+    size_t len = strcspn(line, "\r\n");
+    cli_require(cli, line[len] != '\0' || feof(stdin), "the password is too long");
+    cli_require(cli, len > 0, "the password is empty");
+    return slice_of(line, len);
+}
+
+static struct slice ask_password(struct cli *cli, const char *prompt, char line[PASSWORD_MAX])
+{
+    struct termios shown;
+    (void)tcgetattr(STDIN_FILENO, &shown);
+    struct termios hidden = shown;
+    hidden.c_lflag &= ~(tcflag_t)ECHO;
+    fputs(prompt, stderr);
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+    bool is_there = fgets(line, PASSWORD_MAX, stdin) != NULL;
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
+    fputs("\n", stderr);
+    size_t len = is_there ? strcspn(line, "\r\n") : 0;
+    cli_require(cli, len > 0, "the password is empty");
+    return slice_of(line, len);
+}
+
+static struct slice read_password(struct cli *cli, char line[PASSWORD_MAX])
+{
+    if (!isatty(STDIN_FILENO)) {
+        return read_line(cli, line);
+    }
+    char again[PASSWORD_MAX];
+    struct slice password = ask_password(cli, "Password: ", line);
+    struct slice repeated = ask_password(cli, "Again: ", again);
+    bool same = secret_eq(password, repeated);
+    secret_wipe(again, sizeof again);
+    cli_require(cli, same, "these are two different passwords");
+    return password;
+}
+
+/* ---- mechanisms ---- */
+
+/* Is it one of those that --mechanism names? Without it, all are. */
+static bool is_wanted(const struct cli *cli, int8_t mechanism)
+{
+    const char *only = cli_text(cli, "mechanism");
+    return only == NULL || strcasecmp(only, users_mechanism(mechanism)) == 0;
+}
+
+static void check(struct cli *cli)
+{
+    cli_require(cli,
+                is_wanted(cli, METADATA_SCRAM_SHA_256) || is_wanted(cli, METADATA_SCRAM_SHA_512),
+                "--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512");
+}
+
+/* ---- add ---- */
+
+static void add(struct cli *cli)
+{
+    char line[PASSWORD_MAX];
+    struct slice password = read_password(cli, line);
+    for (int8_t m = METADATA_SCRAM_SHA_256; m <= METADATA_SCRAM_SHA_512; m++) {
+        if (!is_wanted(cli, m)) {
+            continue;
+        }
+        uint8_t random[SASL_RANDOM_BYTES];
+        system_random(random, sizeof random);
+        struct scram_user user = {
+            .mechanism = m == METADATA_SCRAM_SHA_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512,
+            .name = slice_str(cli->args.words[0]),
+            .iterations = (int32_t)cli_number(cli, "iterations", SCRAM_ITERATIONS_MIN)};
+        scram_user_set_password(&user, password, random, &cli->arena);
+        users_put(cli, &user);
+        secret_wipe(&user, sizeof user);
+    }
+    secret_wipe(line, sizeof line);
+    printf("User %s can log in.\n", cli->args.words[0]);
+}
+
+static const struct args_option add_options[] = {
+    ARGS_TEXT("mechanism", "NAME", "only for SCRAM-SHA-256 or SCRAM-SHA-512; default: both"),
+    ARGS_NUMBER("iterations", "N", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
+                "how much work a guess takes; default: 4096"),
+    {0}};
+
+const struct cli_verb cli_user_add = {
+    .name = "user add",
+    .words = "NAME",
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Adds a user who logs in by SCRAM, or gives him another password",
+    .more = "The password is asked for, or is the first line of standard input. Connections that "
+            "are open stay.",
+    .examples = "craft user add alice {B}\n"
+                "craft user add alice --mechanism SCRAM-SHA-512 {B} < password-file",
+    .options = add_options,
+    .check = check,
+    .ask = add,
+};
+
+/* ---- remove ---- */
+
+static void remove_user(struct cli *cli)
+{
+    const char *name = cli->args.words[0];
+    const struct wire_describe_user_scram_credentials_response *answer = users_ask(cli, name);
+    int removed = 0;
+    for (int32_t i = 0; i < answer->results_count; i++) {
+        for (int32_t k = 0; k < answer->results[i].credential_infos_count; k++) {
+            int8_t mechanism = answer->results[i].credential_infos[k].mechanism;
+            if (is_wanted(cli, mechanism)) {
+                users_remove(cli, slice_str(name), mechanism);
+                removed++;
+            }
+        }
+    }
+    if (removed == 0) {
+        cli_fail(cli, "there is no such user: %s", name);
+    }
+    printf("User %s cannot log in any more.\n", name);
+}
+
+static const struct args_option remove_options[] = {
+    ARGS_TEXT("mechanism", "NAME", "only for SCRAM-SHA-256 or SCRAM-SHA-512; default: both"), {0}};
+
+const struct cli_verb cli_user_remove = {
+    .name = "user remove",
+    .words = "NAME",
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Removes a user who logs in by SCRAM",
+    .more = "Connections that are open stay.",
+    .examples = "craft user remove alice {B}",
+    .options = remove_options,
+    .check = check,
+    .ask = remove_user,
+};
+
+/* ---- list ---- */
+
+static void list(struct cli *cli)
+{
+    const struct wire_describe_user_scram_credentials_response *answer = users_ask(cli, NULL);
+    for (int32_t i = 0; i < answer->results_count; i++) {
+        for (int32_t k = 0; k < answer->results[i].credential_infos_count; k++) {
+            TABLE_ROW(&cli->out, answer->results[i].user,
+                      users_mechanism(answer->results[i].credential_infos[k].mechanism),
+                      answer->results[i].credential_infos[k].iterations);
+        }
+    }
+}
+
+static const struct table_column columns[] = {{"USER", "user", TABLE_TEXT},
+                                              {"MECHANISM", "mechanism", TABLE_TEXT},
+                                              {"ITERATIONS", "iterations", TABLE_NUMBER},
+                                              {0}};
+
+const struct cli_verb cli_user_list = {
+    .name = "user list",
+    .uses = CLI_USES_CONTROLLERS,
+    .about = "Lists the users who log in by SCRAM",
+    .examples = "craft user list {B}",
+    .columns = columns,
+    .ask = list,
+};

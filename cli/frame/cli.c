@@ -1,0 +1,231 @@
+/* What commands say: complaints on stderr, results on stdout. See cli.h. */
+#include "cli/frame/cli.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/frame/times.h"
+#include "store/fs.h"
+
+enum { FILE_BYTES_MAX = 256 << 20 };
+
+/* ---- complaints ---- */
+
+static bool is_of_kafka(const struct cli *cli)
+{
+    return cli->args.style == ARGS_KAFKA;
+}
+
+/* The command as it was called. */
+static void put_name(const struct cli *cli)
+{
+    if (cli->script != NULL) {
+        fputs(cli->script, stderr);
+    } else {
+        fprintf(stderr, "%s%s", is_of_kafka(cli) ? "" : "craft ", cli->verb->name);
+    }
+}
+
+static void say(const struct cli *cli, bool with_name, const char *fmt, va_list args)
+{
+    if (with_name) {
+        put_name(cli);
+        fputs(": ", stderr);
+    }
+    vfprintf(stderr, fmt, args);
+    fputc('\n', stderr);
+}
+
+void cli_say(const struct cli *cli, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    say(cli, true, fmt, args);
+    va_end(args);
+}
+
+static void complain(struct cli *cli, const char *fmt, va_list args)
+{
+    if (is_of_kafka(cli)) {
+        fflush(stdout); /* what was printed before stands before */
+    }
+    say(cli, !is_of_kafka(cli), fmt, args);
+    cli->has_failed = true;
+}
+
+void cli_complain(struct cli *cli, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    complain(cli, fmt, args);
+    va_end(args);
+}
+
+void cli_fail(struct cli *cli, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    complain(cli, fmt, args);
+    cli_end(cli, CLI_FAILED);
+}
+
+void cli_fail_why(struct cli *cli)
+{
+    cli_fail(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+}
+
+static noreturn void misuse(struct cli *cli, const char *fmt, va_list args)
+{
+    complain(cli, fmt, args);
+    fputs("See ", stderr);
+    put_name(cli);
+    fputs(" --help.\n", stderr);
+    cli_end(cli, is_of_kafka(cli) || cli->script != NULL ? CLI_FAILED : CLI_USAGE);
+}
+
+void cli_misuse(struct cli *cli, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    misuse(cli, fmt, args);
+}
+
+void cli_refuse(struct cli *cli)
+{
+    cli_misuse(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+}
+
+void cli_need(struct cli *cli, enum err e)
+{
+    if (e != ERR_NONE) {
+        cli_refuse(cli);
+    }
+}
+
+void cli_require(struct cli *cli, bool makes_sense, const char *fmt, ...)
+{
+    if (!makes_sense) {
+        va_list args;
+        va_start(args, fmt);
+        misuse(cli, fmt, args);
+    }
+}
+
+/* ---- results ---- */
+
+/* Who stops reading, as head does, knows it. */
+static void complain_output(void)
+{
+    if (errno != EPIPE) {
+        fprintf(stderr, "craft: the output could not be written: %s\n", strerror(errno));
+    }
+}
+
+bool cli_put(struct buf *out)
+{
+    struct slice text = buf_slice(out);
+    buf_reset(out);
+    if (fwrite(text.data, 1, text.len, stdout) == text.len && fflush(stdout) == 0) {
+        return true;
+    }
+    complain_output();
+    return false;
+}
+
+void cli_print(struct cli *cli, struct buf *out)
+{
+    cli->has_failed = !cli_put(out) || cli->has_failed;
+    buf_fini(out);
+}
+
+void cli_print_rows(struct cli *cli)
+{
+    struct buf out = {0};
+    if (cli->format == TABLE_JSON && (cli->verb->uses & CLI_HAS_ONE_ROW) != 0) {
+        table_print_json(table_json_row(&cli->out), &out);
+    } else {
+        table_print(&cli->out, cli->format, &out);
+    }
+    cli->has_printed = true;
+    cli_print(cli, &out);
+}
+
+int cli_flush(enum cli_exit code)
+{
+    bool was_told = ferror(stdout) != 0;
+    if (fflush(stdout) != 0 && !was_told) {
+        complain_output();
+    }
+    return ferror(stdout) != 0 && code == CLI_OK ? CLI_FAILED : (int)code;
+}
+
+void cli_end(struct cli *cli, enum cli_exit code)
+{
+    bool is_good = code == CLI_OK && !cli->has_failed;
+    if (cli->out.columns != NULL && !cli->has_printed && (is_good || cli->out.count > 0)) {
+        cli_print_rows(cli);
+    }
+    if (cli->temporary != NULL) {
+        (void)!store_fs_remove_tree(store_fs_posix(), cli->temporary);
+    }
+    exit(cli_flush(code == CLI_OK && cli->has_failed ? CLI_FAILED : code));
+}
+
+/* ---- what was given ---- */
+
+const char **cli_texts(struct cli *cli, const char *option)
+{
+    int count = args_times(&cli->args, option);
+    const char **texts = ARENA_ARRAY(&cli->arena, (size_t)count + 1, const char *);
+    int at = 0;
+    for (int i = 0; i < count; i++) {
+        texts[i] = args_next(&cli->args, option, &at);
+    }
+    return texts;
+}
+
+int64_t cli_number(const struct cli *cli, const char *name, int64_t usual)
+{
+    const char *text = args_text(&cli->args, name);
+    bool is_number = text == NULL || args_parse_number(slice_str(text), &usual);
+    ASSERT(is_number); /* args_check_numbers() */
+    return usual;
+}
+
+int64_t cli_moment(struct cli *cli, const char *option, int64_t usual)
+{
+    const char *text = cli_text(cli, option);
+    cli_require(cli, text == NULL || times_parse_moment(slice_str(text), &usual),
+                "--%s is milliseconds since 1970 or e.g. 2026-11-21T14:50:17, not \"%s\"", option,
+                text);
+    return usual;
+}
+
+void cli_allow_one(struct cli *cli, const char *const *options)
+{
+    const char *first = NULL;
+    for (; *options != NULL; options++) {
+        cli_require(cli, first == NULL || !cli_has(cli, *options), "give --%s or --%s, not both",
+                    first, *options);
+        first = cli_has(cli, *options) ? *options : first;
+    }
+}
+
+int32_t cli_id(struct cli *cli, const char *what, const char *text)
+{
+    int64_t id;
+    cli_require(cli, args_parse_number(slice_str(text), &id) && id >= 0 && id <= INT32_MAX,
+                "a %s is named by its id, not \"%s\"", what, text);
+    return (int32_t)id;
+}
+
+enum err cli_read_file(struct cli *cli, const char *path, struct slice *out)
+{
+    struct buf text = {0};
+    enum err e = store_fs_read_text(store_fs_posix(), path, FILE_BYTES_MAX, &text);
+    *out = arena_dup(&cli->arena, buf_slice(&text));
+    buf_fini(&text);
+    return e;
+}

@@ -1,0 +1,134 @@
+/* Batches of segments and snapshots; see dump.h. */
+#include <stdio.h>
+
+#include "cli/logfiles/dump.h"
+#include "cli/logfiles/segment.h"
+#include "proto/kafka/legacy.h"
+
+enum { WRAPPER_BYTES_MAX = 1 << 30 }; /* decompressed */
+
+/* ---- batches ---- */
+
+static const char *codec_name(const struct store_batch *head)
+{
+    int codec = head->attributes & WIRE_BATCH_CODEC_MASK;
+    return codec > WIRE_COMPRESSION_ZSTD ? "unknown"
+                                         : wire_compression_name((enum wire_compression)codec);
+}
+
+static json_t *batch_json(const struct store_batch *head, bool is_damaged)
+{
+    return json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s, s:b, s:b, s:i, s:o, s:b}",
+        "position", json_integer(head->position), "size", json_integer(head->size), "baseOffset",
+        json_integer(head->base_offset), "lastOffset", json_integer(head->last_offset), "count",
+        table_cell_known(head->record_count), "leaderEpoch", table_cell_known(head->leader_epoch),
+        "maxTimestamp", table_cell_known(head->max_timestamp), "producerId",
+        table_cell_known(head->producer_id), "producerEpoch",
+        table_cell_known(head->producer_epoch), "baseSequence",
+        table_cell_known(head->base_sequence), "compression", codec_name(head), "transactional",
+        head->attributes & WIRE_BATCH_TRANSACTIONAL, "control",
+        head->attributes & WIRE_BATCH_CONTROL, "magic", head->magic, "crc", json_integer(head->crc),
+        "damaged", is_damaged);
+}
+
+/* Only its records say where a message of format 0 or 1 begins, and how many there are. */
+static void dump_legacy(struct dump *dump, const struct segment *segment)
+{
+    struct store_batch head = segment->head;
+    struct arena arena = {0};
+    struct wire_batch batch;
+    enum err e =
+        wire_any_batch_parse(buf_slice(&segment->bytes), WRAPPER_BYTES_MAX, &arena, &batch);
+    if (e == ERR_NONE) {
+        head.base_offset = batch.base_offset;
+        head.record_count = batch.record_count;
+    }
+    dump_item(dump, "batch", batch_json(&head, e == ERR_CORRUPT_MESSAGE));
+    if (e != ERR_NONE) {
+        dump_error(dump, (int64_t)segment->position, "the message at offset %" PRId64 ": %s",
+                   head.last_offset, err_text(e));
+    } else if (dump->with_records) {
+        dump_records(dump, &batch, (int64_t)segment->position);
+    }
+    arena_fini(&arena);
+}
+
+static void dump_batch(struct dump *dump, const struct segment *segment)
+{
+    const struct store_batch *head = &segment->head;
+    struct wire_batch batch;
+    enum err e = wire_batch_parse(buf_slice(&segment->bytes), &batch);
+    if (e != ERR_NONE) {
+        dump_error(dump, (int64_t)segment->position, "the batch at offset %" PRId64 ": %s",
+                   head->base_offset, err_text(e));
+        return;
+    }
+    bool is_damaged = wire_batch_check_crc(&batch) != ERR_NONE;
+    dump_item(dump, "batch", batch_json(head, is_damaged));
+    if (is_damaged) {
+        dump_error(dump, (int64_t)segment->position,
+                   "the CRC of the batch with offsets %" PRId64 " to %" PRId64
+                   " is wrong: its bytes are damaged",
+                   head->base_offset, head->last_offset);
+    } else if (dump->with_records) {
+        dump_records(dump, &batch, (int64_t)segment->position);
+    }
+}
+
+static void dump_end(struct dump *dump, const struct segment *segment, enum segment_found found)
+{
+    int64_t position = (int64_t)segment->position;
+    switch (found) {
+    case SEGMENT_BATCH:
+    case SEGMENT_END:
+    case SEGMENT_AHEAD:
+        break;
+    case SEGMENT_CUT:
+        dump_error(dump, position,
+                   "the file ends inside of a batch, after %" PRIu64 " of %zu bytes",
+                   segment->end - segment->position, segment->size);
+        break;
+    case SEGMENT_BAD:
+        dump_error(dump, position, "this is no batch");
+        break;
+    case SEGMENT_UNREADABLE:
+        dump_error(dump, position, "cannot be read: %s", err_text(segment->error));
+        break;
+    }
+}
+
+static void walk(struct dump *dump, struct segment *segment)
+{
+    enum segment_found found = SEGMENT_BATCH;
+    int64_t last_offset = -1;
+    while (!dump->is_unread && (found = segment_next(segment)) == SEGMENT_BATCH) {
+        const struct store_batch *head = &segment->head;
+        if (head->base_offset <= last_offset) {
+            dump_error(dump, (int64_t)segment->position,
+                       "offset %" PRId64 " stands behind offset %" PRId64, head->base_offset,
+                       last_offset);
+        }
+        last_offset = head->last_offset;
+        if (head->magic < WIRE_BATCH_MAGIC) {
+            dump_legacy(dump, segment);
+        } else {
+            dump_batch(dump, segment);
+        }
+    }
+    dump_end(dump, segment, found);
+}
+
+void dump_batches(struct dump *dump)
+{
+    struct segment segment;
+    enum err e = segment_open(&segment, dump->fs, dump->path);
+    if (e == ERR_NONE) {
+        walk(dump, &segment);
+    } else {
+        struct store_error why;
+        (void)store_fail_errno(&why, e, "open", dump->path);
+        dump_error(dump, 0, "%s", why.text);
+    }
+    segment_close(&segment);
+}

@@ -1,0 +1,326 @@
+/* Plans of moves: which replicas must leave, and where they go; see plan.h. */
+#include "cli/planner/plan.h"
+
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "cli/planner/mover.h"
+
+enum {
+    EVEN_PART = 10,           /* brokers are even that differ by a tenth of what they have */
+    EVEN_BYTES = 1024 * 1024, /* or by this */
+    SHARE = 1024,             /* a broker's equal share of something, in a sum of shares */
+};
+
+static int32_t place_of(const struct move_plan *plan, int32_t id)
+{
+    for (int32_t i = 0; i < plan->broker_count; i++) {
+        if (plan->brokers[i].id == id) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+bool move_plan_contains(const int32_t *ids, int32_t count, int32_t id)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (ids[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- what there is ---- */
+
+/* If all are in one rack, or none is in any, each broker is one. */
+static void number_racks(struct mover *m)
+{
+    const struct move_broker *brokers = m->plan->brokers;
+    bool has_several = false;
+    for (int32_t i = 1; i < m->plan->broker_count; i++) {
+        has_several = has_several || !slice_eq(brokers[i].rack, brokers[0].rack);
+    }
+    for (int32_t i = 0; i < m->plan->broker_count; i++) {
+        m->racks[i] = i;
+        for (int32_t k = 0; has_several && k < i && m->racks[i] == i; k++) {
+            if (slice_eq(brokers[i].rack, brokers[k].rack)) {
+                m->racks[i] = m->racks[k];
+            }
+        }
+    }
+}
+
+struct sized {
+    int64_t bytes;
+    int32_t index;
+};
+
+static int compare_sizes(const void *a, const void *b)
+{
+    const struct sized *x = a;
+    const struct sized *y = b;
+    return x->bytes != y->bytes ? (x->bytes < y->bytes ? -1 : 1) : x->index - y->index;
+}
+
+static void order_by_size(struct mover *m)
+{
+    const struct move_plan *plan = m->plan;
+    struct sized *order = ARENA_ARRAY(m->arena, (size_t)plan->partition_count + 1, struct sized);
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        if (!plan->partitions[i].is_fixed) {
+            order[m->movable_count++] = (struct sized){plan->partitions[i].bytes, i};
+        }
+    }
+    qsort(order, (size_t)m->movable_count, sizeof *order, compare_sizes);
+    size_t count = (size_t)m->movable_count;
+    m->by_size = ARENA_ARRAY(m->arena, count + 1, int32_t);
+    m->sizes = ARENA_ARRAY(m->arena, count + 1, int64_t);
+    for (size_t i = 0; i < count; i++) {
+        m->by_size[i] = order[i].index;
+        m->sizes[i] = order[i].bytes;
+    }
+    for (int32_t i = 0; i < plan->broker_count; i++) {
+        m->shelves[i].has = ARENA_ARRAY(m->arena, count / 64 + 1, uint64_t);
+    }
+}
+
+static int32_t wanted_count(const struct move_plan *plan, const struct move_partition *part)
+{
+    return plan->replication_factor > 0 && !part->is_fixed ? plan->replication_factor
+                                                           : part->replica_count;
+}
+
+/* What brokers have in the end, all together, says what is even. */
+static void measure(struct mover *m)
+{
+    int64_t open = max_i64(mover_open(m), 1);
+    int64_t sums[MOVE_MEASURES] = {0};
+    for (int32_t i = 0; i < m->plan->partition_count; i++) {
+        const struct move_partition *part = &m->plan->partitions[i];
+        int32_t wanted = wanted_count(m->plan, part);
+        sums[MOVE_REPLICAS] += wanted;
+        sums[MOVE_BYTES] += wanted * part->bytes;
+        sums[MOVE_LEADER_BYTES] += part->bytes;
+    }
+    m->usual_replicas = sums[MOVE_REPLICAS] / open + 1;
+    m->usual_bytes = sums[MOVE_BYTES] / open + 1;
+    for (int i = 0; i < MOVE_MEASURES; i++) {
+        bool is_size = i == MOVE_BYTES || i == MOVE_LEADER_BYTES;
+        m->tolerance[i] = is_size ? max_i64(sums[i] / open / EVEN_PART, EVEN_BYTES) : 1;
+        m->negligible[i] = is_size ? m->tolerance[i] / m->usual_replicas : 0;
+    }
+}
+
+/* ---- which replicas stay ---- */
+
+/* Of replicas that are too many, those go that share a rack with others, then those at the end. */
+static void drop_surplus(const struct mover *m, struct move_partition *part, int32_t wanted)
+{
+    while (part->target_count > wanted) {
+        int32_t worst = part->target_count - 1;
+        int32_t worst_rack = -1;
+        for (int32_t i = part->target_count - 1; i >= 0; i--) {
+            int32_t rack = mover_in_rack(m, part, part->target[i], i);
+            if (rack > worst_rack) {
+                worst = i;
+                worst_rack = rack;
+            }
+        }
+        memmove(part->target + worst, part->target + worst + 1,
+                (size_t)(part->target_count - worst - 1) * sizeof *part->target);
+        part->target_count--;
+    }
+}
+
+static void keep(struct mover *m, struct move_partition *part)
+{
+    int32_t wanted = wanted_count(m->plan, part);
+    part->target_count = 0;
+    for (int32_t i = 0; i < part->replica_count; i++) {
+        int32_t broker = place_of(m->plan, part->replicas[i]);
+        if (broker >= 0 && mover_find(part, broker) < 0) {
+            part->target[part->target_count++] = broker;
+        }
+    }
+    if (!part->is_fixed) {
+        drop_surplus(m, part, wanted);
+        part->reasons =
+            part->target_count < wanted || wanted != part->replica_count ? MOVE_FOR_BROKER : 0;
+    }
+    for (int32_t i = 0; i < part->target_count; i++) {
+        mover_count(m, part, i, 1);
+    }
+}
+
+/* ---- where the others go ---- */
+
+/* How full a broker is: of replicas and of bytes, each in equal shares. */
+static int64_t fullness(const struct mover *m, int32_t broker)
+{
+    const int64_t *load = m->loads[broker];
+    return load[MOVE_REPLICAS] * SHARE / m->usual_replicas +
+           load[MOVE_BYTES] / m->usual_bytes * SHARE +
+           load[MOVE_BYTES] % m->usual_bytes / (m->usual_bytes / SHARE + 1);
+}
+
+/* The broker that may have the replica that is at `but`, or one more (−1): the one with the fewest
+ * others in its rack, then the least full. */
+static int32_t choose(const struct mover *m, const struct move_partition *part, int32_t but)
+{
+    int32_t best = -1;
+    int32_t best_rack = 0;
+    for (int32_t i = 0; i < mover_open(m); i++) {
+        if (mover_find(part, i) >= 0) {
+            continue;
+        }
+        int32_t rack = mover_in_rack(m, part, i, but);
+        if (best < 0 || rack < best_rack ||
+            (rack == best_rack && fullness(m, i) < fullness(m, best))) {
+            best = i;
+            best_rack = rack;
+        }
+    }
+    return best;
+}
+
+static void fill(struct mover *m, struct move_partition *part)
+{
+    while (part->target_count < wanted_count(m->plan, part)) {
+        int32_t broker = choose(m, part, -1);
+        ASSERT(broker >= 0); /* check() */
+        part->target[part->target_count++] = broker;
+        mover_count(m, part, part->target_count - 1, 1);
+    }
+}
+
+/* Replicas leave racks that others of the partition are in, if there is a rack with fewer. */
+static void part_racks(struct mover *m, int32_t rank)
+{
+    struct move_partition *part = mover_ranked(m, rank);
+    for (int32_t at = part->target_count - 1; at >= 0; at--) {
+        int32_t now = part->target[at];
+        int32_t shared = mover_in_rack(m, part, now, at);
+        int32_t better = shared == 0 || now >= mover_open(m) || !mover_may_leave(m, part, at)
+                             ? -1
+                             : choose(m, part, at);
+        if (better >= 0 && mover_in_rack(m, part, better, at) < shared) {
+            mover_move(m, rank, at, better);
+            part->reasons |= MOVE_FOR_RACK;
+        }
+    }
+}
+
+/* ---- the plan ---- */
+
+/* A broker that is closed keeps replicas, but takes none. */
+bool move_plan_has_room(const struct move_plan *plan, const struct move_partition *part,
+                        int32_t *brokers)
+{
+    int32_t open = plan->broker_count - plan->closed_count;
+    *brokers = open;
+    for (int32_t i = 0; i < part->replica_count; i++) {
+        *brokers += place_of(plan, part->replicas[i]) >= open;
+    }
+    return part->is_fixed || wanted_count(plan, part) <= *brokers;
+}
+
+static enum err check(const struct move_plan *plan, struct buf *why)
+{
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        const struct move_partition *part = &plan->partitions[i];
+        int32_t brokers;
+        if (!move_plan_has_room(plan, part, &brokers)) {
+            buf_printf(why,
+                       "%.*s-%" PRId32 " shall have %" PRId32
+                       " replicas, and there are only %" PRId32 " brokers for them",
+                       SLICE_ARG(part->topic), part->partition, wanted_count(plan, part), brokers);
+            return ERR_INVALID_REQUEST;
+        }
+    }
+    return ERR_NONE;
+}
+
+void move_plan_add(struct move_plan *plan, const struct move_partition *partition,
+                   struct arena *arena)
+{
+    plan->partitions = GROW(arena, plan->partitions, plan->partition_count);
+    plan->partitions[plan->partition_count++] = *partition;
+}
+
+static void answer(const struct mover *m, struct move_partition *part)
+{
+    if (part->is_fixed) {
+        part->target_count = part->replica_count;
+        memcpy(part->target, part->replicas, (size_t)part->replica_count * sizeof *part->target);
+        return;
+    }
+    for (int32_t i = 0; i < part->target_count; i++) {
+        part->target[i] = m->plan->brokers[part->target[i]].id;
+    }
+}
+
+enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf *why)
+{
+    TRY(check(plan, why));
+    size_t brokers = (size_t)plan->broker_count + 1;
+    struct mover m = {.plan = plan,
+                      .arena = arena,
+                      .loads = arena_array(arena, brokers, sizeof *m.loads),
+                      .racks = ARENA_ARRAY(arena, brokers, int32_t),
+                      .shelves = ARENA_ARRAY(arena, brokers, struct move_shelf)};
+    number_racks(&m);
+    order_by_size(&m);
+    measure(&m);
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        struct move_partition *part = &plan->partitions[i];
+        size_t room = (size_t)max_i64(part->replica_count, plan->replication_factor) + 1;
+        part->target = ARENA_ARRAY(arena, room, int32_t);
+        keep(&m, part);
+    }
+    for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) { /* the largest first */
+        struct move_partition *part = mover_ranked(&m, rank);
+        fill(&m, part);
+        for (int32_t i = 0; i < part->target_count; i++) {
+            mover_shelve(&m, part->target[i], rank);
+        }
+    }
+    for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) {
+        part_racks(&m, rank);
+    }
+    mover_level(&m);
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        answer(&m, &plan->partitions[i]);
+    }
+    return ERR_NONE;
+}
+
+int32_t move_plan_copies(const struct move_partition *part)
+{
+    int32_t copies = 0;
+    for (int32_t i = 0; i < part->target_count; i++) {
+        copies += !move_plan_contains(part->replicas, part->replica_count, part->target[i]);
+    }
+    return copies;
+}
+
+bool move_plan_changes(const struct move_partition *part)
+{
+    return part->target_count != part->replica_count ||
+           memcmp(part->target, part->replicas,
+                  (size_t)part->target_count * sizeof *part->target) != 0;
+}
+
+void move_plan_put_reasons(unsigned reasons, struct buf *out)
+{
+    static const char *const words[] = {"broker", "rack",    "replicas",
+                                        "bytes",  "leaders", "leaders' bytes"};
+    bool is_first = true;
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        if ((reasons & (1U << i)) != 0) {
+            buf_printf(out, "%s%s", is_first ? "" : ", ", words[i]);
+            is_first = false;
+        }
+    }
+}

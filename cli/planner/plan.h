@@ -1,0 +1,79 @@
+/* Where replicas should live: spread over brokers and racks, with as little moved as can be.
+ * Pure.
+ *
+ *     struct move_plan plan = {brokers, …, partitions, …};
+ *     TRY(move_plan_make(&plan, &arena, &why));            plan.partitions[i].target
+ */
+#ifndef CLI_PLANNER_PLAN_H
+#define CLI_PLANNER_PLAN_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/err.h"
+
+struct move_broker {
+    int32_t id;
+    struct slice rack; /* null: none */
+};
+
+/* Why a partition changes; several may hold. */
+enum move_reason {
+    MOVE_FOR_BROKER = 1,   /* its broker may have none, or another number of replicas is wanted */
+    MOVE_FOR_RACK = 2,     /* two replicas shared a rack */
+    MOVE_FOR_REPLICAS = 4, /* a broker had more than its share of these */
+    MOVE_FOR_BYTES = 8,
+    MOVE_FOR_LEADERS = 16,
+    MOVE_FOR_LEADER_BYTES = 32,
+};
+
+struct move_partition {
+    struct slice topic;
+    int32_t partition;
+    const int32_t *replicas; /* now, the preferred leader first */
+    int32_t replica_count;
+    int64_t bytes;   /* of one replica */
+    bool is_fixed;   /* it stays as it is, and counts */
+    int32_t *target; /* the answer */
+    int32_t target_count;
+    unsigned reasons; /* enum move_reason */
+};
+
+struct move_plan {
+    const struct move_broker *brokers; /* where replicas may live; different ids */
+    int32_t broker_count;
+    int32_t closed_count; /* the last ones of the list keep what they have, and get nothing */
+    struct move_partition *partitions;
+    int32_t partition_count;
+    int32_t replication_factor; /* 0: as many as each partition has now */
+    bool only_needed;           /* what may stay where it is does, however uneven that is */
+};
+
+/* Replicas leave brokers that are not in the list, and racks that they share without need. Then
+ * brokers that have more than their share give some away: of replicas, of bytes, of leaders and of
+ * the bytes that they lead. A move that makes one of these more even makes none of them less so.
+ * Brokers whose bytes differ by a fifth are evened out, to a tenth. The same input gives the same
+ * answer, and a cluster that is as planned gets a plan without moves. Errors: INVALID_REQUEST with
+ * a sentence in `why`: fewer brokers than replicas. */
+enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf *why) MUST_USE;
+
+/* Are there enough brokers for the replicas that it shall have? `*brokers` is how many. */
+bool move_plan_has_room(const struct move_plan *plan, const struct move_partition *partition,
+                        int32_t *brokers);
+
+/* Adds a partition, of which the target is to be found. */
+void move_plan_add(struct move_plan *plan, const struct move_partition *partition,
+                   struct arena *arena);
+
+/* Is the broker in a list of ids? */
+bool move_plan_contains(const int32_t *ids, int32_t count, int32_t id);
+
+/* How many replicas of a partition are copied: they were not there before. */
+int32_t move_plan_copies(const struct move_partition *partition);
+
+/* Is the target another list than that of now? */
+bool move_plan_changes(const struct move_partition *partition);
+
+/* "replicas, bytes": the reasons in words. */
+void move_plan_put_reasons(unsigned reasons, struct buf *out);
+
+#endif

@@ -1,0 +1,374 @@
+/* The table of APIs; see api.h. */
+#include "controller/api/api.h"
+
+#include "controller/decide/acls.h"
+#include "controller/decide/brokers.h"
+#include "controller/decide/configs.h"
+#include "controller/decide/dirs.h"
+#include "controller/decide/isr.h"
+#include "controller/decide/leaders.h"
+#include "controller/decide/partitions.h"
+#include "controller/decide/producer_ids.h"
+#include "controller/decide/quotas.h"
+#include "controller/decide/reassign.h"
+#include "controller/decide/topics.h"
+#include "controller/api/dispatch.h"
+#include "controller/api/handlers.h"
+
+/* Decisions that need nothing but the request. */
+#define DECIDES(api) \
+    static void decide_##api##_rpc(struct rpc *rpc, const struct decide_input *in, \
+                                   struct decision *out) \
+    { \
+        decide_##api(in, rpc->body, out); \
+    }
+
+DECIDES(create_topics)
+DECIDES(delete_topics)
+DECIDES(create_partitions)
+DECIDES(alter_configs)
+DECIDES(incremental_alter_configs)
+DECIDES(elect_leaders)
+DECIDES(alter_reassignments)
+DECIDES(list_reassignments)
+DECIDES(alter_partition)
+DECIDES(assign_replicas_to_dirs)
+DECIDES(allocate_producer_ids)
+DECIDES(unregister_broker)
+DECIDES(unregister_controller)
+DECIDES(register_controller)
+DECIDES(alter_quotas)
+
+/* Who asks, where nodes do. */
+#define ASKS(api, member) \
+    static int32_t api##_asker(const void *body) \
+    { \
+        return ((const struct wire_##api##_request *)body)->member; \
+    }
+
+ASKS(alter_partition, broker_id)
+ASKS(broker_registration, broker_id)
+ASKS(broker_heartbeat, broker_id)
+ASKS(allocate_producer_ids, broker_id)
+ASKS(assign_replicas_to_dirs, broker_id)
+ASKS(controller_registration, controller_id)
+
+static bool standby_serves(const struct rpc *rpc)
+{
+    (void)rpc;
+    return true;
+}
+
+/* A broker that forwards must get NOT_CONTROLLER, so that it looks for the active one. */
+static bool standby_serves_directly(const struct rpc *rpc)
+{
+    return !rpc->enveloped;
+}
+
+/* ---- how long answers wait for brokers ---- */
+
+#define SETTLES_IN_TIME(api) \
+    static int64_t settle_##api(const void *body) \
+    { \
+        int32_t timeout_ms = ((const struct wire_##api##_request *)body)->timeout_ms; \
+        return timeout_ms > 0 ? timeout_ms : -1; \
+    }
+
+SETTLES_IN_TIME(create_topics)
+SETTLES_IN_TIME(delete_topics)
+SETTLES_IN_TIME(create_partitions)
+SETTLES_IN_TIME(elect_leaders)
+
+/* Settings have no leader that could be waited for; a moment for all brokers is enough. */
+static int64_t settle_soon(const void *body)
+{
+    (void)body;
+    return 0;
+}
+
+/* By key. */
+static const struct rpc_api rows[] = {
+    {.key = WIRE_API_FETCH, .min_version = 12, .max_version = 18, .serve = controller_serve_node},
+    {.key = WIRE_API_SASL_HANDSHAKE,
+     .min_version = 0,
+     .max_version = 1,
+     .serve = controller_serve_sasl},
+    {.key = WIRE_API_API_VERSIONS,
+     .min_version = 0,
+     .max_version = 5,
+     .serve = controller_serve_api_versions},
+    {.key = WIRE_API_CREATE_TOPICS,
+     .min_version = 0,
+     .max_version = 7,
+     .forwarded = true,
+     .itemized = true,
+     .decide = decide_create_topics_rpc,
+     .settle_ms = settle_create_topics},
+    {.key = WIRE_API_DELETE_TOPICS,
+     .min_version = 0,
+     .max_version = 6,
+     .forwarded = true,
+     .itemized = true,
+     .decide = decide_delete_topics_rpc,
+     .settle_ms = settle_delete_topics},
+    {.key = WIRE_API_DESCRIBE_ACLS,
+     .min_version = 0,
+     .max_version = 3,
+     .serve = controller_serve_describe_acls,
+     .reads = true},
+    {.key = WIRE_API_CREATE_ACLS,
+     .min_version = 0,
+     .max_version = 3,
+     .forwarded = true,
+     .itemized = true,
+     .decide = controller_decide_create_acls,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_DELETE_ACLS,
+     .min_version = 0,
+     .max_version = 3,
+     .forwarded = true,
+     .itemized = true,
+     .decide = controller_decide_delete_acls,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_DESCRIBE_CONFIGS,
+     .min_version = 0,
+     .max_version = 4,
+     .itemized = true,
+     .serve = controller_serve_describe_configs,
+     .reads = true,
+     .standby = controller_standby_describes_configs},
+    {.key = WIRE_API_ALTER_CONFIGS,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true,
+     .itemized = true,
+     .before = controller_before_alter_configs,
+     .decide = decide_alter_configs_rpc,
+     .settle_ms = settle_soon,
+     .after = controller_after_alter_configs},
+    {.key = WIRE_API_SASL_AUTHENTICATE,
+     .min_version = 0,
+     .max_version = 2,
+     .serve = controller_serve_sasl},
+    {.key = WIRE_API_CREATE_PARTITIONS,
+     .min_version = 0,
+     .max_version = 3,
+     .forwarded = true,
+     .itemized = true,
+     .decide = decide_create_partitions_rpc,
+     .settle_ms = settle_create_partitions},
+    {.key = WIRE_API_CREATE_DELEGATION_TOKEN,
+     .min_version = 0,
+     .max_version = 3,
+     .forwarded = true,
+     .decide = controller_decide_create_token,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_RENEW_DELEGATION_TOKEN,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true,
+     .decide = controller_decide_renew_token,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_EXPIRE_DELEGATION_TOKEN,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true,
+     .decide = controller_decide_expire_token,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_ELECT_LEADERS,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true,
+     .decide = decide_elect_leaders_rpc,
+     .settle_ms = settle_elect_leaders},
+    {.key = WIRE_API_INCREMENTAL_ALTER_CONFIGS,
+     .min_version = 0,
+     .max_version = 1,
+     .forwarded = true,
+     .itemized = true,
+     .before = controller_before_alter_configs,
+     .decide = decide_incremental_alter_configs_rpc,
+     .settle_ms = settle_soon,
+     .after = controller_after_alter_configs},
+    {.key = WIRE_API_ALTER_PARTITION_REASSIGNMENTS,
+     .min_version = 0,
+     .max_version = 1,
+     .forwarded = true,
+     .decide = decide_alter_reassignments_rpc,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_LIST_PARTITION_REASSIGNMENTS,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .decide = decide_list_reassignments_rpc},
+    {.key = WIRE_API_DESCRIBE_CLIENT_QUOTAS,
+     .min_version = 0,
+     .max_version = 1,
+     .serve = controller_serve_describe_quotas,
+     .reads = true},
+    {.key = WIRE_API_ALTER_CLIENT_QUOTAS,
+     .min_version = 0,
+     .max_version = 1,
+     .forwarded = true,
+     .itemized = true,
+     .decide = decide_alter_quotas_rpc,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+     .min_version = 0,
+     .max_version = 0,
+     .serve = controller_serve_describe_users,
+     .reads = true},
+    {.key = WIRE_API_ALTER_USER_SCRAM_CREDENTIALS,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .itemized = true,
+     .decide = controller_decide_users,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_VOTE, .min_version = 0, .max_version = 2, .serve = controller_serve_node},
+    {.key = WIRE_API_BEGIN_QUORUM_EPOCH,
+     .min_version = 0,
+     .max_version = 1,
+     .serve = controller_serve_node},
+    {.key = WIRE_API_END_QUORUM_EPOCH,
+     .min_version = 0,
+     .max_version = 1,
+     .serve = controller_serve_node},
+    {.key = WIRE_API_DESCRIBE_QUORUM,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true, /* by the brokers of Apache Kafka */
+     .serve = controller_serve_describe_quorum,
+     .reads = true,
+     .standby = standby_serves_directly}, /* it says that it does not lead */
+    {.key = WIRE_API_ALTER_PARTITION,
+     .min_version = 0,
+     .max_version = 3,
+     .asker = alter_partition_asker,
+     .decide = decide_alter_partition_rpc},
+    {.key = WIRE_API_UPDATE_FEATURES,
+     .min_version = 0,
+     .max_version = 2,
+     .forwarded = true,
+     .decide = controller_decide_features,
+     .settle_ms = settle_soon},
+    {.key = WIRE_API_ENVELOPE,
+     .min_version = 0,
+     .max_version = 0,
+     .serve = controller_serve_envelope},
+    {.key = WIRE_API_FETCH_SNAPSHOT,
+     .min_version = 0,
+     .max_version = 1,
+     .serve = controller_serve_node},
+    {.key = WIRE_API_DESCRIBE_CLUSTER,
+     .min_version = 0,
+     .max_version = 2,
+     .serve = controller_serve_describe_cluster,
+     .reads = true,
+     .standby = standby_serves}, /* how clients find the active one */
+    {.key = WIRE_API_BROKER_REGISTRATION,
+     .min_version = 0,
+     .max_version = 4,
+     .asker = broker_registration_asker,
+     .decide = controller_decide_registration,
+     .after = controller_after_registration},
+    {.key = WIRE_API_BROKER_HEARTBEAT,
+     .min_version = 0,
+     .max_version = 2,
+     /* Brokers act on what is committed; and a slow quorum must not look like a dead one. */
+     .unconfirmed = true,
+     .asker = broker_heartbeat_asker,
+     .decide = controller_decide_heartbeat,
+     .after = controller_after_heartbeat},
+    {.key = WIRE_API_UNREGISTER_BROKER,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .decide = decide_unregister_broker_rpc,
+     .after = controller_after_unregistration},
+    {.key = WIRE_API_ALLOCATE_PRODUCER_IDS,
+     .min_version = 0,
+     .max_version = 0,
+     .asker = allocate_producer_ids_asker,
+     .decide = decide_allocate_producer_ids_rpc},
+    {.key = WIRE_API_CONTROLLER_REGISTRATION,
+     .min_version = 0,
+     .max_version = 0,
+     .asker = controller_registration_asker,
+     .decide = decide_register_controller_rpc},
+    {.key = WIRE_API_ASSIGN_REPLICAS_TO_DIRS,
+     .min_version = 0,
+     .max_version = 0,
+     .asker = assign_replicas_to_dirs_asker,
+     .decide = decide_assign_replicas_to_dirs_rpc},
+    {.key = WIRE_API_ADD_RAFT_VOTER,
+     .min_version = 0,
+     .max_version = 1,
+     .forwarded = true,
+     .serve = controller_serve_voters},
+    {.key = WIRE_API_REMOVE_RAFT_VOTER,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .serve = controller_serve_voters},
+    {.key = WIRE_API_UPDATE_RAFT_VOTER,
+     .min_version = 0,
+     .max_version = 0,
+     .serve = controller_serve_voters},
+    {.key = WIRE_API_UNREGISTER_CONTROLLER,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .decide = decide_unregister_controller_rpc},
+    {.key = WIRE_API_DESCRIBE_BROKERS,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .serve = controller_serve_describe_brokers,
+     .reads = true},
+};
+
+const struct rpc_api *controller_api_find(int16_t key)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        if (rows[i].key == key) {
+            return &rows[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- for net/ ---- */
+
+static void handle(void *arg, struct net_request *request)
+{
+    const struct rpc_api *api = controller_api_find(request->header.api_key);
+    ASSERT(api != NULL);
+    controller_dispatch(controller_rpc_new(arg, api, request));
+}
+
+static void refuse(struct net_request *request, enum err e)
+{
+    const struct rpc_api *api = controller_api_find(request->header.api_key);
+    ASSERT(api != NULL);
+    controller_rpc_refuse(controller_rpc_new(NULL, api, request), e);
+}
+
+int controller_api_count(void)
+{
+    return (int)ARRAY_LEN(rows);
+}
+
+void controller_api_fill(struct net_api *out)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        out[i] = (struct net_api){
+            .key = rows[i].key,
+            .min_version = rows[i].min_version,
+            .max_version = rows[i].max_version,
+            .handle = handle,
+            /* A request that is not read has no items that an error could stand beside. */
+            .error_response = rows[i].itemized ? NULL : refuse,
+        };
+    }
+}

@@ -1,0 +1,15 @@
+/* The APIs that a controller serves, with their versions. */
+#ifndef CONTROLLER_API_API_H
+#define CONTROLLER_API_API_H
+
+#include "controller/api/rpc.h"
+
+/* The row of that API, or NULL. */
+const struct rpc_api *controller_api_find(int16_t key);
+
+/* The table in the form of net/ with controller_api_count() rows; the argument of its handlers is
+ * the struct controller_server. */
+int controller_api_count(void);
+void controller_api_fill(struct net_api *out);
+
+#endif

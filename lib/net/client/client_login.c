@@ -1,0 +1,295 @@
+/* The login of a client: on a new connection, after the greeting, and again before its session
+ * ends. Meanwhile calls wait; those that were sent before are answered first.
+ *
+ * Who gives tickets (GSSAPI) may be slow or away, so a thread takes those steps: the loop goes on,
+ * and so does whoever logs in here, for whom there are other threads. */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/system.h"
+#include "net/client/client_struct.h"
+#include "security/sasl/client.h"
+#include "security/sasl/secret.h"
+
+enum {
+    HANDSHAKE_VERSION = 1,
+    AUTHENTICATE_VERSION = 1, /* tells how long the session lasts */
+    /* In percent of a session: early enough for a slow exchange, and not all clients at once. */
+    AGAIN_FROM = 80,
+    AGAIN_SPREAD = 10,
+    LIFETIME_MAX_MS = 24 * 60 * 60 * 1000, /* of a longer one a part is enough */
+    TOKEN_AGAIN_MS = 1000, /* a new login waits for a new token, while the session lasts */
+    THREADS = 2
+};
+
+/* A step on a thread. */
+struct client_step {
+    struct net_client *client; /* NULL: it wants it no more */
+    struct sasl_client *exchange;
+    struct sasl_login *login;
+    struct buf answer;
+    struct buf token;
+    int64_t lifetime_ms;
+    enum sasl_status status;
+};
+
+/* Its owner may replace it at any time; an exchange that has begun goes on with `own_login`. */
+static const struct sasl_login *login_of(const struct net_client *client)
+{
+    return client->options.security->login;
+}
+
+static void end_exchange(struct net_client *client)
+{
+    sasl_client_free(client->exchange);
+    sasl_login_free(client->own_login);
+    client->exchange = NULL;
+    client->own_login = NULL;
+    if (client->step != NULL) {
+        client->step->client = NULL;
+        client->step = NULL;
+    }
+}
+
+void client_login_lost(struct net_client *client)
+{
+    client->again = false;
+    list_remove(&client->token.link);
+    net_timer_stop(&client->login_again);
+    end_exchange(client);
+}
+
+static void refuse(struct net_client *client, const char *reason)
+{
+    char text[CLIENT_FAILURE_MAX]; /* the reason may lie in what is freed now */
+    snprintf(text, sizeof text, "%s", reason);
+    end_exchange(client);
+    client_refuse(client, text);
+}
+
+static void call(struct net_client *client, int16_t api, int16_t version, const void *request,
+                 net_call_done *done)
+{
+    struct net_call_args args = {.api = api,
+                                 .version = version,
+                                 .request = request,
+                                 .timeout_ms = client->options.connect_timeout_ms,
+                                 .done = done,
+                                 .arg = client};
+    call_send(call_new(client, &args, NULL));
+}
+
+static void logged_in(struct net_client *client, int64_t lifetime_ms)
+{
+    end_exchange(client);
+    if (lifetime_ms > 0) {
+        uint8_t random;
+        system_random(&random, sizeof random);
+        int64_t percent = AGAIN_FROM + random % AGAIN_SPREAD;
+        net_timer_set(&client->login_again, min_i64(lifetime_ms, LIFETIME_MAX_MS) * percent / 100);
+    }
+    if (client->again) {
+        client->again = false;
+        client->state = CLIENT_OPEN;
+        calls_send_waiting(client);
+        calls_tell(client);
+    } else {
+        client_become_open(client);
+    }
+}
+
+/* ---- the exchange ---- */
+
+/* Brokers before 2.2 know version 0 alone. */
+static int16_t version_of(const struct net_client *client)
+{
+    return net_client_max_version(client, WIRE_API_SASL_AUTHENTICATE) == 0 ? 0
+                                                                           : AUTHENTICATE_VERSION;
+}
+
+static void answered(void *arg, enum err e, const void *body, struct net_response *raw);
+
+/* The server is given the next token, if there is one. */
+static void go_on(struct net_client *client, enum sasl_status status, struct slice token,
+                  int64_t lifetime_ms)
+{
+    struct wire_sasl_authenticate_request request;
+    switch (status) {
+    case SASL_GOES_ON:
+        wire_init(wire_request(WIRE_API_SASL_AUTHENTICATE), &request);
+        request.auth_bytes = token.len == 0 ? slice_str("") : token;
+        call(client, WIRE_API_SASL_AUTHENTICATE, version_of(client), &request, answered);
+        break;
+    case SASL_DONE:
+        logged_in(client, lifetime_ms);
+        break;
+    case SASL_REFUSED:
+        refuse(client, sasl_client_problem(client->exchange));
+        break;
+    }
+}
+
+/* On a thread. */
+static void take_step(void *arg)
+{
+    struct client_step *s = arg;
+    s->status = sasl_client_step(s->exchange, buf_slice(&s->answer), &s->token);
+}
+
+static void step_taken(void *arg)
+{
+    struct client_step *s = arg;
+    struct net_client *client = s->client;
+    if (client != NULL) {
+        client->step = NULL;
+        client->exchange = s->exchange;
+        client->own_login = s->login;
+        go_on(client, s->status, buf_slice(&s->token), s->lifetime_ms);
+    } else {
+        sasl_client_free(s->exchange);
+        sasl_login_free(s->login);
+    }
+    buf_fini(&s->answer);
+    secret_buf_fini(&s->token);
+    mem_free(s);
+}
+
+/* Takes the server's answer. */
+static void step(struct net_client *client, struct slice answer, int64_t lifetime_ms)
+{
+    if (!sasl_mechanism_may_wait(client->own_login->mechanism)) {
+        struct buf token = {0};
+        enum sasl_status status = sasl_client_step(client->exchange, answer, &token);
+        go_on(client, status, buf_slice(&token), lifetime_ms);
+        secret_buf_fini(&token);
+        return;
+    }
+    struct client_step *s = MEM_NEW(struct client_step);
+    *s = (struct client_step){.client = client,
+                              .exchange = client->exchange,
+                              .login = client->own_login,
+                              .lifetime_ms = lifetime_ms};
+    buf_put_slice(&s->answer, answer);
+    client->exchange = NULL;
+    client->own_login = NULL;
+    client->step = s;
+    struct net_loop *loop = client->loop;
+    if (loop->own_logins == NULL) {
+        loop->own_logins = net_work_queue_new(loop, "own-logins", THREADS);
+    }
+    work_on_duty(loop->own_logins, take_step, step_taken, s);
+}
+
+/* The connection is gone, and who called this tells the calls that fail now. */
+static bool is_lost(struct net_client *client, enum err e)
+{
+    if (!client->freed && e != ERR_NONE) {
+        client_connecting_failed(client, err_text(e));
+    }
+    return client->freed || e != ERR_NONE;
+}
+
+static void answered(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct net_client *client = arg;
+    const struct wire_sasl_authenticate_response *response = body;
+    if (is_lost(client, e)) {
+        return;
+    }
+    if (response->error_code == 0) {
+        step(client, response->auth_bytes, response->session_lifetime_ms);
+        return;
+    }
+    char reason[CLIENT_FAILURE_MAX];
+    struct slice told = response->error_message;
+    if (told.len > 0) {
+        snprintf(reason, sizeof reason, "%.*s", SLICE_ARG(told));
+    } else {
+        snprintf(reason, sizeof reason, "%s", err_text((enum err)response->error_code));
+    }
+    refuse(client, reason);
+}
+
+static void shaken(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct net_client *client = arg;
+    const struct wire_sasl_handshake_response *response = body;
+    if (is_lost(client, e)) {
+        return;
+    }
+    if (response->error_code == 0) {
+        step(client, slice_str(""), 0);
+        return;
+    }
+    char reason[CLIENT_FAILURE_MAX];
+    int len = snprintf(reason, sizeof reason, "the server does not take %s, but",
+                       sasl_mechanism_name(client->own_login->mechanism));
+    for (int32_t i = 0; i < response->mechanisms_count && len < (int)sizeof reason; i++) {
+        len += snprintf(reason + len, sizeof reason - (size_t)len, " %.*s",
+                        SLICE_ARG(response->mechanisms[i]));
+    }
+    refuse(client, reason);
+}
+
+static void shake(struct net_client *client)
+{
+    struct wire_sasl_handshake_request request;
+    uint8_t random[SASL_RANDOM_BYTES];
+    const struct net_tokens *tokens = login_of(client)->tokens;
+    system_random(random, sizeof random);
+    client->own_login = sasl_login_dup(tokens == NULL ? login_of(client) : tokens_login(tokens));
+    client->exchange = sasl_client_new(client->own_login, client->host, random);
+    client->state = CLIENT_LOGGING_IN;
+    wire_init(wire_request(WIRE_API_SASL_HANDSHAKE), &request);
+    request.mechanism = slice_str(sasl_mechanism_name(login_of(client)->mechanism));
+    call(client, WIRE_API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &request, shaken);
+}
+
+static void begin(struct net_client *client);
+
+/* There is an answer of who gives tokens. */
+static void token_ready(void *arg)
+{
+    struct net_client *client = arg;
+    const struct net_tokens *tokens = login_of(client)->tokens;
+    const char *problem = tokens == NULL ? NULL : tokens_problem(tokens);
+    if (tokens == NULL || (problem == NULL && tokens_login(tokens) == NULL)) {
+        begin(client); /* the answer was for a login that has been replaced */
+    } else if (client->again && problem != NULL) {
+        client->again = false;
+        net_timer_set(&client->login_again, TOKEN_AGAIN_MS);
+    } else if (tokens_login(tokens) == NULL) {
+        refuse(client, problem);
+    } else {
+        shake(client);
+    }
+}
+
+/* With OAUTHBEARER a token comes first. */
+static void begin(struct net_client *client)
+{
+    struct net_tokens *tokens = login_of(client)->tokens;
+    client->token.ready = token_ready;
+    client->token.arg = client;
+    if (tokens == NULL || tokens_want(tokens, client->loop, &client->token)) {
+        shake(client);
+    }
+}
+
+void client_login_begin(struct net_client *client)
+{
+    client->again = false;
+    client->state = CLIENT_LOGGING_IN;
+    begin(client);
+}
+
+void client_login_again(void *arg)
+{
+    struct net_client *client = arg;
+    if (client->state == CLIENT_OPEN) {
+        client->again = true;
+        begin(client);
+    }
+}

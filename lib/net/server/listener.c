@@ -1,0 +1,250 @@
+/* Listening sockets: bind, limits, the end. Whom they accept: accept.c. */
+#include "base/mem.h"
+#include "net/server/accept.h"
+#include "net/server/bind.h"
+#include "net/server/conn_struct.h"
+#include "net/server/places_lookup.h"
+#include "net/server/room.h"
+#include "net/server/server_struct.h"
+#include "net/stream/stream.h"
+
+enum { BACKLOG = 128, IDLE_MS = 600 * 1000 };
+
+int net_listener_port(const struct net_listener *listener)
+{
+    return listener->port;
+}
+
+struct net_listener_stats net_listener_stats(struct net_listener *listener)
+{
+    pthread_mutex_lock(&listener->crowd->lock);
+    struct net_listener_stats stats = {listener->places.open, listener->places.opened};
+    pthread_mutex_unlock(&listener->crowd->lock);
+    return stats;
+}
+
+/* ---- binding ---- */
+
+static void fill_branches(struct net_listener *listener)
+{
+    const struct net_server_options *o = &listener->server->options;
+    int clients = listener->client_branches = o->loop_count == 0 ? 1 : o->loop_count;
+    listener->branch_count = clients + 1 + server_bulk_count(listener->server);
+    listener->branches = mem_zalloc((size_t)listener->branch_count, sizeof(struct listener_branch));
+    for (int i = 0; i < listener->branch_count; i++) {
+        struct listener_branch *branch = &listener->branches[i];
+        branch->listener = listener;
+        branch->loop = i < o->loop_count ? o->loops[i]
+                       : i <= clients    ? listener->loop
+                                         : o->bulk->loops[i - clients - 1];
+        branch->of_nodes = i >= clients;
+        branch->limits = branch->of_nodes ? &listener->node_limits : &listener->limits;
+        list_init(&branch->newcomers);
+        list_init(&branch->conns);
+    }
+}
+
+static void fill_limits(struct net_listener *listener)
+{
+    const struct net_server_options *o = &listener->server->options;
+    listener->limits = (struct stream_limits){
+        .frame_bytes_max = o->request_bytes_max,
+        .budget = o->budget,
+        .idle_ms = listener->options.idle_ms == 0 ? IDLE_MS : listener->options.idle_ms,
+        .frame_timeout_ms = o->frame_timeout_ms,
+        .stall_timeout_ms = o->stall_timeout_ms,
+        .counters = &listener->server->counters,
+    };
+    listener->node_limits = listener->limits;
+    listener->node_limits.budget = o->node_budget;
+    listener->login_limits = listener->limits;
+    if (listener->options.login != NULL) {
+        listener->login_limits.frame_bytes_max = listener->options.login->frame_bytes_max;
+    }
+}
+
+static void join_server(struct net_listener *listener)
+{
+    struct crowd *crowd = listener->crowd = crowd_ref(listener->server->crowd);
+    ASSERT(crowd->home == NULL || crowd->home == listener->loop);
+    crowd->home = listener->loop;
+    pthread_mutex_lock(&crowd->lock);
+    list_add_tail(&crowd->listeners, &listener->link);
+    pthread_mutex_unlock(&crowd->lock);
+}
+
+static void leave_server(struct net_listener *listener)
+{
+    pthread_mutex_lock(&listener->crowd->lock);
+    list_remove(&listener->link);
+    list_remove(&listener->waiting);
+    pthread_mutex_unlock(&listener->crowd->lock);
+}
+
+enum err net_listen(struct net_loop *loop, const struct net_listener_options *options,
+                    struct net_listener **out, struct net_error *why)
+{
+    *out = NULL;
+    const char *host = options->host;
+    int port = options->port;
+    int fd = -1;
+    struct places places = {0};
+    enum err e = places_set_limits(&places, &options->limits, why);
+    if (e == ERR_NONE) {
+        e = bind_port(host, &port, options->backlog > 0 ? options->backlog : BACKLOG, &fd, why);
+    }
+    if (e != ERR_NONE) {
+        places_fini(&places);
+        return e;
+    }
+    struct net_listener *listener = MEM_NEW(struct net_listener);
+    listener->loop = loop;
+    listener->name = mem_strdup(options->name == NULL ? "" : options->name);
+    listener->server = options->server;
+    listener->options = *options;
+    listener->places = places;
+    listener->fd = fd;
+    listener->port = port;
+    listener->refs = 1;
+    pthread_mutex_init(&listener->lock, NULL);
+    fill_branches(listener);
+    fill_limits(listener);
+    /* These were the caller's. */
+    listener->options.host = NULL;
+    listener->options.name = NULL;
+    listener->options.limits.per_ip_overrides = NULL;
+    net_timer_init(&listener->retry, loop, accept_again, listener);
+    os_watch_init(&listener->acceptable, loop->poll, accept_ready, listener);
+    held_init(&listener->held);
+    list_init(&listener->waiting);
+    join_server(listener);
+    places_maybe_look_up(listener->crowd, listener);
+    if (!options->paused) {
+        net_listener_open(listener);
+    }
+    *out = listener;
+    return ERR_NONE;
+}
+
+void net_listener_open(struct net_listener *listener)
+{
+    ASSERT(listener->fd >= 0);
+    if (!listener->acceptable.on) {
+        os_watch_start(&listener->acceptable, listener->fd, OS_READ);
+    }
+}
+
+/* Of a listener, or of all. */
+static enum err set_limits(struct crowd *crowd, struct places *places,
+                           const struct net_connection_limits *limits, struct net_error *why)
+{
+    pthread_mutex_lock(&crowd->lock);
+    enum err e = places_set_limits(places, limits, why);
+    listeners_call_waiting(crowd);
+    pthread_mutex_unlock(&crowd->lock);
+    return e;
+}
+
+enum err net_listener_set_limits(struct net_listener *listener,
+                                 const struct net_connection_limits *limits, struct net_error *why)
+{
+    enum err e = set_limits(listener->crowd, &listener->places, limits, why);
+    places_maybe_look_up(listener->crowd, listener);
+    room_keep_to_limit(listener);
+    return e;
+}
+
+/* Before the first listener there is no loop to hold up. */
+static enum err set_first_limits(struct places *places, const struct net_connection_limits *limits,
+                                 struct net_error *why)
+{
+    const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
+    struct places_overrides found = places_look_up(text);
+    if (found.lacks_names && why != NULL) {
+        *why = found.why;
+    }
+    enum err e = found.lacks_names ? ERR_CONFIG : places_set_limits(places, limits, why);
+    if (e == ERR_NONE) {
+        places_looked_up(places, text, &found);
+    } else {
+        places_overrides_fini(&found);
+    }
+    return e;
+}
+
+enum err net_server_set_limits(struct net_server *server,
+                               const struct net_connection_limits *limits, struct net_error *why)
+{
+    struct crowd *crowd = server->crowd;
+    if (crowd->home == NULL) {
+        return set_first_limits(&crowd->places, limits, why);
+    }
+    enum err e = set_limits(crowd, &crowd->places, limits, why);
+    places_maybe_look_up(crowd, NULL);
+    return e;
+}
+
+/* ---- the end ---- */
+
+/* Stops accepting; open connections live on. */
+static void stop_accepting(struct net_listener *listener)
+{
+    if (listener->fd < 0) {
+        return;
+    }
+    net_timer_stop(&listener->retry);
+    os_watch_stop(&listener->acceptable);
+    os_close(listener->fd);
+    listener->fd = -1;
+    held_fini(&listener->held);
+    leave_server(listener);
+}
+
+/* On the loop of the branch, with a reference. */
+static void close_branch(void *arg)
+{
+    struct listener_branch *branch = arg;
+    struct list *lists[] = {&branch->newcomers, &branch->conns};
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        while (!list_empty(lists[i])) {
+            struct net_conn *conn = LIST_ENTRY(lists[i]->next, struct net_conn, link);
+            stream_close(&conn->stream, STREAM_END_US, "closed by us");
+        }
+    }
+    listener_unref(branch->listener);
+}
+
+/* Sockets on other loops follow, but nothing of them reaches a handler any more. */
+static void close_at_home(struct net_listener *listener)
+{
+    LIST_EACH(node, &listener->crowd->conns)
+    {
+        struct net_conn *conn = LIST_ENTRY(node, struct net_conn, at_home);
+        bool is_far = conn->branch->loop != listener->loop || conn->transfer != NULL;
+        if (conn->branch->listener == listener && is_far) {
+            net_conn_close(conn);
+        }
+    }
+}
+
+void net_listener_free(struct net_listener *listener)
+{
+    if (listener == NULL) {
+        return;
+    }
+    stop_accepting(listener);
+    close_at_home(listener);
+    pthread_mutex_lock(&listener->lock);
+    listener->closed = true;
+    pthread_mutex_unlock(&listener->lock);
+    for (int i = 0; i < listener->branch_count; i++) {
+        struct listener_branch *branch = &listener->branches[i];
+        listener_ref(listener);
+        if (branch->loop == listener->loop) {
+            close_branch(branch);
+        } else {
+            loop_post_duty(branch->loop, close_branch, branch);
+        }
+    }
+    listener_unref(listener);
+}

@@ -1,0 +1,272 @@
+/* Obeying the gate; see login.h. */
+#include "net/server/login.h"
+
+#include <stdatomic.h>
+
+#include "base/mem.h"
+#include "base/system.h"
+#include "net/server/conn_struct.h"
+#include "net/server/login_struct.h"
+#include "net/server/server_struct.h"
+#include "net/server/slot.h"
+#include "net/stream/stream.h"
+
+enum { THREADS = 2 }; /* for steps that may wait, which nothing else waits for */
+
+static void on_late(void *arg);
+
+void login_begin(struct net_conn *conn)
+{
+    const struct net_login *options = conn->branch->listener->options.login;
+    if (options == NULL) {
+        return;
+    }
+    conn->login = login_new(conn->home, options, on_late);
+    conn->login->conn = conn;
+}
+
+/* ---- refusals: late, so that guessing takes time, and the last thing that is said ---- */
+
+static void on_late(void *arg)
+{
+    struct conn_login *login = arg;
+    struct net_request *req = login->refused;
+    login->refused = NULL;
+    if (login->refusal != NULL) {
+        net_reply(req, login->refusal);
+    } else {
+        net_request_close(req);
+    }
+}
+
+/* The client did not wait for it. */
+static void on_gone(void *arg)
+{
+    struct conn_login *login = arg;
+    struct net_request *req = login->refused;
+    login->refused = NULL;
+    net_timer_stop(&login->late);
+    net_reply_none(req);
+}
+
+static void refuse(struct conn_login *login, struct net_request *req, const void *refusal,
+                   const char *cause)
+{
+    log_info(req->server->options.log, "net", "login refused", "listener=%s peer=%s reason=\"%s\"",
+             net_conn_listener(req->conn), net_conn_peer(req->conn), cause);
+    login->refused = req;
+    login->refusal = refusal;
+    net_request_on_close(req, on_gone, login);
+    net_conn_finish(req->conn); /* reads nothing more, and ends when this is answered */
+    net_timer_set(&login->late, login->options->delay_ms);
+}
+
+/* ---- the exchange ---- */
+
+static struct sasl_moment moment(const struct conn_login *login)
+{
+    struct net_loop *loop = login->conn->home;
+    return (struct sasl_moment){.now_ms = net_now_ms(loop), .wall_ms = net_wall_ms(loop)};
+}
+
+/* Answers the request that had the client's token, in its form. */
+typedef void answer_fn(struct conn_login *login, struct net_request *req,
+                       const struct sasl_gate_answer *answer, struct slice token);
+
+static void settle(struct conn_login *login, struct net_request *req,
+                   const struct sasl_gate_answer *answer, struct slice token, answer_fn *tell)
+{
+    struct net_conn *conn = login->conn;
+    if (sasl_gate_is_open(&login->gate)) {
+        net_conn_set_principal(conn, login->gate.principal);
+        conn->by_token = login->gate.by_token;
+        conn_is_known(conn);
+        log_debug(conn->server->options.log, "net", "logged in",
+                  "listener=%s peer=%s mechanism=%s principal=\"%s\"", net_conn_listener(conn),
+                  net_conn_peer(conn), sasl_mechanism_name(login->gate.mechanism),
+                  login->gate.principal);
+    }
+    tell(login, req, answer, token);
+}
+
+/* A step that may wait. */
+struct login_step {
+    struct conn_login *login; /* NULL: the connection is gone */
+    struct net_request *req;
+    answer_fn *tell;
+    atomic_bool claimed;        /* by the thread that takes it, or else by who gives it up: */
+    struct sasl_server *server; /* theirs from then on */
+    struct buf from_client;
+    struct buf token;
+    int64_t wall_ms;
+    enum sasl_status status;
+};
+
+/* On a thread. */
+static void take_step(void *arg)
+{
+    struct login_step *step = arg;
+    if (!atomic_exchange(&step->claimed, true)) {
+        step->status = sasl_server_step(step->server, buf_slice(&step->from_client), step->wall_ms,
+                                        &step->token);
+    }
+}
+
+static void step_taken(void *arg)
+{
+    struct login_step *step = arg;
+    struct conn_login *login = step->login;
+    if (login == NULL) {
+        sasl_server_free(step->server);
+    } else {
+        login->step = NULL;
+        net_request_on_close(step->req, NULL, NULL);
+        struct sasl_gate_answer answer =
+            sasl_gate_take_back(&login->gate, step->server, step->status, moment(login));
+        settle(login, step->req, &answer, buf_slice(&step->token), step->tell);
+    }
+    buf_fini(&step->from_client);
+    buf_fini(&step->token);
+    mem_free(step);
+}
+
+/* The client did not wait for it. What no thread has begun is forgotten, so that those who leave
+ * take neither memory nor time. */
+static void on_left(void *arg)
+{
+    struct conn_login *login = arg;
+    struct login_step *step = login->step;
+    login->step = NULL;
+    step->login = NULL;
+    if (!atomic_exchange(&step->claimed, true)) {
+        sasl_server_free(step->server);
+        step->server = NULL;
+        buf_fini(&step->from_client);
+    }
+    net_reply_none(step->req);
+}
+
+static void give(struct conn_login *login, struct net_request *req, struct slice from_client,
+                 answer_fn *tell)
+{
+    struct buf token = {0};
+    if (!sasl_mechanism_may_wait(login->gate.mechanism)) {
+        struct sasl_gate_answer answer =
+            sasl_gate_authenticate(&login->gate, from_client, moment(login), &token);
+        settle(login, req, &answer, buf_slice(&token), tell);
+        buf_fini(&token);
+        return;
+    }
+    struct login_step *step = MEM_NEW(struct login_step);
+    step->login = login;
+    step->req = req;
+    step->tell = tell;
+    step->server = sasl_gate_lend(&login->gate);
+    step->wall_ms = moment(login).wall_ms;
+    buf_put_slice(&step->from_client, from_client);
+    login->step = step;
+    net_request_on_close(req, on_left, login);
+    struct net_loop *loop = req->loop;
+    if (loop->login_queue == NULL) {
+        loop->login_queue = net_work_queue_new(loop, "login", THREADS);
+    }
+    work_on_duty(loop->login_queue, take_step, step_taken, step);
+}
+
+static void tell_in_response(struct conn_login *login, struct net_request *req,
+                             const struct sasl_gate_answer *answer, struct slice token)
+{
+    struct wire_sasl_authenticate_response *response =
+        ARENA_NEW(&req->arena, struct wire_sasl_authenticate_response);
+    wire_init(wire_response(WIRE_API_SASL_AUTHENTICATE), response);
+    response->error_code = err_wire(answer->error);
+    /* Kafka's is the empty text, not null. */
+    response->error_message =
+        slice_is_null(answer->message) ? slice_str("") : arena_dup(&req->arena, answer->message);
+    response->auth_bytes = token.len == 0 ? slice_str("") : token;
+    response->session_lifetime_ms = answer->lifetime_ms;
+    if (answer->error == ERR_NONE) {
+        net_reply(req, response);
+    } else {
+        response->auth_bytes = slice_str("");
+        refuse(login, req, response, answer->cause);
+    }
+}
+
+static void handshake(struct conn_login *login, struct net_request *req)
+{
+    const struct wire_sasl_handshake_request *request = req->body;
+    const struct sasl_rules *rules = login->options->rules;
+    struct wire_sasl_handshake_response *response =
+        ARENA_NEW(&req->arena, struct wire_sasl_handshake_response);
+    struct slice *names = ARENA_ARRAY(&req->arena, (size_t)rules->count, struct slice);
+    uint8_t random[SASL_RANDOM_BYTES];
+    system_random(random, sizeof random);
+    for (int i = 0; i < rules->count; i++) {
+        names[i] = slice_str(sasl_mechanism_name(rules->mechanisms[i]));
+    }
+    enum err e =
+        sasl_gate_handshake(&login->gate, req->header.api_version, request->mechanism, random);
+    wire_init(wire_response(WIRE_API_SASL_HANDSHAKE), response);
+    response->error_code = err_wire(e);
+    response->mechanisms = names;
+    response->mechanisms_count = rules->count;
+    if (e == ERR_NONE) {
+        net_reply(req, response);
+    } else if (e == ERR_BUSY) {
+        net_request_close(req);
+    } else {
+        refuse(login, req, response, "asks for a mechanism that is not offered");
+    }
+}
+
+void login_take(struct net_request *req, enum sasl_way way)
+{
+    struct conn_login *login = req->conn->login;
+    if (way == SASL_WAY_HANDSHAKE) {
+        handshake(login, req);
+    } else {
+        const struct wire_sasl_authenticate_request *request = req->body;
+        give(login, req, request->auth_bytes, tell_in_response);
+    }
+}
+
+/* ---- tokens without headers ---- */
+
+bool login_takes_bare(const struct net_conn *conn)
+{
+    return sasl_gate_takes_bare(&conn->login->gate);
+}
+
+static void tell_bare(struct conn_login *login, struct net_request *req,
+                      const struct sasl_gate_answer *answer, struct slice token)
+{
+    if (answer->error != ERR_NONE) {
+        refuse(login, req, NULL, answer->cause);
+        return;
+    }
+    struct slot *slot = slot_of(req);
+    struct buf *out = &slot->out.bytes;
+    *out = frame_pool_take_buf(&req->loop->pool);
+    buf_put_i32(out, (int32_t)token.len);
+    buf_put_slice(out, token);
+    slot_complete(slot, false);
+}
+
+void login_take_bare(struct net_request *req)
+{
+    give(req->conn->login, req, req->frame, tell_bare);
+}
+
+/* ---- the way of other requests ---- */
+
+enum sasl_way login_way(struct net_conn *conn, const struct net_request *req, bool supported)
+{
+    return sasl_gate_way(&conn->login->gate, req->header.api_key, supported, net_now_ms(req->loop));
+}
+
+const char *login_problem(const struct net_conn *conn)
+{
+    return sasl_gate_is_open(&conn->login->gate) ? "its session is over; it must log in again"
+                                                 : "it must log in first";
+}

@@ -1,0 +1,198 @@
+/* Which connections end so that others find room; see room.h. */
+#include "net/server/room.h"
+
+#include "base/mem.h"
+#include "net/server/conn_struct.h"
+#include "net/server/server_struct.h"
+#include "net/stream/stream.h"
+
+enum {
+    SPARED_MAX = 8192,
+    NEWCOMER_MS = 200,     /* a connection that is good for something has asked by then */
+    SILENT_MS = 10 * 1000, /* longer than the pauses of those who are at work */
+};
+
+int net_spared_descriptors(void)
+{
+    return (int)min_i64(os_descriptors_max() / 4, SPARED_MAX);
+}
+
+/* Connections have numbers below it. The system gives the lowest free number, so that a higher one
+ * says that all below are in use, by whomever. */
+static int room_end(void)
+{
+    return os_descriptors_max() - net_spared_descriptors();
+}
+
+bool room_is_left(int fd)
+{
+    int next = os_descriptor_next(fd);
+    return next >= 0 && next < room_end();
+}
+
+/* `conns`: who has been silent longest comes first. */
+static bool close_silent(struct list *conns, int64_t silent_ms)
+{
+    LIST_EACH(node, conns)
+    {
+        struct stream *s = &LIST_ENTRY(node, struct net_conn, link)->stream;
+        if (net_now_ms(s->loop) - s->active_ms < silent_ms) {
+            return false;
+        }
+        if (!s->ops->is_busy(s) && s->fd < room_end()) {
+            stream_close(s, STREAM_END_IDLE, "silent while others wait for a descriptor");
+            return true;
+        }
+    }
+    return false;
+}
+
+/* On the loop of the branch. */
+static bool make_here(struct listener_branch *branch)
+{
+    return close_silent(&branch->newcomers, NEWCOMER_MS) || close_silent(&branch->conns, SILENT_MS);
+}
+
+static void make_there(void *arg)
+{
+    struct listener_branch *branch = arg;
+    if (make_here(branch)) {
+        listener_call(branch->listener);
+    }
+    listener_unref(branch->listener);
+}
+
+bool room_make(struct listener_branch *branch)
+{
+    if (branch->loop == branch->listener->loop) {
+        return make_here(branch);
+    }
+    listener_ref(branch->listener);
+    loop_post_duty(branch->loop, make_there, branch);
+    return false;
+}
+
+/* ---- a server's limit ---- */
+
+/* The first of the list, if it has been silent for longer than `longest`. */
+static struct net_conn *longer_silent(struct list *conns, struct net_conn *longest)
+{
+    if (list_empty(conns)) {
+        return longest;
+    }
+    struct net_conn *conn = LIST_ENTRY(conns->next, struct net_conn, link);
+    return longest == NULL || conn->stream.active_ms < longest->stream.active_ms ? conn : longest;
+}
+
+/* NULL: there is none that may be closed. */
+static struct net_conn *longest_silent(struct crowd *crowd, const struct net_loop *loop)
+{
+    struct net_conn *longest = NULL;
+    pthread_mutex_lock(&crowd->lock);
+    LIST_EACH(node, &crowd->listeners)
+    {
+        struct net_listener *listener = LIST_ENTRY(node, struct net_listener, link);
+        for (int i = 0; i < listener->client_branches && !listener->places.limits.goes_first; i++) {
+            if (listener->branches[i].loop == loop) {
+                longest = longer_silent(&listener->branches[i].newcomers, longest);
+                longest = longer_silent(&listener->branches[i].conns, longest);
+            }
+        }
+    }
+    pthread_mutex_unlock(&crowd->lock);
+    return longest;
+}
+
+static bool has_too_many(const struct net_server *server)
+{
+    pthread_mutex_lock(&server->crowd->lock);
+    int limit = server->crowd->places.limits.connections_max;
+    pthread_mutex_unlock(&server->crowd->lock);
+    return limit != 0 && server->connections > max_i64(limit, 0);
+}
+
+/* False: there is none that may be closed. */
+static bool close_longest(struct net_server *server, const struct net_loop *loop)
+{
+    struct net_conn *conn = longest_silent(server->crowd, loop);
+    if (conn != NULL) {
+        stream_close(&conn->stream, STREAM_END_IDLE,
+                     "nodes go first, and max.connections is reached");
+    }
+    return conn != NULL;
+}
+
+/* With sockets on several loops it goes round them to find who was silent for longest, and then to
+ * where that is; again, until there are few enough. net_server_free() waits for it. */
+struct search {
+    struct net_listener *listener; /* a reference */
+    int at;                        /* of its branches */
+    int found;                     /* −1: none yet */
+    int64_t since_ms;              /* it was silent */
+};
+
+static void end_search(struct search *search)
+{
+    crowd_tell(search->listener->crowd, true);
+    listener_unref(search->listener);
+    mem_free(search);
+}
+
+static void search_there(void *arg);
+
+static void begin_search(struct search *search)
+{
+    search->at = 0;
+    search->found = -1;
+    loop_post_duty(search->listener->branches[0].loop, search_there, search);
+}
+
+static void close_there(void *arg)
+{
+    struct search *search = arg;
+    struct net_server *server = search->listener->server;
+    if (has_too_many(server)) {
+        (void)close_longest(server, search->listener->branches[search->found].loop);
+    }
+    if (has_too_many(server)) {
+        begin_search(search);
+    } else {
+        end_search(search);
+    }
+}
+
+static void search_there(void *arg)
+{
+    struct search *search = arg;
+    struct net_listener *listener = search->listener;
+    const struct net_conn *conn =
+        longest_silent(listener->server->crowd, listener->branches[search->at].loop);
+    if (conn != NULL && (search->found < 0 || conn->stream.active_ms < search->since_ms)) {
+        search->found = search->at;
+        search->since_ms = conn->stream.active_ms;
+    }
+    if (++search->at < listener->client_branches) {
+        loop_post_duty(listener->branches[search->at].loop, search_there, search);
+    } else if (search->found >= 0) {
+        loop_post_duty(listener->branches[search->found].loop, close_there, search);
+    } else {
+        end_search(search);
+    }
+}
+
+void room_keep_to_limit(struct net_listener *listener)
+{
+    struct net_server *server = listener->server;
+    if (listener->branches[0].loop != listener->loop) {
+        struct search *search = has_too_many(server) ? MEM_NEW(struct search) : NULL;
+        if (search != NULL) {
+            search->listener = listener;
+            listener_ref(listener);
+            crowd_send_far(listener->crowd);
+            begin_search(search);
+        }
+        return;
+    }
+    while (has_too_many(server) && close_longest(server, listener->loop)) {
+    }
+}

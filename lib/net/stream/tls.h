@@ -1,0 +1,94 @@
+/* TLS between a stream and its socket. Private to net/.
+ *
+ * OpenSSL never sees the socket: it reads through os_recv(), as much at a time as it has room for,
+ * and what it writes is gathered in a buffer of the loop and goes out in one call. What the socket
+ * does not take stays with the stream; nothing else is encrypted until it is sent. So a stream
+ * holds at most TLS_WRITE_BYTES of data that its peer has not taken, and either direction may make
+ * OpenSSL write (a handshake, new keys, an alert) without the other knowing. A peer that asks for
+ * such answers and takes none of them is closed at TLS_SEALED_MAX.
+ *
+ * A server's session begins with the first bytes of the peer: who only connects costs nothing more
+ * than on a listener without TLS. A handshake takes some 40 KB, and there are at most
+ * TLS_SHAKING_MAX, of which each network thread has its share: when another one begins, the oldest
+ * makes room. */
+#ifndef NET_STREAM_TLS_H
+#define NET_STREAM_TLS_H
+
+#include "net/stream/stream_struct.h"
+
+enum {
+    TLS_RECORD_BYTES = 16 << 10,
+    TLS_WRITE_BYTES = 64 << 10,                          /* encrypted at once */
+    TLS_SEALED_MAX = TLS_WRITE_BYTES + TLS_RECORD_BYTES, /* a peer that leaves more is not read */
+    TLS_FAILURE_MAX = 200,
+    TLS_SHAKING_MAX = 1000 /* several times what a loop can finish between two answers of a peer */
+};
+
+struct tls;
+
+struct stream_tls {
+    struct stream *stream;
+    struct list shaking;    /* in loop->shaking */
+    struct tls *tls;        /* for new sessions and for names; the listener's or the client's */
+    struct ssl_st *session; /* NULL: nothing has come yet */
+    char *host;             /* that a client dials; NULL: a server */
+    bool ready;             /* the handshake is over */
+    bool unread;            /* there may be more to read though the socket has nothing */
+    bool drained;           /* the socket had less than was asked for: no need to ask again */
+    bool ended;             /* the peer's bytes have */
+    bool broken;            /* OpenSSL has given it up */
+    bool deaf;              /* the peer asks for answers of TLS and takes none */
+    size_t taken;           /* from the socket, in this read */
+    size_t given;           /* of that, to the reader */
+    int error;              /* errno of a read that failed */
+    int64_t since_ms;
+    struct buf out; /* encrypted and not taken by the socket, from `out_at` on */
+    size_t out_at;
+    char failure[TLS_FAILURE_MAX];
+};
+
+/* For the end of a loop. */
+void tls_method_free(struct bio_method_st *method);
+
+/* The stream's bytes are those of a TLS session from now on. `host`: of a client, which begins. */
+void stream_secure(struct stream *s, struct tls *tls, const char *host);
+
+/* The session goes on as that of another stream of the same socket; after the handshake. */
+void stream_tls_hand_on(struct stream *from, struct stream *to);
+
+/* Frees it; tells the peer first if that can be done at once. The descriptor is still open. */
+void stream_tls_close(struct stream *s);
+
+/* As os_recv(): -1 with EAGAIN when there is nothing yet, 0 at the end. When the session has failed
+ * the stream has, too. The end of the handshake is told to the owner. */
+ssize_t stream_tls_recv(struct stream *s, const struct iovec *iov, int count);
+
+/* Encrypts of the pieces at most TLS_WRITE_BYTES and sends; how many bytes were taken. -1: the
+ * stream has failed. Only when nothing waits (stream_tls_flush()). */
+ssize_t stream_tls_write(struct stream *s, const struct iovec *iov, int count);
+
+/* Sends what waits. False: some of it still does, or the stream has failed. */
+bool stream_tls_flush(struct stream *s);
+
+/* Has a message of TLS itself, as new keys, come in part after the handshake? Nothing can be
+ * encrypted until its rest has been read. */
+bool stream_tls_is_halfway(const struct stream *s);
+
+/* Nothing more will be written: tells the peer. */
+void stream_tls_end(struct stream *s);
+
+/* When the time for the handshake is over; INT64_MAX: it is done. */
+int64_t stream_tls_due_ms(const struct stream *s);
+
+/* Does something wait that was encrypted? */
+static inline bool stream_has_sealed(const struct stream *s)
+{
+    return s->tls != NULL && s->tls->out_at < s->tls->out.len;
+}
+
+static inline bool stream_has_unread(const struct stream *s)
+{
+    return s->tls != NULL && s->tls->unread;
+}
+
+#endif

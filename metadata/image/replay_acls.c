@@ -1,0 +1,91 @@
+/* Replay of ACLs: each is in the image's map by id, and in its two orders or among the twins. */
+#include "metadata/image/private.h"
+
+#include "base/mem.h"
+#include "metadata/security/acls.h"
+#include "metadata/security/twins.h"
+
+static struct slice put_text(char **at, struct slice text)
+{
+    struct slice copy = slice_of(*at, text.len);
+    if (text.len > 0) {
+        memcpy(*at, text.data, text.len);
+    }
+    *at += text.len;
+    return copy;
+}
+
+static struct metadata_stored_acl *stored_new(const struct metadata_access_control_entry *r)
+{
+    const struct metadata_acl *acl = &r->acl;
+    struct metadata_stored_acl *stored =
+        mem_alloc(sizeof *stored + acl->resource_name.len + acl->principal.len + acl->host.len);
+    char *at = (char *)(stored + 1);
+    ref_init(&stored->refs);
+    stored->id = r->id;
+    stored->acl = *acl;
+    stored->acl.resource_name = put_text(&at, acl->resource_name);
+    stored->acl.principal = put_text(&at, acl->principal);
+    stored->acl.host = put_text(&at, acl->host);
+    stored->from = metadata_network_parse(acl->host);
+    return stored;
+}
+
+static void put_in_orders(struct metadata_image *image, struct metadata_stored_acl *stored)
+{
+    ref_get(&stored->refs);
+    ref_get(&stored->refs);
+    pmap_put(&image->acls_by_resource, stored);
+    pmap_put(&image->acls_by_principal, stored);
+}
+
+static void forget(struct metadata_image *image, const struct uuid *id)
+{
+    struct metadata_stored_acl *stored = pmap_get(&image->acls, id);
+    ref_get(&stored->refs); /* it holds the keys */
+    pmap_remove(&image->acls, &stored->id);
+    if (!pmap_remove(&image->acl_twins, stored)) {
+        struct metadata_iter twins = metadata_acl_twins(image, stored);
+        const struct metadata_stored_acl *twin = metadata_acl_twin_next(&twins, stored);
+        pmap_remove(&image->acls_by_resource, &stored->acl);
+        pmap_remove(&image->acls_by_principal, &stored->acl);
+        if (twin != NULL) {
+            put_in_orders(image, (struct metadata_stored_acl *)twin);
+            pmap_remove(&image->acl_twins, twin);
+        }
+    }
+    metadata_acl_id_ops.unref(stored);
+}
+
+/* As with Apache Kafka, an id may get another ACL, and an ACL may have several ids: it holds until
+ * the last of them is removed. */
+enum err metadata_replay_acl(struct metadata_delta *d,
+                             const struct metadata_access_control_entry *r)
+{
+    struct metadata_image *image = d->image;
+    if (pmap_get(&image->acls, &r->id) != NULL) {
+        forget(image, &r->id);
+    }
+    struct metadata_stored_acl *stored = stored_new(r);
+    if (pmap_get(&image->acls_by_resource, &r->acl) == NULL) {
+        put_in_orders(image, stored);
+    } else {
+        ref_get(&stored->refs);
+        pmap_put(&image->acl_twins, stored);
+    }
+    pmap_put(&image->acls, stored);
+    image->acls_offset = d->offset;
+    return ERR_NONE;
+}
+
+enum err metadata_replay_remove_acl(struct metadata_delta *d,
+                                    const struct metadata_remove_access_control_entry *r)
+{
+    if (pmap_get(&d->image->acls, &r->id) == NULL) {
+        return metadata_delta_fail(d, ERR_CORRUPT, "the ACL %s is removed, but not there",
+                                   uuid_text(r->id).text);
+    }
+    forget(d->image, &r->id);
+    d->image->acls_offset = d->offset;
+    return ERR_NONE;
+}

@@ -1,0 +1,114 @@
+# Benchmarks.
+
+# tests/bench/load.c: the load generator of the measurements, on librdkafka.
+# tests/bench/pump.c: a client that costs next to nothing.
+# tests/bench/floor.c: from a socket into a file, as a floor.
+# tests/bench/records.c: looking at records beside the CRC.
+# tests/bench/clean.c: compacting a log.
+# tests/bench/large_log.c: a log of 100 GB, of sparse files.
+# tests/bench/takeover.c: a coordinator reads its log.
+# tests/bench/idempotence.c: appends with and without a producer id.
+# tests/bench/metadata/: what a large metadata image costs.
+# tests/bench/growth/: what ten times the data costs the main loop.
+METADATA_SOURCES := $(wildcard tests/bench/metadata/*.c)
+GROWTH_SOURCES := $(wildcard tests/bench/growth/*.c)
+BENCH_SOURCES := $(wildcard tests/bench/*.c) $(METADATA_SOURCES) $(GROWTH_SOURCES)
+$(O)/tests/load: $(O)/obj/tests/bench/load.o
+	$(call link,-lrdkafka)
+bench: ## measure a cluster on this machine; with Java and Maven Central also beside Apache Kafka
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
+	@$(PYTHON) scripts/bench/bench.py
+	@$(PYTHON) scripts/bench/peer.py --goals || [ $$? = 77 ]
+$(O)/tests/pump: $(O)/obj/tests/bench/pump.o $(call libs_for,proto/kafka)
+	$(call link,)
+$(O)/tests/floor: $(O)/obj/tests/bench/floor.o
+	$(call link,)
+.PHONY: bench-cores
+bench-cores: ## one broker on one core, and on two
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/pump build/opt/tests/floor
+	@$(PYTHON) scripts/bench/cores.py
+$(O)/tests/large_log: $(O)/obj/tests/bench/large_log.o $(call libs_for,lib/store)
+	$(call link,)
+.PHONY: bench-large-log
+bench-large-log: ## a log of 100 GB: opening, searching, retention, compaction, within bounds
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/large_log
+	@build/opt/tests/large_log
+$(O)/tests/takeover: $(O)/obj/tests/bench/takeover.o $(TESTLIB) $(call libs_for,broker)
+	$(call link,-lcheck -lsubunit -lrt)
+.PHONY: bench-takeover
+bench-takeover: ## how long a new coordinator reads before it serves its groups
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/takeover
+	@build/opt/tests/takeover
+$(O)/tests/idempotence: $(O)/obj/tests/bench/idempotence.o $(TESTLIB) $(call libs_for,broker)
+	$(call link,-lcheck -lsubunit -lrt)
+.PHONY: bench-idempotence
+bench-idempotence: ## what idempotence costs a broker, in instructions (needs valgrind)
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/idempotence
+	@$(PYTHON) scripts/bench/idempotence.py
+$(O)/tests/growth: $(GROWTH_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,house)
+	$(call link,-lcheck -lsubunit -lrt)
+.PHONY: bench-growth
+bench-growth: ## what ten times the data costs the main loop, in instructions (needs valgrind; ONLY="words")
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/growth
+	@$(PYTHON) scripts/bench/growth.py $(ONLY)
+$(O)/tests/metadata: $(METADATA_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,lib/daemon)
+	$(call link,)
+bench-metadata: ## measure an image of a million partitions: replay, deltas, commits beside snapshots
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/metadata
+	@build/opt/tests/metadata
+.PHONY: bench-scale
+bench-scale: ## what partitions, connections and groups cost: a table (docs/capacity.md)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
+	@$(PYTHON) scripts/bench/scale.py
+.PHONY: bench-crowd
+bench-crowd: ## 200 brokers, 2,000,000 partitions, simulated: a broker dies, then the active controller
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/unit/sim/house/test_crowd
+	@CRAFT_PARTITIONS=30000 build/opt/tests/unit/sim/house/test_crowd
+$(O)/tests/records: $(O)/obj/tests/bench/records.o $(call libs_for,proto/kafka)
+	$(call link,)
+.PHONY: bench-records
+bench-records: ## what looking at producers' records costs a broker, beside the CRC
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/records
+	@build/opt/tests/records
+.PHONY: bench-migrate
+bench-migrate: ## copy 100,000 partitions out of a ZooKeeper and compare them (needs Java)
+	@$(MAKE) --no-print-directory V=opt all
+	@$(PYTHON) scripts/bench/migrate.py
+.PHONY: bench-acls
+bench-acls: ## what 100,000 ACLs cost a produce, in instructions (needs valgrind)
+	@$(MAKE) --no-print-directory V=opt all
+	@$(PYTHON) scripts/bench/acls.py
+.PHONY: bench-metrics
+bench-metrics: ## a scrape of 10,000 partitions, and the share of counting (needs valgrind)
+	@$(MAKE) --no-print-directory V=opt all
+	@$(PYTHON) scripts/bench/metrics.py
+$(O)/tests/clean: $(O)/obj/tests/bench/clean.o $(call libs_for,lib/store)
+	$(call link,)
+.PHONY: bench-clean
+bench-clean: ## how fast logs are compacted
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/clean
+	@build/opt/tests/clean
+$(O)/tests/history: $(O)/obj/tests/bench/history.o $(TESTLIB) $(call libs_for,lib/base)
+	$(call link,)
+.PHONY: bench-jepsen
+bench-jepsen: ## judge a history of 10,000,000 operations: time and memory
+	@$(MAKE) --no-print-directory V=opt jepsen-programs build/opt/tests/history
+	@$(PYTHON) scripts/bench/jepsen.py
+bench-burn: ## a cluster beside busy cores for ten minutes: no elections, no changed ISR
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@CRAFT_BURN_S=$${CRAFT_BURN_S:-600} $(PYTHON) tests/e2e/test_burn.py
+bench-peer: ## the same loads beside Apache Kafka, in turn (needs Java and Maven Central)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
+	@$(PYTHON) scripts/bench/peer.py
+bench-etcd: ## the metadata quorum beside etcd, in turn (needs etcd, or Debian's archive)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@$(PYTHON) scripts/bench/etcd.py
+
+.PHONY: bench bench-burn bench-metadata bench-peer bench-etcd

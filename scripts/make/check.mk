@@ -1,0 +1,41 @@
+# Static checks, and what their scripts ask of make.
+
+# Every file is read by both compilers; nothing that they compile is run.
+check: ## style, layers, purity, two compilers (under 3 minutes)
+	@scripts/deps.sh check
+	@$(MAKE) --no-print-directory gen
+	@scripts/format.sh --check
+	@$(PYTHON) scripts/tidy.py
+	@$(PYTHON) scripts/layers.py
+	@$(PYTHON) tests/sim/mutants.py --fit
+	@$(PYTHON) scripts/links.py
+	@$(PYTHON) scripts/lint.py
+	@$(PYTHON) scripts/clang_tidy.py
+	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
+	@$(PYTHON) scripts/purity.py
+	@$(PYTHON) scripts/hardening.py
+	@$(PYTHON) scripts/circles.py
+	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
+	@echo "check: ok"
+
+format: ## format every C file
+	@scripts/format.sh
+
+# For the scripts: every file that some target compiles, and the values of variables NAMES.
+SOURCES = $(foreach f,$(FOLDERS),$(call sources,$(f))) $(PROGRAM_SOURCES) \
+          $(TESTLIB_SOURCES) $(UNIT_SOURCES) $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES) $(BENCH_SOURCES) $(SHIM_SOURCES) \
+          tests/e2e/killer/killer.c $(FUZZ_PROGRAMS:$(O)/%=%.c)
+show:
+	@$(foreach name,$(NAMES),echo '$(name)=$($(name))';)
+gen: $(GEN)
+	@:
+
+# What `all` and `test-programs` compile, and no programs of it: for a compiler that only reads.
+PROGRAM_SOURCES := controller/main.c broker/main.c cli/main.c cli/dev/main.c \
+                   jepsen/client/main.c jepsen/check/main.c
+objects: $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
+         $(patsubst %.c,$(O)/obj/%.o,$(PROGRAM_SOURCES) $(TESTLIB_SOURCES) $(UNIT_SOURCES) \
+                                     $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES))
+	@:
+
+.PHONY: check format show gen objects

@@ -1,0 +1,40 @@
+# The partition tests.
+
+# Partition tests: what drives a cluster and what judges it (jepsen/).
+JEPSEN_PROGRAMS := $(O)/jepsen/jepsen-client $(O)/jepsen/jepsen-check
+LIBS_jepsen/client := -lrdkafka
+$(O)/obj/jepsen/%.o: | build/.deps-test
+$(O)/jepsen/jepsen-%: $(O)/obj/jepsen/%/main.o
+	$(call link,$(LIBS_jepsen/$*))
+$(foreach p,client check,$(eval $(O)/jepsen/jepsen-$(p): $(call libs_for,jepsen/$(p))))
+jepsen-programs: $(JEPSEN_PROGRAMS)
+	@:
+
+# jepsen/shim: wrong clocks and failing disks for one process.
+SHIM_SOURCES := $(sort $(wildcard jepsen/shim/*.c))
+$(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
+	@mkdir -p $(@D)
+	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
+.PHONY: jepsen jepsen-smoke jepsen-mutants jepsen-ready
+JEPSEN ?= --workload all --nemesis all --time-limit 600
+jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.md; JEPSEN="--seed 7 …")
+	@jepsen/run $(JEPSEN)
+# Each fault in turn. Brokers that fall silent are missed after 3 s, so that it is over soon.
+jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
+	@jepsen/run --workload append,txn --nemesis kill,partition,pause,power --profile brief --seed 0 \
+	    --time-limit 25 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
+	    --set broker.heartbeat.interval.ms=500 $(JEPSEN_SMOKE)
+# What the daemons are linked of, for programs with planted mistakes.
+LINKED_broker = $(O)/obj/broker/main.o $(call libs_for,broker/combined)
+LINKED_controller = $(O)/obj/controller/main.o $(call libs_for,controller)
+jepsen-mutants: jepsen-ready ## plants known mistakes; jepsen/run must find each (PLANT="words")
+	@$(PYTHON) jepsen/mutants.py $(PLANT)
+.PHONY: e2e-java-faults
+e2e-java-faults: jepsen-ready ## an hour of faults on craft and on Apache Kafka, side by side (needs Java)
+	@status=0; jepsen/beside.py $(FAULTS) || status=$$?; \
+	if [ $$status = 77 ]; then echo "SKIPPED: e2e-java-faults needs Java and Maven"; else exit $$status; fi
+jepsen-ready:
+	@scripts/deps.sh jepsen
+	@$(MAKE) --no-print-directory V=opt all jepsen-programs build/opt/jepsen/faults.so
+
+.PHONY: jepsen-programs

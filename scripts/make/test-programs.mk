@@ -1,0 +1,85 @@
+# The programs that tests consist of.
+
+# tests/lib: what several test programs use; linked as far as it is called.
+TESTLIB_SOURCES := $(sort $(wildcard tests/lib/*.c))
+TESTLIB := $(if $(TESTLIB_SOURCES),$(O)/lib/tests-lib.a)
+$(O)/lib/tests-lib.a: $(patsubst %.c,$(O)/obj/%.o,$(TESTLIB_SOURCES))
+	@mkdir -p $(@D); rm -f $@
+	@$(AR) rcs $@ $^
+
+# tests/unit/<folder>/test_*.c: one Check program each, linked with that folder.
+UNIT_SOURCES := $(sort $(shell find tests/unit -name 'test_*.c' 2>/dev/null))
+UNIT_PROGRAMS := $(patsubst tests/%.c,$(O)/tests/%,$(UNIT_SOURCES))
+define unit_rules
+$(O)/tests/unit/$(2)/%: $(O)/obj/tests/unit/$(2)/%.o $(TESTLIB) $(call libs_for,$(1))
+	$$(call link,$(LIBS_$(1)) -lcheck -lsubunit -lrt)
+endef
+# Under tests/unit a folder has its name without lib/ or tests/.
+short = $(patsubst lib/%,%,$(patsubst tests/%,%,$(1)))
+$(foreach f,$(FOLDERS) house sim/house,$(eval $(call unit_rules,$(f),$(call short,$(f)))))
+
+# Some of net's run on the simulated system, too: on_sim_*.
+ON_SIM_SOURCES := tests/unit/sim/net/on_sim.c
+ON_SIM_PROGRAMS := $(addprefix $(O)/tests/unit/sim/net/on_sim_,\
+                               budget client client_bad_peer limits output server storm tls)
+$(ON_SIM_PROGRAMS): $(O)/tests/unit/sim/net/on_sim_%: $(O)/obj/tests/unit/net/test_%.o \
+                    $(ON_SIM_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,tests/sim/net)
+	$(call link,-lcheck -lsubunit -lrt)
+UNIT_PROGRAMS += $(ON_SIM_PROGRAMS)
+
+# Some of them with the sockets of the server on loops of their own: on_loops_*.
+ON_LOOPS_SOURCES := tests/unit/net/on_loops.c
+ON_LOOPS_PROGRAMS := $(addprefix $(O)/tests/unit/net/on_loops_,\
+                                 budget client limits login output places server storm tls)
+$(ON_LOOPS_PROGRAMS): $(O)/tests/unit/net/on_loops_%: $(O)/obj/tests/unit/net/test_%.o \
+                      $(ON_LOOPS_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,lib/net)
+	$(call link,-lcheck -lsubunit -lrt)
+UNIT_PROGRAMS += $(ON_LOOPS_PROGRAMS)
+unit: $(UNIT_PROGRAMS) ## run the unit tests of variant V
+	@set -e; for t in $^; do echo "  RUN $$t"; $$t; done
+
+# tests/fuzz/fuzz_<folder>.c: one libFuzzer program each (V=fuzz), linked with that folder.
+FUZZ_PROGRAMS := $(patsubst tests/%.c,$(O)/tests/%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
+define fuzz_rules
+$(O)/tests/fuzz/fuzz_$(2): $(O)/obj/tests/fuzz/fuzz_$(2).o $(TESTLIB) $(call libs_for,$(1))
+	$$(call link,-fsanitize=fuzzer)
+endef
+$(foreach f,$(FOLDERS),$(eval $(call fuzz_rules,$(f),$(call short,$(f)))))
+$(eval $(call fuzz_rules,proto/kafka,wire))
+# It needs single files of migrate/ and security/, and little of what those folders link.
+$(O)/tests/fuzz/fuzz_zookeeper: $(O)/obj/tests/fuzz/fuzz_zookeeper.o \
+                                $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,lib/base) \
+                                $(addprefix $(O)/obj/lib/security/sasl/,digest_md5.o secret.o)
+	$(call link,-fsanitize=fuzzer)
+$(O)/tests/fuzz/fuzz_providers: $(O)/obj/tests/fuzz/fuzz_providers.o $(O)/obj/lib/daemon/providers.o \
+                                $(O)/obj/lib/daemon/jvm_options.o $(call lib_of,lib/store) \
+                                $(call libs_for,lib/security)
+	$(call link,-fsanitize=fuzzer)
+fuzz-programs: $(FUZZ_PROGRAMS)
+	@:
+
+# The two simulators: of a quorum alone, and of whole clusters.
+SIM_RAFT_SOURCES := $(sort $(wildcard tests/sim/raft/*.c))
+SIM_SOURCES := $(SIM_RAFT_SOURCES) tests/sim/cluster/main.c
+SIM_PROGRAMS := $(O)/tests/sim/sim_cluster $(O)/tests/sim/sim_raft
+SIM_LINKED_cluster := $(O)/obj/tests/sim/cluster/main.o $(TESTLIB) $(call libs_for,tests/sim/cluster)
+$(O)/tests/sim/sim_cluster: $(SIM_LINKED_cluster)
+$(O)/tests/sim/sim_raft: $(SIM_RAFT_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,raft)
+$(SIM_PROGRAMS):
+	$(call link,)
+
+# tests/e2e/versions: the client of tests/e2e/test_versions.py.
+E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c))
+E2E_PROGRAMS := $(O)/tests/e2e/versions $(O)/tests/e2e/killer.so
+$(O)/tests/e2e/versions: $(E2E_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,proto/kafka)
+	$(call link,)
+# tests/e2e/killer: ends a command at any of its steps, for tests/e2e/test_migrate_killed.py.
+$(O)/tests/e2e/killer.so: tests/e2e/killer/killer.c
+	@mkdir -p $(@D)
+	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -g $(WARN) -shared -fPIC $< -o $@
+
+test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SIM_PROGRAMS) $(E2E_PROGRAMS) \
+               $(JEPSEN_PROGRAMS)
+	@:
+
+.PHONY: unit fuzz-programs test-programs

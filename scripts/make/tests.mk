@@ -1,0 +1,68 @@
+# The targets that run tests.
+
+test: ## run every test: unit, simulation, fuzz, end to end
+	@scripts/deps.sh test
+	@$(PYTHON) tests/e2e/released/builds.py
+	@$(MAKE) --no-print-directory V=asan all test-programs
+	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
+	@$(PYTHON) tests/run.py
+
+# ThreadSanitizer ends a node at the first race; its log says where.
+RACES ?= e2e/test_kcat e2e/test_topics e2e/test_transactions e2e/test_configs e2e/test_faults e2e/test_moves \
+         e2e/test_cli_groups e2e/test_restart e2e/test_large_batches
+test-races: ## end-to-end tests with nodes that find races between their threads (RACES="words")
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=tsan all
+	@TSAN_OPTIONS=halt_on_error=1 CRAFT_BIN=$(CURDIR)/build/tsan/bin $(PYTHON) tests/run.py $(RACES)
+
+HOURS ?= 8
+night: ## search for HOURS with more seeds, inputs and planted mistakes; goes on where it was (tests/night.py)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=asan all test-programs
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster
+	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
+	@$(PYTHON) tests/night.py --hours $(HOURS) $(ONLY)
+
+e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs their registries)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@tests/clients/run.py $(CLIENTS)
+	@[ -n "$(CLIENTS)" ] || tests/clients/companions.py faust quixstreams bytewax karapace
+
+prometheus: ## get Debian's Prometheus for test_prometheus into build/prometheus; nothing is installed
+	@mkdir -p build/prometheus
+	@cd build/prometheus && apt-get download prometheus && dpkg -x prometheus_*.deb . && rm prometheus_*.deb
+
+e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and Maven Central)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@tests/clients/java_tools.py $(TOOLS)
+	@[ -n "$(TOOLS)" ] || { tests/clients/kafka_dirs.py && tests/clients/streams.py && \
+	    tests/clients/kafka_permissions.py && \
+	    tests/clients/companions.py connect mirrormaker kafka-ui; }
+
+.PHONY: e2e-migrate
+e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Maven Central, and Java 8 or conda-forge)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@tests/clients/kafka_migrate.py $(RELEASE)
+	@tests/clients/mixed.py
+	@tests/clients/mixed_controllers.py
+	@tests/clients/hops.py
+
+e2e-java-names: ## compare craft with Kafka's own tools on one cluster (needs Java and Maven)
+	@$(MAKE) --no-print-directory V=opt all
+	@status=0; $(PYTHON) scripts/kafka-names.py diff || status=$$?; \
+	if [ $$status = 77 ]; then echo "SKIPPED: e2e-java-names needs Java and Maven"; else exit $$status; fi
+
+# ---- simulations ----
+SECONDS ?= 60
+sim: ## simulate clusters for SECONDS on all cores (tests/sim/cluster); a failure prints its replay
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster
+	@build/opt/tests/sim/sim_cluster --seed $(or $(SEED),$$(date +%s)) --seconds $(SECONDS) --jobs $$(nproc)
+
+sim-mutants: ## plants known mistakes; the simulator of clusters must find each (tests/sim/mutants.py)
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster
+	@$(PYTHON) tests/sim/mutants.py $(PLANT)
+
+.PHONY: test test-races night e2e-clients prometheus e2e-java e2e-java-names sim sim-mutants

@@ -1,0 +1,40 @@
+# Compilers and flags for each build variant.
+# V=opt: what people run. V=asan: what tests run. V=clang: a second opinion, never run.
+# V=fuzz: asan by clang, with coverage for libFuzzer. V=tsan: what threads do to one another.
+V ?= opt
+O := build/$(V)
+CC_opt := gcc
+CC_asan := gcc
+CC_clang := clang
+CC_fuzz := clang
+CC_tsan := gcc
+CC := $(CC_$(V))
+# What was compiled once, in another clone too, is not compiled again.
+CCACHE := $(shell command -v ccache)
+export CCACHE_NOHASHDIR := yes
+PYTHON := /usr/bin/python3
+
+# Packages are looked after once; scripts/deps.sh installs what is missing, or says how.
+DEPS_clang := build/.deps-check
+DEPS_fuzz := build/.deps-test
+DEPS := build/.deps-build $(DEPS_$(V))
+
+# Only `make check` sets WERROR=-Werror: a newer compiler's warnings must not stop a release.
+WARN := -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow -Wstrict-prototypes -Wswitch-enum \
+        -Wmissing-prototypes -Wpointer-arith -Wvla -Wformat-security $(WERROR)
+SANITIZE := -g -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY
+# Debian's hardening (dpkg-buildflags with hardening=+all), and stack clash protection.
+FORTIFY := $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+FLAGS_opt := -O2 -g -fPIE -fstack-protector-strong -fstack-clash-protection $(FORTIFY)
+LINK_opt := -pie -Wl,-z,relro,-z,now
+FLAGS_asan := -O1 $(SANITIZE) -fsanitize=address,undefined
+FLAGS_clang := -O0
+FLAGS_tsan := -O1 $(SANITIZE) -fsanitize=thread
+FLAGS_fuzz := -O1 $(SANITIZE) -fsanitize=address,undefined,fuzzer-no-link
+# CPPFLAGS, CFLAGS and LDFLAGS are the user's, and come last so that they win.
+ALL_CFLAGS := $(strip -std=gnu11 -D_GNU_SOURCE -I. -Ilib -Ibuild/gen $(FLAGS_$(V)) -MMD -MP $(CPPFLAGS) $(CFLAGS))
+# mold links in a quarter of the time; every test is a program.
+LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
+ALL_LDFLAGS := $(strip $(FLAGS_$(V)) $(LINK_$(V)) -pthread -Wl,--as-needed $(LINKER) $(CFLAGS) $(LDFLAGS))
+LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
+          -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm

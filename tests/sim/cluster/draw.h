@@ -1,0 +1,11 @@
+/* Draws a scenario from a seed: each seed has its own cluster, its own load and its own mix of
+ * faults. */
+#ifndef TESTS_SIM_CLUSTER_DRAW_H
+#define TESTS_SIM_CLUSTER_DRAW_H
+
+#include "tests/sim/cluster/scenario.h"
+
+/* The scenario is finished with sim_scenario_fini(). */
+void sim_draw(struct sim_scenario *s, uint64_t seed);
+
+#endif

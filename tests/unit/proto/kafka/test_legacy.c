@@ -1,0 +1,169 @@
+/* Messages of the formats before version 2, as Apache Kafka wrote them, and damaged ones. */
+#include <jansson.h>
+
+#include "tests/unit/unit.h"
+#include "proto/kafka/batch.h"
+#include "proto/kafka/legacy.h"
+
+#define FIXTURES "tests/unit/store/fixtures/old-formats"
+
+static const char *const logs[][2] = {
+    {"v0", FIXTURES "/v0-0/00000000000000000000.log"},
+    {"v1", FIXTURES "/v1-0/00000000000000000000.log"},
+    {"v0-keys", FIXTURES "/v0-keys-0/00000000000000000000.log"},
+    {"v1-keys", FIXTURES "/v1-keys-0/00000000000000000000.log"},
+};
+
+static void read_file(const char *path, struct buf *out)
+{
+    FILE *file = fopen(path, "rb");
+    ck_assert_msg(file != NULL, "%s", path);
+    uint8_t bytes[4096];
+    size_t len;
+    while ((len = fread(bytes, 1, sizeof bytes, file)) > 0) {
+        buf_put(out, bytes, len);
+    }
+    fclose(file);
+}
+
+static void expect_text(const json_t *row, size_t at, struct slice found)
+{
+    const char *text = json_string_value(json_array_get(row, at));
+    ck_assert(text == NULL ? slice_is_null(found) : slice_eq_str(found, text));
+}
+
+/* The records of one message are the next rows of what consumers read from Apache Kafka. */
+static void expect_records(const struct wire_batch *batch, const json_t *rows, size_t *row)
+{
+    struct arena arena = {0};
+    struct wire_records records;
+    struct wire_record record;
+    bool got = false;
+    ck_assert_int_eq(wire_batch_check_crc(batch), ERR_NONE);
+    ck_assert_int_eq(wire_records_open(&records, batch, 1 << 20, &arena), ERR_NONE);
+    for (;;) {
+        ck_assert_int_eq(wire_record_next(&records, &record, &got), ERR_NONE);
+        if (!got) {
+            break;
+        }
+        const json_t *expected = json_array_get(rows, (*row)++);
+        bool has_time = json_integer_value(json_array_get(expected, 1)) != 0;
+        ck_assert_int_eq(record.offset, json_integer_value(json_array_get(expected, 0)));
+        ck_assert_int_eq(record.timestamp,
+                         has_time ? json_integer_value(json_array_get(expected, 2)) : -1);
+        expect_text(expected, 3, record.key);
+        expect_text(expected, 4, record.value);
+    }
+    arena_fini(&arena);
+}
+
+START_TEST(records_are_what_they_were)
+{
+    json_t *all = json_load_file(FIXTURES "/expected.json", 0, NULL);
+    struct buf file = {0};
+    struct buf made = {0};
+    const json_t *rows = json_object_get(all, logs[_i][0]);
+    size_t row = 0;
+    read_file(logs[_i][1], &file);
+    for (struct slice rest = buf_slice(&file); rest.len > 0;) {
+        size_t size = wire_batch_size(rest);
+        struct wire_batch batch;
+        buf_reset(&made);
+        ck_assert_int_eq(wire_legacy_convert(slice_of(rest.data, size), 0, 1 << 20, &made),
+                         ERR_NONE);
+        ck_assert_int_eq(wire_batch_parse(buf_slice(&made), &batch), ERR_NONE);
+        expect_records(&batch, rows, &row);
+        rest = slice_of(rest.data + size, rest.len - size);
+    }
+    ck_assert_uint_gt(row, 0);
+    buf_fini(&made);
+    buf_fini(&file);
+    json_decref(all);
+}
+END_TEST
+
+/* A fetch may end anywhere. */
+START_TEST(readers_get_the_whole_messages)
+{
+    json_t *all = json_load_file(FIXTURES "/expected.json", 0, NULL);
+    struct buf file = {0};
+    read_file(logs[_i][1], &file);
+    for (size_t len = 0; len <= file.len; len++) {
+        struct arena arena = {0};
+        struct wire_batches it = wire_batches_of(slice_of(file.data, len));
+        struct wire_batch batch;
+        size_t row = 0;
+        for (bool got = true; got;) {
+            ck_assert_int_eq(wire_any_batch_next(&it, 1 << 20, &arena, &batch, &got), ERR_NONE);
+            if (got && len == file.len) {
+                expect_records(&batch, json_object_get(all, logs[_i][0]), &row);
+            }
+        }
+        ck_assert(it.rest.len < WIRE_BATCH_PREFIX || it.rest.len < wire_batch_size(it.rest));
+        arena_fini(&arena);
+    }
+    buf_fini(&file);
+    json_decref(all);
+}
+END_TEST
+
+/* The wrapper of the offsets 6 to 11, in a segment that begins at 8. */
+START_TEST(records_below_a_segment_are_left_out)
+{
+    struct buf file = {0};
+    struct buf made = {0};
+    struct wire_batch batch;
+    read_file(logs[_i][1], &file);
+    struct slice rest = buf_slice(&file);
+    while (load_u64(rest.data) != 11) {
+        rest = slice_of(rest.data + wire_batch_size(rest), rest.len - wire_batch_size(rest));
+    }
+    ck_assert_int_eq(wire_legacy_convert(rest, 8, 10, &made), ERR_MESSAGE_TOO_LARGE);
+    ck_assert_int_eq(wire_legacy_convert(rest, 8, 1 << 20, &made), ERR_NONE);
+    ck_assert_int_eq(wire_batch_parse(buf_slice(&made), &batch), ERR_NONE);
+    ck_assert_int_eq(batch.base_offset, 8);
+    ck_assert_int_eq(batch.record_count, 4);
+    buf_fini(&made);
+    buf_fini(&file);
+}
+END_TEST
+
+/* Any flipped byte is noticed, and so is an end that is missing. */
+START_TEST(damage_is_noticed)
+{
+    struct buf file = {0};
+    read_file(logs[_i][1], &file);
+    for (size_t at = 0; at < file.len;) {
+        size_t size = wire_batch_size(slice_of(file.data + at, file.len - at));
+        struct buf made = {0};
+        for (size_t i = 8; i < size; i++) {
+            file.data[at + i] ^= 0x10;
+            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, size), 0, 1 << 20, &made),
+                             ERR_NONE);
+            file.data[at + i] ^= 0x10;
+            ck_assert_int_ne(wire_legacy_convert(slice_of(file.data + at, i), 0, 1 << 20, &made),
+                             ERR_NONE);
+        }
+        at += size;
+        buf_fini(&made);
+    }
+    buf_fini(&file);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("legacy");
+    TCase *tc = tcase_create("all");
+    tcase_set_timeout(tc, 60);
+    tcase_add_loop_test(tc, records_are_what_they_were, 0, ARRAY_LEN(logs));
+    tcase_add_loop_test(tc, damage_is_noticed, 0, ARRAY_LEN(logs));
+    tcase_add_loop_test(tc, readers_get_the_whole_messages, 0, 2);
+    tcase_add_loop_test(tc, records_below_a_segment_are_left_out, 0, 2);
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_NORMAL);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? 0 : 1;
+}
