@@ -3,10 +3,9 @@ import os
 import subprocess
 from dataclasses import dataclass
 
-from drivers.driver import ROOT
 from network import Network
+from paths import PROGRAMS
 
-PROGRAMS = os.path.join(ROOT, "build/opt/jepsen")
 CLIENT = os.path.join(PROGRAMS, "jepsen-client")
 
 

@@ -9,13 +9,12 @@ from collections.abc import Callable, Iterable
 import isolate
 from clients import Load
 from drivers import load
-from drivers.driver import ROOT, Driver
+from drivers.driver import Driver
 from nemesis import FAMILIES, MILD
 from nemesis.schedule import PROFILES
+from paths import BIN, COMMAND, RESULTS
 from trial import Options, Trial
 from verdict import CHECKS, INVALID, UNKNOWN, VALID, WORDS, Floors
-
-RESULTS = os.path.join(ROOT, "build/jepsen")
 
 
 def names_of(known: Iterable[str]) -> Callable[[str], list[str]]:
@@ -39,7 +38,7 @@ def at_least(least: int) -> Callable[[str], int]:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="jepsen/run", description="Puts a real cluster through faults and judges what its "
+        prog=COMMAND, description="Puts a real cluster through faults and judges what its "
         "clients saw. docs/jepsen.md tells how to read a verdict. Exit status: 0 valid, 1 "
         "anomalies, 2 unknown, which also means that too little happened.")
     add = parser.add_argument
@@ -56,8 +55,8 @@ def parse() -> argparse.Namespace:
     add("--replay", metavar="DIR", help="the faults of that result, at the same times")
     add("--driver", default="craft", metavar="NAME",
         help="craft, kafka, or a Python file for another kind of cluster (craft)")
-    add("--bin", default=os.path.join(ROOT, "build/opt/bin"), metavar="DIR",
-        help="programs of the cluster; DIR,DIR: two versions side by side (build/opt/bin)")
+    add("--bin", default=BIN, metavar="DIR",
+        help="programs of the cluster; DIR,DIR: two versions side by side (%(default)s)")
     add("--controllers", type=at_least(1), default=3, metavar="N")
     add("--brokers", type=at_least(1), default=3, metavar="N")
     add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of every node")
@@ -74,7 +73,7 @@ def parse() -> argparse.Namespace:
     add("--crash-clients", action="store_true", help="clients end without a word and begin anew")
     add("--if-possible", action="store_true",
         help="exit status 0, and a line that says so, where the machine allows no test at all")
-    add("--out", default=RESULTS, metavar="DIR", help="where results go (build/jepsen)")
+    add("--out", default=RESULTS, metavar="DIR", help="where results go (%(default)s)")
     arguments = parser.parse_args()
     if arguments.replay:  # all is as it was, but for what the command line says
         with open(os.path.join(arguments.replay, "options.json"), encoding="utf-8") as file:

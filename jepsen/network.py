@@ -35,6 +35,9 @@ class Network:
     def __init__(self) -> None:
         self.machines: dict[str, str] = {}  # name: address
         self.sets: dict[str, dict[str, set[Pair]]] = {"cut": {}, "lossy": {}}
+        self.create()
+
+    def create(self) -> None:
         must("ip", "-batch", "-", text="link set lo up\nlink add bridge type bridge\n"
              "addr add 10.0.255.254/16 dev bridge\nlink set bridge up\n")
         must("nft", "-f", "-", text=RULES)

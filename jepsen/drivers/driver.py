@@ -16,9 +16,9 @@ from typing import Any
 from disk import Disk
 from isolate import must, scratch
 from network import Network
+from paths import BIN, ROOT  # noqa: F401 (drivers import ROOT from here)
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-CRAFT = os.path.join(ROOT, "build/opt/bin/craft")
+CRAFT = os.path.join(BIN, "craft")
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
 STOP_DEADLINE_S = 30
 

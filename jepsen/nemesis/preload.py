@@ -2,10 +2,11 @@
 import os
 import struct
 
-from drivers.driver import ROOT, Node
+from drivers.driver import Node
 from isolate import scratch
+from paths import PROGRAMS
 
-LIBRARY = os.path.join(ROOT, "build/opt/jepsen/faults.so")
+LIBRARY = os.path.join(PROGRAMS, "faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
 FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures": (12, "i"),
           "torn_writes": (16, "i")}
