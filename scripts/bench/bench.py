@@ -67,18 +67,19 @@ MANY = 10_000
 
 
 class Craft(Cluster):
-    name = "craft"
+    has_main_loop = True
 
-    def __init__(self, bin_dir):
+    def __init__(self, bin_dir, name="craft"):
+        self.name = name
         self.bin = os.path.join(ROOT, bin_dir)
         super().__init__(free_port_base(3, 3), os.path.join(self.bin, "craft"))
 
     def sh(self, *args, check=True):
-        script = os.path.join(ROOT, "scripts", "cluster.sh")
         options = ["--dir", self.dir, "--port-base", str(self.port_base), "--bin", self.bin]
-        done = subprocess.run([script, *args, *options], capture_output=True, text=True)
+        command = [self.craft, "cluster", *args, *options]
+        done = subprocess.run(command, capture_output=True, text=True)
         if check and done.returncode:
-            sys.exit(f"cluster.sh {' '.join(args)} failed:\n{done.stdout}{done.stderr}")
+            sys.exit(f"craft cluster {' '.join(args)} failed:\n{done.stdout}{done.stderr}")
         return done.stdout
 
     def fresh(self):

@@ -48,6 +48,7 @@ class Cluster:
     """Three controllers and three brokers; NODE.pid files in `dir`, brokers at port_base + 1 …"""
 
     name = ""
+    has_main_loop = False
     data = BENCH_DIR  # --data
     secure = False  # --secure: TLS everywhere, clients with a certificate
 
@@ -167,8 +168,19 @@ class Cluster:
     def start(self, node):
         raise NotImplementedError
 
+    def fresh(self):
+        raise NotImplementedError
+
     def stop(self):
         raise NotImplementedError
+
+    def keep_logs(self):
+        """Copies the servers' logs to a directory that outlives the cluster, and returns it."""
+        kept = os.path.join(BENCH_DIR, f"logs-{self.name}-{time.time_ns()}")
+        os.makedirs(kept)
+        for path in glob.glob(f"{self.dir}/*.log"):
+            shutil.copy(path, kept)
+        return kept
 
     def discard(self):
         """Stops and removes it; what a failed measurement leaves is kept."""

@@ -34,7 +34,6 @@ COMMON = {
     "offsets.topic.replication.factor": 3,
     "transaction.state.log.replication.factor": 3,
     "group.initial.rebalance.delay.ms": 0,
-    **SETTINGS,
 }
 
 
@@ -51,7 +50,7 @@ class Kafka(Cluster):
     def jars(self):
         done = subprocess.run([self.tool, "--where"], env=self.env, capture_output=True, text=True)
         if done.returncode == SKIPPED:
-            print(f"SKIPPED bench-peer: {done.stderr.strip()}")
+            print(f"SKIPPED Apache Kafka: {done.stderr.strip()}")
             sys.exit(SKIPPED)
         if done.returncode:
             sys.exit(done.stderr)
@@ -73,8 +72,9 @@ class Kafka(Cluster):
         own["process.roles"] = kind
         own["log.dirs"] = os.path.join(self.dir, node)
         own["controller.quorum.voters"] = ",".join(voters)
+        settings = {**COMMON, **SETTINGS, **own}
         with open(self.file(node, "properties"), "w") as f:
-            f.writelines(f"{key}={value}\n" for key, value in {**COMMON, **own}.items())
+            f.writelines(f"{key}={value}\n" for key, value in settings.items())
             if self.secure:
                 with open(os.path.join(self.secured(), "node.properties")) as secured:
                     f.write(secured.read())

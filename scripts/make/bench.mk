@@ -1,8 +1,8 @@
 # Benchmarks.
 
 # tests/bench/load.c: the load generator of the measurements, on librdkafka.
-# tests/bench/pump.c: a client that costs next to nothing.
-# tests/bench/floor.c: from a socket into a file, as a floor.
+# tests/bench/pump/: a client that costs next to nothing.
+# tests/bench/floor.c: bare writes, the least that a broker can cost.
 # tests/bench/records.c: looking at records beside the CRC.
 # tests/bench/clean.c: compacting a log.
 # tests/bench/large_log.c: a log of 100 GB, of sparse files.
@@ -12,15 +12,15 @@
 # tests/bench/growth/: what ten times the data costs the main loop.
 METADATA_SOURCES := $(wildcard tests/bench/metadata/*.c)
 GROWTH_SOURCES := $(wildcard tests/bench/growth/*.c)
-BENCH_SOURCES := $(wildcard tests/bench/*.c) $(METADATA_SOURCES) $(GROWTH_SOURCES)
+PUMP_SOURCES := $(wildcard tests/bench/pump/*.c)
+BENCH_SOURCES := $(wildcard tests/bench/*.c) $(PUMP_SOURCES) $(METADATA_SOURCES) $(GROWTH_SOURCES)
 $(O)/tests/load: $(O)/obj/tests/bench/load.o
 	$(call link,-lrdkafka)
 bench: ## measure a cluster on this machine; with Java and Maven Central also beside Apache Kafka
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
-	@$(PYTHON) scripts/bench/bench.py
-	@$(PYTHON) scripts/bench/peer.py --goals || [ $$? = 77 ]
-$(O)/tests/pump: $(O)/obj/tests/bench/pump.o $(call libs_for,proto/kafka)
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump build/opt/tests/floor
+	@$(PYTHON) scripts/bench/table.py $(BENCH)
+$(O)/tests/pump: $(PUMP_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,proto/kafka)
 	$(call link,)
 $(O)/tests/floor: $(O)/obj/tests/bench/floor.o
 	$(call link,)

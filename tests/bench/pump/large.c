@@ -1,5 +1,4 @@
-/* A client that costs next to nothing, so that a broker's own limit shows. One thread; prints one
- * JSON line.
+/* Large batches, produced to or fetched from one broker.
  *
  *     pump produce HOST:PORT TOPIC PARTITIONS BATCH_BYTES RECORD_BYTES SECONDS CONNECTIONS
  *     pump fetch   HOST:PORT TOPIC PARTITIONS MAX_BYTES SECONDS CONNECTIONS
@@ -17,31 +16,26 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <inttypes.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "proto/kafka/batch.h"
-#include "proto/kafka/wire.h"
+#include "tests/bench/pump/pump.h"
 
 enum {
     /* The last versions whose requests end with the records, and whose answers name topics. */
     PRODUCE_VERSION = 8,
     FETCH_VERSION = 11,
-    SIZE_BYTES = 4, /* in front of a frame */
     HEAD_MAX = 1024,
     SILENCE_MS = 10000,
-    EVENTS_MAX = 64,
     RECORD_HEAD = 5,      /* of TLS */
     RECORD_OVERHEAD = 17, /* of TLS 1.3: the kind of record, and the tag */
 };
@@ -92,24 +86,9 @@ struct pump {
     int64_t bytes;
 };
 
-static void die(const char *what, const char *why)
-{
-    fprintf(stderr, "pump: %s: %s\n", what, why);
-    exit(1);
-}
-
-static void check(const char *what, enum err e)
-{
-    if (e != ERR_NONE) {
-        die(what, err_text(e));
-    }
-}
-
 static double now_s(void)
 {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+    return (double)now_ns() / NS_PER_S;
 }
 
 /* ---- requests ---- */
@@ -214,25 +193,7 @@ static void start_tls(const struct pump *p, struct conn *c)
 
 static void connect_to(const struct pump *p, struct conn *c)
 {
-    char host[256];
-    const char *colon = strrchr(p->address, ':');
-    if (colon == NULL || (size_t)(colon - p->address) >= sizeof host) {
-        die(p->address, "not HOST:PORT");
-    }
-    snprintf(host, sizeof host, "%.*s", (int)(colon - p->address), p->address);
-    struct addrinfo *found = NULL;
-    struct addrinfo wanted = {.ai_socktype = SOCK_STREAM};
-    int e = getaddrinfo(host, colon + 1, &wanted, &found);
-    if (e != 0) {
-        die(p->address, gai_strerror(e));
-    }
-    c->fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (c->fd < 0 || connect(c->fd, found->ai_addr, found->ai_addrlen) != 0) {
-        die(p->address, strerror(errno));
-    }
-    freeaddrinfo(found);
-    int on = 1;
-    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    c->fd = dial(p->address);
     if (p->tls != NULL) {
         start_tls(p, c);
     }
@@ -491,25 +452,7 @@ static void run(struct pump *p, struct conn *conns)
     close(epoll);
 }
 
-static double cpu_s(void)
-{
-    struct rusage use;
-    getrusage(RUSAGE_SELF, &use);
-    return (double)(use.ru_utime.tv_sec + use.ru_stime.tv_sec) +
-           (double)(use.ru_utime.tv_usec + use.ru_stime.tv_usec) / 1e6;
-}
-
 /* ---- the command line ---- */
-
-static size_t number(const char *text, size_t max)
-{
-    char *end = NULL;
-    unsigned long long n = strtoull(text, &end, 10);
-    if (*end != '\0' || n == 0 || n > max) {
-        die(text, "not a number, or too large");
-    }
-    return (size_t)n;
-}
 
 static void read_options(struct pump *p, int argc, char **argv)
 {
@@ -542,7 +485,7 @@ static void read_words(struct pump *p, int count, char **words)
 {
     p->is_fetch = count > 0 && strcmp(words[0], "fetch") == 0;
     if (count != (p->is_fetch ? 7 : 8) || (!p->is_fetch && strcmp(words[0], "produce") != 0)) {
-        die("usage", "see the head of tests/bench/pump.c");
+        die("usage", "see the head of tests/bench/pump/large.c");
     }
     p->address = words[1];
     p->topic = words[2];
@@ -570,7 +513,7 @@ static void prepare_tls(struct pump *p)
     }
 }
 
-int main(int argc, char **argv)
+void pump_large(int argc, char **argv)
 {
     struct pump p = {.acks = -1, .in_flight = 4};
     read_options(&p, argc, argv);
@@ -588,5 +531,4 @@ int main(int argc, char **argv)
            "\"MB/s\": %.1f, \"records/s\": %.0f, \"cpu_s\": %.3f}\n",
            p.count, p.bytes, took, (double)p.bytes / took / 1e6, (double)p.records / took,
            cpu_s() - cpu);
-    return 0;
 }

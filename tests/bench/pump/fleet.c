@@ -1,0 +1,240 @@
+/* The load of a fleet of services: many connections, many partitions, small batches, acks=all.
+ *
+ *     pump fleet HOST:PORT TOPIC MILLISECONDS
+ *
+ *     --connections N     to each leader: 20
+ *     --in-flight N       requests of a connection: 5
+ *     --batches N         in a request, each for another partition, chosen at random: 10
+ *     --records N         in a batch: 1
+ *     --record-bytes N    of a value: 1024
+ *     --rate N            records a second; without it, as many as the brokers take
+ *     --total N           ends after so many records, if that is earlier
+ *
+ * With --rate, requests are due at fixed times whether or not earlier ones were acknowledged, and
+ * latency counts from that time (no coordinated omission). Every value begins with it, as
+ * now_ns(), for `pump consume`. The latency printed here is that of the acknowledgement. */
+#include <errno.h>
+#include <getopt.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <time.h>
+
+#include "base/prng.h"
+#include "tests/bench/pump/pump.h"
+#include "proto/kafka/batch.h"
+
+enum { IN_FLIGHT_MAX = 64 };
+
+static const struct api produce_api = {WIRE_API_PRODUCE, 9};
+
+struct producer {
+    struct connection connection;
+    struct leader *leader;
+    size_t sent;
+    size_t acknowledged;
+    int64_t due_ns[IN_FLIGHT_MAX]; /* of the requests in flight; a ring */
+};
+
+struct fleet {
+    size_t connections;
+    size_t in_flight;
+    size_t batches;
+    size_t records;
+    size_t record_bytes;
+    size_t rate; /* 0: no limit */
+    size_t total;
+
+    struct topic topic;
+    struct producer *producers;
+    size_t producer_count;
+    size_t next; /* producer, with a rate */
+    struct prng prng;
+    uint8_t *value;
+    struct buf batch;
+    struct wire_produce_request_topic_data_partition_data *partitions; /* of the next request */
+    int64_t began_ns;
+    int64_t end_ns;
+    size_t sent; /* records */
+    size_t acknowledged;
+    struct latencies latencies;
+};
+
+static struct slice build_batch(struct fleet *f, int64_t due_ns)
+{
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+    struct wire_record record = {.timestamp = (int64_t)time(NULL) * 1000,
+                                 .key = slice_str("some-key"),
+                                 .value = slice_of(f->value, f->record_bytes)};
+    store_u64(f->value, (uint64_t)due_ns);
+    buf_reset(&f->batch);
+    wire_builder_init(&builder, &options, &f->batch);
+    for (size_t i = 0; i < f->records; i++) {
+        wire_builder_add(&builder, &record);
+    }
+    return wire_builder_finish(&builder);
+}
+
+static void send_request(struct fleet *f, struct producer *p, int64_t due_ns)
+{
+    struct slice batch = build_batch(f, due_ns);
+    int32_t *led = p->leader->partitions;
+    for (size_t i = 0; i < f->batches; i++) { /* the start of a shuffle: no partition twice */
+        size_t chosen = i + prng_below(&f->prng, p->leader->count - i);
+        f->partitions[i].index = led[chosen];
+        f->partitions[i].records = batch;
+        led[chosen] = led[i];
+        led[i] = f->partitions[i].index;
+    }
+    struct wire_produce_request_topic_data topic = {.name = slice_str(f->topic.name),
+                                                    .partition_data = f->partitions,
+                                                    .partition_data_count = (int32_t)f->batches};
+    struct wire_produce_request request = {
+        .acks = -1, .timeout_ms = TIMEOUT_MS, .topic_data = &topic, .topic_data_count = 1};
+    p->due_ns[p->sent++ % IN_FLIGHT_MAX] = due_ns;
+    f->sent += f->batches * f->records;
+    connection_send(&p->connection, produce_api, &request);
+}
+
+static bool is_sending(const struct fleet *f)
+{
+    return f->sent < f->total && now_ns() < f->end_ns;
+}
+
+static bool may_send(const struct fleet *f, const struct producer *p)
+{
+    return p->sent - p->acknowledged < f->in_flight && is_sending(f);
+}
+
+/* Without a rate, a connection always has all its requests in flight. */
+static void maybe_fill(struct fleet *f, struct producer *p)
+{
+    while (f->rate == 0 && may_send(f, p)) {
+        send_request(f, p, now_ns());
+    }
+}
+
+/* Sends the requests that are due, round robin, and sets the timer for the next one. If the next
+ * connection is full, its response resumes the sending. */
+static void send_due(struct fleet *f, int timer)
+{
+    while (may_send(f, &f->producers[f->next])) {
+        int64_t due_ns = f->began_ns + (int64_t)((double)f->sent / (double)f->rate * NS_PER_S);
+        if (due_ns > now_ns()) {
+            struct itimerspec at = {.it_value = {due_ns / NS_PER_S, due_ns % NS_PER_S}};
+            timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, NULL);
+            return;
+        }
+        send_request(f, &f->producers[f->next], due_ns);
+        f->next = (f->next + 1) % f->producer_count;
+    }
+}
+
+static void receive(struct fleet *f, struct producer *p, struct arena *arena)
+{
+    struct wire_produce_response response;
+    connection_read(&p->connection);
+    while (connection_next(&p->connection, produce_api, arena, &response)) {
+        latencies_add(&f->latencies, now_ns() - p->due_ns[p->acknowledged++ % IN_FLIGHT_MAX]);
+        f->acknowledged += (size_t)response.responses->partition_responses_count * f->records;
+    }
+    arena_reset(arena);
+    maybe_fill(f, p);
+}
+
+static void run(struct fleet *f, int epoll)
+{
+    struct arena arena = {0};
+    int timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    epoll_ctl(epoll, EPOLL_CTL_ADD, timer, &(struct epoll_event){EPOLLIN | EPOLLET, {NULL}});
+    for (size_t i = 0; i < f->producer_count; i++) {
+        maybe_fill(f, &f->producers[i]);
+    }
+    for (;;) {
+        if (f->rate > 0) {
+            send_due(f, timer);
+        }
+        if (f->acknowledged == f->sent && !is_sending(f)) {
+            break;
+        }
+        struct epoll_event events[EVENTS_MAX];
+        int count = epoll_wait(epoll, events, EVENTS_MAX, TIMEOUT_MS);
+        if (count <= 0) {
+            die("wait", count == 0 ? "the brokers do not respond" : strerror(errno));
+        }
+        for (int i = 0; i < count; i++) {
+            if (events[i].data.ptr != NULL) {
+                receive(f, events[i].data.ptr, &arena);
+            }
+        }
+    }
+    arena_fini(&arena);
+}
+
+static void connect_all(struct fleet *f, int epoll, struct arena *arena)
+{
+    f->producer_count = f->connections * f->topic.leader_count;
+    f->producers = ARENA_ARRAY(arena, f->producer_count, struct producer);
+    for (size_t i = 0; i < f->producer_count; i++) {
+        struct producer *p = &f->producers[i];
+        struct leader *leader = &f->topic.leaders[i % f->topic.leader_count];
+        if (leader->count < f->batches) {
+            die(leader->address, "leads fewer partitions than a request has batches");
+        }
+        *p = (struct producer){.connection.fd = dial(leader->address), .leader = leader};
+        epoll_ctl(epoll, EPOLL_CTL_ADD, p->connection.fd, &(struct epoll_event){EPOLLIN, {p}});
+    }
+}
+
+static void read_options(struct fleet *f, int argc, char **argv)
+{
+    static const struct option options[] = {
+        {"connections", required_argument, NULL, 0},  {"in-flight", required_argument, NULL, 0},
+        {"batches", required_argument, NULL, 0},      {"records", required_argument, NULL, 0},
+        {"record-bytes", required_argument, NULL, 0}, {"rate", required_argument, NULL, 0},
+        {"total", required_argument, NULL, 0},        {NULL, 0, NULL, 0}};
+    size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
+                        &f->record_bytes, &f->rate,      &f->total};
+    int which = 0;
+    int got = 0;
+    while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
+        *values[which] = number(optarg, INT32_MAX);
+    }
+    if (got != -1 || argc - optind != 3 || f->in_flight > IN_FLIGHT_MAX ||
+        f->record_bytes < sizeof(int64_t)) {
+        die("usage", "see the head of tests/bench/pump/fleet.c");
+    }
+}
+
+void pump_fleet(int argc, char **argv)
+{
+    struct arena arena = {0};
+    struct fleet f = {.connections = 20,
+                      .in_flight = 5,
+                      .batches = 10,
+                      .records = 1,
+                      .record_bytes = 1024,
+                      .total = SIZE_MAX};
+    read_options(&f, argc, argv);
+    int64_t duration_ns = (int64_t)number(argv[optind + 2], INT32_MAX) * 1000000;
+    f.topic = topic_describe(argv[optind], argv[optind + 1], &arena);
+    f.partitions = wire_new_array(&wire_msg_produce_request_topic_data_partition_data, &arena,
+                                  (int32_t)f.batches);
+    prng_init(&f.prng, 1);
+    f.value = arena_alloc(&arena, f.record_bytes);
+    for (size_t i = 0; i < f.record_bytes; i++) {
+        f.value[i] = (uint8_t)prng_next(&f.prng);
+    }
+    int epoll = epoll_create1(EPOLL_CLOEXEC);
+    connect_all(&f, epoll, &arena);
+    double began_cpu_s = cpu_s();
+    f.began_ns = now_ns();
+    f.end_ns = f.began_ns + duration_ns;
+    run(&f, epoll);
+    print_results((int64_t)f.acknowledged, &f.latencies, f.began_ns, began_cpu_s);
+    for (size_t i = 0; i < f.producer_count; i++) {
+        buf_fini(&f.producers[i].connection.in);
+    }
+    buf_fini(&f.batch);
+    arena_fini(&arena);
+}
