@@ -7,13 +7,15 @@ import time
 from collections.abc import Callable, Iterable
 
 import isolate
+import sites
 from clients import Load
 from drivers import load
 from drivers.driver import Driver
 from nemesis import FAMILIES, MILD
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, RESULTS
-from trial import Options, Trial
+from sites.site import Site
+from trial import Options
 from verdict import CHECKS, INVALID, UNKNOWN, VALID, WORDS, Floors
 
 
@@ -36,7 +38,7 @@ def at_least(least: int) -> Callable[[str], int]:
     return read
 
 
-def parse() -> argparse.Namespace:
+def parse() -> tuple[argparse.Namespace, Site]:
     parser = argparse.ArgumentParser(
         prog=COMMAND, description="Puts a real cluster through faults and judges what its "
         "clients saw. docs/jepsen.md tells how to read a verdict. Exit status: 0 valid, 1 "
@@ -72,14 +74,15 @@ def parse() -> argparse.Namespace:
     add("--no-idempotent", action="store_true", help="producers are not idempotent")
     add("--crash-clients", action="store_true", help="clients end without a word and begin anew")
     add("--if-possible", action="store_true",
-        help="exit status 0, and a line that says so, where the machine allows no test at all")
+        help="leave out the faults that are not possible here, and say so")
     add("--out", default=RESULTS, metavar="DIR", help="where results go (%(default)s)")
+    sites.add_arguments(parser)
     arguments = parser.parse_args()
     if arguments.replay:  # all is as it was, but for what the command line says
         with open(os.path.join(arguments.replay, "options.json"), encoding="utf-8") as file:
-            parser.set_defaults(**json.load(file))
+            parser.set_defaults(**{**json.load(file), "yes": False})
         arguments = parser.parse_args()
-    return arguments
+    return arguments, sites.choose(parser, arguments)
 
 
 def floors(arguments: argparse.Namespace) -> Floors:
@@ -109,21 +112,15 @@ def options(arguments: argparse.Namespace, driver: type[Driver], workload: str,
                    floors(arguments))
 
 
-def test(chosen: Options) -> int:
-    trial = Trial(chosen)
-    verdict = trial.run()
+def test(site: Site, chosen: Options) -> int:
+    verdict = site.trial(chosen).run()
     verdict.save(os.path.join(chosen.directory, "verdict.json"))
     print(verdict.text(), end="")
     return verdict.status
 
 
 def main() -> int:
-    arguments = parse()
-    reason = isolate.why_not()
-    if reason:
-        print(f"jepsen/run: {'SKIPPED, NOTHING WAS TESTED: ' if arguments.if_possible else ''}"
-              f"{reason}", file=sys.stderr)
-        return VALID if arguments.if_possible else UNKNOWN
+    arguments, site = parse()
     base = os.path.join(os.path.abspath(arguments.out), time.strftime("%Y%m%dT%H%M%S"))
     driver = load(arguments.driver)
     driver.prepare()
@@ -138,7 +135,7 @@ def main() -> int:
                        "seed": arguments.seed + i}, file, indent=1)
         chosen = options(arguments, driver, workload, directory)
         chosen.seed += i
-        status = isolate.run(lambda: test(chosen))
+        status = site.run(lambda: test(site, chosen))
         print(f"{WORDS.get(status, 'unknown')}: {directory}", flush=True)
         found.append(status)
         if status in isolate.STOPPED:

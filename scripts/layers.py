@@ -24,7 +24,7 @@ FLOORS = {
     "tests/sim/net": 2,
     "tests/sim/fs": 3,  # beside the house: what a simulated cluster stands on
     "tests/sim/cluster": 5,
-    "jepsen/client": 3, "jepsen/check": 3,  # beside the house: they know a cluster from outside
+    "jepsen/client": 4, "jepsen/check": 3,  # beside the house: they know a cluster from outside
     "jepsen/shim": 0,  # loaded into foreign processes: it has nothing of ours
 }
 

@@ -4,11 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "jepsen/client/command_config.h"
+
 static const struct setting common[] = {
     {"socket.timeout.ms", "3000"},
     {"socket.connection.setup.timeout.ms", "1000"},
     {"reconnect.backoff.max.ms", "1000"},
     {"topic.metadata.refresh.fast.interval.ms", "100"},
+    {"allow.auto.create.topics", "false"},
     {"log_level", "3"},
     {NULL, NULL},
 };
@@ -34,6 +37,7 @@ rd_kafka_conf_t *kafka_conf(const struct options *options, const struct setting 
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     kafka_conf_set(conf, "bootstrap.servers", options->bootstrap);
     set_all(conf, common);
+    command_config_apply(conf);
     set_all(conf, settings);
     return conf;
 }

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/standard_files.h"
 #include "jepsen/client/admin.h"
+#include "jepsen/client/command_config.h"
 #include "jepsen/client/workloads.h"
 
 enum { EXIT_READ = 0, EXIT_NOT_STARTED = 1, EXIT_UNREAD = 2 };
@@ -107,6 +108,12 @@ int main(int argc, char **argv)
             workload_print_all();
         }
         return status;
+    }
+    if (options.command_config != NULL && !command_config_read(options.command_config)) {
+        return EXIT_NOT_STARTED;
+    }
+    if (options.check_config) {
+        return 0;
     }
     if (workload_find(options.workload) == NULL) {
         fprintf(stderr, "jepsen-client: %s: no such workload (--help)\n", options.workload);

@@ -16,6 +16,8 @@ static const char usage[] =
     "  --subscribe             consumers are members of a group; else they choose partitions\n"
     "  --no-idempotent         producers that do not number what they send\n"
     "  --crash-clients         each client is replaced every 30 s or so\n"
+    "  --command-config FILE   TLS and SASL, as the properties of a Java client\n"
+    "  --check-config          only read that file\n"
     "  --prefix TEXT           of the names of all topics, groups and transactional ids\n"
     "  --replication-factor N  of the topics (3)\n"
     "  --concurrency N         processes, each with clients of its own (5)\n"
@@ -47,6 +49,8 @@ static const struct rule rules[] = {
     {"bootstrap", TEXT, AT(bootstrap), 0},
     {"workload", TEXT, AT(workload), 0},
     {"history", TEXT, AT(history), 0},
+    {"command-config", TEXT, AT(command_config), 0},
+    {"check-config", FLAG_ON, AT(check_config), 0},
     {"prefix", TEXT, AT(prefix), 0},
     {"replication-factor", NUMBER, AT(replication_factor), 1},
     {"subscribe", FLAG_ON, AT(subscribe), 0},
@@ -133,5 +137,5 @@ bool options_parse(struct options *options, int argc, char **argv, int *status)
         fprintf(stderr, "jepsen-client: %s: what is this for? (--help)\n", argv[optind]);
         return false;
     }
-    return complete(options);
+    return options->check_config || complete(options);
 }

@@ -9,6 +9,8 @@ struct options {
     const char *workload;
     const char *history;
     const char *prefix;
+    const char *command_config;
+    bool check_config;
     bool subscribe;
     bool idempotent;
     bool crash_clients;

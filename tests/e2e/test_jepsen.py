@@ -121,16 +121,6 @@ RUN = os.path.join(ROOT, "jepsen/run")
 
 
 @case
-def a_machine_that_allows_no_test_is_told_of_loudly() -> None:
-    nobody = ["setpriv", "--reuid=65534", "--clear-groups", RUN]
-    for words, status, said in (("", 2, "jepsen/run: "),
-                                ("--if-possible", 0, "SKIPPED, NOTHING WAS TESTED: ")):
-        run = subprocess.run([*nobody, *words.split()], capture_output=True, text=True)
-        assert (run.returncode, run.stdout) == (status, ""), run
-        assert said in run.stderr and "need root" in run.stderr, run
-
-
-@case
 def who_stops_a_run_stops_all_its_tests() -> None:
     if isolate.why_not():
         raise Skip(isolate.why_not())

@@ -1,0 +1,202 @@
+"""--bootstrap: the clients and the checks of their history, against a cluster that is running.
+
+The user makes the faults. Everything that the test creates has a name that begins with --prefix and
+a random part, and only names that begin with both are ever changed or deleted.
+"""
+import argparse
+import contextlib
+import dataclasses
+import os
+import re
+import secrets
+import subprocess
+import time
+from collections.abc import Callable
+from typing import Any, cast
+
+from clients import CLIENT
+from disk import Disk
+from drivers.driver import Driver, Node, Refused
+from history import Writer
+from nemesis.schedule import Nemesis
+from network import Network
+from sites import contain
+from sites.site import Site, Unusable
+from trial import Options, Trial, wait_until_well
+from verdict import INVALID, UNKNOWN, VALID
+
+ASK_S = 10
+LIST_EVERY_S = 5  # the list of all topics may be long
+PREFIX = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,79}")
+
+
+class NoNetwork(Network):
+    """Clients run on this machine, and nothing is cut."""
+
+    def create(self) -> None:
+        pass
+
+    def add(self, name: str) -> str:
+        return ""
+
+    def inside(self, name: str) -> list[str]:
+        return []
+
+
+class NotOurs:
+    """Stands for the process of a broker that somebody else runs."""
+
+    def poll(self) -> None:
+        return None
+
+
+class UsersCluster(Driver):
+    """Only answers queries, and only about the test's own topics."""
+
+    def __init__(self, servers: str, access: tuple[str, ...], prefix: str) -> None:
+        super().__init__([], NoNetwork(), [], {})
+        self.servers, self.access, self.prefix = servers, access, prefix
+        self.listed: list[str] = []
+        self.listed_s = 0.0
+        try:
+            brokers = self.ask("broker", "list", "-b", servers, timeout_s=ASK_S)
+        except Refused as error:
+            raise Unusable(f"--bootstrap {servers}: {error}") from None
+        self.nodes += [Node(f"broker-{row['id']}", int(row["id"]), f"{row['host']}:{row['port']}",
+                            cast(Disk, None), "", process=cast(Any, NotOurs()))
+                       for row in brokers if not row["fenced"]]
+
+    def format(self, node: Node, founds: bool) -> None:
+        raise AssertionError("the cluster is the user's")
+
+    def command(self, node: Node) -> list[str]:
+        raise AssertionError("the cluster is the user's")
+
+    @property
+    def bootstrap(self) -> str:
+        return self.servers
+
+    @property
+    def everywhere(self) -> str:
+        """The user may have stopped the bootstrap server."""
+        return ",".join([self.servers, *(node.address for node in self.nodes)])
+
+    def own(self, kind: str, column: str, servers: str, timeout_s: int) -> list[str]:
+        """The test's topics or groups."""
+        return [row[column] for row in self.ask(kind, "list", "-b", servers, timeout_s=timeout_s)
+                if row[column].startswith(self.prefix)]
+
+    def describe(self, names: list[str], servers: str) -> list[Any]:
+        found = self.ask("topic", "describe", *names, "-b", servers) if names else []
+        return [{**topic, "name": topic["name"].removeprefix(self.prefix)} for topic in found]
+
+    def topics(self, broker: Node) -> Any:
+        if not self.listed or time.monotonic() > self.listed_s + LIST_EVERY_S:
+            self.listed = self.own("topic", "name", broker.address, 2)
+            self.listed_s = time.monotonic()
+        try:
+            return self.describe(self.listed, broker.address)
+        except Refused:
+            self.listed = []  # one of them may have been deleted
+            raise
+
+    def unready(self) -> str | None:
+        try:
+            topics = self.describe(self.own("topic", "name", self.everywhere, ASK_S),
+                                   self.everywhere)
+        except Refused as error:
+            return str(error)
+        behind = [f"{topic['name']}-{row['partition']}" for topic in topics
+                  for row in topic["partitions"]
+                  if row["leader"] < 0 or len(row["isr"]) < len(row["replicas"])]
+        return f"replicas are not in sync: {' '.join(behind)}" if behind else None
+
+    def delete_own(self) -> None:
+        for kind, column in ("group", "groupId"), ("topic", "name"):
+            try:
+                names = self.own(kind, column, self.everywhere, ASK_S)
+                if names:
+                    self.tell(kind, "delete", *names, "--if-exists", "-b", self.everywhere)
+            except Refused as error:
+                print(f"LEFT in the cluster: {kind}s named {self.prefix}*: {error}", flush=True)
+
+
+class RunningTrial(Trial):
+    possible: dict[str, Any] = {}
+
+    def __init__(self, options: Options, cluster: UsersCluster) -> None:
+        self.cluster = cluster
+        flags = [*options.load.flags, "--prefix", cluster.prefix, *cluster.access,
+                 "--replication-factor", str(min(3, len(cluster.nodes)))]
+        super().__init__(dataclasses.replace(options, driver=UsersCluster,
+                                             load=dataclasses.replace(options.load, flags=flags)))
+
+    def make_network(self) -> Network:
+        return self.cluster.network
+
+    def make_driver(self) -> Driver:
+        print(f"{len(self.cluster.nodes)} brokers; the test's topics and groups are named "
+              f"{self.cluster.prefix}*\nmake your faults in the next "
+              f"{self.options.load.time_limit_s} s", flush=True)
+        return self.cluster
+
+    def start_members(self) -> None:
+        pass
+
+    def recover(self, history: Writer) -> None:
+        """Only the user knows whether the faults are over, so no recovery is no anomaly."""
+        limit_s = self.options.load.final_time_limit_s
+        print(f"end your faults now: waiting up to {limit_s} s for all replicas", flush=True)
+        missing = wait_until_well(self.cluster, limit_s)
+        self.verdict.add("recovery", UNKNOWN if missing else VALID,
+                         missing or "all replicas of the test's topics are in sync")
+
+    def check_nodes(self, nemesis: Nemesis) -> None:
+        pass
+
+    def check_disks(self) -> None:
+        self.verdict.add("scope", VALID, "only what clients saw is checked: the processes, disks "
+                         "and faults are the user's")
+
+    def keep_disks(self) -> None:
+        pass
+
+    def clean_up(self) -> None:
+        for program in self.clients.programs:
+            program.kill()
+            program.wait()
+        if self.verdict.status == INVALID:
+            print(f"kept as evidence: the topics and groups named {self.cluster.prefix}*")
+        else:
+            self.cluster.delete_own()
+
+
+class Running(Site):
+    where = "with --bootstrap"
+    families: dict[str, Any] = {}
+    own_options = ("command_config", "prefix")
+    refused_options = ("profile", "replay", "driver", "bin", "controllers", "brokers", "set",
+                       "durable", "disk_mb")
+
+    def __init__(self, arguments: argparse.Namespace) -> None:
+        if not PREFIX.fullmatch(arguments.prefix):
+            raise Unusable(f"--prefix {arguments.prefix}: up to 80 letters, digits, '.', '_' and "
+                           "'-', beginning with a letter or digit")
+        self.servers, self.prefix = arguments.bootstrap, arguments.prefix
+        self.access: tuple[str, ...] = ()
+        self.cleanup = contextlib.ExitStack()
+        if arguments.command_config is not None:
+            self.access = ("--command-config", os.path.abspath(arguments.command_config))
+            check = subprocess.run([CLIENT, "--check-config", *self.access], capture_output=True,
+                                   text=True)
+            if check.returncode != 0:
+                raise Unusable(check.stderr.strip().removeprefix("jepsen-client: "))
+
+    def run(self, body: Callable[[], int]) -> int:
+        return contain.run(body, self.cleanup)
+
+    def trial(self, options: Options) -> Trial:
+        prefix = f"{self.prefix}{secrets.token_hex(6)}-"
+        trial = RunningTrial(options, UsersCluster(self.servers, self.access, prefix))
+        self.cleanup.callback(trial.clean_up)
+        return trial

@@ -1,0 +1,29 @@
+"""What a site is, and the default one: local network namespaces."""
+import argparse
+from collections.abc import Callable
+
+import isolate
+from nemesis import FAMILIES
+from trial import Options, Trial
+
+
+class Unusable(Exception):
+    """The test cannot begin or continue; the text tells the user why."""
+
+
+class Site:
+    where = "in local namespaces"  # for messages
+    families = FAMILIES  # the faults that it has
+    own_options: tuple[str, ...] = ()  # refused on all other sites
+    refused_options: tuple[str, ...] = ()
+
+    def __init__(self, arguments: argparse.Namespace) -> None:
+        """Checks the command line, before any test. Raises Unusable."""
+
+    def run(self, body: Callable[[], int]) -> int:
+        """The exit status of one test. Nothing that it started outlives it."""
+        return isolate.run(body)
+
+    def trial(self, options: Options) -> Trial:
+        """Called within run()."""
+        return Trial(options)
