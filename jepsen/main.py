@@ -109,7 +109,7 @@ def options(arguments: argparse.Namespace, driver: type[Driver], workload: str,
     return Options(directory, driver, list(map(os.path.abspath, arguments.bin.split(","))),
                    arguments.controllers, arguments.brokers, arguments.disk_mb, settings, load,
                    arguments.nemesis, arguments.profile, arguments.seed, replay, arguments.durable,
-                   floors(arguments))
+                   floors(arguments), if_possible=arguments.if_possible)
 
 
 def test(site: Site, chosen: Options) -> int:

@@ -1,7 +1,7 @@
 """One test: a cluster, its clients, faults, and the verdict."""
 import os
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import disk
 import page
@@ -12,15 +12,15 @@ from disk import Disk
 from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node
 from history import Writer
 from isolate import must, scratch
-from nemesis import FAMILIES, membership
+from nemesis import FAMILIES, membership, preload
 from nemesis.fault import Family, Scene
-from nemesis.preload import load_into
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from network import Network
 from verdict import Floors, Verdict
 from watcher import Watcher
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
+SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
 
 
 @dataclass
@@ -41,27 +41,49 @@ class Options:
     replay: str | None  # a list of faults
     durable: bool
     floors: Floors
+    features: list[str] = field(default_factory=list)
+    if_possible: bool = False  # a family that this machine cannot have is left out
+
+
+def machines(options: Options) -> list[tuple[str, int, bool]]:
+    """Name, node id and whether it is a member. For changes of membership there is a spare machine
+    of each role."""
+    spares = 1 if "membership" in options.nemesis else 0
+    combined = options.controllers if "combined" in options.features else 0
+    found = [(f"combined-{i}", i, True) for i in range(1, combined + 1)]
+    for role, count, first in (("controller", options.controllers, 3000),
+                               ("broker", max(options.brokers, combined), 0)):
+        found += [(f"{role}-{i}", first + i, i <= count)
+                  for i in range(combined + 1, count + spares + 1)]
+    return found
+
+
+def make_node(options: Options, network: Network, name: str, number: int, real: bool) -> Node:
+    host = network.add(name)
+    log = os.path.join(options.directory, name + ".log")
+    open(log, "wb").close()  # a spare node may never say a word
+    node = Node(name, number, "", Disk(name, options.disk_mb, real), log)
+    node.address = f"{host}:{network.port(BROKER_PORT if node.is_broker else CONTROLLER_PORT)}"
+    if node.is_broker and node.is_controller:
+        node.quorum_address = f"{host}:{network.port(CONTROLLER_PORT)}"
+    if node.is_broker and "log-dirs" in options.nemesis:
+        node.dir_count = 2
+    if {"clock", "disk", "slow-disks"} & {*options.nemesis, *options.features}:
+        preload.load_into(node)
+    if "slow-disks" in options.features:
+        preload.tell(node, **SLOW_DISK)
+    return node
 
 
 def build(options: Options, network: Network, real: bool) -> Driver:
-    """The machines of the cluster, with formatted disks. For changes of its members there is a
-    spare one of each role. real: the disks are file systems, not directories."""
+    """The machines of the cluster, with formatted disks. real: the disks are file systems, not
+    directories."""
     nodes = []
-    spares = 1 if "membership" in options.nemesis else 0
-    for role, count, first, port in (("controller", options.controllers, 3000, CONTROLLER_PORT),
-                                     ("broker", options.brokers, 0, BROKER_PORT)):
-        for i in range(1, count + spares + 1):
-            name = f"{role}-{i}"
-            address = f"{network.add(name)}:{network.port(port)}"
-            log = os.path.join(options.directory, name + ".log")
-            open(log, "wb").close()  # a spare node may never say a word
-            nodes.append(Node(name, first + i, address, Disk(name, options.disk_mb, real), log,
-                              member=i <= count))
-    if {"clock", "disk"} & set(options.nemesis):
-        for node in nodes:
-            load_into(node)
+    for name, number, member in machines(options):
+        nodes.append(make_node(options, network, name, number, real))
+        nodes[-1].member = member
     driver = options.driver(nodes, network, options.bins, options.settings)
-    if spares:  # features are raised
+    if "membership" in options.nemesis:  # features are raised
         driver.first_release = OLD_RELEASE
     for node in nodes:
         driver.format(node, founds=node in driver.founders)
@@ -108,8 +130,9 @@ class Trial:
         print(f"faults: {', '.join(have) or 'none'}" +
               (f"; SKIPPED: {', '.join(skipped)}" if skipped else ""), flush=True)
         if skipped:
-            self.verdict.add("skipped", judge.VALID, f"{len(skipped)} of {len(reasons)} kinds of "
-                             f"faults cannot be had here: {', '.join(skipped)}")
+            self.verdict.add("skipped", judge.VALID if self.options.if_possible else judge.UNKNOWN,
+                             f"{len(skipped)} of {len(reasons)} kinds of faults are not possible "
+                             f"here: {', '.join(skipped)}")
         return [self.possible[name] for name in have]
 
     def path(self, name: str) -> str:
@@ -122,6 +145,7 @@ class Trial:
         if missing:
             self.verdict.add("start", judge.UNKNOWN, f"the cluster does not serve: {missing}")
             return self.verdict
+        self.driver.provision()
         start_ns = time.monotonic_ns()
         watcher = Watcher(self.driver, start_ns)
         watcher.start()
@@ -133,7 +157,10 @@ class Trial:
             Swizzled(options.seed) if options.profile == "swizzle" else \
             Drawn(PROFILES[options.profile], self.families, options.seed)
         self.clients.start(self.driver.bootstrap, start_ns)
+        scene.programs = dict(zip(self.clients.names, self.clients.programs))
         trouble(nemesis, plan, options.load.time_limit_s)
+        membership.settle()
+        nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
         self.recover(history)
         wrong = self.clients.finish()
@@ -150,7 +177,6 @@ class Trial:
 
     def recover(self, history: Writer) -> None:
         """All faults are over: the cluster has to come back by itself."""
-        membership.settle()
         self.start_members()
         began_s = history.now_s()
         missing = wait_until_well(self.driver, self.driver.recovery_deadline_s)
@@ -163,12 +189,16 @@ class Trial:
         nemesis.look_for_deaths()
         self.driver.term(*self.driver.brokers)
         self.driver.term(*self.driver.controllers)
+        nemesis.look_for_deaths()
         judge.check_nodes(self.verdict, nemesis.deaths,
                           {node.name: node.log for node in self.driver.nodes})
+        judge.check_disk_use(self.verdict, [node for node in self.driver.nodes
+                                            if preload.is_loaded(node)
+                                            and self.driver.is_craft(node)])
 
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
-        replicas.check_logs(self.verdict, [node for node in members if not node.is_controller],
+        replicas.check_logs(self.verdict, [node for node in members if node.is_broker],
                             self.options.directory)
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
@@ -184,11 +214,15 @@ class Trial:
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
         counts = judge.check_history(self.verdict, options.load.workload, history)
+        asked = [family.name for family in self.families]
+        judge.check_faults(self.verdict, ["partition"] if options.profile == "swizzle" else asked,
+                           nemesis.struck())
         judge.check_floors(self.verdict, options.floors, Floors(
-            counts.get("acks", 0), counts.get("polls", 0), len(nemesis.past), watcher.changes()))
+            counts.get("acks", 0), counts.get("polls", 0), len(nemesis.struck()),
+            watcher.changes()))
         if self.verdict.status == judge.INVALID:
             self.keep_disks()
         title = (f"{options.load.workload}, {options.driver.__module__}, "
-                 f"{judge.faults_text(nemesis.past)}, seed {options.seed}")
+                 f"{judge.faults_text(nemesis.struck())}, seed {options.seed}")
         page.write(self.path("index.html"), title, self.verdict, history, nemesis.past,
                    watcher.past, {node.id: node.name for node in self.driver.nodes})

@@ -7,7 +7,8 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from clients import PROGRAMS
-from drivers.driver import Death
+from drivers.driver import Death, Node
+from nemesis import preload
 from nemesis.fault import Fault
 
 CHECKER = os.path.join(PROGRAMS, "jepsen-check")
@@ -23,6 +24,7 @@ CHECKS = {
     "offsets": [("registers", ["registers"])],
 }
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
+STALL_MAX_MS = 3000  # the shortest broker session that tests use
 
 
 @dataclass
@@ -109,12 +111,48 @@ def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:
 
 
 def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> None:
-    """No node may end by itself, or say that something is wrong in its code."""
-    wrong = [f"{death.node} ended by itself with status {death.status}" for death in deaths]
+    """Nodes end only as they are told to, and report no error in their code (G-NO-CRASH)."""
+    wrong = [str(death) for death in deaths]
     for name, path in logs.items():
         with open(path, encoding="utf-8", errors="replace") as log:
             wrong += [f"{name}: {line.strip()}" for line in log if FATAL_LINES.search(line)][:3]
-    verdict.add("nodes", INVALID if wrong else VALID, "; ".join(wrong) or "none ended by itself")
+    verdict.add("nodes", INVALID if wrong else VALID,
+                "; ".join(wrong) or "none ended by itself, and all stopped when told to")
+
+
+def check_disk_use(verdict: Verdict, nodes: list[Node]) -> None:
+    """What the shim saw in these nodes (G-NO-STALL, G-SYNC-ONCE)."""
+    if not nodes:
+        return
+    stalls = {node.name: preload.read(node, "longest_stall_ms") for node in nodes}
+    wrong = [f"the main loop of {name} waited {ms} ms for its disk in one iteration"
+             for name, ms in stalls.items() if ms >= STALL_MAX_MS]
+    wrong += [f"{node.name} synced a segment again after its sync had failed"
+              for node in nodes if preload.read(node, "syncs_retried")]
+    verdict.add("disks", INVALID if wrong else VALID, "; ".join(wrong) or
+                f"no main loop waited more than {max(stalls.values())} ms for injected delays")
+
+
+def roles_of(fault: Fault) -> str:
+    """Of the machines that it hit. Their names begin with the role."""
+    names = [*fault.value.get("nodes", []), *fault.value.get("clients", []),
+             *(name for pair in fault.value.get("pairs", []) for name in pair)]
+    return "+".join(sorted({name.rpartition("-")[0] or name for name in names})) or "cluster"
+
+
+def check_faults(verdict: Verdict, asked: list[str], struck: list[Fault]) -> None:
+    """Lists them by family, kind and role. A family that never struck was not tested."""
+    counts: dict[str, dict[str, int]] = {}
+    for fault in struck:
+        kinds = counts.setdefault(fault.family, {})
+        kind = f"{fault.kind} [{roles_of(fault)}]"
+        kinds[kind] = kinds.get(kind, 0) + 1
+    absent = [name for name in asked if name not in counts]
+    parts = [f"never struck: {', '.join(absent)}"] if absent else []
+    parts += [f"{family}: " + ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
+              for family, kinds in sorted(counts.items())]
+    verdict.add("faults", UNKNOWN if absent else VALID, "; ".join(parts) or "none were asked for",
+                {"struck": counts, "absent": absent})
 
 
 def faults_text(faults: list[Fault]) -> str:

@@ -83,6 +83,15 @@ class Watcher:
                        if name != CONTROLLER and not name.startswith("__") and leader.node >= 0)
         return self.node(self.now[names[int(choose * len(names))]].node) if names else None
 
+    def coordinator(self, choose: float) -> Node | None:
+        """A transaction coordinator; a group coordinator if nobody uses transactions."""
+        for topic in "__transaction_state", "__consumer_offsets":
+            nodes = [leader.node for name, leader in sorted(self.now.items())
+                     if name.startswith(topic) and leader.node >= 0]
+            if nodes:
+                return self.node(nodes[int(choose * len(nodes))])
+        return None
+
     def active_controller(self) -> Node | None:
         leader = self.now.get(CONTROLLER)
         return self.node(leader.node) if leader else None

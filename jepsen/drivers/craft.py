@@ -11,6 +11,9 @@ class Cluster(Driver):
     identity = ""  # of the cluster
     voters = ""
 
+    def is_craft(self, node: Node) -> bool:
+        return True
+
     def new_id(self) -> str:
         return must(CRAFT, "format", "--new-id").strip()
 
@@ -18,7 +21,7 @@ class Cluster(Driver):
         """Of the cluster and of the first voters' disks, once."""
         if not self.identity:
             self.identity = self.new_id()
-            self.voters = ",".join(f"{one.id}@{one.address}:{self.new_id()}"
+            self.voters = ",".join(f"{one.id}@{one.controller_address}:{self.new_id()}"
                                    for one in self.founders)
 
     def format_words(self, node: Node, founds: bool) -> list[str]:
@@ -37,5 +40,5 @@ class Cluster(Driver):
         must(os.path.join(self.bin_of(node), "craft"), *self.format_words(node, founds))
 
     def command(self, node: Node) -> list[str]:
-        program = "craft-controller" if node.is_controller else "craft-broker"
+        program = "craft-broker" if node.is_broker else "craft-controller"
         return [os.path.join(self.bin_of(node), program), "--config", node.config]

@@ -9,6 +9,7 @@ import os
 import signal
 import subprocess
 import threading
+import time
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from typing import Any
@@ -21,6 +22,7 @@ from paths import BIN, ROOT  # noqa: F401 (drivers import ROOT from here)
 CRAFT = os.path.join(BIN, "craft")
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
 STOP_DEADLINE_S = 30
+STARTING_S = 10  # a process this young may not have opened its files or set its signal handlers
 
 
 class Refused(Exception):
@@ -31,7 +33,7 @@ class Refused(Exception):
 class Node:
     """A machine of the cluster, and the server on it."""
 
-    name: str  # of the machine: broker-1, controller-1
+    name: str  # of the machine: broker-1, controller-1, combined-1
     id: int
     address: str  # HOST:PORT
     disk: Disk
@@ -39,15 +41,35 @@ class Node:
     environment: dict[str, str] = field(default_factory=dict)  # more of it
     process: subprocess.Popen[bytes] | None = None  # as long as it shall run
     member: bool = True  # spare nodes are none until they are added
+    quorum_address: str = ""  # of a combined node; `address` is its broker's
+    dir_count: int = 1  # log directories, all on the one disk
+    started_s: float = 0  # of `process`, by time.monotonic()
+    ending: bool = False  # Driver.end() is waiting for `process`
 
     @property
     def is_controller(self) -> bool:
-        return self.name.startswith("controller")
+        return self.name.startswith(("controller", "combined"))
+
+    @property
+    def is_broker(self) -> bool:
+        return not self.name.startswith("controller")
+
+    @property
+    def controller_address(self) -> str:
+        return self.quorum_address or self.address
+
+    @property
+    def is_starting(self) -> bool:
+        return time.monotonic() < self.started_s + STARTING_S
 
     @property
     def data(self) -> str:
-        """Where its logs are."""
+        """Its first log directory, which has the metadata log."""
         return os.path.join(self.disk.path, "data")
+
+    @property
+    def log_dirs(self) -> list[str]:
+        return [self.data, *(f"{self.data}{i + 1}" for i in range(1, self.dir_count))]
 
     @property
     def config(self) -> str:
@@ -56,10 +78,18 @@ class Node:
 
 @dataclass
 class Death:
-    """A node that ended by itself."""
+    """A process that did not end the way the harness told it to (G-NO-CRASH)."""
 
     node: str
-    status: int  # negative: the signal
+    status: int | None  # negative: the signal; None: it did not stop, and was killed
+    stopping: bool = False  # it had been sent SIGTERM or SIGKILL
+
+    def __str__(self) -> str:
+        if self.status is None:
+            return f"{self.node} did not stop within {STOP_DEADLINE_S} s"
+        how = f"status {self.status}" if self.status >= 0 else signal.Signals(-self.status).name
+        return f"{self.node} ended with {how} " + \
+            ("when it was told to stop" if self.stopping else "by itself")
 
 
 class Driver(ABC):
@@ -70,6 +100,7 @@ class Driver(ABC):
     has_our_metadata = False  # can `craft metadata` read what is on its disks?
     first_release = ""  # whose levels of features it begins with; none: the newest
     access: tuple[str, ...] = ()  # added to each `craft` command: --command-config FILE
+    controller_access: tuple[str, ...] = ()  # in its place, for commands that ask controllers
 
     @classmethod
     def prepare(cls) -> None:
@@ -82,6 +113,7 @@ class Driver(ABC):
         self.bins = bins
         self.settings = settings
         self.lock = threading.Lock()  # of each node.process: some faults have threads of their own
+        self.deaths: list[Death] = []  # since the last reap()
         self.founders = [node for node in self.controllers if node.member]
 
     # ---- what each kind has to say ----
@@ -93,6 +125,17 @@ class Driver(ABC):
     def command(self, node: Node) -> list[str]:
         """What is run on its machine."""
 
+    def is_craft(self, node: Node) -> bool:
+        """Does it run craft? Some guarantees are craft's alone."""
+        return False
+
+    def clean_statuses(self, node: Node) -> set[int]:
+        """Of an orderly stop. A JVM reports the signal after it has run its shutdown hooks."""
+        return {0} if self.is_craft(node) else {0, 128 + signal.SIGTERM}
+
+    def provision(self) -> None:
+        """Called once the cluster serves, before clients start."""
+
     # ---- nodes ----
     @property
     def controllers(self) -> list[Node]:
@@ -100,7 +143,7 @@ class Driver(ABC):
 
     @property
     def brokers(self) -> list[Node]:
-        return [node for node in self.nodes if not node.is_controller]
+        return [node for node in self.nodes if node.is_broker]
 
     @property
     def bootstrap(self) -> str:
@@ -108,7 +151,7 @@ class Driver(ABC):
 
     @property
     def bootstrap_controllers(self) -> str:
-        return ",".join(node.address for node in self.founders)
+        return ",".join(node.controller_address for node in self.founders)
 
     def bin_of(self, node: Node) -> str:
         """Where its programs are: with several versions, each has its share of every role."""
@@ -116,16 +159,15 @@ class Driver(ABC):
 
     def properties(self, node: Node) -> str:
         """The settings of a node; their names are the same in every cluster of Kafka's kind."""
-        role = "controller" if node.is_controller else "broker"
-        listener = "CONTROLLER" if node.is_controller else "PLAINTEXT"
+        roles = ["broker"] * node.is_broker + ["controller"] * node.is_controller
         replicas = str(min(3, len([broker for broker in self.brokers if broker.member])))
         lines = {
-            "process.roles": role,
+            "process.roles": ",".join(roles),
             "node.id": str(node.id),
-            "listeners": f"{listener}://{node.address}",
+            "listeners": ",".join(self.listeners(node)),
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": self.bootstrap_controllers,
-            "log.dirs": node.data,
+            "log.dirs": ",".join(node.log_dirs),
             "offsets.topic.replication.factor": replicas,
             "transaction.state.log.replication.factor": replicas,
             "transaction.state.log.min.isr": "2" if int(replicas) > 1 else "1",
@@ -136,7 +178,12 @@ class Driver(ABC):
             "auto.create.topics.enable": "false",
             **self.settings,
         }
-        return "".join(f"{name}={value}\n" for name, value in lines.items())
+        text = "".join(f"{name}={value}\n" for name, value in lines.items())
+        return text.replace("{id}", str(node.id))
+
+    def listeners(self, node: Node) -> list[str]:
+        return [f"PLAINTEXT://{node.address}"] * node.is_broker + \
+            [f"CONTROLLER://{node.controller_address}"] * node.is_controller
 
     def write_config(self, node: Node) -> None:
         """Writes its settings, so that they outlive a power cut."""
@@ -147,6 +194,7 @@ class Driver(ABC):
     def start(self, node: Node) -> None:
         with self.lock, open(node.log, "ab") as log:
             if node.process is None:
+                node.started_s = time.monotonic()
                 node.process = subprocess.Popen(
                     [*self.network.inside(node.name), *self.command(node)], stdout=log, stderr=log,
                     stdin=subprocess.DEVNULL, env={**os.environ, **node.environment})
@@ -171,26 +219,42 @@ class Driver(ABC):
         self.end(signal.SIGTERM, nodes)
 
     def end(self, number: signal.Signals, nodes: tuple[Node, ...]) -> None:
-        ending = [(node, node.process) for node in nodes]
+        """Any other end than the one that the signal asks for is noted for reap()."""
+        ending = []
+        with self.lock:
+            for node in nodes:
+                if node.process is not None:
+                    node.ending = True
+                    ending.append((node, node.process, self.expected_statuses(node, number)))
         for node in nodes:
             self.send(node, number)
-        for node, process in ending:
-            if process is not None:
-                try:
-                    process.wait(STOP_DEADLINE_S)
-                except subprocess.TimeoutExpired:
-                    process.kill()
-                    process.wait()
-                with self.lock:
-                    if node.process is process:
-                        node.process = None
+        deadline = time.monotonic() + STOP_DEADLINE_S
+        for node, process, expected in ending:
+            try:
+                status = process.wait(max(0, deadline - time.monotonic()))
+            except subprocess.TimeoutExpired:
+                status = None
+                process.kill()
+                process.wait()
+            with self.lock:
+                if status not in expected:
+                    self.deaths.append(Death(node.name, status, stopping=True))
+                if node.process is process:
+                    node.process, node.ending = None, False
+
+    def expected_statuses(self, node: Node, number: signal.Signals) -> set[int]:
+        if node.process is not None and node.process.poll() is not None:
+            return set()  # it has ended already
+        if number == signal.SIGKILL:
+            return {-number}
+        return self.clean_statuses(node) | ({-number} if node.is_starting else set())  # X-STARTING
 
     def reap(self) -> list[Death]:
-        """Nodes that ended and were not made to, since the last call."""
-        found = []
+        """The processes that ended otherwise than they were told to, since the last call."""
         with self.lock:
+            found, self.deaths = self.deaths, []
             for node in self.nodes:
-                if node.process is not None and node.process.poll() is not None:
+                if node.process and not node.ending and node.process.poll() is not None:
                     found.append(Death(node.name, node.process.returncode))
                     node.process = None
         return found
@@ -213,17 +277,20 @@ class Driver(ABC):
         return None if quorum["healthy"] else f"the quorum: {quorum['problems']}"
 
     # ---- questions, and changes of who belongs to it ----
+    def run_tool(self, words: list[str], timeout_s: int) -> subprocess.CompletedProcess[str]:
+        access = "--bootstrap-controller" in words and self.controller_access or self.access
+        return subprocess.run([CRAFT, *words, *access, "--timeout", str(timeout_s)],
+                              capture_output=True, text=True)
+
     def ask(self, *words: str, timeout_s: int = 2) -> Any:
         """What `craft` answers; some commands end with 1 when the cluster is not well."""
-        run = subprocess.run([CRAFT, *words, *self.access, "--timeout", str(timeout_s),
-                              "--format", "json"], capture_output=True, text=True)
+        run = self.run_tool([*words, "--format", "json"], timeout_s)
         if not run.stdout:
             raise Refused(run.stderr.strip())
         return json.loads(run.stdout)
 
     def tell(self, *words: str, timeout_s: int = 10) -> None:
-        run = subprocess.run([CRAFT, *words, *self.access, "--timeout", str(timeout_s)],
-                             capture_output=True, text=True)
+        run = self.run_tool(list(words), timeout_s)
         if run.returncode != 0:
             raise Refused(run.stderr.strip() or run.stdout.strip())
 
@@ -234,8 +301,8 @@ class Driver(ABC):
     def quorum(self, controller: Node) -> Any:
         """The controllers as one of them knows them: leaderId, leaderEpoch, voters. Apache Kafka's
         tell only who leads, not where, so the others are named, too."""
-        addresses = [controller.address, *(node.address for node in self.controllers
-                                           if node.member and node is not controller)]
+        others = [node for node in self.controllers if node.member and node is not controller]
+        addresses = [node.controller_address for node in (controller, *others)]
         return self.ask("quorum", "status", "--bootstrap-controller", ",".join(addresses))
 
     def fenced(self, broker: Node) -> set[int]:
@@ -281,8 +348,11 @@ class Driver(ABC):
         self.tell("broker", "unregister", str(node.id), "-b", self.bootstrap)
 
     def move_partition(self, topic: str, partition: int, replicas: list[int]) -> None:
-        plan = scratch(f"move-{topic}-{partition}.json")
+        self.reassign([{"topic": topic, "partition": partition, "replicas": replicas}])
+
+    def reassign(self, partitions: list[dict[str, Any]], timeout_s: int = 10) -> None:
+        """Starts the moves of a plan in the format of kafka-reassign-partitions."""
+        plan = scratch(f"plan-{threading.get_ident()}.json")
         with open(plan, "w", encoding="utf-8") as file:
-            json.dump({"version": 1, "partitions": [
-                {"topic": topic, "partition": partition, "replicas": replicas}]}, file)
-        self.tell("partition", "reassign", "apply", plan, "-b", self.bootstrap)
+            json.dump({"version": 1, "partitions": partitions}, file)
+        self.tell("partition", "reassign", "apply", plan, "-b", self.bootstrap, timeout_s=timeout_s)

@@ -39,6 +39,9 @@ class Cluster(CraftCluster):
     def prepare(cls) -> None:
         cls.jars = fetch()
 
+    def is_craft(self, node: Node) -> bool:
+        return False
+
     def properties(self, node: Node) -> str:
         """After a minute without a controller a broker that starts would end. Where six of them
         share few cores, or there is no controller for longer, that is no fault of its own."""
@@ -67,4 +70,4 @@ class Cluster(CraftCluster):
         must("sync", "--file-system", node.config)
 
     def command(self, node: Node) -> list[str]:
-        return self.java(128 if node.is_controller else 320, "kafka.Kafka", node.config)
+        return self.java(320 if node.is_broker else 128, "kafka.Kafka", node.config)

@@ -4,15 +4,16 @@ from nemesis.damage import DAMAGE
 from nemesis.disk import DISK
 from nemesis.fault import Family
 from nemesis.link import DELAYS, LOSS
+from nemesis.log_dirs import LOG_DIRS
 from nemesis.membership import MEMBERSHIP
 from nemesis.partition import PARTITION
 from nemesis.power import POWER
-from nemesis.process import KILL, PAUSE, TERM
+from nemesis.process import AWAY, FREEZE, KILL, PAUSE, TERM
 from nemesis.restart import RESTART
 from nemesis.starve import STARVE
 
 FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
-    DAMAGE, MEMBERSHIP)}
+    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS)}
 # During these the leaders may stay.
-MILD = {"loss", "delay", "starve", "clock", "disk", "membership"}
+MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs"}

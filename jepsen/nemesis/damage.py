@@ -1,7 +1,7 @@
 """Files that are not what a broker wrote last: a bit has flipped, or an old copy is put back.
 
-The broker is down meanwhile, and the cluster knows: it has to find out by itself what it lacks, and
-to get it from the others. No other fault is on, as when a broker loses its power (power.py).
+The broker is down meanwhile. It has to find out by itself what it lacks, and to get it from the
+others. No other fault is on, as when a broker loses its power (power.py).
 """
 import glob
 import os
@@ -18,13 +18,17 @@ from nemesis.process import hold, let_go, whom
 # A batch: base offset, length, leader epoch, magic, checksum; that covers what is behind it.
 HEADER = struct.Struct(">qii")
 LENGTH_ENDS_AT, CHECKED_FROM = 12, 21
+METADATA_LOG = "__cluster_metadata-0"
 
 
 def of_kind(what: str, scene: Scene, rng: Random) -> Value | None:
     value = whom("broker")(scene, rng)
     if value is None or not is_alone(scene, scene.nodes(value)):
         return None
-    return {**value, "what": what, "choose": [rng.random(), rng.random()]}
+    if what == "old-copy" and scene.expires_tombstones:  # X-STALE-COPY
+        return None
+    return {**value, "what": what, "choose": [rng.random(), rng.random()],
+            "quick": rng.random() < 0.5}
 
 
 def checked_bytes(log: bytes) -> list[range]:
@@ -40,14 +44,14 @@ def checked_bytes(log: bytes) -> list[range]:
     return found
 
 
-def flip(node: Node, choose: list[float]) -> None:
-    """A bit of some batch of some partition of the clients, if there is any. In the last segment: a
-    broker that was killed reads that whole when it starts. Older ones it trusts, as Kafka does."""
+def flip(node: Node, choose: list[float]) -> bool:
+    """Flips a bit of some batch of the clients; False: there is none. Only in a last segment, which
+    a killed broker checks when it starts. Older ones it trusts, as Kafka does (X-DAMAGE)."""
     last = [max(glob.glob(f"{directory}/*.log"), default=directory)
-            for directory in sorted(glob.glob(f"{node.data}/[!_]*-*/"))]
+            for root in node.log_dirs for directory in sorted(glob.glob(f"{root}/[!_]*-*[0-9]/"))]
     logs = [path for path in last if os.path.isfile(path) and os.path.getsize(path) > 0]
     if not logs:
-        return
+        return False
     with open(logs[int(choose[0] * len(logs))], "r+b") as file:
         batches = checked_bytes(file.read())
         if batches:
@@ -55,6 +59,18 @@ def flip(node: Node, choose: list[float]) -> None:
             spot = spots[len(spots) // 2]
             byte = os.pread(file.fileno(), 1, spot)[0]
             os.pwrite(file.fileno(), bytes([byte ^ 1]), spot)
+    return bool(batches)
+
+
+def put_back(node: Node) -> None:
+    """The old copy. A combined node keeps its metadata log: a voter must not forget its votes
+    (X-VOTERS-LOSSY)."""
+    if node.is_controller:
+        shutil.rmtree(f"{copy_of(node)}/data/{METADATA_LOG}")
+        must("cp", "-a", f"{node.data}/{METADATA_LOG}", f"{copy_of(node)}/data/")
+    node.disk.erase()
+    must("cp", "-a", "--sparse=always", copy_of(node) + "/.", node.disk.path)
+    shutil.rmtree(copy_of(node))
 
 
 def copy_of(node: Node) -> str:
@@ -76,11 +92,10 @@ def end(scene: Scene, value: Value) -> None:
     scene.driver.kill(node)
     wait_until_missed(scene, value)
     if value["what"] == "old-copy":
-        node.disk.erase()
-        must("cp", "-a", "--sparse=always", copy_of(node) + "/.", node.disk.path)
-        shutil.rmtree(copy_of(node))
-    else:
-        flip(node, value["choose"])
+        put_back(node)
+    elif not flip(node, value["choose"]):
+        scene.miss(value)
+    must("sync", "--file-system", node.disk.path)  # or a power cut would take more than the fault
     scene.driver.start(node)
     let_go(scene, value)
 

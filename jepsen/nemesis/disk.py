@@ -1,9 +1,11 @@
-"""Disks that are full, slow, fail or tear a write. A node may end of it, as Apache Kafka does; it
-is started again when the fault is over."""
+"""Disks that are full, slow, fail or tear a write. A node that exits because its disk failed is
+started again when the fault is over."""
+import signal
 from collections.abc import Callable
 from random import Random
 
 import disk
+from drivers.driver import Node
 from nemesis import preload
 from nemesis.fault import Family, Scene, Value
 from nemesis.power import note_loss, spares_records, wait_until_missed
@@ -24,14 +26,29 @@ def of_kind(kind: str) -> Callable[[Scene, Random], Value | None]:
         value = whom("node")(scene, rng)
         if value is None or kind == "dead" and not spares_records(scene, scene.nodes(value)):
             return None
-        return {**value, "what": kind}
+        return {**value, "what": kind, "quick": rng.random() < 0.5}
     return draw
+
+
+def excuse(scene: Scene, value: Value, node: Node) -> None:
+    what = value["what"]
+    if what == "torn-write":
+        scene.excuse(value, -signal.SIGKILL)  # the shim sends it
+    elif what in ("dead", "sync-fails-once"):
+        scene.excuse(value)  # X-DISK-FAILED
+    elif what == "full" and (node.is_starting or not scene.driver.is_craft(node)):
+        scene.excuse(value)  # X-STARTING; for Apache Kafka a full disk is a failed one
+
+
+def has_struck(node: Node, what: str) -> bool:
+    """The shim counts these down."""
+    return not any(preload.read(node, name) for name in FAULTS[what] if name != "sync_delay_ms")
 
 
 def begin(scene: Scene, value: Value) -> None:
     hold(scene, value)
-    scene.excuse(value)
     for node in scene.nodes(value):
+        excuse(scene, value, node)
         if value["what"] == "full":
             node.disk.fill()
         elif value["what"] == "dead":
@@ -43,6 +60,8 @@ def begin(scene: Scene, value: Value) -> None:
 
 def end(scene: Scene, value: Value) -> None:
     for node in scene.nodes(value):
+        if not has_struck(node, value["what"]):
+            scene.miss(value)
         tell(node, sync_delay_ms=0, sync_failures=0, torn_writes=0)
         if value["what"] == "dead":
             scene.driver.kill(node)

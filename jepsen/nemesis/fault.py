@@ -4,17 +4,19 @@ A fault is drawn by role ("the active controller alone"), but written down with 
 machines that it hit. So it can be repeated, whoever leads then.
 """
 import math
+import subprocess
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any
 
-from drivers.driver import Driver, Node
+from drivers.driver import Death, Driver, Node
 from history import Writer
 from network import Network
 from watcher import Watcher
 
-GRACE_S = 5
+GRACE_S = 5  # a node that a fault has made exit may take this long
+FAILED = 1  # the exit status of a node that cannot go on
 Value = dict[str, Any]  # of a fault: what JSON can hold
 
 
@@ -27,6 +29,17 @@ class Fault:
     value: Value
     from_s: float
     to_s: float
+    struck: bool = True  # False: it was refused, or found nothing to hit
+
+
+@dataclass
+class Excuse:
+    """A fault allows a node to end with this status."""
+
+    node: str
+    status: int
+    value: Value  # of the fault
+    until_s: float = math.inf
 
 
 @dataclass
@@ -40,7 +53,10 @@ class Scene:
     clients: list[str]  # their machines
     durable: bool  # an acknowledged record is synced on each member of the ISR
     held: set[str] = field(default_factory=set)  # nodes that a fault has stopped in some way
-    excused: dict[str, float] = field(default_factory=dict)  # until when: may end by themselves
+    excuses: list[Excuse] = field(default_factory=list)
+    missed: list[Value] = field(default_factory=list)  # of faults that did not strike
+    programs: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)  # of `clients`
+    expires_tombstones: bool = False  # delete.retention.ms is shorter than a fault
     active: list[Fault] = field(default_factory=list)
     # Brokers that lost what they had not synced. Until they have it again from the others, no other
     # broker may crash.
@@ -52,17 +68,23 @@ class Scene:
             self.poorer.clear()
         return not self.poorer
 
-    def excuse(self, value: Value) -> None:
-        """Its nodes may end of it."""
-        self.excused.update(dict.fromkeys(value["nodes"], math.inf))
+    def excuse(self, value: Value, status: int = FAILED) -> None:
+        """The fault's nodes may end with this status, and no other."""
+        self.excuses += [Excuse(name, status, value) for name in value["nodes"]]
 
     def excuse_no_more(self, value: Value) -> None:
-        """One that is about to end takes its time."""
-        until_s = self.history.now_s() + GRACE_S
-        self.excused.update(dict.fromkeys(value["nodes"], until_s))
+        for excuse in self.excuses:
+            if excuse.value is value:
+                excuse.until_s = self.history.now_s() + GRACE_S
 
-    def is_excused(self, name: str) -> bool:
-        return self.excused.get(name, 0) > self.history.now_s()
+    def is_excused(self, death: Death) -> bool:
+        return any((one.node, one.status) == (death.node, death.status) for one in self.excuses)
+
+    def miss(self, value: Value) -> None:
+        self.missed.append(value)
+
+    def has_struck(self, fault: Fault) -> bool:
+        return not any(value is fault.value for value in self.missed)
 
     def node(self, name: str) -> Node:
         return next(node for node in self.driver.nodes if node.name == name)
@@ -80,16 +102,18 @@ class Scene:
         numbers, whatever the cluster looks like."""
         free = self.free()
         choose = [rng.random() for _ in range(3)]
-        brokers = [node for node in free if not node.is_controller]
+        brokers = [node for node in free if node.is_broker]
         controllers = [node for node in free if node.is_controller]
+        few = controllers[:(len(self.driver.founders) - 1) // 2]
         pick: dict[str, list[Node | None]] = {
             "leader": [self.watcher.leader_of_some(choose[0])],
+            "coordinator": [self.watcher.coordinator(choose[0])],
             "active-controller": [self.watcher.active_controller()],
             "broker": [brokers[int(choose[1] * len(brokers))]] if brokers else [],
             "node": [free[int(choose[2] * len(free))]] if free else [],
             "brokers": list(brokers),
             "controllers": list(controllers),
-            "minority": [*controllers[:(len(self.driver.founders) - 1) // 2], *brokers[:1]],
+            "minority": [*few, *[node for node in brokers if not node.is_controller][:1]],
             "all": list(free),
         }
         found = {role: [node for node in nodes if node in free] for role, nodes in pick.items()}
@@ -99,10 +123,12 @@ class Scene:
 @dataclass(frozen=True)
 class Family:
     """draws: a way each to choose whom it hits; None when that is not possible now. begin and end
-    do it and take it back. missing tries it, and says why this machine cannot; None: it can."""
+    do it and take it back. missing tries it, and says why this machine cannot; None: it can.
+    A fault that turns out to have had no effect calls Scene.miss()."""
 
     name: str
     draws: dict[str, Callable[[Scene, Random], Value | None]]
     begin: Callable[[Scene, Value], None]
     end: Callable[[Scene, Value], None]
     missing: Callable[[], str | None] = lambda: None
+    lasts_min_s: float = 0  # whatever the profile says: it has to outlast a timeout

@@ -3,7 +3,8 @@ one leaves in their place, a controller comes back with an empty disk, partition
 that the cluster begins without are raised, one level after the other.
 
 Each is a request to the cluster, which may refuse it or take long while other faults are on. So
-threads make them, and what was refused is no anomaly, but written into the history.
+threads make them, and what was refused is no anomaly, but written into the history, and
+does not count as a fault that struck.
 """
 import threading
 from collections.abc import Callable
@@ -28,14 +29,14 @@ def spare(role: str) -> Callable[[Scene, Random], Value | None]:
 def replacement(scene: Scene, rng: Random) -> Value | None:
     """A spare controller comes, and another one goes for good."""
     joins = spare("controller")(scene, rng)
-    found = [node.name for node in scene.free() if node.is_controller]
+    found = [node.name for node in scene.free() if not node.is_broker]
     return {"what": "replace", "nodes": [*joins["nodes"], rng.choice(found)]} \
         if joins and found else None
 
 
 def higher_level(scene: Scene, rng: Random) -> Value | None:
     levels = []
-    for broker in (node for node in scene.free() if not node.is_controller):
+    for broker in (node for node in scene.free() if node.is_broker):
         try:
             levels = scene.driver.next_levels(broker)
             break
@@ -46,7 +47,7 @@ def higher_level(scene: Scene, rng: Random) -> Value | None:
 
 def empty_disk(scene: Scene, rng: Random) -> Value | None:
     leader = scene.watcher.active_controller()
-    found = [node.name for node in scene.free() if node.is_controller and node is not leader]
+    found = [node.name for node in scene.free() if not node.is_broker and node is not leader]
     return {"what": "empty-disk", "nodes": [rng.choice(found)]} if leader and found else None
 
 
@@ -112,9 +113,10 @@ def in_background(scene: Scene, value: Value, work: Callable[[], None], after: b
             work()
         except Refused as error:
             scene.history.nemesis("refused", [value, str(error)])
+            if not after:
+                scene.miss(value)
         if after:
             scene.held.difference_update(value["nodes"])
-            scene.excuse_no_more(value)
     thread = threading.Thread(target=attempt, daemon=True)
     UNDER_WAY.append(thread)
     thread.start()
@@ -122,7 +124,6 @@ def in_background(scene: Scene, value: Value, work: Callable[[], None], after: b
 
 def begin(scene: Scene, value: Value) -> None:
     scene.held.update(value["nodes"])
-    scene.excuse(value)  # they are stopped here, which is no crash
 
     def work() -> None:
         if value["what"] == "move":

@@ -22,16 +22,22 @@ def cut(pairs: set[Pair]) -> Value:
     return {"pairs": sorted(pairs)}
 
 
-def halves(scene: Scene, rng: Random) -> Value:
-    """A majority and a minority of the controllers, and so of the brokers. Clients reach all."""
+def by_role(scene: Scene, rng: Random) -> list[list[str]]:
+    """The controllers and the other nodes, each in a drawn order."""
     drawn = members(scene, rng)
+    roles = [[name for name in drawn if scene.node(name).is_controller == wanted]
+             for wanted in (True, False)]
+    return [of_role for of_role in roles if of_role]
+
+
+def halves(scene: Scene, rng: Random) -> Value | None:
+    """A majority and a minority of the controllers, and so of the brokers. Clients reach all."""
     sides: tuple[list[str], list[str]] = ([], [])
-    for role in ("controller", "broker"):
-        of_role = [name for name in drawn if name.startswith(role)]
+    for of_role in by_role(scene, rng):
         few = (len(of_role) - 1) // 2
         sides[0].extend(of_role[:few])
         sides[1].extend(of_role[few:])
-    return cut(both_ways(*sides))
+    return cut(both_ways(*sides)) if sides[0] else None
 
 
 def alone(find: Callable[[Scene, Random], Node | None]) -> \
@@ -43,29 +49,41 @@ def alone(find: Callable[[Scene, Random], Node | None]) -> \
     return draw
 
 
-def one_way(scene: Scene, rng: Random) -> Value | None:
+def one_way(find: Callable[[Scene, Random], Node | None]) -> \
+        Callable[[Scene, Random], Value | None]:
     """The others do not hear a node, which hears them."""
-    node = scene.watcher.leader_of_some(rng.random())
-    return cut({(node.name, other) for other in members(scene, rng) if other != node.name}) \
-        if node else None
+    def draw(scene: Scene, rng: Random) -> Value | None:
+        node = find(scene, rng)
+        return cut({(node.name, other) for other in members(scene, rng) if other != node.name}) \
+            if node else None
+    return draw
 
 
-def ring(scene: Scene, rng: Random) -> Value:
-    """Everybody hears a majority, each another one: the neighbours in a ring."""
-    drawn = members(scene, rng)
-    count = len(drawn)
-    reach = (count // 2 + 1) // 2
-    return cut({(a, b) for i, a in enumerate(drawn) for j, b in enumerate(drawn)
-                if reach < (j - i) % count < count - reach})
+def ring(scene: Scene, rng: Random) -> Value | None:
+    """Within each role everybody hears a majority, each another one: its neighbours in a ring.
+    Three nodes are all neighbours, so their ring is opened."""
+    pairs: set[Pair] = set()
+    for drawn in by_role(scene, rng):
+        count = len(drawn)
+        reach = (count // 2 + 1) // 2
+        pairs |= {(a, b) for i, a in enumerate(drawn) for j, b in enumerate(drawn)
+                  if reach < (j - i) % count < count - reach} or both_ways(drawn[:1], drawn[-1:])
+    return cut(pairs) if pairs else None
 
 
-def bridge(scene: Scene, rng: Random) -> Value:
-    """Two halves that only one node of each role hears whole."""
-    drawn = members(scene, rng)
-    spared = {next(name for name in drawn if name.startswith(role))
-              for role in ("controller", "broker")}
-    rest = [name for name in drawn if name not in spared]
-    return cut(both_ways(rest[::2], rest[1::2]))
+def bridge(scene: Scene, rng: Random) -> Value | None:
+    """Two halves, each with nodes of both roles, that only one node of each role hears whole."""
+    rest = [name for drawn in by_role(scene, rng) for name in drawn[1:]]
+    pairs = both_ways(rest[::2], rest[1::2])
+    return cut(pairs) if pairs else None
+
+
+def leader(scene: Scene, rng: Random) -> Node | None:
+    return scene.watcher.leader_of_some(rng.random())
+
+
+def active_controller(scene: Scene, rng: Random) -> Node | None:
+    return scene.watcher.active_controller()
 
 
 def roles(scene: Scene, rng: Random) -> Value:
@@ -90,11 +108,12 @@ def end(scene: Scene, value: Value) -> None:
 
 PARTITION = Family("partition", {
     "majority": halves,
-    "leader-alone": alone(lambda scene, rng: scene.watcher.leader_of_some(rng.random())),
-    "controller-alone": alone(lambda scene, rng: scene.watcher.active_controller()),
-    "one-way": one_way,
+    "leader-alone": alone(leader),
+    "controller-alone": alone(active_controller),
+    "one-way": one_way(leader),
     "ring": ring,
     "bridge": bridge,
     "brokers-from-controllers": roles,
     "clients-from-brokers": clients,
+    "controller-one-way": one_way(active_controller),
 }, begin, end)

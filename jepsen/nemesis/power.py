@@ -2,7 +2,7 @@
 
 Controllers sync what they promise, so any of them may go. A broker's records are in memory on each
 member of the ISR, as in Apache Kafka. So without --durable a broker goes alone: when no other fault
-is on, and the next one comes when all replicas are in sync again.
+is on, and the next one comes when all replicas are in sync again (X-ALL-LOSSY).
 """
 import time
 from collections.abc import Callable
@@ -18,7 +18,7 @@ MISSED_DEADLINE_S = 30
 
 
 def brokers_of(nodes: list[Node]) -> set[str]:
-    return {node.name for node in nodes if not node.is_controller}
+    return {node.name for node in nodes if node.is_broker}
 
 
 def is_alone(scene: Scene, nodes: list[Node]) -> bool:
@@ -37,13 +37,14 @@ def note_loss(scene: Scene, value: Value) -> None:
 
 
 def wait_until_missed(scene: Scene, value: Value) -> None:
-    """Until the cluster knows that a broker was away, its replicas count as in sync."""
+    """Until the cluster has fenced the brokers that lost data. A quick fault does not wait: the
+    broker's own registration must take it out of the ISRs (G-ELECTION)."""
     lost = {node.id for node in scene.nodes(value) if node.name in scene.poorer}
     deadline = time.monotonic() + MISSED_DEADLINE_S
-    while lost and time.monotonic() < deadline:
+    while lost and not value.get("quick") and time.monotonic() < deadline:
         for broker in scene.free():
             try:
-                if not broker.is_controller and lost <= scene.driver.fenced(broker):
+                if broker.is_broker and lost <= scene.driver.fenced(broker):
                     return
             except Refused:
                 pass
@@ -59,8 +60,9 @@ def those(role: str) -> Callable[[Scene, Random], Value | None]:
             return None
         nodes = scene.nodes(value)
         if not scene.durable and len(nodes) > 1:
-            nodes = [node for node in nodes if node.is_controller] or nodes[:1]
-        return {"nodes": [node.name for node in nodes]} if spares_records(scene, nodes) else None
+            nodes = [node for node in nodes if not node.is_broker] or nodes[:1]
+        value = {"nodes": [node.name for node in nodes], "quick": rng.random() < 0.5}
+        return value if spares_records(scene, nodes) else None
     return draw
 
 

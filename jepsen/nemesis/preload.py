@@ -9,8 +9,9 @@ from paths import PROGRAMS
 LIBRARY = os.path.join(PROGRAMS, "faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
 FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures": (12, "i"),
-          "torn_writes": (16, "i")}
-SIZE = 24
+          "torn_writes": (16, "i"), "read_delay_ms": (20, "i"), "write_kb_per_s": (24, "i"),
+          "longest_stall_ms": (28, "i"), "syncs_retried": (32, "i")}
+SIZE = 40
 
 
 def why_not() -> str | None:
@@ -28,6 +29,16 @@ def load_into(node: Node) -> None:
     # AddressSanitizer wants to be the first library, but does not need to be.
     node.environment.update(LD_PRELOAD=LIBRARY, JEPSEN_FAULTS=path_of(node),
                             ASAN_OPTIONS="verify_asan_link_order=0")
+
+
+def is_loaded(node: Node) -> bool:
+    return os.path.exists(path_of(node))
+
+
+def read(node: Node, name: str) -> int:
+    offset, kind = FIELDS[name]
+    with open(path_of(node), "rb") as file:
+        return int(struct.unpack_from(kind, file.read(), offset)[0])
 
 
 def tell(node: Node, **values: int) -> None:

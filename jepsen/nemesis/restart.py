@@ -40,7 +40,6 @@ def roll(scene: Scene, value: Value, over: threading.Event) -> None:
 
 def begin(scene: Scene, value: Value) -> None:
     hold(scene, value)
-    scene.excuse(value)  # they are stopped here, which is no crash
     over = threading.Event()
     work = fall_again if value["what"] == "loop" else roll
     thread = threading.Thread(target=work, args=(scene, value, over), daemon=True)
@@ -52,7 +51,6 @@ def end(scene: Scene, value: Value) -> None:
     over, thread = UNDER_WAY.pop(str(value))
     over.set()
     thread.join()
-    scene.excuse_no_more(value)
     let_go(scene, value)
 
 

@@ -26,6 +26,8 @@ class Profile:
 
 PATIENCE_S = 10  # for a fault that cannot be had as long as replicas are out of sync
 WELL_DEADLINE_S = 60  # then the next one comes nevertheless
+OPENING_AT_ONCE = 3  # faults, while each family is given its first turn
+RETRY_S = 0.5  # for a fault that is not possible now
 
 
 PROFILES = {
@@ -67,17 +69,25 @@ class Nemesis:
 
     def look_for_deaths(self) -> None:
         """Takes note of nodes that ended without a reason; starts those that had one."""
-        for death in self.scene.driver.reap():
-            if not self.scene.is_excused(death.node):
+        scene = self.scene
+        now_s = self.history.now_s()
+        for death in scene.driver.reap():
+            if not scene.is_excused(death):
                 self.deaths.append(death)
-            elif death.node not in self.scene.held:
-                self.scene.driver.start(self.scene.node(death.node))
+            elif not death.stopping and death.node not in scene.held:
+                scene.driver.start(scene.node(death.node))
+        scene.excuses = [excuse for excuse in scene.excuses if excuse.until_s > now_s]
+
+    def struck(self) -> list[Fault]:
+        return [fault for fault in self.past if self.scene.has_struck(fault)]
 
     def heal(self) -> None:
         for fault in list(self.active):
             self.end(fault)
 
     def save(self, path: str) -> None:
+        for fault in self.past:
+            fault.struck = self.scene.has_struck(fault)
         with open(path, "w", encoding="utf-8") as file:
             json.dump([asdict(fault) for fault in self.past], file, indent=1)
 
@@ -96,6 +106,9 @@ class Drawn:
         self.ended_s = 0.0  # the last one, when they come in turn
         self.turns = self.take_turns()
         self.turn: tuple[Family, str] | None = None
+        self.decks: dict[str, list[str]] = {}  # by family: the kinds that are still to come
+        self.opening = self.rng.sample(families, len(families))  # those that have not struck
+        self.opening_until_s = len(families) * (profile.lasts_s + PATIENCE_S)
 
     def around(self, mean_s: float) -> float:
         return mean_s * self.rng.uniform(0.5, 1.5)
@@ -110,9 +123,37 @@ class Drawn:
                 yield family, kinds[turn % len(kinds)]
             turn += 1
 
+    def next_kind(self, family: Family) -> str:
+        """Every kind of a family is drawn before one comes again."""
+        deck = self.decks.setdefault(family.name, [])
+        if not deck:
+            deck += self.rng.sample(list(family.draws), len(family.draws))
+        return deck.pop()
+
+    def open(self, nemesis: Nemesis, now_s: float) -> None:
+        """Each family strikes once before any comes twice. One that needs a healthy cluster gets
+        it when the others are done."""
+        struck = {fault.family for fault in nemesis.struck()}
+        self.opening = [family for family in self.opening
+                        if family.name not in struck and now_s < self.opening_until_s]
+        if now_s < self.next_s.setdefault("", self.profile.pause_s / 4):
+            return
+        self.next_s[""] = now_s + RETRY_S
+        active = [fault.family for fault in nemesis.active]
+        for family in self.opening:
+            if len(active) < OPENING_AT_ONCE and family.name not in active and \
+                    self.begin(nemesis, family, self.next_kind(family), now_s):
+                self.next_s[""] = now_s + self.around(self.profile.pause_s) / OPENING_AT_ONCE
+                self.opening.remove(family)
+                self.opening.append(family)  # if it misses, the others come first
+                return
+
     def draw_mix(self, now_s: float) -> None:
+        """One mix in three is a single family: a broker loses data only while all else is well."""
         self.mix_until_s = now_s + self.profile.mix_s
         count = self.rng.randint(min(1, len(self.families)), len(self.families))
+        if self.rng.randrange(3) == 0:
+            count = min(1, count)
         self.mix = self.rng.sample(self.families, count)
         if self.rng.random() < self.profile.quiet:
             self.mix = []
@@ -124,12 +165,15 @@ class Drawn:
         if self.profile.in_turn:
             self.take_turn(nemesis, now_s)
             return
+        if self.opening:
+            self.open(nemesis, now_s)
+            return
         if now_s >= self.mix_until_s:
             nemesis.heal()
             self.draw_mix(now_s)
         for family in self.mix:
             if now_s >= self.next_s[family.name]:
-                lasts_s = self.begin(nemesis, family, self.rng.choice(list(family.draws)), now_s)
+                lasts_s = self.begin(nemesis, family, self.next_kind(family), now_s)
                 self.next_s[family.name] = now_s + lasts_s + self.around(self.profile.pause_s)
 
     def take_turn(self, nemesis: Nemesis, now_s: float) -> None:
@@ -149,7 +193,7 @@ class Drawn:
 
     def begin(self, nemesis: Nemesis, family: Family, kind: str, now_s: float) -> float:
         """How long it will last; 0 when it cannot be had at this moment."""
-        lasts_s = self.around(self.profile.lasts_s)
+        lasts_s = max(self.around(self.profile.lasts_s), family.lasts_min_s)
         value = family.draws[kind](nemesis.scene, self.rng) if nemesis.scene.is_whole() else None
         if value is None:
             return 0

@@ -46,7 +46,8 @@ def slow_down(scene: Scene, value: Value) -> None:
 def begin(scene: Scene, value: Value) -> None:
     hold(scene, value)
     if value["what"] == "files":
-        scene.excuse(value)  # one that is starting cannot read its disk
+        if any(node.is_starting or not scene.driver.is_craft(node) for node in scene.nodes(value)):
+            scene.excuse(value)  # X-STARTING; Apache Kafka takes EMFILE for a failed disk
         limit_files(scene, value, True)
     else:
         slow_down(scene, value)
@@ -55,6 +56,8 @@ def begin(scene: Scene, value: Value) -> None:
 def end(scene: Scene, value: Value) -> None:
     if value["what"] == "files":
         limit_files(scene, value, False)
+        for node in scene.nodes(value):
+            scene.driver.start(node)  # if it has exited
         scene.excuse_no_more(value)
     else:
         SLOWED.pop(str(value)).set()

@@ -1,13 +1,15 @@
-/* A disk that is slow to sync, fails to, or loses its power in the middle of a write. */
+/* A disk that is slow, fails to sync, or loses its power in the middle of a write. */
 #include "jepsen/shim/faults.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
-#include <time.h>
 #include <unistd.h>
 
 /* Takes one from a counter; false when it is at zero. */
@@ -23,15 +25,32 @@ static int take_one(int32_t *counter)
     return 0;
 }
 
+/* The path of an open segment file; false: it is something else. */
+static bool segment_path(int file, char path[PATH_MAX])
+{
+    char link[32];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    ssize_t len = readlink(link, path, PATH_MAX - 1);
+    path[len > 0 ? len : 0] = 0;
+    return len > 4 && strcmp(path + len - 4, ".log") == 0;
+}
+
+/* After a failed sync Linux has dropped the pages, and a second one succeeds without writing them.
+ * The shim cannot drop pages, so it reports the second call. */
+static char failed_path[PATH_MAX];
+static bool has_failed; /* set after `failed_path` */
+
 static int sync_by(long call, int file)
 {
     struct faults *faults = faults_of_process();
-    int32_t delay_ms = __atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED);
-    if (delay_ms > 0) {
-        struct timespec delay = {delay_ms / 1000, delay_ms % 1000 * 1000000L};
-        nanosleep(&delay, NULL);
+    char path[PATH_MAX];
+    if (__atomic_load_n(&has_failed, __ATOMIC_ACQUIRE) && segment_path(file, path) &&
+        strcmp(path, failed_path) == 0) {
+        __atomic_add_fetch(&faults->syncs_retried, 1, __ATOMIC_RELAXED);
     }
+    faults_delay_us(__atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED) * 1000L);
     if (take_one(&faults->sync_failures)) {
+        __atomic_store_n(&has_failed, segment_path(file, failed_path), __ATOMIC_RELEASE);
         errno = EIO;
         return -1;
     }
@@ -46,6 +65,35 @@ int fsync(int file)
 int fdatasync(int file)
 {
     return sync_by(SYS_fdatasync, file);
+}
+
+static bool is_on_disk(int file)
+{
+    struct stat status;
+    return file > STDERR_FILENO && fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
+           status.st_blksize >= 4096; /* not a file of /proc */
+}
+
+/* preadv2() with RWF_NOWAIT stays as fast as the page cache. */
+ssize_t pread(int file, void *data, size_t size, off_t offset)
+{
+    int32_t delay_ms = __atomic_load_n(&faults_of_process()->read_delay_ms, __ATOMIC_RELAXED);
+    if (delay_ms > 0 && is_on_disk(file)) {
+        faults_delay_us(delay_ms * 1000L);
+    }
+    return syscall(SYS_pread64, file, data, size, offset);
+}
+
+static void throttle(int file, const struct iovec *parts, int count)
+{
+    int32_t kb_per_s = __atomic_load_n(&faults_of_process()->write_kb_per_s, __ATOMIC_RELAXED);
+    if (kb_per_s > 0 && is_on_disk(file)) {
+        size_t bytes = 0;
+        for (int i = 0; i < count; i++) {
+            bytes += parts[i].iov_len;
+        }
+        faults_delay_us((int64_t)bytes * 1000 / kb_per_s);
+    }
 }
 
 enum { AT_POSITION = -1 }; /* an offset: where the file stands */
@@ -91,6 +139,7 @@ ssize_t pwrite64(int file, const void *data, size_t size, off_t offset)
 
 ssize_t pwritev(int file, const struct iovec *parts, int count, off_t offset)
 {
+    throttle(file, parts, count);
     maybe_tear(file, parts, count, offset);
     return syscall(SYS_pwritev, file, parts, count, offset, 0);
 }

@@ -1,7 +1,7 @@
 /* What a faulty machine does to one process.
  *
  * faults.so is loaded before the process (LD_PRELOAD) and maps the file that JEPSEN_FAULTS names:
- * this struct, which the harness changes while the process runs (jepsen/nemesis/machine.py). */
+ * this struct, which the harness changes while the process runs (jepsen/nemesis/preload.py). */
 #ifndef JEPSEN_FAULTS_H
 #define JEPSEN_FAULTS_H
 
@@ -12,7 +12,16 @@ struct faults {
     int32_t sync_delay_ms;   /* how long each sync takes more */
     int32_t sync_failures;   /* so many syncs fail with EIO, then they succeed */
     int32_t torn_writes;     /* 1: the process is killed in the middle of its next write */
+    int32_t read_delay_ms;   /* of each read of a file that may wait: a disk that seeks */
+    int32_t write_kb_per_s;  /* of each write to a file; 0: no limit */
+    /* What the process reports: */
+    int32_t longest_stall_ms; /* the most delay that one iteration of its main loop was given */
+    int32_t syncs_retried;    /* of a segment whose sync had failed */
 };
+
+/* Sleeps, and counts that for `longest_stall_ms` in the main thread. The count is of injected
+ * delay, not of elapsed time, so it does not depend on the load of the machine. */
+void faults_delay_us(int64_t us);
 
 /* The process's own; never NULL. */
 struct faults *faults_of_process(void);
