@@ -10,6 +10,12 @@ struct check_options {
     const char *output;       /* -o */
     const char *json_path;    /* --json */
     bool ww_deps;
+    bool no_transactions; /* a send with an offset is acknowledged, however its operation ended */
+    bool in_sync;         /* every replica was in its ISR when the brokers stopped */
+    bool deletes;         /* the clients' topics have `retention_ms` */
+    bool compacts;        /* they are compacted, with `delete_retention_ms` */
+    int64_t retention_ms;
+    int64_t delete_retention_ms;
     const char *compacted[16]; /* topics */
     uint32_t compacted_count;
     int64_t min_acks; /* -1: no floor */
@@ -19,6 +25,7 @@ struct check_options {
 
 enum verdict check_merge(const struct check_options *options);
 enum verdict check_kafka(const struct check_options *options);
+enum verdict check_retained(const struct check_options *options);
 enum verdict check_registers(const struct check_options *options);
 enum verdict check_eos(const struct check_options *options);
 enum verdict check_replicas(const struct check_options *options);

@@ -137,6 +137,7 @@ static void tell(struct eos *eos, const struct input *input, const char *type, c
 
 static void check(struct eos *eos, const struct input *input)
 {
+    /* An input whose send has no outcome may be missing (X-UNKNOWN), unless somebody took it. */
     bool must_be = input->type == OP_OK || input->taken != EOS_NONE;
     if (input->again != EOS_NONE) {
         tell(eos, input, "processed-twice", "an input is in the output several times");

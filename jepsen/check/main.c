@@ -15,6 +15,8 @@ static const struct command {
     const char *help;
 } commands[] = {
     {"kafka", check_kafka, 1, 1, "HISTORY", "sends and polls, by the rules of Jepsen's workload"},
+    {"retained", check_retained, 1, 1, "HISTORY",
+     "is every record in the last reads, unless retention or compaction removed it?"},
     {"registers", check_registers, 1, 1, "HISTORY",
      "numbers that are read and written: is there an order that explains them?"},
     {"eos", check_eos, 1, 1, "HISTORY", "is each input in the output once?"},
@@ -28,6 +30,10 @@ enum {
     OPTION_JSON,
     OPTION_WW,
     OPTION_COMPACTED,
+    OPTION_NO_TRANSACTIONS,
+    OPTION_IN_SYNC,
+    OPTION_RETENTION,
+    OPTION_DELETE_RETENTION,
     OPTION_ACKS,
     OPTION_POLLS,
     OPTION_OPERATIONS
@@ -38,6 +44,10 @@ static const struct option long_options[] = {
     {"json", required_argument, NULL, OPTION_JSON},
     {"ww-deps", no_argument, NULL, OPTION_WW},
     {"compacted", required_argument, NULL, OPTION_COMPACTED},
+    {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
+    {"in-sync", no_argument, NULL, OPTION_IN_SYNC},
+    {"retention-ms", required_argument, NULL, OPTION_RETENTION},
+    {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
     {"min-polls", required_argument, NULL, OPTION_POLLS},
     {"min-operations", required_argument, NULL, OPTION_OPERATIONS},
@@ -55,6 +65,11 @@ static void usage(FILE *out)
           "  --json FILE         writes the verdict as JSON, too\n"
           "  --ww-deps           kafka: what was written first comes first, for cycles, too\n"
           "  --compacted TOPIC   replicas: it is compacted, and so not the same everywhere\n"
+          "  --in-sync           replicas: all were in sync, so each has all that is committed\n"
+          "  --no-transactions   retained: each send of an operation has its own outcome\n"
+          "  --retention-ms N    retained, replicas: the clients' topics have this retention.ms\n"
+          "  --delete-retention-ms N\n"
+          "                      likewise: they are compacted, with this delete.retention.ms\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -98,6 +113,20 @@ static void take_option(struct check_options *options, int option)
             refuse("too many: --compacted ", optarg);
         }
         options->compacted[options->compacted_count++] = optarg;
+        break;
+    case OPTION_NO_TRANSACTIONS:
+        options->no_transactions = true;
+        break;
+    case OPTION_IN_SYNC:
+        options->in_sync = true;
+        break;
+    case OPTION_RETENTION:
+        options->deletes = true;
+        options->retention_ms = number_of(optarg);
+        break;
+    case OPTION_DELETE_RETENTION:
+        options->compacts = true;
+        options->delete_retention_ms = number_of(optarg);
         break;
     case OPTION_ACKS:
         options->min_acks = number_of(optarg);

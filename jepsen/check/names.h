@@ -31,7 +31,8 @@
     X(READ, "read") \
     X(WRITE, "write") \
     X(NEMESIS, "nemesis") \
-    X(CAS, "cas")
+    X(CAS, "cas") \
+    X(SEEK_TO_BEGINNING, "seek-to-beginning?")
 
 enum name {
 #define NAMES_ENUM(name, text) NAME_##name,

@@ -80,6 +80,9 @@ static void take(const struct edn *edn, struct op *op, uint32_t key, uint32_t se
     case NAME_REBALANCE_LOG:
         op->rebalance = edn->tokens[at].kind == EDN_NIL ? 0 : at;
         break;
+    case NAME_SEEK_TO_BEGINNING:
+        op->rewinds = edn->tokens[at].kind == EDN_BOOL && edn->tokens[at].number != 0;
+        break;
     default:
         break;
     }

@@ -31,6 +31,10 @@ struct outcome admin_create_topic(rd_kafka_t *client, const struct new_topic *to
     if (topic->setting != NULL) {
         rd_kafka_NewTopic_set_config(new_topic, topic->setting, topic->value);
     }
+    for (int i = 0; topic->settings != NULL && i < topic->settings->count; i++) {
+        rd_kafka_NewTopic_set_config(new_topic, topic->settings->at[i].name,
+                                     topic->settings->at[i].value);
+    }
     struct request request = request_init(client, RD_KAFKA_ADMIN_OP_CREATETOPICS);
     rd_kafka_CreateTopics(client, &new_topic, 1, request.options, request.queue);
     struct outcome outcome = request_answer(&request);
@@ -50,16 +54,16 @@ static bool is_there(const struct outcome *creation)
     return creation->type == OP_OK || creation->err == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS;
 }
 
-static struct new_topic topic_of(int key, char name[TOPIC_NAME_MAX])
+static struct new_topic topic_of(const struct options *options, int key, char name[TOPIC_NAME_MAX])
 {
     key_topic(key, name);
-    return (struct new_topic){.name = name, .partitions = PARTITIONS_PER_TOPIC};
+    return (struct new_topic){.name = name, .partitions = PARTITIONS_PER_TOPIC, .settings = &options->topic};
 }
 
-bool admin_create_key(rd_kafka_t *client, int key)
+bool admin_create_key(rd_kafka_t *client, const struct options *options, int key)
 {
     char name[TOPIC_NAME_MAX];
-    struct new_topic topic = topic_of(key, name);
+    struct new_topic topic = topic_of(options, key, name);
     struct outcome outcome = admin_create_topic(client, &topic);
     return is_there(&outcome);
 }
@@ -79,10 +83,10 @@ bool admin_prepare_topic(rd_kafka_t *client, const struct new_topic *topic)
     return true;
 }
 
-bool admin_prepare_key(rd_kafka_t *client, int key)
+bool admin_prepare_key(rd_kafka_t *client, const struct options *options, int key)
 {
     char name[TOPIC_NAME_MAX];
-    struct new_topic topic = topic_of(key, name);
+    struct new_topic topic = topic_of(options, key, name);
     return admin_prepare_topic(client, &topic);
 }
 

@@ -12,6 +12,7 @@ struct new_topic {
     int partitions;
     const char *setting; /* or NULL */
     const char *value;
+    const struct pairs *settings; /* more of them, or NULL */
 };
 
 /* Of all topics that are created. Call it before any thread starts. */
@@ -41,10 +42,10 @@ struct outcome admin_committed(rd_kafka_t *client, const char *group, struct pla
                                size_t count);
 
 /* Creates the topic of a key; true: it is there. */
-bool admin_create_key(rd_kafka_t *client, int key);
+bool admin_create_key(rd_kafka_t *client, const struct options *options, int key);
 
 /* Likewise before the first operation: asks again for a minute, then says what the cluster said. */
 bool admin_prepare_topic(rd_kafka_t *client, const struct new_topic *topic);
-bool admin_prepare_key(rd_kafka_t *client, int key);
+bool admin_prepare_key(rd_kafka_t *client, const struct options *options, int key);
 
 #endif

@@ -4,13 +4,15 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "jepsen/client/payload.h"
 
-enum { SEEK_TIMEOUT_MS = 5000, VALUE_DIGITS_MAX = 18, BUSY_RATE = 1000 };
+enum { SEEK_TIMEOUT_MS = 5000, BUSY_RATE = 1000 };
 
 static const struct setting settings[] = {
     {"enable.auto.commit", "false"},
     {"auto.commit.enable", "false"}, /* of the simple consumer */
     {"auto.offset.reset", "earliest"},
+    {"check.crcs", "true"},
     {"isolation.level", "read_committed"},
     {"session.timeout.ms", "6000"},
     {"heartbeat.interval.ms", "300"},
@@ -35,9 +37,10 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err,
     rd_kafka_assign(rk, gained ? partitions : NULL);
 }
 
-void consumer_open(struct consumer *consumer, const struct options *options, const char *group)
+void consumer_open(struct consumer *consumer, const struct options *options, const char *group, const char *instance)
 {
-    *consumer = (struct consumer){.next = mem_alloc(KEYS_MAX * sizeof *consumer->next),
+    *consumer = (struct consumer){.options = options,
+.next = mem_alloc(KEYS_MAX * sizeof *consumer->next),
                                   .parts = mem_zalloc(KEYS_MAX, sizeof *consumer->parts)};
     for (int i = 0; i < KEYS_MAX; i++) {
         consumer->next[i] = -1;
@@ -48,6 +51,13 @@ void consumer_open(struct consumer *consumer, const struct options *options, con
         kafka_conf_set(conf, "fetch.min.bytes", "100000"); /* no answer for each record */
         kafka_conf_set(conf, "fetch.wait.max.ms", "50");
     }
+    if (instance != NULL) {
+        kafka_conf_set(conf, "group.instance.id", instance);
+    }
+    if (options->from_start) { /* the last record of a log may be gone before it is read */
+        kafka_conf_set(conf, "enable.partition.eof", "true");
+    }
+    kafka_conf_set_pairs(conf, &options->consumer);
     rd_kafka_conf_set_opaque(conf, consumer);
     rd_kafka_conf_set_rebalance_cb(conf, on_rebalance);
     consumer->rk = kafka_start(RD_KAFKA_CONSUMER, conf);
@@ -144,24 +154,40 @@ void consumer_forget(struct consumer *consumer)
     buf_reset(&consumer->rebalances);
 }
 
-/* The number in a record of ours; -1: it is none. */
-static int64_t value_of(const rd_kafka_message_t *message)
+/* The number in a record of ours; -1, which nobody sends: it is none, or it is damaged. */
+static int64_t value_of(const struct options *options, const rd_kafka_message_t *message)
 {
-    const char *text = message->payload;
-    int64_t value = 0;
-    for (size_t i = 0; i < message->len; i++) {
-        if (text[i] < '0' || text[i] > '9' || message->len > VALUE_DIGITS_MAX) {
-            return -1;
-        }
-        value = value * 10 + (text[i] - '0');
+    const void *data = message->payload;
+    size_t len = message->len;
+    rd_kafka_headers_t *headers;
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        return -1;
     }
-    return message->len == 0 ? -1 : value;
+    if (data == NULL &&
+        (rd_kafka_message_headers(message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
+         rd_kafka_header_get_last(headers, PAYLOAD_HEADER, &data, &len) !=
+             RD_KAFKA_RESP_ERR_NO_ERROR)) {
+        return -1;
+    }
+    return payload_value(options, slice_of(data, len));
+}
+
+/* librdkafka also reports errors that it handles by itself; a damaged batch is not one of them. */
+static bool is_record(const rd_kafka_message_t *message)
+{
+    return message->err == RD_KAFKA_RESP_ERR_NO_ERROR ||
+           message->err == RD_KAFKA_RESP_ERR__BAD_MSG ||
+           message->err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION;
 }
 
 static void take(struct consumer *consumer, const rd_kafka_message_t *message)
 {
-    int key = key_of(rd_kafka_topic_name(message->rkt), message->partition);
-    if (key < 0) {
+    int key =
+        message->rkt == NULL ? -1 : key_of(rd_kafka_topic_name(message->rkt), message->partition);
+    if (key >= 0 && message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+        consumer->next[key] = message->offset;
+    }
+    if (key < 0 || !is_record(message)) {
         return;
     }
     if (consumer->count == consumer->capacity) {
@@ -169,7 +195,7 @@ static void take(struct consumer *consumer, const rd_kafka_message_t *message)
         consumer->records =
             mem_realloc(consumer->records, consumer->capacity * sizeof *consumer->records);
     }
-    consumer->records[consumer->count++] = (struct record){key, message->offset, value_of(message)};
+    consumer->records[consumer->count++] = (struct record){key, message->offset, value_of(consumer->options, message)};
     consumer->next[key] = message->offset + 1;
 }
 
@@ -187,9 +213,7 @@ bool consumer_poll(struct consumer *consumer, int timeout_ms, size_t max)
         if (message == NULL) {
             break;
         }
-        if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
-            take(consumer, message);
-        } /* else librdkafka tells what it looks after by itself */
+        take(consumer, message);
         rd_kafka_message_destroy(message);
     }
     return rd_kafka_fatal_error(consumer->rk, why, sizeof why) == RD_KAFKA_RESP_ERR_NO_ERROR;

@@ -18,6 +18,7 @@ struct record {
 
 struct consumer {
     rd_kafka_t *rk;
+    const struct options *options;
     bool assigned;            /* or subscribed: there is something to poll */
     bool grouped;             /* a group chooses */
     rd_kafka_queue_t *queue;  /* what it reads of the keys that it has chosen */
@@ -30,8 +31,8 @@ struct consumer {
     struct buf rebalances; /* EDN of what the group did since then */
 };
 
-/* `consumer` must stay where it is. */
-void consumer_open(struct consumer *consumer, const struct options *options, const char *group);
+/* `consumer` must stay where it is. `instance`: of a static member, or NULL. */
+void consumer_open(struct consumer *consumer, const struct options *options, const char *group, const char *instance);
 
 /* Ends it as a crash does: it does not leave its group. */
 void consumer_crash(struct consumer *consumer);

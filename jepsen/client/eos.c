@@ -11,7 +11,7 @@ static bool prepare(struct program *program)
     bool done = queue_prepare(program);
     rd_kafka_t *client = producer_new(program->options, NULL);
     for (int key = OUTPUT; done && key < OUTPUT + ACTIVE_KEYS; key += PARTITIONS_PER_TOPIC) {
-        done = admin_prepare_key(client, key);
+        done = admin_prepare_key(client, program->options, key);
     }
     rd_kafka_destroy(client);
     return done;
@@ -58,9 +58,7 @@ static bool step(struct process *process)
     }
     queue->count = (int)prng_range(&process->random, 1, TXN_STEPS_MAX);
     for (int i = 0; i < queue->count; i++) {
-        int key = (int)prng_below(&process->random, ACTIVE_KEYS);
-        int64_t value = keys_next_value(&process->program->keys, 0); /* one for all */
-        queue->steps[i] = (struct queue_step){.send = true, .key = key, .value = value};
+        queue->steps[i] = queue_draw_send(process, (int)prng_below(&process->random, ACTIVE_KEYS));
     }
     return queue_operate(process);
 }
@@ -88,6 +86,8 @@ static bool final(struct process *process)
 {
     struct program *program = process->program;
     int64_t *targets = mem_alloc(KEYS_MAX * sizeof *targets);
+    queue_write_last(process, ACTIVE_KEYS); /* the outputs take the copies of these */
+    pthread_barrier_wait(&program->last_write);
     keys_targets(&program->keys, targets);
     while (!is_drained(process, targets) && clock_ns() < program->final_ns) {
         if (!pass_on(process)) {
@@ -95,7 +95,9 @@ static bool final(struct process *process)
         }
     }
     mem_free(targets);
-    return queue_final(process);
+    bool done = queue_read_last(process);
+    queue_probe(process);
+    return done;
 }
 
 const struct workload workload_eos = {

@@ -1,4 +1,4 @@
-/* Which errors are definite, and why the others are not. */
+/* Which errors are definite, and why the others are not (X-UNKNOWN). */
 #include "jepsen/client/errors.h"
 
 #include <ctype.h>

@@ -25,6 +25,13 @@ void kafka_conf_set(rd_kafka_conf_t *conf, const char *name, const char *value)
     }
 }
 
+void kafka_conf_set_pairs(rd_kafka_conf_t *conf, const struct pairs *pairs)
+{
+    for (int i = 0; i < pairs->count; i++) {
+        kafka_conf_set(conf, pairs->at[i].name, pairs->at[i].value);
+    }
+}
+
 static void set_all(rd_kafka_conf_t *conf, const struct setting *settings)
 {
     for (; settings->name != NULL; settings++) {

@@ -14,6 +14,7 @@ struct setting {
 /* The settings of all clients, and then these, which end with {NULL}. */
 rd_kafka_conf_t *kafka_conf(const struct options *options, const struct setting *settings);
 void kafka_conf_set(rd_kafka_conf_t *conf, const char *name, const char *value);
+void kafka_conf_set_pairs(rd_kafka_conf_t *conf, const struct pairs *pairs);
 
 /* Takes `conf`. The client lives until rd_kafka_destroy(). */
 rd_kafka_t *kafka_start(rd_kafka_type_t type, rd_kafka_conf_t *conf);

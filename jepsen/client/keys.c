@@ -56,10 +56,22 @@ int64_t keys_next_value(struct keys *keys, int key)
     return value;
 }
 
+bool keys_exists(struct keys *keys, int key)
+{
+    pthread_mutex_lock(&keys->lock);
+    const struct key_state *state = &keys->states[key];
+    bool exists = state->written > 0 || state->sent >= 0 || state->polled >= 0;
+    for (int i = 0; i < ACTIVE_KEYS; i++) {
+        exists = exists || keys->active[i] == key;
+    }
+    pthread_mutex_unlock(&keys->lock);
+    return exists;
+}
+
 int keys_next(struct keys *keys)
 {
     pthread_mutex_lock(&keys->lock);
-    int next = keys->count < KEYS_MAX ? keys->count : -1;
+    int next = keys->count < PROBE_KEY ? keys->count : -1;
     pthread_mutex_unlock(&keys->lock);
     return next;
 }

@@ -13,6 +13,9 @@
 
 enum { PARTITIONS_PER_TOPIC = 2, ACTIVE_KEYS = 10, KEYS_MAX = 4096, TOPIC_NAME_MAX = NAME_SIZE };
 
+/* Its topic takes the writes that only test whether a write is possible. Nobody reads it. */
+enum { PROBE_KEY = KEYS_MAX - PARTITIONS_PER_TOPIC };
+
 struct key_state {
     int64_t written;
     int64_t sent;   /* the highest offset that was acknowledged, -1: none */
@@ -41,6 +44,9 @@ int keys_draw(struct keys *keys, struct prng *random, bool *due);
 
 /* A value that no program of the test sends to this key again. */
 int64_t keys_next_value(struct keys *keys, int key);
+
+/* Does its topic exist, as far as this program knows? */
+bool keys_exists(struct keys *keys, int key);
 
 /* The key that comes next; -1: there are enough. */
 int keys_next(struct keys *keys);

@@ -22,7 +22,7 @@ static struct outcome read(struct registers *registers, int key, int64_t *value)
     char group[NAME_MAX_LEN];
     char topic[NAME_MAX_LEN];
     name_group(group, key);
-    int64_t now_ns = clock_ns(); /* nobody has written that before */
+    int64_t now_ns = clock_ns(); /* a new value: the fence (X-OLD-COORDINATOR) */
     struct place places[] = {{.topic = name_format(topic, "offsets"), .number = NIL},
                              {.topic = registers->fence, .number = now_ns}};
     struct outcome outcome = admin_commit(registers->client, group, &places[1]);

@@ -11,7 +11,8 @@ static const char usage[] =
     "Clients of a partition test. What they do and what they are told becomes a history in\n"
     "Jepsen's form. They work until the time is up, wait for the line \"final\" on standard "
     "input,\n"
-    "which says that the cluster is whole again, and read all that anybody has seen.\n"
+    "which says that the cluster is whole again, write to each partition, read all that\n"
+    "anybody has seen, and try each transactional id and group.\n"
     "\n"
     "  --subscribe             consumers are members of a group; else they choose partitions\n"
     "  --no-idempotent         producers that do not number what they send\n"
@@ -20,6 +21,17 @@ static const char usage[] =
     "  --check-config          only read that file\n"
     "  --prefix TEXT           of the names of all topics, groups and transactional ids\n"
     "  --replication-factor N  of the topics (3)\n"
+    "  --zombies               transactional ids are reused, also in the middle of a transaction\n"
+    "  --static-members        consumers have a group.instance.id\n"
+    "  --keyed                 records have keys, and one in three is a tombstone\n"
+    "  --from-start            consumers begin at the log start, however long the log is\n"
+    "  --burst N               an operation has up to N records in flight; at most 16 (1)\n"
+    "  --record-bytes N        values are padded, the large ones to up to N bytes (0)\n"
+    "  --large-one-in N        how many of them are large (100)\n"
+    "  --abort-one-in N        how many transactions are aborted on purpose (10)\n"
+    "  --producer NAME=VALUE   a setting of librdkafka; may be repeated, as may the next two\n"
+    "  --consumer NAME=VALUE\n"
+    "  --topic NAME=VALUE      a setting of the topics that records are sent to\n"
     "  --concurrency N         processes, each with clients of its own (5)\n"
     "  --first-process K       their numbers are K, K+1, ... (0)\n"
     "  --process-step M        who gets new clients goes on as its number + M (K + N)\n"
@@ -34,7 +46,7 @@ static const char usage[] =
     "\n"
     "Workloads:\n";
 
-enum kind { FLAG_ON, FLAG_OFF, NUMBER, TEXT, HELP };
+enum kind { FLAG_ON, FLAG_OFF, NUMBER, TEXT, PAIR, HELP };
 
 struct rule {
     const char *name;
@@ -57,6 +69,17 @@ static const struct rule rules[] = {
     {"idempotent", FLAG_ON, AT(idempotent), 0},
     {"no-idempotent", FLAG_OFF, AT(idempotent), 0},
     {"crash-clients", FLAG_ON, AT(crash_clients), 0},
+    {"zombies", FLAG_ON, AT(zombies), 0},
+    {"static-members", FLAG_ON, AT(static_members), 0},
+    {"keyed", FLAG_ON, AT(keyed), 0},
+    {"from-start", FLAG_ON, AT(from_start), 0},
+    {"producer", PAIR, AT(producer), 0},
+    {"consumer", PAIR, AT(consumer), 0},
+    {"topic", PAIR, AT(topic), 0},
+    {"burst", NUMBER, AT(burst), 1},
+    {"record-bytes", NUMBER, AT(record_bytes), 0},
+    {"large-one-in", NUMBER, AT(large_one_in), 1},
+    {"abort-one-in", NUMBER, AT(abort_one_in), 2},
     {"concurrency", NUMBER, AT(concurrency), 1},
     {"first-process", NUMBER, AT(first_process), 0},
     {"process-step", NUMBER, AT(process_step), 1},
@@ -68,9 +91,27 @@ static const struct rule rules[] = {
     {"help", HELP, 0, 0},
 };
 
-static bool take(struct options *options, const struct rule *rule, const char *value)
+/* Splits `text` in place. */
+static bool take_pair(struct pairs *pairs, const struct rule *rule, char *text)
+{
+    char *equals = strchr(text, '=');
+    if (equals == NULL || pairs->count == PAIRS_MAX) {
+        fprintf(stderr, "jepsen-client: --%s %s: up to %d of the form NAME=VALUE\n", rule->name,
+                text, PAIRS_MAX);
+        return false;
+    }
+    *equals = 0;
+    pairs->at[pairs->count].name = text;
+    pairs->at[pairs->count++].value = equals + 1;
+    return true;
+}
+
+static bool take(struct options *options, const struct rule *rule, char *value)
 {
     char *field = (char *)options + rule->offset;
+    if (rule->kind == PAIR) {
+        return take_pair((struct pairs *)field, rule, value);
+    }
     if (rule->kind == TEXT) {
         *(const char **)field = value;
     } else if (rule->kind == NUMBER) {
@@ -93,6 +134,10 @@ static bool complete(struct options *options)
         fputs("jepsen-client: --bootstrap, --workload and --history are needed (--help)\n", stderr);
         return false;
     }
+    if (options->burst > BURST_MAX) {
+        fprintf(stderr, "jepsen-client: --burst: at most %d\n", BURST_MAX);
+        return false;
+    }
     if (options->process_step == 0) {
         options->process_step = options->first_process + options->concurrency;
     }
@@ -107,13 +152,16 @@ bool options_parse(struct options *options, int argc, char **argv, int *status)
 {
     struct option table[ARRAY_LEN(rules) + 1] = {0};
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
-        bool has_value = rules[i].kind == NUMBER || rules[i].kind == TEXT;
+        bool has_value = rules[i].kind == NUMBER || rules[i].kind == TEXT || rules[i].kind == PAIR;
         table[i] = (struct option){rules[i].name, has_value, NULL, (int)i};
     }
     *options = (struct options){.idempotent = true,
                                 .prefix = "",
                                 .replication_factor = 3,
-                                .concurrency = 5,
+                                .burst = 1,
+.large_one_in = 100,
+.abort_one_in = 10,
+.concurrency = 5,
                                 .rate = 100,
                                 .seed = 1,
                                 .time_limit_s = 60,

@@ -4,6 +4,17 @@
 
 #include "base/base.h"
 
+enum { PAIRS_MAX = 16, BURST_MAX = 16 };
+
+/* The NAME=VALUE arguments of an option that may be repeated. */
+struct pairs {
+    struct {
+        const char *name;
+        const char *value;
+    } at[PAIRS_MAX];
+    int count;
+};
+
 struct options {
     const char *bootstrap;
     const char *workload;
@@ -14,6 +25,17 @@ struct options {
     bool subscribe;
     bool idempotent;
     bool crash_clients;
+    bool zombies;
+    bool static_members;
+    bool keyed;
+    bool from_start;
+    struct pairs producer;
+    struct pairs consumer;
+    struct pairs topic;
+    int64_t burst;
+    int64_t record_bytes;
+    int64_t large_one_in;
+    int64_t abort_one_in;
     int64_t concurrency;
     int64_t first_process;
     int64_t process_step;

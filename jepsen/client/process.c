@@ -3,7 +3,7 @@
 
 #include <time.h>
 
-enum { NS_PER_MS = 1000000, PATIENCE_MAX_MS = 100, CRASH_EVERY_S = 30 };
+enum { NS_PER_MS = 1000000, PATIENCE_MAX_MS = 100, CRASH_EVERY_S = 30, RETRY_MS = 100 };
 static const int64_t ns_per_s = 1000000000;
 
 void process_write(struct process *process, enum op_type type, const char *f)
@@ -34,6 +34,15 @@ void process_crash(struct process *process)
     renew(process);
 }
 
+void process_probe(struct process *process, const char *what, const char *name, bool passed)
+{
+    const enum op_type types[] = {OP_INVOKE, passed ? OP_OK : OP_FAIL};
+    for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+        buf_printf(&process->value, "[:%s \"%s\"]", what, name);
+        process_write(process, types[i], "probe");
+    }
+}
+
 /* The mean time between two operations of this process. */
 static int64_t interval_ns(const struct process *process)
 {
@@ -52,6 +61,12 @@ static void sleep_until(int64_t ns)
     struct timespec until = {ns / ns_per_s, ns % ns_per_s};
     while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL) != 0) {
     }
+}
+
+bool process_may_retry(const struct process *process)
+{
+    sleep_until(clock_ns() + (int64_t)RETRY_MS * NS_PER_MS);
+    return clock_ns() < process->program->final_ns;
 }
 
 static void work(struct process *process)
@@ -90,10 +105,12 @@ void *process_run(void *arg)
     process->workload->open(process);
     work(process);
     wait_for_final(program);
+    process->finishing = true;
     if (process->workload->final != NULL) {
         program->unread[process->index] = !process->workload->final(process);
     }
     process->workload->close(process);
+    buf_fini(&process->ids);
     buf_fini(&process->line);
     buf_fini(&process->value);
     buf_fini(&process->more);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "jepsen/client/keys.h"
+#include "jepsen/client/payload.h"
 
 enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000 };
 
@@ -13,23 +14,28 @@ static const struct setting settings[] = {
     {"linger.ms", "0"}, /* who sends waits for the answer */
     {"request.timeout.ms", "3000"},
     {"message.timeout.ms", "5000"}, /* all attempts together */
+    {"message.max.bytes", "1048576"},
     {NULL, NULL},
 };
 
-struct report {
-    bool done;
-    rd_kafka_resp_err_t err;
-    rd_kafka_msg_status_t status;
-    int64_t offset;
-};
+static struct outcome failed(enum op_type type, rd_kafka_resp_err_t err, const char *text)
+{
+    struct outcome outcome = {.type = type, .err = err};
+    snprintf(outcome.text, sizeof outcome.text, "%s", text);
+    return outcome;
+}
 
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void *opaque)
 {
     (void)rk;
     (void)opaque;
-    struct report *report = message->_private;
-    *report = (struct report){true, message->err, rd_kafka_message_status(message),
-                              max_i64(message->offset, -1)};
+    struct send *send = message->_private;
+    send->reported = true;
+    send->offset = max_i64(message->offset, -1);
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        send->outcome = failed(error_outcome_sent(message->err, rd_kafka_message_status(message)),
+                               message->err, rd_kafka_err2str(message->err));
+    }
 }
 
 rd_kafka_t *producer_new(const struct options *options, const char *transactional_id)
@@ -40,18 +46,12 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
         kafka_conf_set(conf, "transaction.timeout.ms", "6000");
     } else if (options->idempotent) {
         kafka_conf_set(conf, "enable.idempotence", "true");
-    } else { /* a second attempt may write twice */
+    } else { /* a second attempt may write twice (X-WEAK-ACKS) */
         kafka_conf_set(conf, "message.send.max.retries", "0");
     }
+    kafka_conf_set_pairs(conf, &options->producer);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     return kafka_start(RD_KAFKA_PRODUCER, conf);
-}
-
-static struct outcome failed(enum op_type type, rd_kafka_resp_err_t err, const char *text)
-{
-    struct outcome outcome = {.type = type, .err = err};
-    snprintf(outcome.text, sizeof outcome.text, "%s", text);
-    return outcome;
 }
 
 struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type)
@@ -64,29 +64,53 @@ struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type)
     return outcome;
 }
 
-struct outcome producer_send(rd_kafka_t *producer, int key, int64_t value, int64_t *offset)
+static void enqueue(rd_kafka_t *producer, const struct options *options, struct send *send)
 {
     char topic[TOPIC_NAME_MAX];
-    char text[24];
-    struct report report = {0};
-    key_topic(key, topic);
-    int len = snprintf(text, sizeof text, "%" PRId64, value);
+    char row[24];
+    struct buf payload = {0};
+    key_topic(send->key, topic);
+    payload_put(&payload, options, send->value);
+    size_t row_len = (size_t)snprintf(row, sizeof row, "%" PRId64, payload_row(send->value));
+    bool tombstone = options->keyed && payload_is_tombstone(send->value);
+    rd_kafka_headers_t *headers = rd_kafka_headers_new(1);
+    if (tombstone) {
+        rd_kafka_header_add(headers, PAYLOAD_HEADER, -1, payload.data, (ssize_t)payload.len);
+    }
     rd_kafka_resp_err_t err = rd_kafka_producev(
-        producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(key % PARTITIONS_PER_TOPIC),
-        RD_KAFKA_V_VALUE(text, (size_t)len), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-        RD_KAFKA_V_OPAQUE(&report), RD_KAFKA_V_END);
+        producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_PARTITION(send->key % PARTITIONS_PER_TOPIC),
+        RD_KAFKA_V_KEY(options->keyed ? row : NULL, options->keyed ? row_len : 0),
+        RD_KAFKA_V_VALUE(tombstone ? NULL : payload.data, tombstone ? 0 : payload.len),
+        RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+        RD_KAFKA_V_OPAQUE(send), RD_KAFKA_V_END);
     if (err != RD_KAFKA_RESP_ERR_NO_ERROR) { /* it was not even queued */
-        return failed(OP_FAIL, err, rd_kafka_err2str(err));
+        rd_kafka_headers_destroy(headers);
+        send->outcome = failed(OP_FAIL, err, rd_kafka_err2str(err));
+        send->reported = true;
     }
-    while (!report.done) { /* message.timeout.ms ends this */
-        rd_kafka_poll(producer, POLL_MS);
+    buf_fini(&payload);
+}
+
+struct outcome producer_send(rd_kafka_t *producer, const struct options *options,
+                             struct send *sends, int count)
+{
+    for (int i = 0; i < count; i++) {
+        sends[i].offset = -1;
+        sends[i].outcome = (struct outcome){.type = OP_OK};
+        sends[i].reported = false;
+        enqueue(producer, options, &sends[i]);
     }
-    *offset = report.offset;
-    if (report.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        return failed(error_outcome_sent(report.err, report.status), report.err,
-                      rd_kafka_err2str(report.err));
+    struct outcome all = {.type = OP_OK};
+    bool mixed = false;
+    for (int i = 0; i < count; i++) {
+        while (!sends[i].reported) { /* message.timeout.ms ends this */
+            rd_kafka_poll(producer, POLL_MS);
+        }
+        all = all.type == OP_OK ? sends[i].outcome : all;
+        mixed = mixed || sends[i].outcome.type != sends[0].outcome.type;
     }
-    return (struct outcome){.type = OP_OK};
+    all.type = mixed ? OP_INFO : all.type;
+    return all;
 }
 
 bool producer_init_transactions(rd_kafka_t *producer, int64_t deadline_ns)

@@ -1,4 +1,4 @@
-/* Producers: one record after the other, each with its answer; transactions. */
+/* Producers: records with their delivery reports, and transactions. */
 #ifndef JEPSEN_CLIENT_PRODUCER_H
 #define JEPSEN_CLIENT_PRODUCER_H
 
@@ -15,9 +15,19 @@ struct outcome {
     char text[200];
 };
 
-/* Sends a value to a key and waits for the delivery report. `offset`: where it is, -1 when the
- * cluster has it but does not say where. */
-struct outcome producer_send(rd_kafka_t *producer, int key, int64_t value, int64_t *offset);
+/* A value for a key, and what became of it. */
+struct send {
+    int64_t value;
+    int64_t offset; /* -1: unknown, also if the cluster has the record and does not say where */
+    struct outcome outcome;
+    int key;
+    bool reported;
+};
+
+/* Sends them all at once and waits for their delivery reports. The outcome is OP_OK if all are
+ * stored, OP_FAIL if none is, and else OP_INFO. */
+struct outcome producer_send(rd_kafka_t *producer, const struct options *options,
+                             struct send *sends, int count);
 
 /* Prepares a producer for transactions, by `deadline_ns`. */
 bool producer_init_transactions(rd_kafka_t *producer, int64_t deadline_ns);
@@ -31,7 +41,7 @@ bool producer_abort(rd_kafka_t *producer);
 struct outcome outcome_of(rd_kafka_error_t *error, enum op_type type);
 
 /* A transaction whose end took so long may have been ended twice, and a second request that is
- * still on its way would end the next one (KAFKA-17754): its producer must not go on. */
+ * still on its way would end the next one (X-TXN-V1): its producer must not go on. */
 enum { PRODUCER_SLOW_MS = 1000 };
 
 #endif

@@ -2,6 +2,7 @@
 #include "jepsen/client/queue.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "jepsen/client/admin.h"
@@ -26,31 +27,46 @@ bool queue_prepare(struct program *program)
     rd_kafka_t *admin = producer_new(options, NULL);
     bool done = true;
     for (int key = 0; done && key < ACTIVE_KEYS; key += PARTITIONS_PER_TOPIC) {
-        done = admin_prepare_key(admin, key);
+        done = admin_prepare_key(admin, options, key);
     }
     rd_kafka_destroy(admin);
     return done;
+}
+
+/* A transactional id for each producer; with --zombies one for all producers of a thread. */
+static void open_transactional(struct process *process, long long thread)
+{
+    const struct options *options = process->program->options;
+    struct queue *queue = process->clients;
+    for (int attempt = 0;; attempt++) {
+        name_format(queue->id, "jepsen-%lld-%d",
+                    options->zombies ? thread : (long long)process->number,
+                    options->zombies ? 0 : attempt);
+        if (!options->zombies || process->ids.len == 0) {
+            buf_put(&process->ids, queue->id, strlen(queue->id) + 1);
+        }
+        queue->producer = producer_new(options, queue->id);
+        if (producer_init_transactions(queue->producer,
+                                       clock_ns() + OPEN_DEADLINE_MS * ns_per_ms)) {
+            return;
+        }
+        rd_kafka_destroy(queue->producer);
+    }
 }
 
 void queue_open(struct process *process)
 {
     const struct options *options = process->program->options;
     struct queue *queue = MEM_NEW(struct queue);
+    long long thread = options->first_process + process->index;
+    char instance[NAME_SIZE];
     process->clients = queue;
-    consumer_open(&queue->consumer, options, name_format(queue->group, QUEUE_GROUP));
-    if (!process->workload->transactions) {
+    consumer_open(&queue->consumer, options, name_format(queue->group, QUEUE_GROUP),
+                  options->static_members ? name_format(instance, "member-%lld", thread) : NULL);
+    if (process->workload->transactions && !process->only_reads) {
+        open_transactional(process, thread);
+    } else {
         queue->producer = producer_new(options, NULL);
-        return;
-    }
-    for (int attempt = 0; queue->producer == NULL; attempt++) {
-        char id[NAME_SIZE];
-        name_format(id, "jepsen-%lld-%d", (long long)process->number, attempt);
-        queue->producer = producer_new(options, id);
-        int64_t deadline_ns = clock_ns() + OPEN_DEADLINE_MS * ns_per_ms;
-        if (!process->only_reads && !producer_init_transactions(queue->producer, deadline_ns)) {
-            rd_kafka_destroy(queue->producer);
-            queue->producer = NULL;
-        }
     }
 }
 
@@ -76,15 +92,32 @@ static struct outcome commit_offsets(struct consumer *consumer)
     return outcome;
 }
 
-struct outcome queue_step_run(struct process *process, struct queue_step *step)
+static struct outcome send_steps(struct process *process, int *at)
+{
+    const struct options *options = process->program->options;
+    struct queue *queue = process->clients;
+    struct queue_step *steps = &queue->steps[*at];
+    struct send sends[BURST_MAX];
+    int count = 0;
+    for (; count < options->burst && *at < queue->count && steps[count].send; count++, ++*at) {
+        sends[count] = (struct send){.key = steps[count].key, .value = steps[count].value};
+    }
+    struct outcome outcome = producer_send(queue->producer, options, sends, count);
+    for (int i = 0; i < count; i++) {
+        steps[i].done = sends[i].outcome.type == OP_OK;
+        steps[i].offset = sends[i].offset;
+    }
+    return outcome;
+}
+
+struct outcome queue_step_run(struct process *process, int *at)
 {
     struct queue *queue = process->clients;
-    struct outcome outcome = {.type = OP_OK};
-    if (step->send) {
-        outcome = producer_send(queue->producer, step->key, step->value, &step->offset);
-        step->done = outcome.type == OP_OK;
-        return outcome;
+    if (queue->steps[*at].send) {
+        return send_steps(process, at);
     }
+    struct queue_step *step = &queue->steps[(*at)++];
+    struct outcome outcome = {.type = OP_OK};
     size_t max = queue->copies ? COPIES_MAX : POLL_RECORDS_MAX;
     step->first = queue->consumer.count;
     if (!consumer_poll(&queue->consumer, process_patience_ms(process), max)) {
@@ -98,10 +131,9 @@ struct outcome queue_step_run(struct process *process, struct queue_step *step)
 struct outcome queue_run(struct process *process)
 {
     struct queue *queue = process->clients;
-    struct outcome outcome = {.type = OP_OK};
-    for (int i = 0; i < queue->count && outcome.type == OP_OK; i++) {
-        outcome = queue_step_run(process, &queue->steps[i]);
-    }
+    int at = 0;
+    struct outcome outcome = queue_step_run(process, &at);
+    ASSERT(at == queue->count); /* a poll, or a burst */
     if (outcome.type == OP_OK && process->program->options->subscribe) {
         return commit_offsets(&queue->consumer);
     }

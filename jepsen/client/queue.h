@@ -36,6 +36,9 @@ struct queue {
     int64_t stays_ns; /* it keeps its subscription as long */
     struct queue_step steps[STEPS_MAX];
     int count;
+    enum op_type ended; /* the last operation */
+    char id[NAME_SIZE]; /* transactional */
+    enum { NOT_FENCED, FENCED, FENCED_AND_COMMITTED } zombie;
 };
 
 /* Appends the operation's value as far as it has come. */
@@ -51,13 +54,23 @@ bool queue_prepare(struct program *program);
 /* Does the steps, outside of a transaction. */
 struct outcome queue_run(struct process *process);
 
-/* One of them. */
-struct outcome queue_step_run(struct process *process, struct queue_step *step);
+/* Does the step at `*at` and moves that on. With --burst the sends behind a send go with it. */
+struct outcome queue_step_run(struct process *process, int *at);
 
 /* Does them in a transaction. `end`: the clients must be replaced. */
 struct outcome queue_run_transaction(struct process *process, bool *end);
 
-/* Reads all keys from the beginning until everything that anybody saw has come. */
+/* When the faults are over: writes to this thread's share of the keys below `end` (G-WRITABLE). */
+void queue_write_last(struct process *process, int end);
+
+/* Then reads all keys from the beginning until everything that anybody saw has come. */
+bool queue_read_last(struct process *process);
+
+/* Then tries each transactional id, and the group. A new producer ends an open transaction of its
+ * id, so this comes after the reads, which one that hangs would stop. */
+void queue_probe(struct process *process);
+
+/* The three in their order. */
 bool queue_final(struct process *process);
 
 #endif

@@ -2,6 +2,7 @@
 #include "jepsen/client/queue_draw.h"
 
 #include "jepsen/client/admin.h"
+#include "jepsen/client/payload.h"
 
 enum {
     ASSIGN_ONE_IN = 64,
@@ -9,6 +10,9 @@ enum {
     ASSIGNED_MAX = 16,
     /* Who comes new to a log reads it from the beginning, unless it is long. */
     REREAD_MAX = 2000,
+    /* Record keys come from a window that moves on, so that each gets a last record. */
+    ROW_WINDOW = 8,
+    WRITES_PER_ROW = 4,
 };
 
 static const int64_t ns_per_s = 1000000000;
@@ -20,7 +24,7 @@ static int draw_key(struct process *process)
     bool due;
     int key = keys_draw(keys, &process->random, &due);
     int next = due ? keys_next(keys) : -1;
-    if (next >= 0 && admin_create_key(queue->producer, next)) {
+    if (next >= 0 && admin_create_key(queue->producer, process->program->options, next)) {
         keys_renew(keys, key, next);
     }
     return key;
@@ -91,7 +95,8 @@ bool queue_draw_assignment(struct process *process)
     int count = draw_keys(process, keys);
     for (int i = 0; i < count; i++) {
         int64_t polled = keys_polled(&process->program->keys, keys[i]);
-        starts[i] = (struct start){keys[i], polled < REREAD_MAX ? 0 : polled + 1};
+        bool rereads = polled < REREAD_MAX || process->program->options->from_start;
+        starts[i] = (struct start){keys[i], rereads ? 0 : polled + 1};
     }
     put_keys(&process->value, keys, count);
     process_write(process, OP_INVOKE, f);
@@ -106,18 +111,41 @@ bool queue_draw_assignment(struct process *process)
     return true;
 }
 
+struct queue_step queue_draw_send(struct process *process, int key)
+{
+    const struct options *options = process->program->options;
+    const struct queue *queue = process->clients;
+    /* Values that are copied to other keys are unique among all. */
+    int64_t value = keys_next_value(&process->program->keys, queue->copies ? 0 : key);
+    if (options->keyed) {
+        int64_t row = value / options->process_step / WRITES_PER_ROW +
+                      prng_range(&process->random, 0, ROW_WINDOW - 1);
+        value = payload_keyed(value, row, prng_chance(&process->random, 1, 3));
+    }
+    return (struct queue_step){.send = true, .key = key, .value = value};
+}
+
+static void add_burst(struct process *process)
+{
+    struct queue *queue = process->clients;
+    int64_t burst = process->program->options->burst;
+    if (queue->steps[queue->count - 1].send && burst > 1) {
+        for (int64_t end = prng_range(&process->random, 1, burst); queue->count < end;) {
+            queue->steps[queue->count++] = queue_draw_send(process, draw_key(process));
+        }
+    }
+}
+
 void queue_draw(struct process *process, int count)
 {
     struct queue *queue = process->clients;
     queue->count = count;
     for (int i = 0; i < count; i++) {
-        struct queue_step *step = &queue->steps[i];
-        *step = (struct queue_step){.send = prng_chance(&process->random, 1, 2)};
-        if (step->send) {
-            step->key = draw_key(process);
-            step->value = keys_next_value(&process->program->keys, step->key);
-        }
+        queue->steps[i] = prng_chance(&process->random, 1, 2)
+                              ? queue_draw_send(process, draw_key(process))
+                              : (struct queue_step){0};
     }
+    add_burst(process);
 }
 
 /* :send or :poll, if all steps are; else :txn. */
@@ -137,7 +165,7 @@ static const char *name_of(const struct queue *queue)
 static void publish(struct keys *keys, const struct queue *queue)
 {
     for (int i = 0; i < queue->count; i++) {
-        if (queue->steps[i].send) {
+        if (queue->steps[i].send && queue->steps[i].done) {
             keys_saw(keys, queue->steps[i].key, queue->steps[i].offset, true);
         }
     }
@@ -164,10 +192,14 @@ bool queue_operate(struct process *process)
     if (outcome.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         error_put(&process->more, outcome.err, outcome.text);
     }
-    if (outcome.type == OP_OK) {
+    if (outcome.type == OP_OK || !process->workload->transactions) {
         publish(&process->program->keys, queue);
     }
     process_write(process, outcome.type, f);
+    queue->ended = outcome.type;
+    if (queue->zombie != NOT_FENCED) {
+        process_probe(process, "fenced", queue->id, queue->zombie == FENCED);
+    }
     char why[256];
     end = end || rd_kafka_fatal_error(queue->producer, why, sizeof why) != 0;
     return outcome.type != OP_INFO && !end;

@@ -8,7 +8,10 @@
  * own. False: not now. */
 bool queue_draw_assignment(struct process *process);
 
-/* Draws the steps of the next operation. */
+/* A new value for the key. */
+struct queue_step queue_draw_send(struct process *process, int key);
+
+/* Draws the steps of the next operation; with --burst more sends may follow a last one. */
 void queue_draw(struct process *process, int count);
 
 /* Does them. False: the clients must be replaced. */

@@ -107,9 +107,10 @@ static bool poll_all(struct process *process, const int *keys, const int64_t *ta
     return missing(&queue->consumer, keys, targets, count) == 0;
 }
 
-bool queue_final(struct process *process)
+bool queue_read_last(struct process *process)
 {
     struct program *program = process->program;
+    pthread_barrier_wait(&program->last_write);
     int64_t *targets = mem_alloc(KEYS_MAX * sizeof *targets);
     int *keys = mem_alloc(KEYS_MAX * sizeof *keys);
     int64_t records = 0;
@@ -122,14 +123,25 @@ bool queue_final(struct process *process)
         }
     }
     process->only_reads = true;
+    process_crash(process); /* its consumer leaves the group */
     bool done = process->index >= 2 && (process->index + 1) * records > READ_MAX;
-    while (!done && clock_ns() < program->final_ns) {
-        process_crash(process);
+    for (int attempt = 0; !done && clock_ns() < program->final_ns; attempt++) {
+        if (attempt > 0) {
+            process_crash(process);
+        }
         debug_partitions(process, keys, count);
         assign_all(process, keys, count);
         done = poll_all(process, keys, targets, count);
     }
     mem_free(targets);
     mem_free(keys);
+    return done;
+}
+
+bool queue_final(struct process *process)
+{
+    queue_write_last(process, PROBE_KEY);
+    bool done = queue_read_last(process);
+    queue_probe(process);
     return done;
 }

@@ -6,7 +6,7 @@
 
 #include "jepsen/client/queue.h"
 
-enum { ABORT_ONE_IN = 10 };
+enum { ZOMBIE_ONE_IN = 100, FENCE_DEADLINE_S = 10 };
 
 static struct outcome given_up(const char *why)
 {
@@ -46,20 +46,52 @@ static struct outcome send_offsets(struct queue *queue)
     return outcome;
 }
 
+/* Another producer takes the transactional id; this one goes on as if it did not know. */
+static struct outcome fence(struct process *process)
+{
+    struct queue *queue = process->clients;
+    rd_kafka_t *successor = producer_new(process->program->options, queue->id);
+    bool fenced =
+        producer_init_transactions(successor, clock_ns() + FENCE_DEADLINE_S * (int64_t)1000000000);
+    rd_kafka_destroy(successor);
+    queue->zombie = fenced ? FENCED : NOT_FENCED;
+    return fenced ? (struct outcome){.type = OP_OK} : given_up("no successor could start");
+}
+
+static bool has_sends(const struct queue *queue)
+{
+    for (int i = 0; i < queue->count; i++) {
+        if (queue->steps[i].send) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Now and then it is given up on the way: that is what the isolation level is for. */
 static struct outcome run_body(struct process *process)
 {
+    const struct options *options = process->program->options;
     struct queue *queue = process->clients;
     struct outcome outcome = {.type = OP_OK};
-    bool gives_up = prng_chance(&process->random, 1, ABORT_ONE_IN);
+    bool gives_up =
+        !process->finishing && prng_chance(&process->random, 1, (uint64_t)options->abort_one_in);
+    bool is_replaced =
+        !process->finishing && options->zombies && prng_chance(&process->random, 1, ZOMBIE_ONE_IN);
     int last = (int)prng_below(&process->random, (uint64_t)queue->count + 1);
-    for (int i = 0; i < queue->count && outcome.type == OP_OK; i++) {
-        if (gives_up && i == last) {
+    for (int at = 0; at < queue->count && outcome.type == OP_OK;) {
+        if (gives_up && at >= last) {
             return given_up("given up on purpose");
         }
-        outcome = queue_step_run(process, &queue->steps[i]);
-        if (outcome.type == OP_OK && queue->copies && !queue->steps[i].send) {
+        bool polls = !queue->steps[at].send;
+        outcome = queue_step_run(process, &at);
+        if (outcome.type == OP_OK && queue->copies && polls) {
             outcome = copy(queue);
+        }
+        /* librdkafka commits an empty transaction without a request. */
+        if (outcome.type == OP_OK && is_replaced && at >= last && has_sends(queue)) {
+            is_replaced = false;
+            outcome = fence(process);
         }
     }
     if (outcome.type == OP_OK) {
@@ -77,6 +109,13 @@ struct outcome queue_run_transaction(struct process *process, bool *end)
         return outcome;
     }
     outcome = run_body(process);
+    if (queue->zombie == FENCED) { /* whatever it is told, nobody may read this (G-TXN-FENCE) */
+        if (outcome.type == OP_OK && producer_commit(queue->producer).type == OP_OK) {
+            queue->zombie = FENCED_AND_COMMITTED;
+        }
+        *end = true;
+        return given_up("fenced on purpose");
+    }
     int64_t began_ns = clock_ns();
     if (outcome.type == OP_OK) {
         outcome = producer_commit(queue->producer);

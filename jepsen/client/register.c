@@ -104,7 +104,7 @@ static struct outcome call(struct process *process, const struct register_kind *
                             : kind->write(registers, op->key, op->value);
 }
 
-static bool operate(struct process *process, const struct register_kind *kind,
+static enum op_type operate(struct process *process, const struct register_kind *kind,
                     struct register_op *op)
 {
     put_value(&process->value, op);
@@ -118,7 +118,7 @@ static bool operate(struct process *process, const struct register_kind *kind,
         atomic_store(&process->program->known[op->key], op->value);
     }
     process_write(process, outcome.type, op->f);
-    return outcome.type != OP_INFO;
+    return outcome.type;
 }
 
 /* One process of the test creates and removes a key: who is refused as another was faster does not
@@ -136,7 +136,7 @@ bool register_step(struct process *process, const struct register_kind *kind)
     bool exists = kind->create == NULL || atomic_load(&program->known[key]) != NIL;
     if (prng_chance(&process->random, 1, 2) || (!exists && !owns(process, key))) {
         struct register_op read = {"read", key, NIL};
-        return operate(process, kind, &read);
+        return operate(process, kind, &read) != OP_INFO;
     }
     int64_t thread = program->options->first_process + process->index;
     struct register_op write = {"write", key, thread};
@@ -146,22 +146,23 @@ bool register_step(struct process *process, const struct register_kind *kind)
     } else if (kind->remove != NULL && owns(process, key) && prng_chance(&process->random, 1, 2)) {
         write.value = NIL;
     }
-    return operate(process, kind, &write);
+    return operate(process, kind, &write) != OP_INFO;
 }
 
+/* A read writes a fence first, so each one shows that its group or the controller takes a write
+ * (G-WRITABLE). Every process reads the newest keys, and its share of the others. */
 bool register_final(struct process *process, const struct register_kind *kind)
 {
     int end = first_key(process->program) + KEYS_AT_A_TIME;
     process_crash(process);
-    for (int key = end > FINAL_KEYS ? end - FINAL_KEYS : 0; key < end; key++) {
-        struct register_op read = {"read", key, NIL};
-        int64_t before;
-        do {
-            before = clock_ns();
-            read.value = NIL;
-        } while (!operate(process, kind, &read) && before < process->program->final_ns);
-        if (before >= process->program->final_ns) {
-            return false;
+    for (int key = 0; key < end; key++) {
+        if (key < end - FINAL_KEYS && key % process->program->options->concurrency != process->index) {
+            continue;
+        }
+        while (operate(process, kind, &(struct register_op){"read", key, NIL}) != OP_OK) {
+            if (!process_may_retry(process)) {
+                return false;
+            }
         }
     }
     return true;

@@ -17,7 +17,7 @@ static struct new_topic topic_of(struct named *named, int key, int64_t value)
 {
     name_format(named->name, "r%d", key);
     snprintf(named->value, sizeof named->value, "%" PRId64, value);
-    return (struct new_topic){named->name, 1, SETTING, named->value};
+    return (struct new_topic){named->name, 1, SETTING, named->value, NULL};
 }
 
 struct outcome topic_create(struct registers *registers, int key, int64_t value)
@@ -44,7 +44,7 @@ struct outcome topic_read(struct registers *registers, int key, int64_t *value)
 {
     struct named named;
     struct named fence_named;
-    int64_t now_ns = clock_ns(); /* nobody has written that before */
+    int64_t now_ns = clock_ns(); /* a new value: the fence (X-STALE-METADATA) */
     struct new_topic fence = topic_of(&fence_named, 0, now_ns);
     fence.name = registers->fence;
     struct outcome outcome = admin_alter_topic(registers->client, &fence);

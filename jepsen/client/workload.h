@@ -19,6 +19,7 @@ struct program {
     int64_t end_ns;                  /* of the time limit */
     pthread_mutex_t lock;
     pthread_cond_t changed;
+    pthread_barrier_t last_write; /* the last reads begin when all threads have passed it */
     int signals;      /* a signalfd: the end */
     bool final;       /* the cluster is whole again */
     int64_t final_ns; /* when the final time limit ends */
@@ -30,7 +31,9 @@ struct process {
     const struct workload *workload;
     int index; /* of the thread */
     int64_t number;
+    bool finishing;  /* the faults are over: it aborts nothing on purpose */
     bool only_reads; /* nothing is sent any more */
+    struct buf ids;  /* the transactional ids that it has used, each with its NUL */
     struct prng random;
     struct buf line; /* scratch of the history */
     struct buf value;
@@ -63,6 +66,13 @@ void process_write(struct process *process, enum op_type type, const char *f);
 
 /* The clients crash; the process goes on as another one. */
 void process_crash(struct process *process);
+
+/* Writes whether the cluster did what it has to do whatever else happens; the harness reports each
+ * probe that failed. `what` is a keyword, `name` what it was tried on. */
+void process_probe(struct process *process, const char *what, const char *name, bool passed);
+
+/* For loops of the last phase: waits a moment. False: the final time limit is over. */
+bool process_may_retry(const struct process *process);
 
 /* How long an operation may take for the others to have their turn, in ms. */
 int process_patience_ms(const struct process *process);

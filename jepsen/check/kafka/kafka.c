@@ -6,18 +6,20 @@
 static void allow(struct kafka_check *check)
 {
     struct report *report = check->report;
-    /* Kafka does not isolate writes. */
+    /* Kafka does not isolate writes (X-TXN-INTERLEAVE). */
     report_allow(report, "int-send-skip");
     report_allow(report, "G0");
     report_allow(report, "G0-process");
     report_allow(report, "G0-realtime");
     if (check->history.subscribes) {
-        /* A group gives partitions away between polls. */
+        /* A group gives partitions away between polls (X-REBALANCE). Jepsen allows this for the
+         * whole history; `retained` allows it only where the partition did move. */
         report_allow(report, "poll-skip");
         report_allow(report, "nonmonotonic-poll");
     }
     if (check->ww_deps) {
-        /* As writes are not isolated, one may see a value of what came later. */
+        /* As writes are not isolated, one may see a value of what came later
+         * (X-TXN-INTERLEAVE). */
         report_allow(report, "G1c");
         report_allow(report, "G1c-process");
         report_allow(report, "G1c-realtime");

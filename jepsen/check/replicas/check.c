@@ -85,7 +85,7 @@ static bool is_same(const struct replica *a, const struct replica *b)
 static bool is_compacted(const struct check_options *options, const struct replica *replica)
 {
     size_t topic = (size_t)(strrchr(replica->name, '-') - replica->name);
-    if (strncmp(replica->name, "__", 2) == 0) {
+    if (strncmp(replica->name, "__", 2) == 0 || options->compacts) {
         return true;
     }
     for (uint32_t i = 0; i < options->compacted_count; i++) {
@@ -95,6 +95,21 @@ static bool is_compacted(const struct check_options *options, const struct repli
         }
     }
     return false;
+}
+
+/* `a` has the higher high watermark. A follower learns it late, but one in the ISR has the records.
+ * Only coordinators go on writing while the brokers stop. */
+static void compare(struct report *report, const struct check_options *options,
+                    const struct replica *a, const struct replica *b)
+{
+    bool has_all = options->in_sync && strncmp(a->name, "__", 2) != 0;
+    int64_t end = has_all ? a->high_watermark : b->high_watermark;
+    if (is_compacted(options, a)) {
+        replicas_compare_compacted(report, a, b, end);
+    } else {
+        replicas_compare(report, a, b,
+                         (struct replicas_range){end, options->in_sync && !options->deletes});
+    }
 }
 
 enum verdict check_replicas(const struct check_options *options)
@@ -116,8 +131,7 @@ enum verdict check_replicas(const struct check_options *options)
         }
         compared++;
         records += replica->high_watermark;
-        (is_compacted(options, replica) ? replicas_compare_compacted
-                                        : replicas_compare)(&report, &replicas.all[first], replica);
+        compare(&report, options, &replicas.all[first], replica);
     }
     report_count(&report, "replicas", replicas.count);
     report_count(&report, "compared", compared);

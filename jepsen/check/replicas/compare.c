@@ -47,17 +47,18 @@ static void tell_batches(struct report *report, const struct replica *a, const s
     }
 }
 
-void replicas_compare(struct report *report, const struct replica *a, const struct replica *b)
+void replicas_compare(struct report *report, const struct replica *a, const struct replica *b, struct replicas_range range)
 {
-    int64_t end = min_i64(a->high_watermark, b->high_watermark);
+    int64_t end = range.end;
     struct replica_log logs[2];
     replica_log_open(&logs[0], a->dir);
     replica_log_open(&logs[1], b->dir);
     bool has[2] = {next(&logs[0], end), next(&logs[1], end)};
-    /* One may have removed more of its old segments. */
-    while (has[0] && has[1] && logs[0].batch.base_offset != logs[1].batch.base_offset) {
-        int older = logs[0].batch.base_offset < logs[1].batch.base_offset ? 0 : 1;
-        has[older] = next(&logs[older], end);
+    int64_t start = max_i64(replica_log_start(&logs[0]), replica_log_start(&logs[1]));
+    for (int i = 0; i < 2 && !range.from_zero; i++) {
+        while (has[i] && logs[i].batch.base_offset < start) {
+            has[i] = next(&logs[i], end);
+        }
     }
     while (has[0] && has[1] && slice_eq(logs[0].batch.bytes, logs[1].batch.bytes)) {
         has[0] = next(&logs[0], end);

@@ -29,6 +29,16 @@ static bool is_segment(const char *name)
     return len > 4 && strcmp(name + len - 4, ".log") == 0;
 }
 
+int64_t replica_log_start(const struct replica_log *log)
+{
+    for (size_t i = 0; i < log->names.count; i++) {
+        if (is_segment(log->names.at[i])) {
+            return strtoll(log->names.at[i], NULL, 10);
+        }
+    }
+    return 0;
+}
+
 /* False: there is no more. */
 static bool next_segment(struct replica_log *log)
 {

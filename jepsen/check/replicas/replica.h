@@ -22,6 +22,9 @@ struct replica_log {
 void replica_log_open(struct replica_log *log, const char *dir);
 void replica_log_close(struct replica_log *log);
 
+/* The base offset of its first segment. */
+int64_t replica_log_start(const struct replica_log *log);
+
 /* The next batch; false: the log ends, or what comes is no batch (a write that was cut off, or room
  * written ahead). */
 bool replica_log_next(struct replica_log *log);

@@ -12,13 +12,21 @@ struct replica {
     int64_t high_watermark;
 };
 
-/* Batch by batch, byte by byte, from where both begin to the lower high watermark. */
-void replicas_compare(struct report *report, const struct replica *a, const struct replica *b);
+/* Which part of two logs has to be the same. */
+struct replicas_range {
+    int64_t end;
+    bool from_zero; /* nothing is deleted; else from where both begin (X-DELETED) */
+};
+
+/* Batch by batch, byte by byte. */
+void replicas_compare(struct report *report, const struct replica *a, const struct replica *b,
+                      struct replicas_range range);
 
 /* Compaction leaves of each key at least its last record, and where it does, nothing else is the
- * same: records at one offset must be equal, and no key's last one may lack. */
+ * same (X-COMPACTED): records at one offset must be equal, the same transactions must be open, and
+ * a consumer of committed records must end with the same value of each key. */
 void replicas_compare_compacted(struct report *report, const struct replica *a,
-                                const struct replica *b);
+                                const struct replica *b, int64_t end);
 
 /* One more way in which they differ; the finding to fill, or NULL. */
 struct finding *replicas_differ(struct report *report, const struct replica *a,

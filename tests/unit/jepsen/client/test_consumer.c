@@ -42,7 +42,7 @@ START_TEST(who_reads_all_asks_nobody_where_it_begins)
         rd_kafka_mock_push_request_errors(w.brokers, LIST_OFFSETS, 1,
                                           RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE);
     }
-    consumer_open(&consumer, &w.options, "group");
+    consumer_open(&consumer, &w.options, "group", NULL);
     consumer_assign(&consumer, &start, 1);
     for (int waited_ms = 0; consumer.count < RECORDS && waited_ms < PATIENCE_MS; waited_ms += 100) {
         ck_assert(consumer_poll(&consumer, 100, RECORDS));

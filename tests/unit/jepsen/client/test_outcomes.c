@@ -33,7 +33,9 @@ static struct outcome send_with(rd_kafka_resp_err_t err, int times, int64_t *off
     for (int i = 0; i < times; i++) {
         rd_kafka_mock_push_request_errors(cluster, PRODUCE, 1, err);
     }
-    struct outcome outcome = producer_send(producer, 1, 42, offset);
+    struct send send = {.key = 1, .value = 42};
+    struct outcome outcome = producer_send(producer, &options, &send, 1);
+    *offset = send.offset;
     rd_kafka_mock_clear_request_errors(cluster, PRODUCE);
     rd_kafka_destroy(producer);
     return outcome;
@@ -66,12 +68,12 @@ END_TEST
 /* The end of a transaction of one record, after errors of an API. */
 static struct outcome commit_with(const char *id, int16_t api, rd_kafka_resp_err_t err)
 {
-    int64_t offset;
+    struct send send = {.value = 42};
     rd_kafka_t *producer = producer_new(&options, id);
     ck_assert(producer_init_transactions(producer, clock_ns() + 10000000000));
     ck_assert_ptr_null(rd_kafka_begin_transaction(producer));
     rd_kafka_mock_push_request_errors(cluster, api, 1, err);
-    struct outcome outcome = producer_send(producer, 0, 42, &offset);
+    struct outcome outcome = producer_send(producer, &options, &send, 1);
     if (outcome.type == OP_OK) {
         outcome = producer_commit(producer);
     }

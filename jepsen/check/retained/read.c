@@ -1,0 +1,255 @@
+/* Builds the model from a history. */
+#include "jepsen/check/array.h"
+#include "jepsen/check/part.h"
+#include "jepsen/check/retained/model.h"
+
+enum { AT_START = -1, ANYWHERE = -2 }; /* positions before the first poll */
+
+static const char *const inconsistent[] = {"inconsistent-offsets",
+                                           "one offset held several values"};
+static const char *const duplicate[] = {"duplicate", "one value stands at several offsets"};
+static const char *const went_back[] = {
+    "nonmonotonic-poll", "a consumer went back, and the partition had not been taken from it"};
+
+void model_report(struct model *model, const struct model_log *log,
+                  const struct model_record *record, const char *const type_and_meaning[2],
+                  uint32_t line)
+{
+    struct finding *finding = report_find(model->report, type_and_meaning[0], type_and_meaning[1]);
+    if (finding == NULL) {
+        return;
+    }
+    op_put_scalar(&finding->key, &model->edn.names, log->name);
+    buf_printf(&finding->text, "key %.*s: ", SLICE_ARG(buf_slice(&finding->key)));
+    op_put_scalar(&finding->text, &model->edn.names, record->value);
+    buf_printf(&finding->text, " at offset %" PRId64, record->offset);
+    const uint32_t lines[] = {record->sent_line, record->polled_line, line};
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+        if (lines[i] != MODEL_NONE) {
+            finding_add_op(finding, lines[i]);
+        }
+    }
+}
+
+/* The index that `name` has in `numbers`; a new name gets `*count`, which then grows. */
+static uint32_t index_of(struct numbers *numbers, int64_t name, uint32_t *count, bool *is_new)
+{
+    uint32_t at = numbers_get(numbers, name);
+    *is_new = at == NUMBERS_NONE;
+    if (*is_new) {
+        at = (*count)++;
+        numbers_put(numbers, name, at);
+    }
+    return at;
+}
+
+static struct model_log *log_of(struct model *model, int64_t name)
+{
+    bool is_new;
+    uint32_t at = index_of(&model->logs_by_name, name, &model->log_count, &is_new);
+    if (is_new) {
+        model->logs = array_room(model->logs, at, sizeof *model->logs);
+        model->logs[at] = (struct model_log){.name = name};
+    }
+    return &model->logs[at];
+}
+
+static struct model_process *process_of(struct model *model, int64_t number)
+{
+    bool is_new;
+    uint32_t at = index_of(&model->processes_by_number, number, &model->process_count, &is_new);
+    if (is_new) {
+        model->processes = array_room(model->processes, at, sizeof *model->processes);
+        model->processes[at] = (struct model_process){0};
+    }
+    return &model->processes[at];
+}
+
+static struct model_record *record_of(struct model_log *log, int64_t value)
+{
+    bool is_new;
+    uint32_t at = index_of(&log->by_value, value, &log->record_count, &is_new);
+    if (is_new) {
+        log->records = array_room(log->records, at, sizeof *log->records);
+        log->records[at] = (struct model_record){.value = value,
+                                                 .offset = MODEL_NEVER,
+                                                 .sent_line = MODEL_NONE,
+                                                 .polled_line = MODEL_NONE,
+                                                 .last_reader = MODEL_NONE};
+    }
+    return &log->records[at];
+}
+
+/* Where records are removed, consumers begin at the start of each log that they are assigned. */
+static bool removes(const struct model *model)
+{
+    return model->options->deletes || model->options->compacts;
+}
+
+static int64_t *position_of(struct model *model, struct model_process *process, int64_t log)
+{
+    bool is_new;
+    uint32_t at = index_of(&process->positions, log, &model->position_count, &is_new);
+    if (is_new) {
+        model->positions = array_room(model->positions, at, sizeof *model->positions);
+        model->positions[at] = process->is_last_reader || removes(model) ? AT_START : ANYWHERE;
+    }
+    return &model->positions[at];
+}
+
+static void commit(struct model *model, struct model_log *log, struct model_record *record,
+                   int64_t offset, uint32_t line)
+{
+    bool is_placed = record->committed && record->offset != MODEL_NEVER;
+    record->committed = true;
+    if (offset == PART_NO_OFFSET || (is_placed && record->offset == offset)) {
+        return;
+    }
+    if (is_placed) {
+        model_report(model, log, record, duplicate, line);
+        return;
+    }
+    record->offset = offset;
+    uint32_t other = numbers_get(&log->by_offset, offset);
+    if (other != NUMBERS_NONE) {
+        model_report(model, log, &log->records[other], inconsistent, line);
+    }
+    numbers_put(&log->by_offset, offset, (uint32_t)(record - log->records));
+}
+
+static void take_send(struct model *model, const struct op *op, const struct part *part)
+{
+    struct model_log *log = log_of(model, part->key);
+    struct model_record *record = record_of(log, part->value);
+    bool has_offset = part->offset != PART_NO_OFFSET;
+    record->sent_line = (uint32_t)op->index;
+    record->sent_ns = process_of(model, op->process)->invoked_ns;
+    record->failed = op->type == OP_FAIL;
+    if (op->type == OP_OK || (has_offset && model->options->no_transactions)) {
+        model->acks++;
+        commit(model, log, record, part->offset, MODEL_NONE);
+    } else if (has_offset && !record->committed) {
+        record->offset = part->offset;
+    }
+}
+
+/* Whether the operation's :rebalance-log names the key; its numbers are all keys. */
+static bool has_moved(const struct model *model, const struct op *op, int64_t key)
+{
+    uint32_t end = op->rebalance == 0 ? 0 : edn_after(&model->edn, op->rebalance);
+    for (uint32_t at = op->rebalance; at < end; at++) {
+        if (model->edn.tokens[at].kind == EDN_INT && model->edn.tokens[at].number == key) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void take_polled(struct model *model, const struct op *op, const struct part *part)
+{
+    struct model_process *process = process_of(model, op->process);
+    struct model_log *log = log_of(model, part->key);
+    struct model_record *record = record_of(log, part->value);
+    uint32_t line = (uint32_t)op->index;
+    commit(model, log, record, part->offset, line);
+    record->polled_line = record->polled_line == MODEL_NONE ? line : record->polled_line;
+    if (process->is_last_reader) {
+        record->last_reader = (uint32_t)(process - model->processes);
+    }
+    /* After an operation that did not succeed, a consumer goes back to where it was. */
+    if (op->type != OP_OK || part->offset == PART_NO_OFFSET || has_moved(model, op, part->key)) {
+        return;
+    }
+    int64_t *position = position_of(model, process, part->key);
+    if (*position != ANYWHERE && part->offset > *position + 1) {
+        log->gaps = array_room(log->gaps, log->gap_count, sizeof *log->gaps);
+        log->gaps[log->gap_count++] = (struct model_gap){*position, part->offset, op->time, line};
+    } else if (part->offset <= *position) {
+        model_report(model, log, record, went_back, line);
+    }
+    *position = part->offset;
+}
+
+/* A key that comes or goes is continued anywhere (X-REBALANCE). */
+static void take_rebalance(struct model *model, const struct op *op)
+{
+    struct model_process *process = process_of(model, op->process);
+    for (uint32_t i = 0; op->rebalance != 0 && i < model->log_count; i++) {
+        if (has_moved(model, op, model->logs[i].name)) {
+            *position_of(model, process, model->logs[i].name) = ANYWHERE;
+        }
+    }
+}
+
+/* Keys that a consumer is assigned again keep their positions. */
+static void take_assignment(struct model *model, const struct op *op)
+{
+    struct model_process *process = process_of(model, op->process);
+    struct numbers kept = {0};
+    uint32_t end = op->value == 0 || op->rewinds ? 0 : edn_after(&model->edn, op->value);
+    for (uint32_t at = op->value + 1; at < end; at++) {
+        int64_t key = op_scalar(&model->edn, at);
+        if (numbers_get(&process->positions, key) != NUMBERS_NONE) {
+            numbers_put(&kept, key, numbers_get(&process->positions, key));
+        }
+    }
+    numbers_fini(&process->positions);
+    process->positions = kept;
+    if (op->rewinds) {
+        process->is_last_reader = true;
+        process->rewound_ns = process->invoked_ns;
+        model->last_read_ns = op->time;
+    }
+}
+
+static void take_parts(struct model *model, const struct op *op)
+{
+    struct part part = part_first(&model->edn, op->value);
+    bool polled = false;
+    while (part_next(&model->edn, &part)) {
+        (part.is_send ? take_send : take_polled)(model, op, &part);
+        polled = polled || !part.is_send;
+    }
+    take_rebalance(model, op);
+    struct model_process *process = process_of(model, op->process);
+    if (process->is_last_reader && polled) {
+        process->polled_ns = op->time;
+        model->last_read_ns = op->time;
+    }
+    model->polls += polled && op->type == OP_OK && !process->is_last_reader;
+}
+
+void model_read(struct model *model)
+{
+    struct op op = OP_BEFORE_FIRST;
+    model->last_read_ns = -1;
+    while (op_next(&model->edn, &op)) {
+        if (op.type == OP_INVOKE) {
+            process_of(model, op.process)->invoked_ns = op.time;
+        }
+        if (op.f == NAME_SEND || op.f == NAME_POLL || op.f == NAME_TXN) {
+            take_parts(model, &op);
+        } else if (op.f == NAME_ASSIGN && op.type == OP_OK) {
+            take_assignment(model, &op);
+        }
+    }
+}
+
+void model_fini(struct model *model)
+{
+    for (uint32_t i = 0; i < model->log_count; i++) {
+        struct model_log *log = &model->logs[i];
+        mem_free(log->records);
+        mem_free(log->gaps);
+        numbers_fini(&log->by_value);
+        numbers_fini(&log->by_offset);
+    }
+    for (uint32_t i = 0; i < model->process_count; i++) {
+        numbers_fini(&model->processes[i].positions);
+    }
+    mem_free(model->logs);
+    mem_free(model->processes);
+    mem_free(model->positions);
+    numbers_fini(&model->logs_by_name);
+    numbers_fini(&model->processes_by_number);
+}

@@ -1,0 +1,190 @@
+/* jepsen-check retained: what was acknowledged or read is in the last reads, and no consumer passes
+ * over it, unless retention or compaction may have removed it (G-DURABLE, G-READ, G-COMPACT).
+ *
+ * Jepsen's rules count a record as seen once anybody has polled it, and let a first poll begin
+ * anywhere, so they accept a log that has lost its beginning. The last reads are those of the
+ * processes that were assigned their keys with :seek-to-beginning?. */
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "jepsen/check/retained/model.h"
+
+enum { NS_PER_MS = 1000000 };
+
+static const char *const missing[] = {
+    "not-retained", "a record that was acknowledged or read is not in the last reads"};
+static const char *const skipped[] = {"poll-skip",
+                                      "a consumer passed over a record that had to be there"};
+static const char *const undeleted[] = {
+    "undeleted", "the last reads have a record, and not the tombstone that deleted its key"};
+static const char *const aborted[] = {"G1a", "an aborted value was polled"};
+static const char *const unsent[] = {"no-writer-of-value", "a value that nobody sent"};
+
+static int by_offset(const void *a, const void *b)
+{
+    const struct model_record *x = a;
+    const struct model_record *y = b;
+    return x->offset < y->offset ? -1 : x->offset > y->offset;
+}
+
+/* From the end of the log: for each record, whether and since when a later one has its key. */
+static void find_replacements(struct model_log *log)
+{
+    struct numbers next = {0}; /* by row: the nearest later record that did not fail */
+    for (uint32_t i = log->record_count; i-- > 0;) {
+        struct model_record *record = &log->records[i];
+        uint32_t at = numbers_get(&next, model_row(record));
+        record->replaced_ns = MODEL_NEVER;
+        if (at != NUMBERS_NONE) {
+            const struct model_record *later = &log->records[at];
+            record->replaced_ns = min_i64(later->sent_ns, later->replaced_ns);
+            /* A value without an outcome (X-UNKNOWN) would be in the last reads if it counted. */
+            record->replaced_for_good =
+                later->replaced_for_good || later->committed || model_is_tombstone(later);
+        }
+        if (!record->failed) {
+            numbers_put(&next, model_row(record), i);
+        }
+    }
+    numbers_fini(&next);
+}
+
+static bool may_be_gone(const struct model *model, const struct model_record *record,
+                        int64_t time_ns, bool is_replaced)
+{
+    const struct check_options *options = model->options;
+    int64_t age_ms = (time_ns - record->sent_ns) / NS_PER_MS;
+    if (options->deletes && age_ms >= options->retention_ms) {
+        return true; /* X-DELETED */
+    }
+    bool has_expired = model_is_tombstone(record) && age_ms >= options->delete_retention_ms;
+    return options->compacts && (is_replaced || has_expired); /* X-COMPACTED */
+}
+
+/* Jepsen's rules, which cannot be applied where records are removed. */
+static void check_writer(struct model *model, const struct model_log *log,
+                         const struct model_record *record)
+{
+    if (record->polled_line != MODEL_NONE && (record->failed || record->sent_line == MODEL_NONE)) {
+        model_report(model, log, record, record->failed ? aborted : unsent, MODEL_NONE);
+    }
+}
+
+static void check_last_reads(struct model *model, struct model_log *log)
+{
+    for (uint32_t i = 0; i < log->record_count; i++) {
+        struct model_record *record = &log->records[i];
+        if (record->committed && record->last_reader == MODEL_NONE &&
+            !may_be_gone(model, record, model->last_read_ns, record->replaced_for_good)) {
+            model_report(model, log, record, missing, MODEL_NONE);
+            record->reported = true;
+        }
+    }
+}
+
+/* A tombstone outlives the records that it deletes. A consumer that takes longer than
+ * delete.retention.ms may still get one of them and miss the tombstone (X-COMPACTED). */
+static void check_tombstones(struct model *model, const struct model_log *log)
+{
+    struct numbers shown = {0}; /* by row: the newest record so far that the last reads have */
+    for (uint32_t i = 0; i < log->record_count; i++) {
+        const struct model_record *record = &log->records[i];
+        uint32_t at = numbers_get(&shown, model_row(record));
+        if (record->last_reader != MODEL_NONE) {
+            numbers_put(&shown, model_row(record), i);
+        } else if (record->committed && model_is_tombstone(record) && at != NUMBERS_NONE &&
+                   record->offset != MODEL_NEVER && !model_is_tombstone(&log->records[at]) &&
+                   record->replaced_ns == MODEL_NEVER) {
+            const struct model_process *reader = &model->processes[log->records[at].last_reader];
+            if ((reader->polled_ns - reader->rewound_ns) / NS_PER_MS <
+                model->options->delete_retention_ms) {
+                model_report(model, log, &log->records[at], undeleted, record->sent_line);
+            }
+        }
+    }
+    numbers_fini(&shown);
+}
+
+/* The first record behind the offset. */
+static uint32_t first_after(const struct model_log *log, int64_t offset)
+{
+    uint32_t low = 0;
+    for (uint32_t high = log->record_count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (log->records[middle].offset <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static void check_gap(struct model *model, struct model_log *log, const struct model_gap *gap)
+{
+    for (uint32_t i = first_after(log, gap->from);
+         i < log->record_count && log->records[i].offset < gap->to; i++) {
+        struct model_record *record = &log->records[i];
+        if (record->committed && !record->reported &&
+            !may_be_gone(model, record, gap->time_ns, record->replaced_ns <= gap->time_ns)) {
+            model_report(model, log, record, skipped, gap->line);
+            record->reported = true;
+        }
+    }
+}
+
+static void check_log(struct model *model, struct model_log *log)
+{
+    const struct check_options *options = model->options;
+    qsort(log->records, log->record_count, sizeof *log->records, by_offset);
+    find_replacements(log);
+    for (uint32_t i = 0; (options->deletes || options->compacts) && i < log->record_count; i++) {
+        check_writer(model, log, &log->records[i]);
+    }
+    if (model->last_read_ns >= 0) {
+        check_last_reads(model, log);
+    }
+    if (options->compacts) {
+        check_tombstones(model, log);
+    }
+    for (uint32_t i = 0; i < log->gap_count; i++) {
+        check_gap(model, log, &log->gaps[i]);
+    }
+}
+
+static void count(struct model *model)
+{
+    int64_t records = 0;
+    int64_t retained = 0;
+    for (uint32_t at = 0; at < model->log_count; at++) {
+        const struct model_log *log = &model->logs[at];
+        for (uint32_t i = 0; i < log->record_count; i++) {
+            records += log->records[i].committed;
+            retained += log->records[i].last_reader != MODEL_NONE;
+        }
+    }
+    report_count(model->report, "acks", model->acks);
+    report_count(model->report, "polls", model->polls);
+    report_count(model->report, "records", records);
+    report_count(model->report, "retained", retained);
+}
+
+enum verdict check_retained(const struct check_options *options)
+{
+    struct report report = {.title = "retained", .json_path = options->json_path};
+    struct model model = {.options = options, .report = &report};
+    edn_open(&model.edn, options->paths[0]);
+    model_read(&model);
+    count(&model);
+    if (model.last_read_ns < 0) {
+        report.unknown = "the history has no last reads";
+    }
+    for (uint32_t i = 0; i < model.log_count; i++) {
+        check_log(&model, &model.logs[i]);
+    }
+    report_floors(&report, options);
+    enum verdict verdict = report_end(&report);
+    model_fini(&model);
+    edn_close(&model.edn);
+    return verdict;
+}
