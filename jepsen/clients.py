@@ -1,12 +1,17 @@
 """The clients of a test: programs on machines of their own, each with a history of its own."""
 import os
 import subprocess
+import time
 from dataclasses import dataclass
 
+import java_client
 from network import Network
 from paths import PROGRAMS
+from workloads import WORKLOADS
 
 CLIENT = os.path.join(PROGRAMS, "jepsen-client")
+EXIT_UNREAD = 2
+LAST_REQUEST_S = 60  # clients start late, and may be in a request when their time is up
 
 
 @dataclass
@@ -21,6 +26,7 @@ class Load:
     final_time_limit_s: int
     seed: int
     flags: list[str]  # --subscribe, --crash-clients, …
+    java: bool = False  # the Java client in place of jepsen-client
 
 
 class Clients:
@@ -34,23 +40,27 @@ class Clients:
         for name in self.names:
             network.add(name)
 
-    def start(self, bootstrap: str, start_ns: int) -> None:
+    def start(self, bootstrap: str, start_ns: int, access: tuple[str, ...] = ()) -> None:
         load = self.load
+        workload = WORKLOADS[load.workload]
+        program = java_client.command() if load.java else [CLIENT]
         for i, name in enumerate(self.names):
-            command = [CLIENT, "--bootstrap", bootstrap, "--workload", load.workload,
+            command = [*program, "--bootstrap", bootstrap, "--workload", workload.client,
                        "--concurrency", load.concurrency, "--first-process", i * load.concurrency,
                        "--process-step", load.machines * load.concurrency,
                        "--rate", -(-load.rate // load.machines), "--seed", load.seed + i,
                        "--time-limit", load.time_limit_s,
                        "--final-time-limit", load.final_time_limit_s,
-                       "--start-ns", start_ns, "--history", self.histories[i], *load.flags]
+                       "--start-ns", start_ns, "--history", self.histories[i],
+                       *workload.flags.split(), *load.flags, *access]
             with open(self.logs[i], "wb") as log:
                 self.programs.append(subprocess.Popen(
                     [*self.network.inside(name), *map(str, command)], stdin=subprocess.PIPE,
                     stdout=log, stderr=log))
 
-    def finish(self) -> list[str]:
-        """The cluster is whole again: they read what is there. Returns what went wrong."""
+    def finish(self) -> tuple[list[str], list[str]]:
+        """The cluster is whole again: they write and read for the last time. Returns those that
+        did not get through in time, and what else went wrong."""
         for program in self.programs:
             assert program.stdin
             try:
@@ -58,15 +68,17 @@ class Clients:
                 program.stdin.close()
             except BrokenPipeError:
                 pass  # it has ended; its status says why
-        wrong = []
+        late, broken = [], []
+        deadline = time.monotonic() + self.load.final_time_limit_s + LAST_REQUEST_S
         for name, program in zip(self.names, self.programs):
             try:
-                status = program.wait(self.load.final_time_limit_s + 30)
+                status = program.wait(max(0, deadline - time.monotonic()))
             except subprocess.TimeoutExpired:
                 program.kill()
-                status = program.wait()
-            if status == 2:
-                wrong.append(f"{name} has not read to the last offset that was seen")
+                program.wait()
+                status = EXIT_UNREAD
+            if status == EXIT_UNREAD:
+                late.append(name)
             elif status != 0:
-                wrong.append(f"{name} ended with status {status}; see its log")
-        return wrong
+                broken.append(f"{name} ended with status {status}; see its log")
+        return late, broken

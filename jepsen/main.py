@@ -6,17 +6,21 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 
+import features
 import isolate
+import java_client
 import sites
 from clients import Load
 from drivers import load
 from drivers.driver import Driver
+from features import FEATURES
 from nemesis import FAMILIES, MILD
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, RESULTS
 from sites.site import Site
 from trial import Options
-from verdict import CHECKS, INVALID, UNKNOWN, VALID, WORDS, Floors
+from verdict import INVALID, UNKNOWN, VALID, WORDS, Floors
+from workloads import WORKLOADS
 
 
 def names_of(known: Iterable[str]) -> Callable[[str], list[str]]:
@@ -44,8 +48,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
         "clients saw. docs/jepsen.md tells how to read a verdict. Exit status: 0 valid, 1 "
         "anomalies, 2 unknown, which also means that too little happened.")
     add = parser.add_argument
-    add("--workload", type=names_of(CHECKS), default=["append"], metavar="NAME,…",
-        help="one test for each: " + ", ".join(CHECKS) + " (append)")
+    add("--workload", type=names_of(WORKLOADS), default=["append"], metavar="NAME,…",
+        help="one test for each: " + ", ".join(WORKLOADS) + " (append)")
     add("--nemesis", type=names_of(FAMILIES), default=["partition", "kill"], metavar="NAME,…",
         help="faults: " + ", ".join(FAMILIES) + ' (partition,kill); "": none')
     add("--profile", choices=PROFILES, default="jepsen", help="how often they come (jepsen)")
@@ -70,9 +74,15 @@ def parse() -> tuple[argparse.Namespace, Site]:
     add("--concurrency", type=at_least(1), default=5, metavar="N", help="clients on each (5)")
     add("--rate", type=at_least(0), default=200, metavar="HZ",
         help="operations a second, of all; 0: as many as they can (200)")
-    add("--subscribe", action="store_true", help="consumers are members of a group")
+    add("--subscribe", action="store_true",
+        help="consumers of append and txn are members of a group")
     add("--no-idempotent", action="store_true", help="producers are not idempotent")
     add("--crash-clients", action="store_true", help="clients end without a word and begin anew")
+    add("--with", dest="features", type=names_of(FEATURES), default=[], metavar="NAME,…",
+        help="features of load and cluster. " +
+        "; ".join(f"{name}: {feature.help}" for name, feature in FEATURES.items()))
+    add("--draw", action="store_true", help="each test has more features, drawn from its seed")
+    add("--java", action="store_true", help="--draw may choose those that need Java")
     add("--if-possible", action="store_true",
         help="leave out the faults that are not possible here, and say so")
     add("--out", default=RESULTS, metavar="DIR", help="where results go (%(default)s)")
@@ -96,20 +106,51 @@ def floors(arguments: argparse.Namespace) -> Floors:
     return Floors(2 * seconds, seconds, faults, changes)
 
 
-def options(arguments: argparse.Namespace, driver: type[Driver], workload: str,
-            directory: str) -> Options:
+def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> list[str]:
+    def conflict(names: list[str]) -> str | None:
+        return features.conflict(names, workload, site.control, arguments.driver)
+    reason = conflict(features.complete(arguments.features))
+    if reason:
+        print(f"{COMMAND}: --with {reason}", file=sys.stderr)
+        sys.exit(UNKNOWN)
+    if not arguments.draw:
+        return features.complete(arguments.features)
+    return features.draw(arguments.features, seed, arguments.java,
+                         lambda names: conflict(names) is None)
+
+
+def driver_of(arguments: argparse.Namespace) -> type[Driver]:
+    """Fetches and builds what the test needs, as long as there is a network."""
+    named = [FEATURES[name].driver for name in arguments.features if FEATURES[name].driver]
+    driver = load(named[0] if named else arguments.driver)
+    driver.prepare()
+    if "java" in arguments.features:
+        java_client.build()
+    return driver
+
+
+def options(arguments: argparse.Namespace, directory: str) -> Options:
+    """Of a test with one workload."""
+    workload, = arguments.workload
     flags = [flag for flag in ("--subscribe", "--no-idempotent", "--crash-clients")
-             if getattr(arguments, flag[2:].replace("-", "_"))]
-    settings = dict(pair.split("=", 1) for pair in arguments.set)
+             if getattr(arguments, flag[2:].replace("-", "_"))
+             and (flag != "--subscribe" or workload in features.GROUPS)]
+    flags += features.client_flags(arguments.features, arguments.seed)
+    settings = dict(WORKLOADS[workload].settings)
+    for name in arguments.features:
+        settings |= FEATURES[name].settings
+    settings |= dict(pair.split("=", 1) for pair in arguments.set)
     if arguments.durable:
         settings["log.flush.interval.messages"] = "1"
     load = Load(workload, arguments.clients, arguments.concurrency, arguments.rate,
-                arguments.time_limit, arguments.final_time_limit, arguments.seed, flags)
+                arguments.time_limit, arguments.final_time_limit, arguments.seed, flags,
+                java="java" in arguments.features)
     replay = arguments.replay and os.path.join(os.path.abspath(arguments.replay), "faults.json")
-    return Options(directory, driver, list(map(os.path.abspath, arguments.bin.split(","))),
-                   arguments.controllers, arguments.brokers, arguments.disk_mb, settings, load,
-                   arguments.nemesis, arguments.profile, arguments.seed, replay, arguments.durable,
-                   floors(arguments), if_possible=arguments.if_possible)
+    bins = [os.path.abspath(path) for path in arguments.bin.split(",")]
+    return Options(directory, driver_of(arguments), bins, arguments.controllers, arguments.brokers,
+                   arguments.disk_mb, settings, load, arguments.nemesis, arguments.profile,
+                   arguments.seed, replay, arguments.durable, floors(arguments),
+                   arguments.features, arguments.if_possible)
 
 
 def test(site: Site, chosen: Options) -> int:
@@ -122,19 +163,19 @@ def test(site: Site, chosen: Options) -> int:
 def main() -> int:
     arguments, site = parse()
     base = os.path.join(os.path.abspath(arguments.out), time.strftime("%Y%m%dT%H%M%S"))
-    driver = load(arguments.driver)
-    driver.prepare()
+    tests = [{**vars(arguments), "workload": [workload], "seed": seed, "draw": False,
+              "features": features_of(arguments, site, workload, seed)}
+             for seed, workload in enumerate(arguments.workload, arguments.seed)]
     found = []
-    for i, workload in enumerate(arguments.workload):
-        directory = base if len(arguments.workload) == 1 else os.path.join(base, workload)
+    for workload, one in zip(arguments.workload, tests):
+        directory = base if len(tests) == 1 else os.path.join(base, workload)
+        chosen = options(argparse.Namespace(**one), directory)
         os.makedirs(directory)
         print(f"{workload}: {','.join(arguments.nemesis) or 'no faults'}, "
-              f"{arguments.time_limit} s, --seed {arguments.seed + i}", flush=True)
+              f"{arguments.time_limit} s, --seed {chosen.seed}" +
+              (f" --with {','.join(chosen.features)}" if chosen.features else ""), flush=True)
         with open(os.path.join(directory, "options.json"), "w", encoding="utf-8") as file:
-            json.dump({**vars(arguments), "workload": [workload], "replay": None,
-                       "seed": arguments.seed + i}, file, indent=1)
-        chosen = options(arguments, driver, workload, directory)
-        chosen.seed += i
+            json.dump({**one, "replay": None}, file, indent=1)
         status = site.run(lambda: test(site, chosen))
         print(f"{WORDS.get(status, 'unknown')}: {directory}", flush=True)
         found.append(status)

@@ -11,19 +11,31 @@ from verdict import INVALID, UNKNOWN, VALID, Verdict, summary
 HEADER = re.compile(r"craft-metadata 1 .*?offset=(\d+) epoch=(\d+)")
 
 
-def check_logs(verdict: Verdict, brokers: list[Node], directory: str) -> None:
-    """Below the high watermark all replicas of a partition have the same records."""
+def absent(brokers: list[Node], assigned: dict[str, list[int]]) -> list[str]:
+    return [f"{node.name} has no {name}" for name, ids in assigned.items()
+            for node in brokers if node.id in ids
+            if not any(os.path.isdir(f"{root}/{name}") for root in node.log_dirs)]
+
+
+def check_logs(verdict: Verdict, brokers: list[Node], directory: str,
+               assigned: dict[str, list[int]] | None, removal_flags: list[str]) -> None:
+    """Below the high watermark all replicas of a partition have the same records (G-OFFSET).
+    assigned: the brokers of each partition, if all were in sync when they stopped."""
     report = os.path.join(directory, "replicas.json")
     run = subprocess.run([os.path.join(PROGRAMS, "jepsen-check"), "replicas", "--json", report,
-                          *(node.data for node in brokers)], capture_output=True, text=True)
+                          *removal_flags, *([] if assigned is None else ["--in-sync"]),
+                          *(root for node in brokers for root in node.log_dirs)],
+                         capture_output=True, text=True)
     if run.returncode not in (VALID, INVALID):
         verdict.add("replicas", UNKNOWN, run.stderr.strip()[-500:])
         return
     with open(report, encoding="utf-8") as file:
         found = json.load(file)
     counts = found["counts"]
-    verdict.add("replicas", run.returncode, f"{summary(found)} in {counts['offsets']} offsets of "
-                f"{counts['replicas']} replicas", found)
+    missing = absent(brokers, assigned or {})
+    verdict.add("replicas", INVALID if missing else run.returncode, "; ".join(missing[:10]) or
+                f"{summary(found)} in {counts['offsets']} offsets of {counts['replicas']} replicas",
+                found)
 
 
 class Metadata:
@@ -51,25 +63,19 @@ class Metadata:
 
 
 def last_common(logs: list[Metadata]) -> int:
-    """The last offset up to which all logs are of the same epochs. In Raft they are then the same
-    in all that is before; behind it may be what was never committed."""
-    low, high = 0, min(log.end for log in logs)
-    while low < high:
-        middle = (low + high + 1) // 2
-        if len({log.point(log.at(middle)) for log in logs}) == 1:
-            low = middle
-        else:
-            high = middle - 1
-    return low
+    """An offset near the end up to which all logs are of the same epochs. In Raft they are then the
+    same in all that is before; behind it may be what was never committed."""
+    end, step = min(log.end for log in logs), 1
+    while end > 0 and len({log.point(log.at(end)) for log in logs}) > 1:
+        end, step = max(0, end - step), 2 * step
+    return end
 
 
 def check_metadata(verdict: Verdict, nodes: list[Node]) -> None:
-    """All nodes make the same of the metadata log."""
+    """All nodes make the same of the metadata log (G-METADATA)."""
     try:
         logs = [Metadata(node) for node in nodes]
-        end = min(log.end for log in logs)
-        points = {log.point(log.at(end)) for log in logs}
-        common = end if len(points) == 1 else last_common(logs)
+        common = last_common(logs)
         images = {log.node.name: log.at(common) for log in logs}
     except RuntimeError as error:
         verdict.add("metadata", UNKNOWN, str(error))

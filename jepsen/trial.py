@@ -1,4 +1,5 @@
 """One test: a cluster, its clients, faults, and the verdict."""
+import contextlib
 import os
 import time
 from dataclasses import dataclass, field
@@ -9,17 +10,20 @@ import replicas
 import verdict as judge
 from clients import Clients, Load
 from disk import Disk
-from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node
+from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
 from history import Writer
 from isolate import must, scratch
 from nemesis import FAMILIES, membership, preload
+from nemesis.damage import DAMAGE_WITHOUT_COPIES
 from nemesis.fault import Family, Scene
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from network import Network
 from verdict import Floors, Verdict
 from watcher import Watcher
+from workloads import WORKLOADS
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
+SETTLE_S = 10
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
 
 
@@ -110,6 +114,8 @@ class Trial:
     def __init__(self, options: Options) -> None:
         self.options = options
         self.verdict = Verdict()
+        self.workload = WORKLOADS[options.load.workload]
+        self.assigned: dict[str, list[int]] | None = None  # at the end, if all are in sync then
         os.makedirs(scratch("disks"))
         self.network = self.make_network()
         self.families = self.try_faults()
@@ -133,7 +139,8 @@ class Trial:
             self.verdict.add("skipped", judge.VALID if self.options.if_possible else judge.UNKNOWN,
                              f"{len(skipped)} of {len(reasons)} kinds of faults are not possible "
                              f"here: {', '.join(skipped)}")
-        return [self.possible[name] for name in have]
+        return [DAMAGE_WITHOUT_COPIES if name == "damage" and self.workload.compacts
+                else self.possible[name] for name in have]
 
     def path(self, name: str) -> str:
         return os.path.join(self.options.directory, name)
@@ -156,16 +163,14 @@ class Trial:
         plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
             Swizzled(options.seed) if options.profile == "swizzle" else \
             Drawn(PROFILES[options.profile], self.families, options.seed)
-        self.clients.start(self.driver.bootstrap, start_ns)
+        self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         trouble(nemesis, plan, options.load.time_limit_s)
         membership.settle()
         nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
         self.recover(history)
-        wrong = self.clients.finish()
-        self.verdict.add("final reads", judge.UNKNOWN if wrong else judge.VALID,
-                         "; ".join(wrong) or "all that was seen was read again")
+        self.finish_clients()
         watcher.stop()
         self.judge(nemesis, watcher)
         return self.verdict
@@ -184,8 +189,29 @@ class Trial:
         self.verdict.add("recovery", judge.INVALID if missing else judge.VALID,
                          f"not well {took}: {missing}" if missing else f"well {took}")
 
+    def finish_clients(self) -> None:
+        """A cluster that has recovered has to serve them in time (G-WRITABLE)."""
+        recovered = all(one.status == judge.VALID for one in self.verdict.findings
+                        if one.check == "recovery")
+        late, broken = self.clients.finish()
+        limit_s = self.options.load.final_time_limit_s
+        wrong = [f"{name} has not read to the end within {limit_s} s" for name in late] + broken
+        status = judge.INVALID if late and recovered else judge.UNKNOWN if wrong else judge.VALID
+        self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
+
+    def note_assignment(self) -> None:
+        """Which brokers must have which partition on their disks."""
+        if wait_until_well(self.driver, SETTLE_S) is None:
+            with contextlib.suppress(Refused):
+                topics = self.driver.topics(next(one for one in self.driver.brokers if one.member))
+                self.assigned = {f"{topic['name']}-{row['partition']}": row["isr"]
+                                 for topic in topics for row in topic["partitions"]}
+
     def check_nodes(self, nemesis: Nemesis) -> None:
         """Stops the nodes, and checks how they ended."""
+        for text in self.driver.violations():
+            self.verdict.add("driver", judge.INVALID, text)
+        self.note_assignment()
         nemesis.look_for_deaths()
         self.driver.term(*self.driver.brokers)
         self.driver.term(*self.driver.controllers)
@@ -199,7 +225,7 @@ class Trial:
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
         replicas.check_logs(self.verdict, [node for node in members if node.is_broker],
-                            self.options.directory)
+                            self.options.directory, self.assigned, self.workload.removal_flags([]))
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
 
@@ -213,7 +239,10 @@ class Trial:
         self.check_disks()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
-        counts = judge.check_history(self.verdict, options.load.workload, history)
+        clocks = [fault.value["offset_ms"] for fault in nemesis.past if fault.family == "clock"]
+        counts = judge.check_history(self.verdict, self.workload, history,
+                                     self.workload.removal_flags(clocks))
+        judge.check_probes(self.verdict, history)
         asked = [family.name for family in self.families]
         judge.check_faults(self.verdict, ["partition"] if options.profile == "swizzle" else asked,
                            nemesis.struck())
@@ -222,7 +251,8 @@ class Trial:
             watcher.changes()))
         if self.verdict.status == judge.INVALID:
             self.keep_disks()
-        title = (f"{options.load.workload}, {options.driver.__module__}, "
+        title = (f"{' + '.join([options.load.workload, *options.features])}, "
+                 f"{options.driver.__module__}, "
                  f"{judge.faults_text(nemesis.struck())}, seed {options.seed}")
         page.write(self.path("index.html"), title, self.verdict, history, nemesis.past,
                    watcher.past, {node.id: node.name for node in self.driver.nodes})

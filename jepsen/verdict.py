@@ -6,23 +6,19 @@ import subprocess
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from clients import PROGRAMS
 from drivers.driver import Death, Node
 from nemesis import preload
 from nemesis.fault import Fault
+from paths import PROGRAMS
+from workloads import Workload
 
 CHECKER = os.path.join(PROGRAMS, "jepsen-check")
 VALID, INVALID, UNKNOWN = 0, 1, 2  # exit statuses, the checker's and ours
 WORDS = {VALID: "valid", INVALID: "INVALID", UNKNOWN: "unknown"}
-# What each workload's history is checked for: name, words for the checker.
-CHECKS = {
-    "append": [("kafka", ["kafka"]), ("kafka-ww", ["kafka", "--ww-deps"])],
-    "txn": [("kafka", ["kafka"]), ("kafka-ww", ["kafka", "--ww-deps"])],
-    "eos": [("eos", ["eos"])],  # a value is sent again after an abort: nothing for kafka
-    "registers": [("registers", ["registers"])],
-    "topics": [("registers", ["registers"])],
-    "offsets": [("registers", ["registers"])],
-}
+PROBE = re.compile(r':type :(ok|fail),? :f :probe,? :value \[:([\w-]+) "([^"]*)"')
+PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} took no commit",
+                  "transactional-id": "transactional id {} took no transaction",
+                  "fenced": "a fenced producer of {} was told that it had committed"}
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
 STALL_MAX_MS = 3000  # the shortest broker session that tests use
 
@@ -81,13 +77,14 @@ def summary(found: Any) -> str:
     return found.get("unknown") or ", ".join(kinds) or "no anomaly"
 
 
-def check_history(verdict: Verdict, workload: str, history: str) -> dict[str, int]:
+def check_history(verdict: Verdict, workload: Workload, history: str,
+                  removal_flags: list[str]) -> dict[str, int]:
     """Runs the checkers of a workload; returns what they counted."""
     counts: dict[str, int] = {}
-    for name, words in CHECKS[workload]:
+    for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
-        run = subprocess.run([CHECKER, *words, "--json", path, history], capture_output=True,
-                             text=True)
+        run = subprocess.run([CHECKER, *words.split(), *removal_flags, "--json", path, history],
+                             capture_output=True, text=True)
         if run.returncode not in (VALID, INVALID, UNKNOWN) or not os.path.exists(path):
             verdict.add(name, UNKNOWN,
                         f"the checker failed ({run.returncode}): {run.stderr[-500:]}")
@@ -95,8 +92,27 @@ def check_history(verdict: Verdict, workload: str, history: str) -> dict[str, in
         with open(path, encoding="utf-8") as file:
             found = json.load(file)
         counts |= found["counts"]
-        verdict.add(name, run.returncode, summary(found), found)
+        text = summary(found)
+        if "retained" in found["counts"]:
+            text += "; the last reads have {retained} of {records} records".format(**counts)
+        verdict.add(name, run.returncode, text, found)
     return counts
+
+
+def check_probes(verdict: Verdict, history: str) -> None:
+    """After the last fault everything takes a write (G-WRITABLE); no zombie commits
+    (G-TXN-FENCE)."""
+    passed: dict[str, int] = {}
+    wrong = []
+    with open(history, encoding="utf-8") as file:
+        for found in filter(None, (PROBE.search(line) for line in file if ":probe" in line)):
+            if found[1] == "ok":
+                passed[found[2]] = passed.get(found[2], 0) + 1
+            else:
+                wrong.append(PROBE_FAILURES[found[2]].format(found[3]))
+    if passed or wrong:
+        verdict.add("probes", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
+                    "passed: " + ", ".join(f"{count} {what}" for what, count in passed.items()))
 
 
 def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:

@@ -57,7 +57,8 @@ static bool is_there(const struct outcome *creation)
 static struct new_topic topic_of(const struct options *options, int key, char name[TOPIC_NAME_MAX])
 {
     key_topic(key, name);
-    return (struct new_topic){.name = name, .partitions = PARTITIONS_PER_TOPIC, .settings = &options->topic};
+    return (struct new_topic){
+        .name = name, .partitions = PARTITIONS_PER_TOPIC, .settings = &options->topic};
 }
 
 bool admin_create_key(rd_kafka_t *client, const struct options *options, int key)

@@ -37,10 +37,11 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err,
     rd_kafka_assign(rk, gained ? partitions : NULL);
 }
 
-void consumer_open(struct consumer *consumer, const struct options *options, const char *group, const char *instance)
+void consumer_open(struct consumer *consumer, const struct options *options, const char *group,
+                   const char *instance)
 {
     *consumer = (struct consumer){.options = options,
-.next = mem_alloc(KEYS_MAX * sizeof *consumer->next),
+                                  .next = mem_alloc(KEYS_MAX * sizeof *consumer->next),
                                   .parts = mem_zalloc(KEYS_MAX, sizeof *consumer->parts)};
     for (int i = 0; i < KEYS_MAX; i++) {
         consumer->next[i] = -1;
@@ -195,7 +196,8 @@ static void take(struct consumer *consumer, const rd_kafka_message_t *message)
         consumer->records =
             mem_realloc(consumer->records, consumer->capacity * sizeof *consumer->records);
     }
-    consumer->records[consumer->count++] = (struct record){key, message->offset, value_of(consumer->options, message)};
+    consumer->records[consumer->count++] =
+        (struct record){key, message->offset, value_of(consumer->options, message)};
     consumer->next[key] = message->offset + 1;
 }
 

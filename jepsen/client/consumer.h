@@ -32,7 +32,8 @@ struct consumer {
 };
 
 /* `consumer` must stay where it is. `instance`: of a static member, or NULL. */
-void consumer_open(struct consumer *consumer, const struct options *options, const char *group, const char *instance);
+void consumer_open(struct consumer *consumer, const struct options *options, const char *group,
+                   const char *instance);
 
 /* Ends it as a crash does: it does not leave its group. */
 void consumer_crash(struct consumer *consumer);

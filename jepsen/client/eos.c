@@ -87,7 +87,7 @@ static bool final(struct process *process)
     struct program *program = process->program;
     int64_t *targets = mem_alloc(KEYS_MAX * sizeof *targets);
     queue_write_last(process, ACTIVE_KEYS); /* the outputs take the copies of these */
-    pthread_barrier_wait(&program->last_write);
+    pthread_barrier_wait(&program->barrier);
     keys_targets(&program->keys, targets);
     while (!is_drained(process, targets) && clock_ns() < program->final_ns) {
         if (!pass_on(process)) {

@@ -44,6 +44,9 @@ rd_kafka_conf_t *kafka_conf(const struct options *options, const struct setting 
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     kafka_conf_set(conf, "bootstrap.servers", options->bootstrap);
     set_all(conf, common);
+    if (options->command_config != NULL) { /* it includes the TLS handshake and SCRAM */
+        kafka_conf_set(conf, "socket.connection.setup.timeout.ms", "5000");
+    }
     command_config_apply(conf);
     set_all(conf, settings);
     return conf;

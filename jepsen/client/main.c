@@ -73,7 +73,7 @@ static int run(struct program *program)
     pthread_t *threads = mem_zalloc(count, sizeof *threads);
     struct process *processes = mem_zalloc(count, sizeof *processes);
     program->unread = mem_zalloc(count, sizeof *program->unread);
-    pthread_barrier_init(&program->last_write, NULL, (unsigned)count);
+    pthread_barrier_init(&program->barrier, NULL, (unsigned)count);
     program->end_ns = clock_ns() + options->time_limit_s * ns_per_s;
     for (size_t i = 0; i < count; i++) {
         processes[i] = (struct process){.program = program,

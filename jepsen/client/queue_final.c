@@ -110,7 +110,7 @@ static bool poll_all(struct process *process, const int *keys, const int64_t *ta
 bool queue_read_last(struct process *process)
 {
     struct program *program = process->program;
-    pthread_barrier_wait(&program->last_write);
+    pthread_barrier_wait(&program->barrier);
     int64_t *targets = mem_alloc(KEYS_MAX * sizeof *targets);
     int *keys = mem_alloc(KEYS_MAX * sizeof *keys);
     int64_t records = 0;
@@ -133,6 +133,7 @@ bool queue_read_last(struct process *process)
         assign_all(process, keys, count);
         done = poll_all(process, keys, targets, count);
     }
+    pthread_barrier_wait(&program->barrier);
     mem_free(targets);
     mem_free(keys);
     return done;

@@ -105,7 +105,7 @@ static struct outcome call(struct process *process, const struct register_kind *
 }
 
 static enum op_type operate(struct process *process, const struct register_kind *kind,
-                    struct register_op *op)
+                            struct register_op *op)
 {
     put_value(&process->value, op);
     process_write(process, OP_INVOKE, op->f);
@@ -156,7 +156,8 @@ bool register_final(struct process *process, const struct register_kind *kind)
     int end = first_key(process->program) + KEYS_AT_A_TIME;
     process_crash(process);
     for (int key = 0; key < end; key++) {
-        if (key < end - FINAL_KEYS && key % process->program->options->concurrency != process->index) {
+        if (key < end - FINAL_KEYS &&
+            key % process->program->options->concurrency != process->index) {
             continue;
         }
         while (operate(process, kind, &(struct register_op){"read", key, NIL}) != OP_OK) {

@@ -19,11 +19,11 @@ struct program {
     int64_t end_ns;                  /* of the time limit */
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    pthread_barrier_t last_write; /* the last reads begin when all threads have passed it */
-    int signals;      /* a signalfd: the end */
-    bool final;       /* the cluster is whole again */
-    int64_t final_ns; /* when the final time limit ends */
-    bool *unread;     /* by thread: its final reads did not come to the end */
+    pthread_barrier_t barrier; /* between the steps of the last phase */
+    int signals;               /* a signalfd: the end */
+    bool final;                /* the cluster is whole again */
+    int64_t final_ns;          /* when the final time limit ends */
+    bool *unread;              /* by thread: its final reads did not come to the end */
 };
 
 struct process {

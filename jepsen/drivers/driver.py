@@ -92,6 +92,14 @@ class Death:
             ("when it was told to stop" if self.stopping else "by itself")
 
 
+def write_plan(partitions: list[dict[str, Any]]) -> str:
+    """A file for kafka-reassign-partitions, the calling thread's own."""
+    path = scratch(f"plan-{threading.get_ident()}.json")
+    with open(path, "w", encoding="utf-8") as file:
+        json.dump({"version": 1, "partitions": partitions}, file)
+    return path
+
+
 class Driver(ABC):
     """A cluster: its nodes and what can be done with them."""
 
@@ -101,6 +109,7 @@ class Driver(ABC):
     first_release = ""  # whose levels of features it begins with; none: the newest
     access: tuple[str, ...] = ()  # added to each `craft` command: --command-config FILE
     controller_access: tuple[str, ...] = ()  # in its place, for commands that ask controllers
+    client_access: tuple[str, ...] = ()  # added to the command of the clients
 
     @classmethod
     def prepare(cls) -> None:
@@ -135,6 +144,10 @@ class Driver(ABC):
 
     def provision(self) -> None:
         """Called once the cluster serves, before clients start."""
+
+    def violations(self) -> list[str]:
+        """A driver's own checks of the running cluster, after the last reads."""
+        return []
 
     # ---- nodes ----
     @property
@@ -277,8 +290,10 @@ class Driver(ABC):
         return None if quorum["healthy"] else f"the quorum: {quorum['problems']}"
 
     # ---- questions, and changes of who belongs to it ----
-    def run_tool(self, words: list[str], timeout_s: int) -> subprocess.CompletedProcess[str]:
-        access = "--bootstrap-controller" in words and self.controller_access or self.access
+    def run_tool(self, words: list[str], timeout_s: int,
+                 access: tuple[str, ...] = ()) -> subprocess.CompletedProcess[str]:
+        asks_controllers = "--bootstrap-controller" in words
+        access = access or (self.controller_access if asks_controllers else ()) or self.access
         return subprocess.run([CRAFT, *words, *access, "--timeout", str(timeout_s)],
                               capture_output=True, text=True)
 
@@ -348,11 +363,17 @@ class Driver(ABC):
         self.tell("broker", "unregister", str(node.id), "-b", self.bootstrap)
 
     def move_partition(self, topic: str, partition: int, replicas: list[int]) -> None:
-        self.reassign([{"topic": topic, "partition": partition, "replicas": replicas}])
+        plan = write_plan([{"topic": topic, "partition": partition, "replicas": replicas}])
+        self.tell("partition", "reassign", "apply", plan, "-b", self.bootstrap)
 
-    def reassign(self, partitions: list[dict[str, Any]], timeout_s: int = 10) -> None:
-        """Starts the moves of a plan in the format of kafka-reassign-partitions."""
-        plan = scratch(f"plan-{threading.get_ident()}.json")
-        with open(plan, "w", encoding="utf-8") as file:
-            json.dump({"version": 1, "partitions": partitions}, file)
-        self.tell("partition", "reassign", "apply", plan, "-b", self.bootstrap, timeout_s=timeout_s)
+    def move_between_dirs(self, partitions: list[dict[str, Any]], timeout_s: int) -> None:
+        """Starts the moves of a plan that has "log_dirs"."""
+        command = [os.path.join(BIN, "kafka-reassign-partitions"), "--execute", "--additional",
+                   "--reassignment-json-file", write_plan(partitions),
+                   "--bootstrap-server", self.bootstrap, *self.access]
+        try:
+            run = subprocess.run(command, capture_output=True, text=True, timeout=timeout_s)
+        except subprocess.TimeoutExpired:
+            raise Refused(f"no response within {timeout_s} s") from None
+        if run.returncode != 0:
+            raise Refused(run.stderr.strip() or run.stdout.strip())

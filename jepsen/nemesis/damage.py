@@ -7,6 +7,7 @@ import glob
 import os
 import shutil
 import struct
+from dataclasses import replace
 from random import Random
 
 from drivers.driver import Node
@@ -24,8 +25,6 @@ METADATA_LOG = "__cluster_metadata-0"
 def of_kind(what: str, scene: Scene, rng: Random) -> Value | None:
     value = whom("broker")(scene, rng)
     if value is None or not is_alone(scene, scene.nodes(value)):
-        return None
-    if what == "old-copy" and scene.expires_tombstones:  # X-STALE-COPY
         return None
     return {**value, "what": what, "choose": [rng.random(), rng.random()],
             "quick": rng.random() < 0.5}
@@ -103,3 +102,5 @@ def end(scene: Scene, value: Value) -> None:
 DAMAGE = Family("damage", {
     "flipped-bit": lambda scene, rng: of_kind("flipped-bit", scene, rng),
     "old-copy": lambda scene, rng: of_kind("old-copy", scene, rng)}, begin, end)
+# For topics whose tombstones expire sooner than a fault ends (X-STALE-COPY).
+DAMAGE_WITHOUT_COPIES = replace(DAMAGE, draws={"flipped-bit": DAMAGE.draws["flipped-bit"]})

@@ -56,7 +56,6 @@ class Scene:
     excuses: list[Excuse] = field(default_factory=list)
     missed: list[Value] = field(default_factory=list)  # of faults that did not strike
     programs: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)  # of `clients`
-    expires_tombstones: bool = False  # delete.retention.ms is shorter than a fault
     active: list[Fault] = field(default_factory=list)
     # Brokers that lost what they had not synced. Until they have it again from the others, no other
     # broker may crash.

@@ -1,8 +1,9 @@
 """A broker's replicas move to its other log directory while they are written (KIP-113)."""
 import glob
+import os
 from random import Random
 
-from drivers.driver import Node, Refused
+from drivers.driver import Refused
 from nemesis.fault import Family, Scene, Value
 from nemesis.process import whom
 
@@ -11,27 +12,27 @@ MOVING: dict[str, list[str]] = {}  # by the fault: the folders that it is to cre
 
 
 def draw(scene: Scene, rng: Random) -> Value | None:
+    """To the directory that has fewer."""
     value = whom("broker")(scene, rng)
-    return value and {**value, "to": rng.randrange(2)}
-
-
-def move_all(scene: Scene, broker: Node, target: str) -> list[str]:
-    """Starts the moves; returns the folders that they will create."""
-    moves = [{"topic": topic["name"], "partition": row["partition"], "replicas": row["replicas"],
-              "log_dirs": [target if one == broker.id else "any" for one in row["replicas"]]}
-             for topic in scene.driver.topics(broker) for row in topic["partitions"]
-             if broker.id in row["replicas"] and len(row["replicas"]) <= 3]  # not being reassigned
-    folders = [f"{target}/{move['topic']}-{move['partition']}" for move in moves]
-    new = [folder for folder in folders if not glob.glob(folder)]
-    scene.driver.reassign(moves, TIMEOUT_S)
-    return new
+    if value is None:
+        return None
+    counts = [len(glob.glob(f"{root}/t*-*")) for root in scene.nodes(value)[0].log_dirs]
+    return {**value, "to": counts.index(min(counts))}
 
 
 def begin(scene: Scene, value: Value) -> None:
     """The broker is not held: other faults may hit it during the moves."""
     broker, = scene.nodes(value)
+    target = broker.log_dirs[value["to"]]
     try:
-        MOVING[str(value)] = move_all(scene, broker, broker.log_dirs[value["to"]])
+        moves = [{"topic": topic["name"], "partition": row["partition"],
+                  "replicas": row["replicas"],
+                  "log_dirs": [target if one == broker.id else "any" for one in row["replicas"]]}
+                 for topic in scene.driver.topics(broker) for row in topic["partitions"]
+                 if broker.id in row["replicas"] and len(row["replicas"]) <= 3]  # else it is moving
+        folders = [f"{target}/{move['topic']}-{move['partition']}" for move in moves]
+        MOVING[str(value)] = [folder for folder in folders if not os.path.exists(folder)]
+        scene.driver.move_between_dirs(moves, TIMEOUT_S)
     except Refused as error:
         scene.history.nemesis("refused", [value, str(error)])
 

@@ -104,6 +104,7 @@ class Drawn:
         self.mix_until_s = 0.0
         self.next_s: dict[str, float] = {}
         self.ended_s = 0.0  # the last one, when they come in turn
+        self.retry_s = 0.0
         self.turns = self.take_turns()
         self.turn: tuple[Family, str] | None = None
         self.decks: dict[str, list[str]] = {}  # by family: the kinds that are still to come
@@ -184,7 +185,8 @@ class Drawn:
         elif self.profile.alone and self.turn is None and \
                 now_s < self.ended_s + WELL_DEADLINE_S and nemesis.scene.driver.unready():
             self.next_s[""] = now_s + self.profile.pause_s
-        elif now_s >= self.next_s.setdefault("", self.profile.pause_s):
+        elif now_s >= max(self.next_s.setdefault("", self.profile.pause_s), self.retry_s):
+            self.retry_s = now_s + RETRY_S / 2
             self.turn = self.turn or next(self.turns, None)
             if self.turn and (self.begin(nemesis, *self.turn, now_s) or
                               now_s > self.next_s[""] + PATIENCE_S):

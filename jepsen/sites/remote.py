@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from drivers import craft
 from drivers.driver import Driver, Node
+from features import Control
 from nemesis import FAMILIES
 from nemesis.fault import Scene, Value
 from nemesis.schedule import Nemesis
@@ -129,6 +130,7 @@ def confirm(entries: list[nodes_file.Entry], faults: list[str], yes: bool) -> No
 class Remote(Site):
     where = "with --nodes"
     families = POSSIBLE
+    control = Control.SETTINGS
     own_options = ("ssh_config", "yes")
     refused_options = ("driver", "bin", "controllers", "brokers", "disk_mb")
 

@@ -4,6 +4,7 @@ import contextlib
 from collections.abc import Callable
 
 from drivers.driver import Driver
+from features import Control
 from nemesis import FAMILIES, preload
 from network import Network
 from sites import contain
@@ -43,6 +44,7 @@ class RootlessTrial(Trial):
 class Rootless(Site):
     where = "without root or with --proxy"
     families = POSSIBLE
+    control = Control.SETTINGS
     refused_options = ("disk_mb",)
 
     def __init__(self, arguments: argparse.Namespace) -> None:

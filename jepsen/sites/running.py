@@ -17,6 +17,7 @@ from typing import Any, cast
 from clients import CLIENT
 from disk import Disk
 from drivers.driver import Driver, Node, Refused
+from features import Control
 from history import Writer
 from nemesis.schedule import Nemesis
 from network import Network
@@ -174,6 +175,7 @@ class RunningTrial(Trial):
 class Running(Site):
     where = "with --bootstrap"
     families: dict[str, Any] = {}
+    control = Control.CLIENTS
     own_options = ("command_config", "prefix")
     refused_options = ("profile", "replay", "driver", "bin", "controllers", "brokers", "set",
                        "durable", "disk_mb")

@@ -3,6 +3,7 @@ import argparse
 from collections.abc import Callable
 
 import isolate
+from features import Control
 from nemesis import FAMILIES
 from trial import Options, Trial
 
@@ -14,6 +15,7 @@ class Unusable(Exception):
 class Site:
     where = "in local namespaces"  # for messages
     families = FAMILIES  # the faults that it has
+    control = Control.MACHINES  # says which features a test can have
     own_options: tuple[str, ...] = ()  # refused on all other sites
     refused_options: tuple[str, ...] = ()
 

@@ -16,7 +16,7 @@ $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
 .PHONY: jepsen jepsen-smoke jepsen-mutants jepsen-ready
-JEPSEN ?= --workload all --nemesis all --time-limit 600
+JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
 jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
 # Each fault in turn. Brokers that fall silent are missed after 3 s, so that it is over soon.
@@ -24,7 +24,8 @@ jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.
 jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
 	@jepsen/run --workload append,txn --nemesis kill,partition,pause,power --profile brief --seed 0 \
 	    --time-limit 25 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
-	    --set broker.heartbeat.interval.ms=500 --if-possible $(JEPSEN_SMOKE)
+	    --set broker.heartbeat.interval.ms=500 \
+	    --set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 --if-possible $(JEPSEN_SMOKE)
 # What the daemons are linked of, for programs with planted mistakes.
 LINKED_broker = $(O)/obj/broker/main.o $(call libs_for,broker/combined)
 LINKED_controller = $(O)/obj/controller/main.o $(call libs_for,controller)

@@ -47,7 +47,8 @@ static void tell_batches(struct report *report, const struct replica *a, const s
     }
 }
 
-void replicas_compare(struct report *report, const struct replica *a, const struct replica *b, struct replicas_range range)
+void replicas_compare(struct report *report, const struct replica *a, const struct replica *b,
+                      struct replicas_range range)
 {
     int64_t end = range.end;
     struct replica_log logs[2];

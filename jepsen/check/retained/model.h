@@ -19,11 +19,11 @@ struct model_record {
     int64_t sent_ns; /* when its operation began, so no later than its timestamp */
     /* When the first later record with its key was sent that is committed, or may be. */
     int64_t replaced_ns;
-    uint32_t sent_line;   /* MODEL_NONE: nobody sent it */
-    uint32_t polled_line; /* the first; MODEL_NONE */
-    uint32_t last_reader; /* the process of one of the last reads that had it; MODEL_NONE */
-    bool committed;       /* it was acknowledged or polled */
-    bool failed;          /* its operation did not happen */
+    uint32_t sent_line;     /* MODEL_NONE: nobody sent it */
+    uint32_t polled_line;   /* the first; MODEL_NONE */
+    uint32_t last_reader;   /* the process of one of the last reads that had it; MODEL_NONE */
+    bool committed;         /* it was acknowledged or polled */
+    bool failed;            /* its operation did not happen */
     bool replaced_for_good; /* by a committed record, or by a tombstone that may be */
     bool reported;
 };

@@ -1,0 +1,50 @@
+"""The workloads: what jepsen-client is told for each, and how its history is checked."""
+from dataclasses import dataclass, field
+
+RETENTION_MS = 15000
+DELETE_RETENTION_MS = 3000
+KAFKA = (("kafka", "kafka"), ("kafka-ww", "kafka --ww-deps"))
+REGISTERS = (("registers", "registers"),)
+RETAINED = (("retained", "retained"),)
+RETAINED_SENDS = (("retained", "retained --no-transactions"),)
+
+
+@dataclass(frozen=True)
+class Workload:
+    client: str  # the workload of jepsen-client
+    checks: tuple[tuple[str, str], ...]  # name in the verdict, arguments of jepsen-check
+    flags: str = ""  # of jepsen-client
+    settings: dict[str, str] = field(default_factory=dict)  # of the nodes
+    deletes: bool = False
+    compacts: bool = False
+
+    def removal_flags(self, clock_offsets_ms: list[int]) -> list[str]:
+        """Tells jepsen-check what the topics may remove. A node removes by its own clock: records
+        go early when that is ahead, and tombstones also when it was behind at their compaction."""
+        ahead, behind = max([0, *clock_offsets_ms]), -min([0, *clock_offsets_ms])
+        if self.deletes:
+            return ["--retention-ms", str(max(0, RETENTION_MS - ahead))]
+        if self.compacts:
+            return ["--delete-retention-ms", str(max(0, DELETE_RETENTION_MS - ahead - behind))]
+        return []
+
+
+WORKLOADS = {
+    "append": Workload("append", KAFKA + RETAINED_SENDS),
+    "txn": Workload("txn", KAFKA + RETAINED),
+    # A value is sent again after an abort, which Jepsen's rules do not allow.
+    "eos": Workload("eos", (("eos", "eos"), *RETAINED)),
+    "registers": Workload("registers", REGISTERS),
+    "topics": Workload("topics", REGISTERS),
+    "offsets": Workload("offsets", REGISTERS),
+    "retention": Workload(
+        "append", RETAINED_SENDS,
+        f"--from-start --topic retention.ms={RETENTION_MS} --topic segment.ms=5000",
+        {"log.retention.check.interval.ms": "1000", "log.segment.delete.delay.ms": "1000"},
+        deletes=True),
+    "compact": Workload(
+        "txn", RETAINED,
+        "--from-start --keyed --topic cleanup.policy=compact --topic segment.ms=2000 --topic "
+        f"min.cleanable.dirty.ratio=0.01 --topic delete.retention.ms={DELETE_RETENTION_MS}",
+        {"log.cleaner.backoff.ms": "500", "log.segment.delete.delay.ms": "1000"}, compacts=True),
+}
