@@ -14,6 +14,7 @@ from confluent_kafka import Consumer
 
 from cli_lib import FAILED, OK, USAGE, at, craft, json_at, json_lines, rows, topic_of
 from lib import BIN, DIR, ROOT, case, main, new_topic, produce_all, read_all, unique, wait_for
+from relay import relay
 
 CLUSTER_ID = "MTExMTExMTExMTExMTExMQ"
 OTHER_ID = "MjIyMjIyMjIyMjIyMjIyMg"
@@ -467,6 +468,18 @@ def topics_are_refused_with_reasons(cluster):
     assert [t["name"] for t in json.loads(out)] == [there]
     err = at(cluster, "topic", "delete", "nowhere", there, status=FAILED)[1]
     assert "nowhere" in err and there not in at(cluster, "topic", "list")[0]
+
+
+@case
+def settings_that_cannot_be_read_do_not_look_like_none(cluster):
+    describe_configs = 32
+    name = topic_of(cluster, "unread", "--config", "retention.ms=1000")
+    wait_for(lambda: all(name in craft("topic", "list", "-b", address)[0]
+                         for address in cluster.bootstrap.split(",")), 30, "all brokers to know it")
+    with relay(cluster.port("broker-1"),
+               lambda key, ask: b"" if key == describe_configs else ask()) as address:
+        out, err = craft("topic", "describe", name, "-b", address, "--timeout", "3", status=FAILED)
+    assert name in out and "the settings are not shown" in err, (out, err)
 
 
 @case

@@ -26,7 +26,21 @@ static void refresh(struct cli *cli)
 
 /* ---- settings ---- */
 
-/* Settings of all topics; NULL if the cluster does not tell. */
+/* Without a message, settings that could not be read would look like none. Describing a topic does
+ * not need the permission to read them, and a topic may be deleted meanwhile: neither fails. */
+static void report_unread(struct cli *cli,
+                          const struct wire_describe_configs_response_results *result)
+{
+    enum err e = (enum err)result->error_code;
+    if (e != ERR_NONE) {
+        cli_say(cli, "the settings of %.*s are not shown: %s", SLICE_ARG(result->resource_name),
+                err_text(e));
+        cli->has_failed |=
+            e != ERR_TOPIC_AUTHORIZATION_FAILED && e != ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+}
+
+/* Settings of all topics; NULL, after a complaint, if the request fails. */
 static const struct wire_describe_configs_response *ask_configs(struct cli *cli)
 {
     int32_t count = cli->metadata->topics_count;
@@ -41,7 +55,15 @@ static const struct wire_describe_configs_response *ask_configs(struct cli *cli)
     }
     const struct wire_describe_configs_response *response;
     enum err e = configs_describe(cli, NULL, &question, &response);
-    return e == ERR_NONE ? response : NULL;
+    if (e != ERR_NONE) {
+        ask_complain(cli, NULL, e);
+        cli_say(cli, "the settings are not shown");
+        return NULL;
+    }
+    for (int32_t i = 0; i < response->results_count; i++) {
+        report_unread(cli, &response->results[i]);
+    }
+    return response;
 }
 
 /* Those that were set for this topic. */
