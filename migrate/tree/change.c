@@ -20,3 +20,35 @@ void migrate_changes_add(struct migrate_changes *changes, enum migrate_change_ki
     changes->items[changes->count++] = (struct migrate_change){
         kind, arena_dup(&changes->arena, path), arena_dup(&changes->arena, data)};
 }
+
+void migrate_tree_change(const struct migrate_tree *tree, const struct migrate_changes *changes,
+                         struct migrate_tree *out)
+{
+    struct map removed = {0};
+    for (size_t i = 0; i < changes->count; i++) {
+        if (changes->items[i].kind == MIGRATE_REMOVE) {
+            (void)map_put(&removed, changes->items[i].path, &changes->items[i]);
+        }
+    }
+    const struct migrate_znode *old;
+    for (size_t at = 0; (old = map_next(&tree->znodes, &at)) != NULL;) {
+        if (map_get(&removed, old->path) == NULL) {
+            struct migrate_znode *kept = migrate_tree_put(out, old->path);
+            kept->data = old->data;
+            kept->version = old->version;
+            kept->czxid = old->czxid;
+            kept->modified_ms = old->modified_ms;
+            kept->owner = old->owner;
+            kept->is_seen = old->is_seen;
+        }
+    }
+    for (size_t i = 0; i < changes->count; i++) {
+        if (changes->items[i].kind != MIGRATE_REMOVE) {
+            struct migrate_znode *put = migrate_tree_put(out, changes->items[i].path);
+            put->data = changes->items[i].data;
+            put->version += put->is_seen;
+            put->is_seen = true;
+        }
+    }
+    map_fini(&removed);
+}

@@ -3,7 +3,7 @@
 #ifndef MIGRATE_TREE_CHANGE_H
 #define MIGRATE_TREE_CHANGE_H
 
-#include "base/arena.h"
+#include "migrate/tree/tree.h"
 
 enum migrate_change_kind {
     MIGRATE_PUT,    /* the znode has these data then, made if need be */
@@ -30,5 +30,10 @@ void migrate_changes_fini(struct migrate_changes *changes);
 /* Path and data are copied. */
 void migrate_changes_add(struct migrate_changes *changes, enum migrate_change_kind kind,
                          struct slice path, struct slice data);
+
+/* Fills the empty tree `out` with what a ZooKeeper would hold after the changes. Its data are
+ * borrowed from `tree` and `changes`. */
+void migrate_tree_change(const struct migrate_tree *tree, const struct migrate_changes *changes,
+                         struct migrate_tree *out);
 
 #endif

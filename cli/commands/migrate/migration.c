@@ -311,6 +311,19 @@ static struct migrate_levels levels(struct migration *m)
     return levels;
 }
 
+struct metadata_image *migration_image(struct migration *m, const struct migrate_tree *tree,
+                                       struct migrate_findings *findings)
+{
+    struct migrate_levels first = levels(m);
+    struct migrate_image_options options = {.features = first.records,
+                                            .feature_count = first.count,
+                                            .decrypt = decrypt,
+                                            .arg = m,
+                                            .is_unmarked = !slice_is_null(m->guard.attempt) &&
+                                                           slice_is_null(m->guard.quorum)};
+    return migrate_image(tree, &options, findings);
+}
+
 void migration_read(struct migration *m)
 {
     struct cli *cli = m->cli;
@@ -327,14 +340,7 @@ void migration_read(struct migration *m)
     if (m->is_joining) {
         m->state.attempt = m->guard.attempt;
     }
-    struct migrate_levels first = levels(m);
-    struct migrate_image_options options = {.features = first.records,
-                                            .feature_count = first.count,
-                                            .decrypt = decrypt,
-                                            .arg = m,
-                                            .is_unmarked = !slice_is_null(m->guard.attempt) &&
-                                                           slice_is_null(m->guard.quorum)};
-    m->image = migrate_image(&m->tree, &options, &m->findings);
+    m->image = migration_image(m, &m->tree, &m->findings);
     migrate_check(&m->tree, m->state.attempt, &m->findings);
 }
 

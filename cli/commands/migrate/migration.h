@@ -81,6 +81,10 @@ void migration_read_brokers(struct migration *m);
 /* Reads the tree, again if need be, and what a cluster of craft begins with. */
 void migration_read(struct migration *m);
 
+/* migrate_image() of another tree, with this migration's options. */
+struct metadata_image *migration_image(struct migration *m, const struct migrate_tree *tree,
+                                       struct migrate_findings *findings);
+
 /* In place of what was found until then: what Apache Kafka's own migration to KRaft would stumble
  * over. Running brokers are asked for their release. */
 void migration_check_online(struct migration *m);

@@ -171,13 +171,14 @@ static struct new_settings write_files(struct cli *cli, const struct node_file *
 
 /* ---- all of it ---- */
 
-static void check_start(struct migration *m, const char *about, const struct settings_lines *lines)
+static void check_start(struct migration *m, const char *about, const struct settings_lines *lines,
+                        bool writes)
 {
     struct migrate_start_check check = {.lines = lines,
                                         .about = about,
                                         .jvm_options =
                                             jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena),
-                                        .skips_wrong_values = !cli_has(m->cli, "write")};
+                                        .skips_wrong_values = !writes};
     migrate_check_start(&check, &m->findings);
 }
 
@@ -210,12 +211,12 @@ static size_t add_controllers(struct migration *m, const struct migrate_conversi
             &files[0].lines, controller, arena_printf(&cli->arena, "%s/%s", base, next[i].name));
     }
     if (is_checked) {
-        check_start(m, path_of(cli, next), &next->lines);
+        check_start(m, path_of(cli, next), &next->lines, true);
     }
     return m->broker_count + conversion->controller_count;
 }
 
-struct new_settings new_settings_make(struct migration *m)
+static struct new_settings make(struct migration *m, bool writes)
 {
     struct cli *cli = m->cli;
     const char *jaas = migration_jaas_path(m);
@@ -224,7 +225,7 @@ struct new_settings new_settings_make(struct migration *m)
         .ignored = migration_ignored(m),
         .arena = &cli->arena,
         .findings = &m->findings};
-    if (cli_has(cli, "write")) {
+    if (writes) {
         read_controllers(m, &conversion);
     }
     struct node_file *files = ARENA_ARRAY(
@@ -233,7 +234,7 @@ struct new_settings new_settings_make(struct migration *m)
     check_jvm_options(m, conversion.ignored);
     for (size_t i = 0; i < m->broker_count; i++) {
         const struct migrate_broker *broker = &m->brokers[i];
-        if (cli_has(cli, "write") && broker->id < 0) {
+        if (writes && broker->id < 0) {
             cli_fail(cli, "neither %s nor its log directories say the broker's id", broker->file);
         }
         if (jaas != NULL) { /* for the credentials that the controllers get */
@@ -243,12 +244,22 @@ struct new_settings new_settings_make(struct migration *m)
         files[i] = (struct node_file){arena_printf(&cli->arena, "broker-%" PRId32, broker->id),
                                       migrate_convert_broker(&conversion, broker)};
         size_t stops = m->findings.stops;
-        check_start(m, broker->file, &files[i].lines);
+        check_start(m, broker->file, &files[i].lines, writes);
         do_brokers_start &= stops == m->findings.stops;
         check_ports(m, broker, &conversion);
     }
-    if (!cli_has(cli, "write")) {
+    if (!writes) {
         return (struct new_settings){NULL, 0};
     }
     return write_files(cli, files, add_controllers(m, &conversion, do_brokers_start, files));
+}
+
+struct new_settings new_settings_make(struct migration *m)
+{
+    return make(m, cli_has(m->cli, "write"));
+}
+
+void new_settings_check(struct migration *m)
+{
+    (void)make(m, false);
 }

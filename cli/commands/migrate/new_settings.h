@@ -24,4 +24,7 @@ void new_settings_check_options(struct cli *cli);
 /* Adds findings. Files are written in spite of them; what stands in the way is still in them. */
 struct new_settings new_settings_make(struct migration *m);
 
+/* Only the findings, for a command without these options. */
+void new_settings_check(struct migration *m);
+
 #endif
