@@ -10,6 +10,14 @@
 /* ".<32 hex digits>-future" must fit behind the name of the partition's directory. */
 enum { FUTURE_SUFFIX_LEN = 40 };
 
+/* The response waits until cancelled moves would stay cancelled after a restart. */
+struct altering {
+    struct broker *broker;
+    struct net_request *req;
+    struct wire_alter_replica_log_dirs_response response;
+    struct replica_move_wait wait;
+};
+
 static enum err check_name(struct slice topic, int32_t index)
 {
     struct store_dir_text name = store_dir_format(topic, index);
@@ -30,8 +38,9 @@ static enum err wish(struct broker *broker, struct slice topic, int32_t index,
     return ERR_REPLICA_NOT_AVAILABLE;
 }
 
-static enum err move(struct broker *broker, struct slice path, struct slice topic, int32_t index)
+static enum err move(struct altering *a, struct slice path, struct slice topic, int32_t index)
 {
+    struct broker *broker = a->broker;
     struct replica *r;
     TRY(check_name(topic, index));
     struct broker_dir *dir = broker_dir_by_path(broker, path);
@@ -46,41 +55,48 @@ static enum err move(struct broker *broker, struct slice path, struct slice topi
     }
     enum err e = broker_replica_find(broker, topic, index, &r);
     if (e == ERR_NONE) {
-        return replica_move_to(r, dir);
+        return replica_move_to(r, dir, &a->wait);
     }
     return e == ERR_KAFKA_STORAGE_ERROR ? e : wish(broker, topic, index, dir);
 }
 
-static void move_topic(struct broker *broker, struct net_request *req, struct slice path,
-                       const TOPIC *topic, RESULT *out)
+static void move_topic(struct altering *a, struct slice path, const TOPIC *topic, RESULT *out)
 {
     out->topic_name = topic->name;
     out->partitions = wire_new_array(&wire_msg_alter_replica_log_dirs_response_results_partitions,
-                                     &req->arena, topic->partitions_count);
+                                     &a->req->arena, topic->partitions_count);
     out->partitions_count = topic->partitions_count;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         out->partitions[i].partition_index = topic->partitions[i];
-        out->partitions[i].error_code =
-            err_wire(move(broker, path, topic->name, topic->partitions[i]));
+        out->partitions[i].error_code = err_wire(move(a, path, topic->name, topic->partitions[i]));
     }
+}
+
+static void respond(struct replica_move_wait *wait)
+{
+    struct altering *a = container_of(wait, struct altering, wait);
+    net_reply(a->req, &a->response);
 }
 
 void broker_api_alter_replica_log_dirs(void *broker, struct net_request *req)
 {
     const struct wire_alter_replica_log_dirs_request *request = req->body;
-    struct wire_alter_replica_log_dirs_response response;
-    wire_init(wire_response(WIRE_API_ALTER_REPLICA_LOG_DIRS), &response);
+    struct altering *a = ARENA_NEW(&req->arena, struct altering);
+    *a = (struct altering){.broker = broker, .req = req, .wait.done = respond};
+    wire_init(wire_response(WIRE_API_ALTER_REPLICA_LOG_DIRS), &a->response);
     int32_t topics = 0;
     for (int32_t d = 0; d < request->dirs_count; d++) {
         topics += request->dirs[d].topics_count;
     }
-    response.results =
+    a->response.results =
         wire_new_array(&wire_msg_alter_replica_log_dirs_response_results, &req->arena, topics);
     for (int32_t d = 0; d < request->dirs_count; d++) {
         for (int32_t t = 0; t < request->dirs[d].topics_count; t++) {
-            move_topic(broker, req, request->dirs[d].path, &request->dirs[d].topics[t],
-                       &response.results[response.results_count++]);
+            move_topic(a, request->dirs[d].path, &request->dirs[d].topics[t],
+                       &a->response.results[a->response.results_count++]);
         }
     }
-    net_reply(req, &response);
+    if (a->wait.pending == 0) {
+        respond(&a->wait);
+    }
 }

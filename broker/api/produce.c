@@ -8,7 +8,7 @@
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
 #include "broker/replica/ingest/inspect.h"
-#include "broker/replica/log/submit.h"
+#include "broker/replica/log/append.h"
 #include "proto/kafka/batch.h"
 #include "proto/kafka/wire.h"
 
@@ -18,7 +18,7 @@ struct produce;
 
 /* One partition of the request. */
 struct produce_part {
-    struct replica_submission submission;
+    struct replica_append append;
     struct replica_ack ack;
     struct produce *produce;
     struct wire_produce_response_responses_partition_responses *answer;
@@ -237,7 +237,7 @@ static void one_less_appending(struct produce *produce)
 static enum err wait_for_acks(struct produce_part *part, struct replica *r)
 {
     struct produce *produce = part->produce;
-    const struct replica_append *append = &part->submission.append;
+    const struct replica_append *append = &part->append;
     enum err e = ERR_NONE;
     if (produce->req->header.api_version < PRODUCE_VERSION_HINTS) {
         broker_client_wrote(produce->broker, produce->req->conn, r);
@@ -252,13 +252,13 @@ static enum err wait_for_acks(struct produce_part *part, struct replica *r)
     return e;
 }
 
-static void on_appended(struct replica_submission *submission, struct replica *r, enum err e)
+static void on_appended(struct replica_append *append, struct replica *r, enum err e)
 {
-    struct produce_part *part = container_of(submission, struct produce_part, submission);
+    struct produce_part *part = container_of(append, struct produce_part, append);
     r->traffic->counts.produces++;
     r->traffic->counts.failed_produces += is_surprise(e);
-    if (submission->append.refusal.message != NULL) {
-        tell_refusal(part->produce, part, &submission->append.refusal);
+    if (append->refusal.message != NULL) {
+        tell_refusal(part->produce, part, &append->refusal);
     }
     set_error(part, e == ERR_NONE ? wait_for_acks(part, r) : e);
     one_less_appending(part->produce);
@@ -279,17 +279,19 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
 {
     const struct wire_produce_request *request = produce->req->body;
     int index = (int)(part - produce->parts);
-    struct replica_submission *submission = &part->submission;
-    submission->done = on_appended;
-    submission->append = (struct replica_append){.batches = records,
-                                                 .acks = request->acks,
-                                                 .from_client = true,
-                                                 .facts = facts_of(produce, records),
-                                                 .refusal.arena = &produce->req->arena};
+    part->append = (struct replica_append){.kind = REPLICA_APPEND_CLIENT,
+                                           .batches = records,
+                                           .acks = request->acks,
+                                           .done = on_appended,
+                                           .facts = facts_of(produce, records),
+                                           .refusal.arena = &produce->req->arena};
     TRY(check_codec(produce, records));
-    TRY(produce_txn_guard(produce->txn, index, records, &submission->append.guard));
+    TRY(produce_txn_guard(produce->txn, index, records, &part->append.guard));
     produce->appending++;
-    replica_submit(r, submission);
+    enum err e = replica_append(r, &part->append);
+    if (e != ERR_NONE) {
+        on_appended(&part->append, r, e);
+    }
     return ERR_NONE;
 }
 

@@ -4,6 +4,7 @@
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/txn_ask.h"
+#include "broker/replica/log/append.h"
 
 enum {
     COMMIT_VERSION_LOADING = 2,   /* knows COORDINATOR_LOAD_IN_PROGRESS */
@@ -126,7 +127,8 @@ static struct producer_batch batch_of(const struct wire_txn_offset_commit_reques
                                    .transactional = true};
 }
 
-/* Nothing comes between the last check and the write, which the shard asks for at once. */
+/* The shard queues its append at once, so only a marker that is queued already could come between
+ * this check and the write, and leave the offsets in a transaction that nobody ends. */
 static void submit(struct txn_commit *commit, enum err e)
 {
     struct net_request *req = commit->token.req;
@@ -134,7 +136,9 @@ static void submit(struct txn_commit *commit, enum err e)
     const struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
     struct producer_batch batch = batch_of(request);
     if (e == ERR_NONE && r != NULL) {
-        e = producer_check_offsets(&r->producers, &batch, commit->guard);
+        e = replica_has_marker_queued(r, batch.producer_id)
+                ? ERR_NETWORK_EXCEPTION /* the client retries, as without a coordinator */
+                : producer_check_offsets(&r->producers, &batch, commit->guard);
     }
     if (e == ERR_NONE) {
         broker_groups_submit(commit->broker, &commit->token, request->group_id, request);

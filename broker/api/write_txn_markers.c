@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
-#include "broker/replica/log/submit.h"
+#include "broker/replica/log/append.h"
 #include "broker/replica/log/txn.h"
 
 enum { TRANSACTION_V2 = 2 };
@@ -14,7 +14,7 @@ enum { TRANSACTION_V2 = 2 };
 struct marking;
 
 struct marked {
-    struct replica_submission turn;
+    struct replica_append append;
     struct replica_ack ack;
     struct marking *marking;
     ANSWER *answer;
@@ -67,14 +67,11 @@ static enum err check_group(const struct marked *m)
                : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
-/* All batches that came before the marker are written. */
-static void on_turn(struct replica_submission *turn, struct replica *r, enum err e)
+static void on_appended(struct replica_append *append, struct replica *r, enum err e)
 {
-    struct marked *m = container_of(turn, struct marked, turn);
-    int64_t required = 0;
-    e = e == ERR_NONE ? replica_append_marker(r, &m->marker, &required) : e;
+    struct marked *m = container_of(append, struct marked, append);
     enum err acked;
-    if (e != ERR_NONE || replica_wait_acked(r, &m->ack, required, &acked)) {
+    if (e != ERR_NONE || replica_wait_acked(r, &m->ack, append->required_offset, &acked)) {
         replicated(m, e);
         answered(m->marking);
     }
@@ -91,8 +88,10 @@ static enum err mark(struct marked *m, const REQUEST_MARKER *marker, struct slic
     TRY(broker_replica_find(m->marking->broker, topic, m->answer->partition_index, &r));
     m->offsets_partition = slice_eq_str(topic, OFFSETS_TOPIC) ? r->index : -1;
     TRY(check_group(m));
+    m->append = (struct replica_append){
+        .kind = REPLICA_APPEND_MARKER, .acks = -1, .done = on_appended, .marker = &m->marker};
+    TRY(replica_append(r, &m->append));
     m->marking->waiting++;
-    replica_submit(r, &m->turn);
     return ERR_NONE;
 }
 
@@ -108,8 +107,7 @@ static void mark_topic(struct marking *marking, const REQUEST_MARKER *marker,
     out->partitions_count = count;
     struct marked *marked = ARENA_ARRAY(arena, (size_t)count, struct marked);
     for (int32_t i = 0; i < count; i++) {
-        marked[i] = (struct marked){.turn = {.turn_only = true, .done = on_turn},
-                                    .ack.done = on_acked,
+        marked[i] = (struct marked){.ack.done = on_acked,
                                     .marking = marking,
                                     .answer = &out->partitions[i],
                                     .offsets_partition = -1};

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/cleaner/round.h"
 #include "broker/replica/log/trim.h"
-#include "broker/replica/log/write.h"
+#include "broker/replica/log/append.h"
 #include "broker/replica/replicas.h"
 
 /* Some microseconds each on the loop, with room for other work between the turns. Logs that are not
@@ -36,14 +36,12 @@ static void look_later(struct broker_cleaner *cleaner)
                   max_i64(settings_long(cleaner->broker->settings, "log.cleaner.backoff.ms"), 1));
 }
 
-static enum err roll_coordinator(struct replica *r)
+static void maybe_roll_coordinator(struct replica *r)
 {
     int64_t records = store_log_end_offset(r->log) - store_log_active_base(r->log);
-    if (!broker_topic_is_internal(slice_str(r->topic)) || records < COORDINATOR_ACTIVE_RECORDS) {
-        return ERR_NONE;
+    if (broker_topic_is_internal(slice_str(r->topic)) && records >= COORDINATOR_ACTIVE_RECORDS) {
+        replica_roll(r, NULL);
     }
-    /* A follower may be writing: then it is rolled at a later check. */
-    return replica_is_writing(r) ? ERR_NONE : store_log_roll(r->log, net_wall_ms(r->broker->loop));
 }
 
 /* Who is compacted loses old segments here, as those are left alone during a round. */
@@ -54,8 +52,8 @@ static void look_at(struct broker_cleaner *cleaner, struct replica *r)
     if (!replica_may_compact(r)) {
         return;
     }
-    enum err e = roll_coordinator(r);
-    e = e == ERR_NONE ? replica_compact_range(r, &range) : e;
+    maybe_roll_coordinator(r);
+    enum err e = replica_compact_range(r, &range);
     if (e != ERR_NONE) {
         log_warn(r->broker->log, "cleaner", "log not looked at", "partition=%s-%d error=%s",
                  r->topic, r->index, err_name(e));

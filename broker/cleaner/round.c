@@ -236,7 +236,7 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     net_timer_init(&round->pause, r->broker->loop, go_on, round);
     list_add_tail(&rounds->list, &round->node);
     rounds->count++;
-    round->claim = replica_claim(r);
+    round->claim = replica_claim(r, r->dir);
     r->compacting = true;
     /* Whoever opens this log must know that offsets are missing. */
     replica_compacted(r, range->from);

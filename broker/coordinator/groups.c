@@ -116,7 +116,7 @@ void broker_groups_elected(struct broker_groups *groups, struct replica *r)
     struct state_log_owner owner = {.replay = on_replay,
                                     .loaded = on_loaded,
                                     .failed = on_failed,
-                                    .committed = group_host_committed,
+                                    .append_done = group_host_append_done,
                                     .arg = host,
                                     .alone_max = GROUP_OFFSET_TYPE_MAX};
     config.seed = uuid_random().lo;

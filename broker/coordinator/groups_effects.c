@@ -27,19 +27,22 @@ static void send_replies(struct group_effects *out)
 
 /* ---- appends ---- */
 
-/* A write of ours can complete earlier ones at once. What follows from those is written behind what
- * the outer effects still have to write, as the shard decided it in that order. */
-void group_host_committed(void *arg, uint64_t append_id)
+static void note_append(struct group_host *host, uint64_t append_id, enum err e,
+                        struct group_effects *out)
 {
-    struct group_host *host = arg;
-    struct group_time now = group_now(host->groups->broker);
-    if (host->obeying != NULL) {
-        group_shard_append_done(host->shard, append_id, ERR_NONE, now, host->obeying);
-        return;
+    struct broker *broker = host->groups->broker;
+    if (e != ERR_NONE && e != ERR_KAFKA_STORAGE_ERROR) { /* the directory has said that */
+        log_warn(broker->log, "groups", "records not written", "partition=%d error=%s",
+                 host->partition, err_name(e));
     }
+    group_shard_append_done(host->shard, append_id, e, group_now(broker), out);
+}
+
+void group_host_append_done(void *arg, uint64_t append_id, enum err e)
+{
     struct group_effects out = {0};
-    group_shard_append_done(host->shard, append_id, ERR_NONE, now, &out);
-    group_host_obey(host, &out);
+    note_append(arg, append_id, e, &out);
+    group_host_obey(arg, &out);
 }
 
 static void build_batch(int64_t now_ms, const struct group_append *append, struct buf *out)
@@ -67,16 +70,10 @@ static void do_append(struct group_host *host, const struct group_append *append
 {
     struct broker *broker = host->groups->broker;
     struct buf bytes = {0};
-    bool committed = false;
     build_batch(net_wall_ms(broker->loop), append, &bytes);
-    enum err e = state_log_append(&host->log, append->id, buf_slice(&bytes), &committed);
-    buf_fini(&bytes);
-    if (e != ERR_NONE && e != ERR_KAFKA_STORAGE_ERROR) { /* the directory has said that */
-        log_warn(broker->log, "groups", "records not written", "partition=%d error=%s",
-                 host->partition, err_name(e));
-    }
-    if (committed || e != ERR_NONE) {
-        group_shard_append_done(host->shard, append->id, e, group_now(broker), out);
+    enum err e = state_log_append(&host->log, append->id, &bytes);
+    if (e != ERR_NONE) {
+        note_append(host, append->id, e, out);
     }
 }
 
@@ -92,12 +89,9 @@ static void arm_timer(struct group_host *host)
 
 void group_host_obey(struct group_host *host, struct group_effects *out)
 {
-    ASSERT(host->obeying == NULL);
-    host->obeying = out;
     for (const struct group_append *append = out->appends; append != NULL; append = append->next) {
         do_append(host, append, out);
     }
-    host->obeying = NULL;
     send_replies(out);
     arm_timer(host);
 }

@@ -12,8 +12,7 @@ struct group_host {
     struct state_log log;
     int32_t partition;
     struct group_shard *shard;
-    struct group_effects *obeying; /* effects whose appends are being written; NULL: none */
-    struct net_timer timer;        /* the shard's deadline */
+    struct net_timer timer; /* the shard's deadline */
 };
 
 struct broker_groups {
@@ -35,6 +34,6 @@ struct group_host *group_host_of(struct broker_groups *groups, struct slice grou
 void group_host_obey(struct group_host *host, struct group_effects *out);
 
 /* What state_log tells. */
-void group_host_committed(void *arg, uint64_t append_id);
+void group_host_append_done(void *arg, uint64_t append_id, enum err e);
 
 #endif

@@ -5,15 +5,19 @@
 #include "broker/coordinator/state_records.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/log/read.h"
+#include "broker/replica/log/append.h"
 
 /* The larger a piece, the more of its records are replaced by others. */
 enum { LOAD_BYTES = 16 << 20, LOAD_RETRY_MS = 500, REPLAY_MAX = 2000 /* records, some ms */ };
 
-/* A batch in the log whose replication is waited for. */
+/* A batch from the replica's queue until it is replicated. */
 struct state_append {
     struct list node;
-    struct state_log *log;
+    struct state_log *log; /* NULL: closed while the batch was queued */
     uint64_t id;
+    struct buf batch;
+    bool queued;
+    struct replica_append append;
     struct replica_ack ack;
 };
 
@@ -237,45 +241,67 @@ void state_log_close(struct state_log *log)
     LIST_EACH(node, &log->appends)
     {
         struct state_append *append = LIST_ENTRY(node, struct state_append, node);
-        list_remove(&append->ack.node);
         list_remove(&append->node);
-        mem_free(append);
+        append->log = NULL;
+        if (!append->queued) {
+            list_remove(&append->ack.node);
+            mem_free(append);
+        }
     }
 }
 
 /* ---- writing ---- */
 
-static void on_acked(struct replica_ack *ack, enum err e)
+static void end_append(struct state_append *append, bool is_known, enum err e)
 {
-    struct state_append *append = container_of(ack, struct state_append, ack);
     struct state_log *log = append->log;
     uint64_t id = append->id;
     list_remove(&append->node);
     mem_free(append);
-    if (is_committed(e)) {
-        log->owner.committed(log->owner.arg, id);
+    if (log != NULL && is_known) {
+        log->owner.append_done(log->owner.arg, id, e);
     }
 }
 
-enum err state_log_append(struct state_log *log, uint64_t append_id, struct slice batch,
-                          bool *committed)
+static void on_acked(struct replica_ack *ack, enum err e)
+{
+    end_append(container_of(ack, struct state_append, ack), is_committed(e), ERR_NONE);
+}
+
+static void on_appended(struct replica_append *queued, struct replica *r, enum err e)
+{
+    struct state_append *append = container_of(queued, struct state_append, append);
+    append->queued = false;
+    buf_fini(&append->batch);
+    if (e != ERR_NONE || append->log == NULL) {
+        /* A full disk refuses the batch; a replica that loses its role may have written it. */
+        bool is_full = e == ERR_KAFKA_STORAGE_ERROR && replica_is_online(r);
+        end_append(append, is_full || !replica_append_was_cut_off(e), e);
+    } else if (replica_wait_acked(r, &append->ack, queued->required_offset, &e)) {
+        end_append(append, true, ERR_NONE);
+    }
+}
+
+enum err state_log_append(struct state_log *log, uint64_t append_id, struct buf *take_batch)
 {
     struct replica *r = state_log_replica(log);
-    if (r == NULL) {
-        return ERR_NOT_COORDINATOR;
-    }
-    struct replica_append bytes = {.batches = batch, .acks = -1};
-    TRY(replica_append(r, &bytes));
     struct state_append *append = MEM_NEW(struct state_append);
-    append->log = log;
-    append->id = append_id;
-    append->ack.done = on_acked;
-    enum err e;
-    *committed = replica_wait_acked(r, &append->ack, bytes.required_offset, &e);
-    if (*committed) {
-        mem_free(append);
-    } else {
+    *append = (struct state_append){.log = log,
+                                    .id = append_id,
+                                    .batch = *take_batch,
+                                    .queued = true,
+                                    .append = {.kind = REPLICA_APPEND_COORDINATOR,
+                                               .acks = -1,
+                                               .batches = buf_slice(take_batch),
+                                               .done = on_appended},
+                                    .ack.done = on_acked};
+    *take_batch = (struct buf){0};
+    enum err e = r == NULL ? ERR_NOT_COORDINATOR : replica_append(r, &append->append);
+    if (e == ERR_NONE) {
         list_add_tail(&log->appends, &append->node);
+    } else {
+        buf_fini(&append->batch);
+        mem_free(append);
     }
-    return ERR_NONE;
+    return e;
 }

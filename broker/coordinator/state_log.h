@@ -16,8 +16,9 @@ struct state_log_owner {
      * forgotten what was promised: the owner goes, and clients are told that this is no
      * coordinator. It comes with the next leadership. The log may be closed in this call. */
     void (*failed)(void *arg);
-    /* An append is replicated. Those of one log come in order. */
-    void (*committed)(void *arg, uint64_t append_id);
+    /* ERR_NONE: an append is replicated; those of one log come in order. Otherwise it is not in the
+     * log. Not called for appends that end with the loss of leadership. */
+    void (*append_done)(void *arg, uint64_t append_id, enum err e);
     void *arg;
     /* Only the last record of a key is replayed when its key's type is at most this one. */
     int16_t alone_max;
@@ -45,10 +46,10 @@ void state_log_open(struct state_log *log, struct replica *r, const struct state
 /* Leadership is lost: nothing more is told. */
 void state_log_close(struct state_log *log);
 
-/* Appends one batch that was built by the caller. `*committed`: it is replicated already, and
- * owner.committed is not called for it. Errors: it is not in the log. */
-enum err state_log_append(struct state_log *log, uint64_t append_id, struct slice batch,
-                          bool *committed) MUST_USE;
+/* Queues one batch that was built by the caller; owner.append_done follows later, never from inside
+ * this call. After an error it is not in the log, and nothing follows. */
+enum err state_log_append(struct state_log *log, uint64_t append_id,
+                          struct buf *take_batch) MUST_USE;
 
 /* The replica, or NULL: it does not work. */
 struct replica *state_log_replica(const struct state_log *log);

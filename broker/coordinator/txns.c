@@ -100,7 +100,7 @@ void broker_txns_elected(struct broker_txns *txns, struct replica *r)
     struct state_log_owner owner = {.replay = on_replay,
                                     .loaded = on_loaded,
                                     .failed = on_failed,
-                                    .committed = txn_host_committed,
+                                    .append_done = txn_host_append_done,
                                     .arg = host};
     txns->config.level = level_of(txns->broker);
     host->txns = txns;

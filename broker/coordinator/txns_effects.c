@@ -2,19 +2,22 @@
  * partitions, its replies to who asked. */
 #include "broker/coordinator/txns_private.h"
 
-/* A write of ours can complete earlier ones at once. What follows from those is written behind what
- * the outer effects still have to write, as the shard decided it in that order. */
-void txn_host_committed(void *arg, uint64_t append_id)
+static void note_append(struct txn_host *host, uint64_t append_id, enum err e,
+                        struct txn_effects *out)
 {
-    struct txn_host *host = arg;
-    struct txn_time now = txn_now(host->txns->broker);
-    if (host->obeying != NULL) {
-        txn_shard_append_done(host->shard, append_id, ERR_NONE, now, host->obeying);
-        return;
+    struct broker *broker = host->txns->broker;
+    if (e != ERR_NONE && e != ERR_KAFKA_STORAGE_ERROR) { /* the directory has said that */
+        log_warn(broker->log, "txns", "records not written", "partition=%d error=%s",
+                 host->partition, err_name(e));
     }
+    txn_shard_append_done(host->shard, append_id, e, txn_now(broker), out);
+}
+
+void txn_host_append_done(void *arg, uint64_t append_id, enum err e)
+{
     struct txn_effects out = {0};
-    txn_shard_append_done(host->shard, append_id, ERR_NONE, now, &out);
-    txn_host_obey(host, &out);
+    note_append(arg, append_id, e, &out);
+    txn_host_obey(arg, &out);
 }
 
 static void build_batch(int64_t now_ms, const struct txn_append *append, struct buf *out)
@@ -36,16 +39,10 @@ static void do_append(struct txn_host *host, const struct txn_append *append,
 {
     struct broker *broker = host->txns->broker;
     struct buf bytes = {0};
-    bool committed = false;
     build_batch(net_wall_ms(broker->loop), append, &bytes);
-    enum err e = state_log_append(&host->log, append->id, buf_slice(&bytes), &committed);
-    buf_fini(&bytes);
-    if (e != ERR_NONE && e != ERR_KAFKA_STORAGE_ERROR) { /* the directory has said that */
-        log_warn(broker->log, "txns", "records not written", "partition=%d error=%s",
-                 host->partition, err_name(e));
-    }
-    if (committed || e != ERR_NONE) {
-        txn_shard_append_done(host->shard, append->id, e, txn_now(broker), out);
+    enum err e = state_log_append(&host->log, append->id, &bytes);
+    if (e != ERR_NONE) {
+        note_append(host, append->id, e, out);
     }
 }
 
@@ -61,12 +58,9 @@ static void arm_timer(struct txn_host *host)
 
 void txn_host_obey(struct txn_host *host, struct txn_effects *out)
 {
-    ASSERT(host->obeying == NULL);
-    host->obeying = out;
     for (const struct txn_append *append = out->appends; append != NULL; append = append->next) {
         do_append(host, append, out);
     }
-    host->obeying = NULL;
     arm_timer(host);
     for (const struct txn_marker *marker = out->markers; marker != NULL; marker = marker->next) {
         txn_markers_send(host, marker);

@@ -13,9 +13,8 @@ struct txn_host {
     int32_t partition;
     int32_t epoch; /* of its leadership: the coordinator epoch of its markers */
     struct txn_shard *shard;
-    struct txn_effects *obeying; /* effects whose appends are being written; NULL: none */
-    struct net_timer timer;      /* the shard's deadline */
-    struct list markers;         /* struct marker_part, in_host */
+    struct net_timer timer; /* the shard's deadline */
+    struct list markers;    /* struct marker_part, in_host */
 };
 
 struct broker_txns {
@@ -31,7 +30,7 @@ struct txn_time txn_now(struct broker *broker);
 void txn_host_obey(struct txn_host *host, struct txn_effects *out);
 
 /* What state_log tells. */
-void txn_host_committed(void *arg, uint64_t append_id);
+void txn_host_append_done(void *arg, uint64_t append_id, enum err e);
 
 /* ---- txn_markers.c: markers on their way to the leaders of their partitions ---- */
 

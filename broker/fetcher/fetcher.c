@@ -300,7 +300,7 @@ void broker_fetcher_remove(struct replica *r)
     if (p == NULL) {
         return;
     }
-    ASSERT(!replica_is_writing(r));
+    ASSERT(p->answer == NULL);
     fetch_partition_leave(p);
     net_timer_stop(&p->backoff_timer);
     list_remove(&p->node);
@@ -321,7 +321,7 @@ void broker_fetcher_halt(struct replica *r)
 void broker_fetcher_go_on(struct replica *r)
 {
     struct fetch_partition *p = r->fetcher_state;
-    if (p != NULL && p->halted) {
+    if (p != NULL && p->halted && !replica_is_busy(r)) {
         p->halted = false;
         p->resolving = false;
         fetch_partition_join(p);
@@ -355,10 +355,10 @@ void broker_fetchers_free(struct broker *broker)
     if (broker->fetchers == NULL) {
         return;
     }
+    broker_replicas_give_up_appends(broker);
     size_t at = 0;
     for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
          r = broker_replicas_next(broker, &at)) {
-        replica_write_give_up(r, ERR_NOT_LEADER_OR_FOLLOWER);
         broker_fetcher_remove(r);
     }
     at = 0;

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "broker/fetcher/fetcher.h"
-#include "broker/replica/log/write.h"
+#include "broker/replica/log/append.h"
 #include "proto/kafka/messages.h"
 
 enum {
@@ -67,10 +67,9 @@ struct fetch_partition {
     struct net_timer backoff_timer; /* set: left out of requests until it fires */
     bool resolving;                 /* a ListOffsets is under way */
     bool halted;                    /* the log is busy */
-    /* While records are written: */
-    struct replica_writer writer;
+    struct replica_append append;
+    /* What `append` is for; NULL: no records are being written. */
     const struct wire_fetch_response_responses_partitions *answer;
-    struct slice batches;
 };
 
 /* Is it to be named in requests? */

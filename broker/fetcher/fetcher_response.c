@@ -2,7 +2,6 @@
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
-#include "broker/replica/log/log.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/legacy.h"
 
@@ -150,17 +149,11 @@ static enum err follow_log_start(struct fetch_partition *p, int64_t leader_start
     return ERR_NONE;
 }
 
-/* The batches of the answer, if it has any, are in the log. */
+/* The batches of the response, if it `had_batches`, are in the log. */
 static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION *answer,
-                             struct slice batches)
+                             bool had_batches)
 {
     struct replica *r = p->replica;
-    enum err noted = ERR_NONE;
-    if (batches.len > 0) {
-        r->traffic->counts.replicated_in += (int64_t)batches.len;
-        /* After an error, what came before that place counts. */
-        noted = replica_log_note_producers(r, batches, answer->high_watermark);
-    }
     /* Before the records count: what of ours is below the leader's start may differ from what the
      * leader had there, and must not come to stand below the high watermark. Epochs do not tell
      * when our log ended where the leader's begins. */
@@ -172,10 +165,9 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     replica_flush_appended(r);
     if (replica_has_uncounted(r)) {
         broker_fetcher_halt(r); /* the next fetch tells that we have it */
-    } else if (batches.len > 0) {
+    } else if (had_batches) {
         fetch_partition_changed(p);
     }
-    TRY(noted);
     /* It may lie in what has just come. */
     return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
@@ -238,7 +230,7 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
         count_throttled(p, (int64_t)answer->records.len);
         return;
     }
-    if (replica_write_was_refused(e) || replica_note_no_space(r, e, answer->records.len)) {
+    if (replica_append_was_cut_off(e) || replica_note_no_space(r, e, answer->records.len)) {
         fetch_partition_back_off(p);
         return;
     }
@@ -253,16 +245,19 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
     fetch_partition_back_off(p);
 }
 
-static void on_written(struct replica_writer *writer, struct replica *r, enum err e)
+static void on_written(struct replica_append *append, struct replica *r, enum err e)
 {
-    struct fetch_partition *p = container_of(writer, struct fetch_partition, writer);
+    struct fetch_partition *p = container_of(append, struct fetch_partition, append);
     struct fetch_source *source = p->source; /* the partition may go */
-    if (e == ERR_KAFKA_STORAGE_ERROR && replica_is_online(r)) {
-        /* No space for the records. What the leader has deleted goes here, too. */
-        enum err noted = note_records(p, p->answer, slice_of(p->batches.data, 0));
+    const RESPONSE_PARTITION *answer = p->answer;
+    p->answer = NULL;
+    /* After an error, what was written before it counts. And if there is no space for records, what
+     * the leader has deleted goes here, too. */
+    if ((append->written > 0 || e == ERR_KAFKA_STORAGE_ERROR) && replica_is_online(r)) {
+        enum err noted = note_records(p, answer, append->written > 0);
         e = noted == ERR_NONE ? e : noted;
     }
-    conclude(p, p->answer, e == ERR_NONE ? note_records(p, p->answer, p->batches) : e);
+    conclude(p, answer, e);
     fetch_source_written(source);
 }
 
@@ -286,25 +281,33 @@ static void take_records(struct fetch_partition *p, const RESPONSE_PARTITION *an
     enum err e = admit(p, answer, crcs_good, &batches);
     if (e != ERR_NONE || p->halted) {
         conclude(p, answer, e);
-    } else if (batches.len == 0) {
-        conclude(p, answer, note_records(p, answer, batches));
-    } else {
-        p->writer.written = on_written;
-        p->answer = answer;
-        p->batches = batches;
-        p->source->writing++;
-        replica_write(p->replica, batches, net_wall_ms(p->source->broker->loop), &p->writer);
+        return;
     }
+    if (batches.len == 0) {
+        conclude(p, answer, note_records(p, answer, false));
+        return;
+    }
+    p->append = (struct replica_append){.kind = REPLICA_APPEND_REPLICATED,
+                                        .batches = batches,
+                                        .done = on_written,
+                                        .fresh_from = answer->high_watermark};
+    e = replica_append(p->replica, &p->append);
+    if (e != ERR_NONE) {
+        conclude(p, answer, e);
+        return;
+    }
+    p->answer = answer;
+    p->source->writing++;
 }
 
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,
                             const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
 {
     struct replica *r = broker_replica(source->broker, topic_id, answer->partition_index);
-    if (r != NULL && replica_is_writing(r)) {
+    struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
+    if (p != NULL && p->answer != NULL) {
         return; /* this request was hurried along, and asked for what the one before has brought */
     }
-    struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
     if (!is_current(source, p, request)) {
         return;
     }

@@ -5,7 +5,7 @@
 #include "broker/link/channel.h"
 #include "broker/link/replica_logs.h"
 #include "broker/replica/logdir/dirs.h"
-#include "broker/replica/log/write.h"
+#include "broker/replica/logdir/io.h"
 #include "broker/replica/replicas.h"
 #include "raft/node/node.h"
 #include "proto/kafka/wire.h"
@@ -314,7 +314,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
 static bool holds_back(const struct broker_lifecycle *l)
 {
     return l->state == LIFECYCLE_RUNNING &&
-           (replica_writes_are_stalled(l->broker) || node_waits_for_space(l->broker->node));
+           (dir_io_is_any_stalled(l->broker) || node_waits_for_space(l->broker->node));
 }
 
 static void next_step(void *arg)

@@ -9,7 +9,7 @@
 /* It could not be created for lack of space, which may last. */
 static bool has_no_log(const struct replica *r)
 {
-    if (!r->open_fails || !r->never_opened || !r->dir->online) {
+    if (!r->failing.open || !r->never_opened || !r->dir->online) {
         return false;
     }
     char *path = replica_path_in(r, r->dir);

@@ -1,26 +1,28 @@
-/* The room of the replicas: one partition hosted here, its log, its replication state
- * (broker/partition/), and who waits. Beside this header there are
+/* One partition hosted here: its log, its replication state (broker/partition/), and who waits for
+ * it. Beside this header there are
  *
- *   replicas.h       all of them, opened and changed as the metadata say
- *   dirs.h           the log directories, each of which may fail alone
+ *   replicas.h       all replicas, opened and changed as the metadata say
  *   replica_place.h  in which directory a replica is, and should be
- *   broker/replica/move/move.h   moving it to another one
- *   broker/replica/log/trim.h   the beginning of its log: DeleteRecords, the low watermark
- *   broker/replica/log/read.h   reading its log without waiting for a disk
- *   broker/replica/log/txn.h    transactions in its log
- *   broker/replica/log/compact.h  its compaction
- *   broker/replica/log/cut.h    for the fetchers: cutting a log that has other records than its
- * leader's, broker/replica/log/log.h    what goes with appended batches, broker/replica/log/write.h
- * who writes them, broker/replica/log/flush.h  and when they count broker/replica/log/submit.h
- * appends of clients; inspect.h, validate.h and codecs.h for what comes before traffic.h what is
- * counted of it
+ *   traffic.h        its counters
+ *   log/queue.h      the operations that change its log, one at a time
+ *   log/append.h     appends, markers and rolls
+ *   log/flush.h      when appended records count
+ *   log/read.h       reading without waiting for a disk
+ *   log/txn.h        transactions in the log
+ *   log/trim.h       the start of the log: retention, DeleteRecords, the low watermark
+ *   log/cut.h        truncating a log that has diverged from its leader's
+ *   log/compact.h    what compaction needs of it
+ *   log/log.h        its settings
+ *   ingest/          checking and recompressing a client's batch, mostly on network threads
+ *   logdir/dirs.h    the log directories, each of which may fail alone
+ *   logdir/io.h      their I/O threads
+ *   move/move.h      moving a replica to another directory
  *
- * Produce, Fetch, the replica fetchers and the group coordinator work on this. Everything happens
- * on the broker's loop. A replica lives as long as the metadata says that this broker hosts it;
- * who waits on it is told before it goes.
+ * A replica belongs to the main loop. It lives as long as the metadata say that this broker hosts
+ * it; its waiters are notified before it goes.
  *
- * The hot path: replica_submit() stamps offset and epoch into the caller's bytes and makes one
- * write of them; replica_read() names a range of the segment file, which the connection sends. */
+ * The hot path: replica_append() stamps offset and epoch into the caller's bytes, which are written
+ * without a copy; replica_read() names a range of the segment file, which the connection sends. */
 #ifndef BROKER_REPLICA_H
 #define BROKER_REPLICA_H
 
@@ -29,6 +31,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/producer.h"
 #include "broker/replica/traffic.h"
+#include "broker/replica/log/queue.h"
 
 enum { REPLICA_KEY_LEN = 20 };
 
@@ -51,10 +54,10 @@ struct replica_config {
 };
 
 struct broker_dir;
+struct replica_claim;
 struct replica_flush;
 struct replica_job;
 struct replica_move;
-struct replica_write;
 
 struct replica {
     struct broker *broker;
@@ -64,10 +67,9 @@ struct replica {
     uint8_t key[REPLICA_KEY_LEN]; /* topic id and index, the key in the map of replicas */
 
     struct partition part;
-    struct broker_dir *dir; /* where the log is; NULL: nowhere, its directory is offline */
-    struct store_log *log;  /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
-    struct replica_job
-        *job; /* a thread has the log, or will open it: see broker/replica/log/job.h */
+    struct broker_dir *dir;  /* where the log is; NULL: nowhere, its directory is offline */
+    struct store_log *log;   /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
+    struct replica_job *job; /* queued to open or truncate the log: see broker/replica/log/job.h */
     struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */
     struct producers producers;
@@ -75,10 +77,12 @@ struct replica {
     struct topic_traffic *traffic; /* its topic's: counts are added there */
     int isr_counted;               /* size of the ISR that the last change was counted from */
 
-    struct replica_write *write;    /* a thread has it, or NULL: broker/replica/log/write.h */
-    bool change_waits;              /* for its end: what the metadata say by then is applied */
-    struct list appends_waiting;    /* for its end: struct replica_submission */
-    bool appends_go_on;             /* that is deferred */
+    struct list queue; /* struct replica_op; the first is running */
+    struct {
+        struct replica_op op;        /* applies what the metadata say by its turn */
+        struct replica_claim *claim; /* of its name while a deletion waits, or NULL */
+    } change;
+
     struct list acks_waiting;       /* struct replica_ack, by required offset */
     struct list writes_waiting;     /* the same, for this broker's own disk */
     struct list data_waiting;       /* struct replica_wait */
@@ -93,17 +97,19 @@ struct replica {
     bool flush_names_only; /* what the timer is for */
     bool flush_waits;      /* it was due while the log was busy */
     int64_t leader_hw;     /* of the leader's last answer; its records may not count yet */
-    int64_t noted_end;     /* the producers of everything below are known */
     bool preloading;       /* replica_preload() is under way */
-    bool append_fails;     /* the last append did; told once */
-    bool open_fails;       /* for lack of space; told once */
-    bool retention_fails;  /* told once */
     bool never_opened;     /* there was no log yet */
     bool no_room;          /* for want of space or descriptors: to be tried again */
     int64_t compacted_to;  /* everything below was compacted; −1: the log never was */
     int32_t copied_from;   /* the leader that a new log is copied from, or REPLICA_COPY_… */
     bool compacting;       /* a thread reads it for that */
     bool uncleanable;      /* it has bytes that are no records */
+    /* The last attempt has failed, which is logged once. */
+    struct {
+        bool append;
+        bool open; /* for lack of space */
+        bool retention;
+    } failing;
     int64_t checkpointed_recovery_point;
     int64_t checkpointed_log_start;
     int64_t checkpointed_hw; /* as last written, or read */
@@ -151,42 +157,7 @@ bool replica_note_no_space(struct replica *r, enum err e, size_t bytes);
  * against `current_leader_epoch` (−1: none given). */
 enum err replica_check_leader(const struct replica *r, int32_t current_leader_epoch) MUST_USE;
 
-/* ---- writing as the leader (broker/replica/log/append.c) ---- */
-
-/* A record that the topic does not take. */
-struct replica_bad_record {
-    int32_t index;   /* in the batch */
-    const char *why; /* NULL: as the batch's message says */
-};
-
-/* Why a client's batch was refused, for the client (KIP-467). */
-struct replica_refusal {
-    struct arena *arena; /* given: where `records` are */
-    const char *message; /* a sentence, or NULL */
-    struct replica_bad_record *records;
-    int32_t records_count; /* 0: it is not for single records */
-};
-
-struct replica_append {
-    struct slice batches; /* whole v2 batches; stamped in place, so the bytes must be ours */
-    int16_t acks;         /* −1: the ISR must be large enough */
-    bool from_client;     /* false: written by this broker (coordinator): no client checks */
-    const struct batch_facts *facts; /* of a client's, if they were found out before (inspect.h) */
-    uint64_t guard; /* of a transaction that its coordinator was asked about: producer.h */
-    /* Results: */
-    int64_t base_offset;            /* of the first record; of the first attempt for a duplicate */
-    int64_t required_offset;        /* acks=all: done when the high watermark reaches it */
-    int64_t log_append_time_ms;     /* −1 with CreateTime */
-    struct replica_refusal refusal; /* its arena is given when from_client */
-};
-
-/* Validates (broker/replica/ingest/validate.c) and appends, at once and on the loop. A duplicate of
- * an idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
- * (NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE,
- * INVALID_TIMESTAMP, INVALID_RECORD, OUT_OF_ORDER_SEQUENCE_NUMBER, KAFKA_STORAGE_ERROR, …); nothing
- * is appended then. No write of this leader may be under way: where clients write, too, the caller
- * waits for its turn (broker/replica/log/submit.h). */
-enum err replica_append(struct replica *r, struct replica_append *append) MUST_USE;
+/* ---- acknowledgement ---- */
 
 /* Does the log have records that do not count yet? With flush.messages they do when they are
  * durable; until then part.log_end_offset is lower than the log's. */

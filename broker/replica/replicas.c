@@ -9,11 +9,10 @@
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/read.h"
-#include "broker/replica/log/submit.h"
 #include "broker/replica/log/trim.h"
-#include "broker/replica/log/write.h"
 #include "broker/replica/replicas_private.h"
-#include "broker/replica/log/retention.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/logdir/io.h"
 
 enum {
     REOPEN_MS = 5000,
@@ -53,6 +52,7 @@ void broker_replicas_set_epoch(struct broker *broker, int64_t epoch)
 /* ---- coming and going ---- */
 
 static void maybe_all_open(struct broker *broker);
+static const struct replica_op_type change_type;
 
 /* Without room or descriptors for a new log only this partition stays offline, until there are. */
 static void log_refused(struct replica *r, enum err e)
@@ -73,7 +73,8 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->topic_id = c->topic_id;
     r->topic = slice_dup_str(c->topic);
     r->index = c->index;
-    list_init(&r->appends_waiting);
+    list_init(&r->queue);
+    replica_op_init(&r->change.op, &change_type);
     list_init(&r->acks_waiting);
     list_init(&r->writes_waiting);
     list_init(&r->data_waiting);
@@ -99,27 +100,39 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
 /* Nobody serves or fetches through `r` any more under what was so until now. */
 static void stop_serving(struct replica *r, enum err e)
 {
-    ASSERT(!replica_is_writing(r));
-    replica_submissions_fail(r, e);
+    replica_queue_cancel(r, e);
     replica_end_waits(r, e);
     replica_tell(r, BROKER_NEWS_STOPS);
 }
 
-/* Before the replica stops being what it is. False: a thread is writing to its log, and the change
- * waits for write_ended(). Clients that wait are told at once. */
-static bool end_write(struct replica *r, enum err e)
+/* Queues the change behind what is in the replica's queue. False: there is no need. A job does not
+ * count, since nothing is applied to a replica without a log, and a deletion leaves it behind. */
+static bool queue_change(struct replica *r)
 {
-    if (replica_write_cancel(r, e)) {
-        return true;
+    if (replica_queue_first(r) == NULL || r->job != NULL) {
+        return false;
     }
-    r->change_waits = true;
-    replica_submissions_fail(r, e);
+    if (!replica_op_is_queued(&r->change.op)) {
+        replica_queue_add(r, &r->change.op);
+    }
+    return true;
+}
+
+/* The same for a change that ends the replica's role: only what a thread has begun is waited for,
+ * and clients get their error at once. */
+static bool queue_end_of_role(struct replica *r, enum err e)
+{
+    replica_queue_cancel(r, e);
+    if (!queue_change(r)) {
+        return false;
+    }
     replica_end_waits(r, e);
-    return false;
+    return true;
 }
 
 static void free_replica(struct replica *r)
 {
+    ASSERT(replica_queue_first(r) == NULL);
     replica_tell(r, BROKER_NEWS_GOES);
     if (r->dir != NULL) {
         r->dir->logs--;
@@ -137,8 +150,10 @@ static void free_replica(struct replica *r)
 static void delete_replica(struct replica *r, bool topic_deleted)
 {
     enum err e = topic_deleted ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER;
-    if (!end_write(r, e)) {
-        replica_write_claim_name(r);
+    if (queue_end_of_role(r, e)) {
+        if (r->change.claim == NULL) {
+            r->change.claim = replica_claim(r, r->dir);
+        }
         return;
     }
     log_info(r->broker->log, "replicas", "partition deleted", "partition=%s-%d topic_deleted=%d",
@@ -207,33 +222,23 @@ static void after_change(struct replica *r)
 }
 
 /* A write belongs to the leader epoch in which it began. Another ISR is no concern of it. */
-static bool waits_for_write(struct replica *r, const struct metadata_partition *after)
+static bool must_wait(struct replica *r, const struct metadata_partition *after)
 {
-    if (!replica_is_writing(r) || after->leader_epoch == r->part.state.leader_epoch) {
+    if (after->leader_epoch == r->part.state.leader_epoch) {
         return false;
     }
-    if (r->part.role == PARTITION_ROLE_LEADER && after->leader == r->broker->id) {
-        r->change_waits = true; /* it leads on, so nobody is refused */
-        return true;
-    }
-    return !end_write(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    bool leads_on = r->part.role == PARTITION_ROLE_LEADER && after->leader == r->broker->id;
+    return leads_on ? queue_change(r) : queue_end_of_role(r, ERR_NOT_LEADER_OR_FOLLOWER);
 }
 
-static void apply_change(struct broker *broker, const struct metadata_local_change *c)
+static void apply_state(struct replica *r, const struct metadata_partition *after)
 {
-    struct replica *r = broker_replica(broker, c->topic_id, c->index);
-    if (r == NULL) {
-        r = add_replica(broker, c);
-    }
-    if (waits_for_write(r, c->after)) {
-        return;
-    }
-    r->change_waits = r->change_waits && replica_is_writing(r);
+    struct broker *broker = r->broker;
     if (!replica_is_online(r)) {
         replica_tell(r, BROKER_NEWS_PLACE);
         return; /* every request says so */
     }
-    struct partition_state state = state_of(c->after);
+    struct partition_state state = state_of(after);
     if (state.leader == broker->id && r->part.role != PARTITION_ROLE_LEADER &&
         replica_has_uncounted(r)) {
         return; /* it leads from the end of its log on: when that counts, log_ready() */
@@ -262,24 +267,32 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
     after_change(r);
 }
 
-/* Applies what the newest image says of the replica. False: it is not hosted here. */
-static bool apply_newest(struct replica *r)
+static void apply_change(struct broker *broker, const struct metadata_local_change *c)
 {
-    struct broker *broker = r->broker;
-    const struct metadata_topic *topic = metadata_topic_by_id(broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
-    if (p == NULL || !metadata_ids_contain(metadata_replicas(p), broker->id)) {
-        return false;
+    struct replica *r = broker_replica(broker, c->topic_id, c->index);
+    if (r == NULL) {
+        r = add_replica(broker, c);
     }
-    struct metadata_local_change change = {
-        .topic_id = r->topic_id, .topic = topic->name, .index = r->index, .after = p};
-    apply_change(broker, &change);
-    return true;
+    if (!must_wait(r, c->after)) {
+        apply_state(r, c->after);
+    }
+}
+
+/* What the newest image says of the replica. NULL: it is not hosted here. */
+static const struct metadata_partition *newest_state(const struct replica *r)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p != NULL && metadata_ids_contain(metadata_replicas(p), r->broker->id) ? p : NULL;
 }
 
 static void log_ready(struct replica *r)
 {
-    if (apply_newest(r)) {
+    const struct metadata_partition *p = newest_state(r);
+    if (p != NULL) {
+        if (!must_wait(r, p)) {
+            apply_state(r, p);
+        }
         replica_tell(r, BROKER_NEWS_READY);
     }
     maybe_all_open(r->broker);
@@ -397,30 +410,10 @@ void broker_replicas_apply(struct broker *broker, const struct metadata_image *b
 
 static void take_offline(struct replica *r)
 {
-    if (!end_write(r, ERR_KAFKA_STORAGE_ERROR)) {
-        return;
-    }
     stop_serving(r, ERR_KAFKA_STORAGE_ERROR);
     replica_move_give_up(r, true); /* what was copied may be all that is left */
     replica_log_give_up(r);
     replica_tell(r, BROKER_NEWS_PLACE);
-}
-
-static void write_ended(struct replica *r)
-{
-    struct broker *broker = r->broker;
-    if (!r->change_waits) {
-        replica_move_write_ended(r);
-        return;
-    }
-    r->change_waits = false;
-    if (!r->dir->online) {
-        take_offline(r);
-    }
-    if (!apply_newest(r)) {
-        delete_replica(r, metadata_topic_by_id(broker->image, r->topic_id) == NULL);
-    }
-    replica_jobs_look(broker); /* a log of the same name may have waited */
 }
 
 void broker_replicas_dirs_failed(struct broker *broker)
@@ -430,13 +423,62 @@ void broker_replicas_dirs_failed(struct broker *broker)
          r = broker_replicas_next(broker, &at)) {
         struct replica_move_view future;
         if (r->dir != NULL && !r->dir->online) {
-            take_offline(r);
+            if (!queue_end_of_role(r, ERR_KAFKA_STORAGE_ERROR)) {
+                take_offline(r);
+            }
         } else if (replica_move_view(r, &future) && !future.to->online) {
             replica_move_give_up(r, true);
             replica_tell(r, BROKER_NEWS_PLACE);
         }
     }
 }
+
+/* ---- a change that has waited in the queue ---- */
+
+static void end_change(struct replica *r)
+{
+    struct replica_claim *claim = r->change.claim;
+    r->change.claim = NULL;
+    replica_queue_remove(r, &r->change.op);
+    if (claim != NULL) {
+        replica_claim_end(r->broker, claim);
+    }
+}
+
+static void run_change(void *arg)
+{
+    struct replica *r = arg;
+    struct broker *broker = r->broker;
+    const struct metadata_partition *p = newest_state(r);
+    if (!r->dir->online) {
+        take_offline(r);
+    }
+    if (p != NULL) {
+        apply_state(r, p);
+        end_change(r);
+        return;
+    }
+    /* The claim ends when the deletion has begun, for which a log of the same name then waits. */
+    struct replica_claim *claim = r->change.claim;
+    bool topic_deleted = metadata_topic_by_id(broker->image, r->topic_id) == NULL;
+    replica_queue_cancel(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    replica_queue_remove(r, &r->change.op);
+    delete_replica(r, topic_deleted);
+    if (claim != NULL) {
+        replica_claim_end(broker, claim);
+    }
+}
+
+/* Deferred, since it may free the replica under the operation that has just ended. */
+static void start_change(struct replica_op *op, struct replica *r)
+{
+    (void)op;
+    net_defer(r->broker->loop, run_change, r);
+}
+
+static const struct replica_op_type change_type = {.start = start_change};
+
+/* ---- settings ---- */
 
 static void go_on(struct replica *r)
 {
@@ -525,7 +567,7 @@ static void start_dir(struct broker_dir *dir)
     const struct broker *broker = dir->broker;
     dir->queue = net_work_queue_new(broker->loop, "craft-disk", 1);
     dir->log_queue = net_work_queue_new(broker->loop, "craft-logs", LOG_THREADS);
-    replica_writes_start(dir);
+    dir_io_start(dir);
     enum err e = replicas_checkpoints_read(dir);
     if (e == ERR_NONE) {
         e = store_clean_mark_take(broker->fs, dir->path, &dir->clean, &dir->previous_epoch);
@@ -545,7 +587,6 @@ void broker_replicas_start(struct broker *broker)
     replicas->broker = broker;
     replicas->log_ready = log_ready;
     replicas->log_refused = log_refused;
-    replicas->write_ended = write_ended;
     list_init(&replicas->flushes);
     list_init(&replicas->removals);
     list_init(&replicas->moves);
@@ -607,12 +648,37 @@ static void close_dir(struct broker_dir *dir)
     log_info(broker->log, "replicas", "closed", "dir=%s clean=%d", dir->path, clean);
 }
 
+/* Writes that threads have come to their end; all other appends fail. */
+static void end_appends(struct broker *broker)
+{
+    size_t at = 0;
+    atomic_store(&broker->replicas->stopped, true);
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        replica_queue_cancel(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    }
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        dir_io_stop(broker->dirs->items[i]);
+    }
+}
+
+static void drop_changes(struct broker *broker)
+{
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        if (replica_op_is_queued(&r->change.op)) {
+            net_undefer(broker->loop, run_change, r);
+            end_change(r);
+        }
+    }
+}
+
 /* Nothing is done to logs on threads afterwards. */
 static void end_queues(struct broker *broker)
 {
-    for (size_t i = 0; i < broker->dirs->count; i++) {
-        replica_writes_stop(broker->dirs->items[i]); /* first: a write may ask for a flush */
-    }
+    end_appends(broker); /* first: a write may ask for a flush */
+    drop_changes(broker);
     replica_jobs_end(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         struct broker_dir *dir = broker->dirs->items[i];
@@ -652,13 +718,11 @@ struct store_files *broker_replicas_files(const struct broker *broker)
     return broker->replicas->files;
 }
 
-static void give_up_appends(struct broker *broker)
+void broker_replicas_give_up_appends(struct broker *broker)
 {
-    size_t at = 0;
-    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
-         r = broker_replicas_next(broker, &at)) {
-        replica_write_give_up(r, ERR_NOT_LEADER_OR_FOLLOWER);
-        replica_submissions_fail(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    if (broker->replicas != NULL) {
+        broker->replicas->ending = true;
+        end_appends(broker);
     }
 }
 
@@ -668,9 +732,8 @@ void broker_replicas_free(struct broker *broker)
     if (replicas == NULL) {
         return;
     }
-    replicas->ending = true;
     broker->waits = "the broker ends";
-    give_up_appends(broker);
+    broker_replicas_give_up_appends(broker);
     replica_flushes_detach(broker);
     end_queues(broker);
     replica_reads_stop(broker);

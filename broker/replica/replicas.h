@@ -59,6 +59,10 @@ const struct histogram *broker_replicas_flushes(const struct broker *broker);
 /* Flushes and closes all logs, writes checkpoints and the clean-shutdown markers. */
 void broker_replicas_close(struct broker *broker);
 
+/* The first step of freeing a broker: waits for the threads that are writing. Nothing is noted of
+ * their writes, and every append ends with NOT_LEADER_OR_FOLLOWER. NULL-safe; again is harmless. */
+void broker_replicas_give_up_appends(struct broker *broker);
+
 /* Frees without closing cleanly what is still open. NULL-safe. */
 void broker_replicas_free(struct broker *broker);
 

@@ -43,12 +43,6 @@ struct replicas_checkpoint_wait {
     void (*written)(struct replicas_checkpoint_wait *wait);
 };
 
-/* A partition that came while the broker was running has no log yet. */
-struct replicas_making {
-    struct list node;
-    int64_t before_offset; /* of the last metadata that did not have it */
-};
-
 /* A thread has files of a log directory by their names. */
 struct replica_claim {
     struct list node;
@@ -67,7 +61,7 @@ struct broker_replicas {
     struct idle_files idle_files;
     struct net_work_queue *queue; /* removals, and the first look at the directories */
     bool ending;                  /* being freed: what fails now is nobody's business */
-    atomic_bool stopped;          /* jobs that have not begun are left alone */
+    atomic_bool stopped;          /* no more appends; jobs that have not begun are skipped */
     bool applied;                 /* the first image was */
     bool scanned;                 /* the directories were looked through for it */
     bool all_open;                /* every log of it was opened, or refused */
@@ -77,8 +71,6 @@ struct broker_replicas {
      * counts; or it could not be opened. */
     void (*log_ready)(struct replica *r);
     void (*log_refused)(struct replica *r, enum err e);
-    /* The write that a change waited for has ended. The replica may be freed. */
-    void (*write_ended)(struct replica *r);
     struct net_timer open_timer; /* … or now, as this takes too long */
     struct list making;          /* struct replicas_making */
     int64_t before_offset;       /* of the image before the newest */
@@ -180,12 +172,5 @@ void replicas_removals_drop(struct broker *broker);
 
 /* Renames a partition directory so that nobody takes it for a partition again. Any thread. */
 enum err replicas_set_aside(struct broker *broker, const char *path) MUST_USE;
-
-/* ---- partitions that are being made: broker/replica/replicas_making.c ---- */
-
-/* A log is being opened; heartbeats do not say that its partition is there. It is, or is not wanted
- * any more. */
-void replicas_make(struct broker *broker, struct replicas_making *making);
-void replicas_made(struct broker *broker, struct replicas_making *making);
 
 #endif

@@ -1,15 +1,6 @@
 /* Appending: check the headers, roll if need be, one write, then the notes in memory. */
 #include "store/log_private.h"
 
-/* What is to be appended. */
-struct incoming {
-    int64_t first_offset;
-    int64_t last_offset;
-    int64_t max_timestamp;
-    uint64_t bytes;
-    uint32_t batches;
-};
-
 /* Calls for each batch of a part; stops at the first that is no whole batch. */
 static enum err next_batch(struct slice *rest, struct store_batch *batch)
 {
@@ -63,7 +54,7 @@ static bool indexes_full(const struct store_log *log, const struct segment *seg)
            index_count(&seg->times) >= bytes / INDEX_TIME_ENTRY - 1;
 }
 
-static enum err should_roll(struct store_log *log, const struct incoming *in, int64_t now_ms,
+enum err append_should_roll(struct store_log *log, const struct incoming *in, int64_t now_ms,
                             bool *out)
 {
     struct segment *seg = log_active(log);
@@ -78,6 +69,16 @@ static enum err should_roll(struct store_log *log, const struct incoming *in, in
     return ERR_NONE;
 }
 
+void log_note_rolled(struct store_log *log)
+{
+    int64_t base = log_active(log)->base;
+    log_recent_clear(log);
+    log_debug(log->log, "store", "rolled", "dir=%s base=%" PRId64, log->dir, base);
+    if (log->on_roll != NULL) {
+        log->on_roll(log->arg, base);
+    }
+}
+
 enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms)
 {
     ASSERT(base >= log->end);
@@ -89,11 +90,7 @@ enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms)
     TRY(segment_cut_ahead(log, log_active(log)));
     TRY(segment_finish(log_active(log)));
     TRY(segment_create(log, base, now_ms));
-    log_recent_clear(log);
-    log_debug(log->log, "store", "rolled", "dir=%s base=%" PRId64, log->dir, base);
-    if (log->on_roll != NULL) {
-        log->on_roll(log->arg, base);
-    }
+    log_note_rolled(log);
     return ERR_NONE;
 }
 
@@ -137,8 +134,7 @@ static enum err write_parts(struct store_log *log, const struct slice *parts, si
     return e;
 }
 
-/* Enters what was written: indexes, epochs, the places of the last batches, LEO. */
-static void note_part(struct store_log *log, struct slice part)
+void append_note(struct store_log *log, struct slice part)
 {
     struct segment *seg = log_active(log);
     while (part.len > 0) {
@@ -166,10 +162,9 @@ static enum err undo_far_roll(struct store_log *log, enum err e)
     return back == ERR_NONE ? e : log_go_offline(log, "take back a new segment", back);
 }
 
-/* Could a segment that begins at LEO have these offsets? */
-static bool is_near(const struct store_log *log, const struct incoming *in)
+int64_t append_roll_base(const struct store_log *log, const struct incoming *in)
 {
-    return in->last_offset - log->end <= INT32_MAX;
+    return in->last_offset - log->end <= INT32_MAX ? log->end : in->first_offset;
 }
 
 /* Afterwards the active segment is the one to write to, and nothing can fail but the write. */
@@ -177,9 +172,9 @@ static enum err make_ready(struct store_log *log, const struct incoming *in, int
 {
     bool roll = false;
     TRY(segment_load(log, log_active(log)));
-    TRY(should_roll(log, in, now_ms, &roll));
+    TRY(append_should_roll(log, in, now_ms, &roll));
     if (roll) {
-        TRY(log_roll(log, is_near(log, in) ? log->end : in->first_offset, now_ms));
+        TRY(log_roll(log, append_roll_base(log, in), now_ms));
     }
     struct segment *seg = log_active(log);
     seg->written_ms = now_ms;
@@ -197,7 +192,7 @@ static enum err append_run(struct store_log *log, const struct slice *parts, siz
         return log_active(log)->base > log->end ? undo_far_roll(log, e) : e;
     }
     for (size_t i = 0; i < count; i++) {
-        note_part(log, parts[i]);
+        append_note(log, parts[i]);
     }
     return ERR_NONE;
 }
@@ -218,7 +213,7 @@ static enum err append_each(struct store_log *log, struct slice part, int64_t no
     return ERR_NONE;
 }
 
-static enum err admit(const struct store_log *log, const struct slice *parts, size_t count,
+enum err append_admit(const struct store_log *log, const struct slice *parts, size_t count,
                       struct incoming *in)
 {
     ASSERT(!log->writing);
@@ -237,7 +232,7 @@ enum err store_log_append(struct store_log *log, const struct slice *parts, size
                           int64_t now_ms)
 {
     struct incoming in;
-    TRY(admit(log, parts, count, &in));
+    TRY(append_admit(log, parts, count, &in));
     if (in.batches == 0) {
         return ERR_NONE;
     }
@@ -255,68 +250,5 @@ enum err store_log_append(struct store_log *log, const struct slice *parts, size
         enum err back = store_log_truncate_to(log, before);
         e = back == ERR_NONE ? e : log_go_offline(log, "take back a failed append", back);
     }
-    return e;
-}
-
-/* ---- in three steps ---- */
-
-enum err store_log_write_begin(struct store_log *log, struct slice batches, int64_t now_ms,
-                               struct store_write *write)
-{
-    struct incoming in;
-    TRY(admit(log, &batches, 1, &in));
-    if (in.batches == 0 || in.bytes > (uint64_t)log->config.segment_bytes || !is_near(log, &in) ||
-        log->config.ahead_bytes > 0) {
-        return ERR_UNSUPPORTED;
-    }
-    TRY(make_ready(log, &in, now_ms));
-    struct segment *seg = log_active(log);
-    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    *write = (struct store_write){.file = seg->file,
-                                  .batches = batches,
-                                  .position = seg->size,
-                                  .disk_reserve = log->config.disk_reserve,
-                                  .reserve = reserve_plan(log, batches.len)};
-    log->writing = true;
-    return ERR_NONE;
-}
-
-void store_write_run(struct store_write *write)
-{
-    const struct store_fs *fs = store_file_fs(write->file);
-    int fd = store_file_fd(write->file);
-    reserve_run(&write->reserve, fs, fd);
-    struct store_bulk data = {&write->batches, 1, write->disk_reserve};
-    write->result = store_fs_pwrite_bulk(fs, fd, data, write->position);
-}
-
-void store_write_drop(struct store_write *write)
-{
-    store_file_unpin(write->file);
-}
-
-void store_log_write_cancel(struct store_log *log, struct store_write *write)
-{
-    ASSERT(log->writing);
-    log->writing = false;
-    store_write_drop(write);
-}
-
-enum err store_log_write_done(struct store_log *log, struct store_write *write)
-{
-    struct segment *seg = log_active(log);
-    ASSERT(log->writing);
-    ASSERT(seg->file == write->file);
-    ASSERT(seg->size == write->position);
-    log->writing = false;
-    reserve_note(&write->reserve, log);
-    enum err e = log->offline ? ERR_IO : write->result;
-    if (e == ERR_NONE) {
-        note_part(log, write->batches);
-        seg->file_size = (uint32_t)max_size(seg->file_size, seg->size);
-    } else if (!log->offline) {
-        e = take_back(log, seg, e);
-    }
-    store_write_drop(write);
     return e;
 }

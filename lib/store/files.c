@@ -200,10 +200,14 @@ enum err store_file_pin(struct store_file *file, uint32_t flags)
     int fd = -1;
     TRY(open_file(file, flags, &fd));
     pthread_mutex_lock(&files->lock);
-    file->fd = fd;
-    file->pins = 1;
-    files->open_count++;
-    int victim = evict(files, files->open_max);
+    int victim = fd; /* if another thread has opened it meanwhile */
+    file->pins++;
+    list_remove(&file->node);
+    if (file->fd < 0) {
+        file->fd = fd;
+        files->open_count++;
+        victim = evict(files, files->open_max);
+    }
     pthread_mutex_unlock(&files->lock);
     if (victim >= 0) {
         store_fs_close(files->fs, victim);

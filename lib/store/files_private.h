@@ -16,7 +16,8 @@ void store_segment_path(char out[STORE_PATH_MAX], const char *dir, int64_t base,
 struct store_file *store_file_new(struct store_files *files, const char *const *dir, int64_t base,
                                   const char *suffix);
 
-/* Opens it if need be (`flags` of store_fs_open, then) and pins it. Only by the owner. */
+/* Opens it if need be (`flags` of store_fs_open, then) and pins it. By the owner, or by a thread
+ * for which the owner neither drops the file nor renames its directory. */
 enum err store_file_pin(struct store_file *file, uint32_t flags) MUST_USE;
 
 /* store_file_pin() and store_file_pread(); with `nowait`, ERR_WOULD_BLOCK for a file that is not

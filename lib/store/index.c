@@ -216,7 +216,7 @@ static void free_tail(struct index *x)
 
 enum err index_maybe_write(struct index *x, uint32_t bytes_max)
 {
-    if (x->in_tail < INDEX_TAIL_MAX) {
+    if (!index_is_due(x)) {
         return ERR_NONE;
     }
     const struct store_fs *fs = store_file_fs(x->file);

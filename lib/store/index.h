@@ -57,7 +57,12 @@ void index_add(struct index *x, const uint8_t *entry);
 /* Keeps the first `count` entries. */
 void index_truncate(struct index *x, uint32_t count);
 
-/* Writes the tail to the file if it has grown; `bytes_max` is the size to extend the file to. */
+static inline bool index_is_due(const struct index *x)
+{
+    return x->in_tail >= INDEX_TAIL_MAX;
+}
+
+/* Writes the tail to the file if it is due; `bytes_max` is the size to extend the file to. */
 enum err index_maybe_write(struct index *x, uint32_t bytes_max) MUST_USE;
 
 /* Writes everything and cuts the file to its entries. */

@@ -76,7 +76,7 @@ struct store_log_options {
     int64_t now_ms;
     const struct log *log; /* NULL: silent */
     /* After a roll: a new segment begins at `base_offset`, and nothing is in it yet. Here the owner
-     * writes its producer snapshot and arranges for a flush. May be NULL. */
+     * arranges for a flush. May be NULL. */
     void (*on_roll)(void *arg, int64_t base_offset);
     void *arg;
 };
@@ -146,8 +146,9 @@ size_t store_log_memory(const struct store_log *log); /* bytes on the heap, abou
 enum err store_log_append(struct store_log *log, const struct slice *parts, size_t count,
                           int64_t now_ms) MUST_USE;
 
-/* Would an append of so many bytes ask the file system for room, which may read from the disk? */
-bool store_log_append_allocates(const struct store_log *log, size_t bytes);
+/* segment.bytes, and how much of it the active segment has left. */
+size_t store_log_segment_bytes_max(const struct store_log *log);
+size_t store_log_segment_bytes_left(const struct store_log *log);
 
 /* Private. */
 struct store_reserve {
@@ -156,31 +157,45 @@ struct store_reserve {
     enum err result;
 };
 
-/* An append in three steps: begin and done on the owner's thread, run on any. The batches are the
- * log's with `done` and not before. Until then the log is read, flushed, compacted and loses old
- * segments as usual, but nothing else is appended, and it is not rolled, cut, renamed or closed
- * (asserted). The fields are private. */
+/* An append in three steps: begin and done on the owner's thread, run on any. Only run calls the
+ * file system, also for a roll and for the indexes. The batches are in the log after `done` and not
+ * before. Until then the log is read, flushed, compacted and loses old segments as usual, but
+ * nothing else is appended, and it is not rolled, truncated, renamed or closed (asserted).
+ * Not for a log with ahead_bytes. */
 struct store_write {
-    struct store_file *file; /* pinned */
-    struct slice batches;    /* borrowed until done */
+    /* Set by the caller, and borrowed until done. All batches go into one segment, so their offsets
+     * must span less than 2^31. Without parts the log is rolled, as by store_log_roll(). */
+    const struct slice *parts;
+    size_t count;
+    const struct store_aborted_txn *aborted; /* whose marker is among them, or NULL */
+    int64_t now_ms;
+    enum err result;
+    /* The rest is private. */
+    struct store_file *file;
+    bool pinned;
+    bool damaged; /* a failed write could not be taken back */
     uint32_t position;
     struct store_reserve reserve;
     enum store_reserve_use disk_reserve;
-    enum err result;
+    struct store_write_extras *extras;
 };
 
-/* Errors, of both: those of store_log_append(). Of begin also ERR_UNSUPPORTED: these batches are
- * not for one plain write; nothing has changed, and store_log_append() takes them. */
-enum err store_log_write_begin(struct store_log *log, struct slice batches, int64_t now_ms,
-                               struct store_write *write) MUST_USE;
+/* After opening or truncating: reads what store_log_write_begin() would have to read. */
+enum err store_log_prepare_writes(struct store_log *log) MUST_USE;
+
+/* Errors, of both: those of store_log_append(). A roll may stay although the write has failed. */
+enum err store_log_write_begin(struct store_log *log, struct store_write *write) MUST_USE;
 void store_write_run(struct store_write *write);
 enum err store_log_write_done(struct store_log *log, struct store_write *write) MUST_USE;
 
-/* In place of run and done: the log is as it was. */
-void store_log_write_cancel(struct store_log *log, struct store_write *write);
+/* After begin: is it a single write to a file that is open? Will it roll? After run: has it? */
+bool store_write_is_plain(const struct store_write *write);
+bool store_write_rolls(const struct store_write *write);
+bool store_write_has_rolled(const struct store_write *write);
 
-/* In place of done, when the log is going to be abandoned. */
-void store_write_drop(struct store_write *write);
+/* In place of run and done: the log is as it was. In place of done alone, if the log is going to be
+ * abandoned. */
+void store_log_write_cancel(struct store_log *log, struct store_write *write);
 
 /* Begins a new segment at LEO if the active one has anything in it. */
 enum err store_log_roll(struct store_log *log, int64_t now_ms) MUST_USE;
@@ -209,6 +224,7 @@ struct store_retention {
     int64_t ms;             /* retention.ms, −1: no limit */
     int64_t high_watermark; /* segments that end above it stay */
     int64_t now_ms;
+    bool *roll_due; /* not NULL: set in place of a roll, which is left to the caller */
 };
 
 /* Removes old segments as cleanup.policy=delete does and raises the log start offset with it; rolls

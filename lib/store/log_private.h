@@ -145,6 +145,10 @@ void segments_free(struct store_log *log);
 /* Makes an empty active segment with its .log file. */
 enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms) MUST_USE;
 
+/* The same with a file that was just created. */
+void segment_adopt(struct store_log *log, int64_t base, struct store_file *take_file,
+                   int64_t now_ms);
+
 /* The largest timestamp of its records, −1: none. Compaction leaves batches without records, whose
  * headers are as they were. */
 static inline int64_t batch_newest(const struct store_batch *batch)
@@ -267,6 +271,30 @@ void log_recent_add(struct store_log *log, const struct store_batch *batch, uint
 void log_recent_clear(struct store_log *log);
 
 /* ---- append.c ---- */
+
+/* What is to be appended. */
+struct incoming {
+    int64_t first_offset;
+    int64_t last_offset;
+    int64_t max_timestamp;
+    uint64_t bytes;
+    uint32_t batches;
+};
+
+/* Checks the headers; errors as store_log_append(). */
+enum err append_admit(const struct store_log *log, const struct slice *parts, size_t count,
+                      struct incoming *in) MUST_USE;
+
+/* Do the batches need a new segment, and where does it begin? At LEO if their offsets fit then. */
+enum err append_should_roll(struct store_log *log, const struct incoming *in, int64_t now_ms,
+                            bool *out) MUST_USE;
+int64_t append_roll_base(const struct store_log *log, const struct incoming *in);
+
+/* Enters what was written: indexes, epochs, the positions of the last batches, LEO. */
+void append_note(struct store_log *log, struct slice part);
+
+/* The active segment is a new one: tells the owner. */
+void log_note_rolled(struct store_log *log);
 
 /* Begins a segment at `base`, which is ≥ LEO. */
 enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms) MUST_USE;

@@ -45,8 +45,3 @@ void reserve_assume(struct store_log *log)
         seg->reserved = seg->size + BYTES_MAX;
     }
 }
-
-bool store_log_append_allocates(const struct store_log *log, size_t bytes)
-{
-    return reserve_plan(log, bytes).to > 0;
-}

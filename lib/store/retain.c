@@ -211,7 +211,10 @@ enum err store_log_retain(struct store_log *log, const struct store_retention *r
     bool all = count == log->segment_count;
     /* The closed ones first: a roll needs space. */
     TRY(store_log_set_start(log, log->segments[all ? count - 1 : count].base));
-    if (all) {
+    if (all && retention->roll_due != NULL) {
+        *retention->roll_due = true;
+        count--;
+    } else if (all) {
         TRY(log_roll(log, log->end, retention->now_ms));
         TRY(store_log_set_start(log, log->end));
     }

@@ -56,17 +56,12 @@ void segment_fini(struct segment *seg)
     txn_index_fini(&seg->txns);
 }
 
-enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms)
+void segment_adopt(struct store_log *log, int64_t base, struct store_file *take_file,
+                   int64_t now_ms)
 {
     struct segment *seg = segment_push(log, base);
-    enum err e =
-        store_file_pin(seg->file, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE);
-    if (e != ERR_NONE) {
-        segment_fini(seg);
-        log->segment_count--;
-        return e;
-    }
-    store_file_unpin(seg->file);
+    store_file_drop(seg->file);
+    seg->file = take_file;
     index_clear(&seg->offsets);
     index_clear(&seg->times);
     seg->loaded = true;
@@ -74,6 +69,18 @@ enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms)
     seg->created_ms = now_ms;
     seg->written_ms = now_ms;
     log->dir_version++;
+}
+
+enum err segment_create(struct store_log *log, int64_t base, int64_t now_ms)
+{
+    struct store_file *file = store_file_new(log->files, &log->dir, base, SEGMENT_LOG);
+    enum err e = store_file_pin(file, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE);
+    if (e != ERR_NONE) {
+        store_file_drop(file);
+        return e;
+    }
+    store_file_unpin(file);
+    segment_adopt(log, base, file, now_ms);
     return ERR_NONE;
 }
 

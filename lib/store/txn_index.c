@@ -167,20 +167,23 @@ void txn_index_put(struct txn_index *x, const struct store_aborted_txn *txn, str
     summarize(x, txn);
 }
 
-static enum err pin_or_create(struct store_log *log, struct segment *seg)
+enum err txn_index_write(const struct txn_index *x, const struct store_aborted_txn *txn)
 {
-    struct txn_index *x = &seg->txns;
-    if (x->file != NULL) {
-        return store_file_pin(x->file, STORE_OPEN_WRITE);
-    }
-    txn_index_attach(x, log, seg->base);
-    enum err e = store_file_pin(x->file, STORE_OPEN_WRITE | STORE_OPEN_CREATE);
-    if (e == ERR_NONE) {
-        log->dir_version++;
-    } else {
-        txn_index_fini(x);
-    }
+    uint8_t bytes[ENTRY_BYTES];
+    encode(txn, bytes);
+    TRY(store_file_pin(x->file, STORE_OPEN_WRITE | (x->count == 0 ? STORE_OPEN_CREATE : 0)));
+    enum err e = store_fs_pwrite(store_file_fs(x->file), store_file_fd(x->file),
+                                 slice_of(bytes, sizeof bytes), (uint64_t)x->count * ENTRY_BYTES);
+    store_file_unpin(x->file);
     return e;
+}
+
+void txn_index_note(struct store_log *log, struct segment *seg, const struct store_aborted_txn *txn)
+{
+    summarize(&seg->txns, txn);
+    seg->txn_index_synced = false;
+    log_note_unsynced(log, seg);
+    log->last_aborted = max_i64(log->last_aborted, txn->last_offset);
 }
 
 enum err store_log_add_aborted(struct store_log *log, const struct store_aborted_txn *txn)
@@ -193,18 +196,18 @@ enum err store_log_add_aborted(struct store_log *log, const struct store_aborted
     if (txn->last_offset <= last_marker(x)) {
         return ERR_NONE;
     }
-    uint8_t bytes[ENTRY_BYTES];
-    encode(txn, bytes);
-    TRY(pin_or_create(log, seg));
-    enum err e = store_fs_pwrite(log->fs, store_file_fd(x->file), slice_of(bytes, sizeof bytes),
-                                 (uint64_t)x->count * ENTRY_BYTES);
-    store_file_unpin(x->file);
-    TRY(e);
-    summarize(x, txn);
-    seg->txn_index_synced = false;
-    log_note_unsynced(log, seg);
-    log->last_aborted = max_i64(log->last_aborted, txn->last_offset);
-    return ERR_NONE;
+    bool is_new = x->file == NULL;
+    if (is_new) {
+        txn_index_attach(x, log, seg->base);
+        log->dir_version++;
+    }
+    enum err e = txn_index_write(x, txn);
+    if (e == ERR_NONE) {
+        txn_index_note(log, seg, txn);
+    } else if (is_new) {
+        txn_index_fini(x);
+    }
+    return e;
 }
 
 /* The file is cut even if no entry goes: a write that failed may have left bytes behind them. */

@@ -20,6 +20,11 @@ enum err txn_indexes_load(struct store_log *log) MUST_USE;
 /* For a writer of a whole file: encodes the next entry into `out` and adds it to the summary. */
 void txn_index_put(struct txn_index *x, const struct store_aborted_txn *txn, struct buf *out);
 
+/* Any thread: writes the next entry, and creates the file if need be. The owner then takes note. */
+enum err txn_index_write(const struct txn_index *x, const struct store_aborted_txn *txn) MUST_USE;
+void txn_index_note(struct store_log *log, struct segment *seg,
+                    const struct store_aborted_txn *txn);
+
 /* Forgets aborted transactions whose marker lies at or behind `offset`. */
 enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset) MUST_USE;
 

@@ -123,6 +123,9 @@ const struct setting settings_server_rows[] = {
                   "Set by the node: what the JAAS file held at start."),
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: the JVM options of its environment."),
+    ACTS("craft.log.inline.write.bytes", INT, "65536", "0..", READ_ONLY, NULL,
+         "When the I/O threads of a log directory are idle, the main loop appends up to this many "
+         "bytes itself, which lowers the latency of a quiet broker. 0: it never does."),
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics tells of every partition; false: sums by topic, for nodes with many thousands."),
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
@@ -387,8 +390,7 @@ const struct setting settings_server_rows[] = {
     ACTS("node.id", INT, "-1", NULL, READ_ONLY, "broker.id",
          "Id of this server in the cluster; controllers and brokers share one number space."),
     ACTS("num.io.threads", INT, "8", "1..", CLUSTER_WIDE, NULL,
-         "Threads of each log directory that write large batches of clients, at most; as many "
-         "write for followers. With one network thread there are none. It counts from the next "
+         "Threads of each log directory that append to its logs, at most. It counts from the next "
          "start on, and only in the file."),
     ACTS("num.network.threads", INT, NULL, "1..", CLUSTER_WIDE, NULL,
          "Threads for the sockets of clients; 1: the one that decides has them, too. Not set: one "

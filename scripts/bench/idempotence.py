@@ -25,7 +25,7 @@ def instructions(*producer_id: str) -> float:
     with tempfile.TemporaryDirectory() as path:
         counts = os.path.join(path, "counts")
         subprocess.run(["valgrind", "--tool=callgrind", f"--callgrind-out-file={counts}",
-                        "--toggle-collect=replica_append", PROGRAM, *producer_id],
+                        "--toggle-collect=counted_append", PROGRAM, *producer_id],
                        check=True, capture_output=True)
         text = subprocess.run(["callgrind_annotate", "--auto=no", "--threshold=100", counts],
                               check=True, capture_output=True, text=True).stdout

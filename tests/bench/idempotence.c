@@ -11,6 +11,13 @@ enum { BATCHES = 2000, RECORDS = 100, SIZE = 100 };
 
 static int64_t producer_id = -1;
 
+/* scripts/bench/idempotence.py counts the instructions of this function. */
+static __attribute__((noipa)) enum err counted_append(struct replica *r,
+                                                      struct replica_append *append)
+{
+    return append_and_wait(r, append);
+}
+
 static void append(struct replica_fixture *f, int32_t number)
 {
     static const uint8_t value[SIZE];
@@ -29,8 +36,8 @@ static void append(struct replica_fixture *f, int32_t number)
         wire_builder_add(&builder, &record);
     }
     struct replica_append append = {
-        .batches = wire_builder_finish(&builder), .acks = 1, .from_client = true};
-    ck_assert_int_eq(replica_append(f->r, &append), ERR_NONE);
+        .batches = wire_builder_finish(&builder), .acks = 1, .kind = REPLICA_APPEND_CLIENT};
+    ck_assert_int_eq(counted_append(f->r, &append), ERR_NONE);
     buf_fini(&bytes);
 }
 

@@ -37,8 +37,9 @@ static void commit(struct replica_fixture *f, int64_t n, int64_t groups)
     wire_builder_add(&builder, &(struct wire_record){.timestamp = net_wall_ms(f->broker.loop),
                                                      .key = made.key,
                                                      .value = made.value});
-    struct replica_append append = {.batches = wire_builder_finish(&builder), .acks = 1};
-    ck_assert_int_eq(replica_append(f->r, &append), ERR_NONE);
+    struct replica_append append = {
+        .kind = REPLICA_APPEND_COORDINATOR, .batches = wire_builder_finish(&builder), .acks = 1};
+    ck_assert_int_eq(append_and_wait(f->r, &append), ERR_NONE);
     buf_fini(&bytes);
     arena_fini(&arena);
 }

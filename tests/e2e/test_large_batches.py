@@ -86,7 +86,7 @@ def they_are_stored_once_and_in_order_while_brokers_go(cluster: Cluster) -> None
     assert numbers(cluster, topic) == {p: list(range(p, count, PARTITIONS))
                                        for p in range(PARTITIONS)}
     wait_for_equal_replicas(cluster, topic)
-    assert {"craft-write", "craft-follow"} <= thread_names(cluster, "broker-3")
+    assert "craft-io" in thread_names(cluster, "broker-3")
 
 
 @case

@@ -9,7 +9,7 @@
 
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/ingest/inspect.h"
-#include "broker/replica/replica.h"
+#include "broker/replica/log/append.h"
 #include "proto/kafka/batch.h"
 
 /* append->batches must be exactly one v2 batch that this partition may take; the bytes are ours.

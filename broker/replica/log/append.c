@@ -1,169 +1,589 @@
-/* Appending as the leader: check, stamp, one write, note. */
+/* The write operation: gathers appends, checks and stamps them, has them written, takes note. */
 #include "broker/replica/log/append.h"
 
-#include "broker/replica/logdir/dirs.h"
+#include "base/mem.h"
+#include "broker/replica/logdir/io.h"
 #include "broker/replica/log/flush.h"
-#include "broker/replica/log/log.h"
-#include "broker/replica/log/write.h"
+#include "broker/replica/log/producers.h"
+#include "broker/replica/replicas_private.h"
 #include "broker/replica/ingest/validate.h"
 
-/* An idempotent producer's retry is answered from what is known of the first attempt. */
-static enum err check_producer(struct replica *r, const struct wire_batch *batch,
-                               struct replica_append *append, bool *duplicate)
+enum {
+    GATHER_MAX = 32,           /* appends of one write; beyond 16 each saves little */
+    GATHER_BYTES_MAX = 1 << 20 /* unless a single one is larger */
+};
+
+/* Appends that follow one another in a replica's queue. The operation lasts for as many writes as
+ * they need. */
+struct write {
+    struct replica_op op;
+    struct dir_write io;
+    struct replica *replica;
+    struct list waiting; /* struct replica_append */
+    struct list taken;   /* those of the write under way, refused ones too */
+    enum err cancelled;  /* why, if that came too late for the taken ones */
+    bool on_disk;        /* store_log_write_begin() has succeeded */
+    int64_t next_offset;
+    struct store_write store;
+    struct store_aborted_txn aborted;
+    struct store_snapshot snapshot; /* for the segment that a roll begins */
+    enum err snapshot_result;
+    struct slice parts[GATHER_MAX];
+};
+
+static const struct replica_op_type write_type;
+
+static struct replica_append *first_of(const struct list *appends)
 {
-    *duplicate = false;
-    if (batch->producer_id < 0) {
-        return ERR_NONE;
+    return list_empty(appends) ? NULL : LIST_ENTRY(appends->next, struct replica_append, node);
+}
+
+/* The metadata name another leader, which will not have what was written here since. */
+static bool is_deposed(const struct replica *r)
+{
+    if (!replica_op_is_queued(&r->change.op)) {
+        return false;
     }
-    struct producer_batch wanted = {.producer_id = batch->producer_id,
-                                    .producer_epoch = batch->producer_epoch,
-                                    .transactional =
-                                        wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL),
-                                    .first_sequence = batch->base_sequence,
-                                    .last_sequence = wire_batch_last_sequence(batch)};
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p == NULL || p->leader != r->broker->id;
+}
+
+static bool needs_leader(const struct replica_append *append)
+{
+    return append->kind != REPLICA_APPEND_ROLL && append->kind != REPLICA_APPEND_REPLICATED;
+}
+
+/* ---- checking ---- */
+
+/* The last batch of the producer in this write, of which its state does not know yet; or NULL. */
+static const struct replica_append *unwritten_of(const struct write *w, int64_t producer_id)
+{
+    for (struct list *at = w->taken.prev; producer_id >= 0 && at != &w->taken; at = at->prev) {
+        const struct replica_append *append = LIST_ENTRY(at, struct replica_append, node);
+        if (append->part.len > 0 && append->producer.producer_id == producer_id) {
+            return append;
+        }
+    }
+    return NULL;
+}
+
+/* Would producer_check() accept `next` once `last` is noted? */
+static bool continues(const struct replica_append *last, const struct replica_append *next)
+{
+    return last->kind == REPLICA_APPEND_CLIENT &&
+           next->producer.producer_epoch == last->producer.producer_epoch &&
+           next->producer.transactional == last->producer.transactional &&
+           next->producer.first_sequence == producer_sequence_add(last->producer.last_sequence, 1);
+}
+
+/* An idempotent producer's retry gets the response of the first attempt, and is not written. */
+static enum err check_producer(struct replica *r, struct replica_append *append)
+{
+    const struct producer_batch *batch = &append->producer;
     const struct producer_batch *known;
-    enum err e = producer_check(&r->producers, &wanted, append->guard, &known);
+    enum err e = producer_check(&r->producers, batch, append->guard, &known);
     if (e == ERR_DUPLICATE_SEQUENCE_NUMBER) {
-        *duplicate = true;
         append->base_offset = known->first_offset;
         append->required_offset = known->last_offset + 1;
         append->log_append_time_ms = r->config.log_append_time ? known->timestamp_ms : -1;
+        append->part.len = 0;
         return ERR_NONE;
     }
     if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {
         log_debug(r->broker->log, "replica", "sequence out of order",
                   "partition=%s-%d producer=%" PRId64 " epoch=%d sequence=%d", r->topic, r->index,
-                  batch->producer_id, batch->producer_epoch, batch->base_sequence);
+                  batch->producer_id, batch->producer_epoch, batch->first_sequence);
     }
     return e;
 }
 
-/* Gives the batches the next offsets, in place: the bytes are ours by contract. */
-static void stamp(struct replica *r, struct replica_append *append, struct slice batches,
-                  int64_t now_ms)
+static enum err check_client(struct write *w, struct replica_append *append)
 {
-    int64_t next = store_log_end_offset(r->log);
-    bool append_time = append->from_client && r->config.log_append_time;
-    append->base_offset = next;
-    append->log_append_time_ms = append_time ? now_ms : -1;
-    for (size_t at = 0; at < batches.len;) {
-        uint8_t *bytes = (uint8_t *)(uintptr_t)batches.data + at;
-        struct wire_batch batch;
-        enum err e = wire_batch_parse(slice_of(bytes, batches.len - at), &batch);
-        ASSERT(e == ERR_NONE);
-        wire_batch_stamp(bytes, next, r->part.state.leader_epoch);
-        if (append_time) {
-            wire_batch_stamp_time(bytes, now_ms);
-        }
-        next += batch.last_offset_delta + 1;
-        at += batch.bytes.len;
+    struct replica *r = w->replica;
+    struct wire_batch batch;
+    TRY(broker_validate_client_batch(r, append, w->store.now_ms, &batch));
+    if (batch.producer_id >= 0 && unwritten_of(w, batch.producer_id) == NULL) {
+        TRY(check_producer(r, append));
     }
-    append->required_offset = next;
-}
-
-/* Told once per stretch of failures. */
-static enum err append_failed(struct replica *r, enum err e, size_t bytes)
-{
-    if (replica_note_no_space(r, e, bytes)) {
-        return ERR_KAFKA_STORAGE_ERROR;
-    }
-    if (replica_write_was_refused(e)) {
-        return e;
-    }
-    if (!r->append_fails) {
-        log_error(r->broker->log, "replica", "append failed", "partition=%s-%d dir=%s error=%s",
-                  r->topic, r->index, store_log_dir(r->log), err_name(e));
-    }
-    r->append_fails = true;
-    bool disk = replica_is_disk_error(r, e);
-    if (disk) {
-        replica_offline(r, err_text(e));
-    }
-    return disk ? ERR_KAFKA_STORAGE_ERROR : e;
-}
-
-static enum err recompress(struct replica *r, const struct replica_append *append,
-                           struct wire_batch *batch, struct replica_stamped *out)
-{
-    out->batches = broker_recompressed(r, append->facts);
-    if (out->batches.len > 0) {
+    if (append->part.len == 0 || !broker_needs_recompression(r, &batch)) {
         return ERR_NONE;
     }
-    enum err e = broker_recompress(r, batch, &out->recompressed);
-    if (e != ERR_NONE) {
-        buf_fini(&out->recompressed);
-    }
-    out->batches = buf_slice(&out->recompressed);
-    return e;
-}
-
-/* What of a client's batch is to be written. */
-static enum err admit(struct replica *r, struct replica_append *append, struct replica_stamped *out)
-{
-    struct wire_batch batch;
-    bool duplicate;
-    TRY(broker_validate_client_batch(r, append, out->now_ms, &batch));
-    TRY(check_producer(r, &batch, append, &duplicate));
-    if (duplicate) {
-        out->batches.len = 0;
-    } else if (broker_needs_recompression(r, &batch)) {
-        return recompress(r, append, &batch, out);
+    append->part = broker_recompressed(r, append->facts);
+    if (append->part.len == 0) {
+        TRY(broker_recompress(r, &batch, &append->built));
+        append->part = buf_slice(&append->built);
     }
     return ERR_NONE;
 }
 
-enum err replica_append_stamp(struct replica *r, struct replica_append *append,
-                              struct replica_stamped *out)
+static enum err check_as_leader(struct write *w, struct replica_append *append)
 {
-    append->refusal.message = NULL;
-    append->log_append_time_ms = -1;
+    struct replica *r = w->replica;
     TRY(replica_check_leader(r, -1));
-    if (!replica_is_online(r)) {
-        return ERR_KAFKA_STORAGE_ERROR; /* the write before has failed */
+    /* In a new epoch a coordinator loads its log again, and would miss these. */
+    if (append->kind != REPLICA_APPEND_CLIENT &&
+        append->leader_epoch != r->part.state.leader_epoch) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    if (append->kind == REPLICA_APPEND_MARKER) {
+        TRY(replica_marker_check(r, append->marker));
     }
     if (append->acks == -1) {
         TRY(partition_check_min_isr(&r->part));
     }
-    *out = (struct replica_stamped){.batches = append->batches,
-                                    .now_ms = net_wall_ms(r->broker->loop)};
-    if (append->from_client) {
-        TRY(admit(r, append, out));
+    return append->kind == REPLICA_APPEND_CLIENT ? check_client(w, append) : ERR_NONE;
+}
+
+/* Transactions must end on a full disk, too; but markers must not take each piece of the reserve
+ * that is released for the metadata log. */
+static bool lacks_space(const struct replica *r, const struct replica_append *append)
+{
+    if (append->kind != REPLICA_APPEND_MARKER && append->kind != REPLICA_APPEND_COORDINATOR) {
+        return replica_lacks_space(r);
     }
-    if (out->batches.len > 0) {
-        stamp(r, append, out->batches, out->now_ms);
+    struct store_disk_state disk = daemon_space_state(r->dir->space);
+    return disk.full && !disk.spare;
+}
+
+/* ---- gathering ---- */
+
+/* Gives the batch the next offsets, in place. */
+static void stamp(struct write *w, struct replica_append *append)
+{
+    const struct replica *r = w->replica;
+    uint8_t *bytes = (uint8_t *)(uintptr_t)append->part.data;
+    struct wire_batch batch;
+    enum err e = wire_batch_parse(append->part, &batch);
+    ASSERT(e == ERR_NONE);
+    ASSERT(batch.bytes.len == append->part.len);
+    wire_batch_stamp(bytes, w->next_offset, r->part.state.leader_epoch);
+    if (append->kind == REPLICA_APPEND_CLIENT && r->config.log_append_time) {
+        append->log_append_time_ms = w->store.now_ms;
+        wire_batch_stamp_time(bytes, w->store.now_ms);
+    }
+    append->base_offset = w->next_offset;
+    w->next_offset += batch.last_offset_delta + 1;
+    append->required_offset = w->next_offset;
+}
+
+/* As many replicated batches as one segment can hold. An abort marker begins a write, since its
+ * entry in the .txnindex depends on all batches before it. */
+static struct slice next_replicated(const struct replica *r, const struct replica_append *append)
+{
+    struct slice rest =
+        slice_of(append->batches.data + append->written, append->batches.len - append->written);
+    size_t bytes_max = store_log_segment_bytes_max(r->log);
+    int64_t first_offset = 0;
+    size_t end = 0;
+    while (end < rest.len) {
+        struct store_batch batch;
+        enum err e = store_batch_parse(slice_of(rest.data + end, rest.len - end), &batch);
+        ASSERT(e == ERR_NONE);
+        if (end == 0) {
+            first_offset = batch.base_offset;
+        } else if (end + batch.size > bytes_max || batch.last_offset - first_offset > INT32_MAX ||
+                   replica_marker_is_abort(&batch, rest.data + end)) {
+            break;
+        }
+        end += batch.size;
+    }
+    return slice_of(rest.data, end);
+}
+
+/* Sets `part` to what is to be written of the append. */
+static enum err admit(struct write *w, struct replica_append *append)
+{
+    struct replica *r = w->replica;
+    if (!replica_is_online(r)) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    if (append->kind == REPLICA_APPEND_REPLICATED) {
+        append->part = next_replicated(r, append);
+    } else if (needs_leader(append)) {
+        append->part = append->batches;
+        TRY(check_as_leader(w, append));
+    }
+    if (append->part.len > 0 && lacks_space(r, append)) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    if (append->part.len > 0 && needs_leader(append)) {
+        stamp(w, append);
     }
     return ERR_NONE;
 }
 
-enum err replica_append_note(struct replica *r, const struct replica_append *append,
-                             struct replica_stamped *stamped, enum err e)
+/* Can it be checked and written before those that are taken already are in the log? */
+static bool may_join(const struct write *w, const struct replica_append *append, size_t bytes_max)
 {
-    size_t bytes = stamped->batches.len;
-    if (e == ERR_NONE) {
-        e = replica_log_note_producers(r, stamped->batches, 0);
+    if (!needs_leader(first_of(&w->taken)) || w->io.bytes + append->batches.len > bytes_max) {
+        return false;
     }
-    buf_fini(&stamped->recompressed);
+    if (append->kind != REPLICA_APPEND_CLIENT) {
+        return append->kind == REPLICA_APPEND_COORDINATOR;
+    }
+    const struct replica_append *last = unwritten_of(w, append->producer.producer_id);
+    return last == NULL || continues(last, append);
+}
+
+static void take(struct write *w, struct replica_append *append)
+{
+    append->part = SLICE_NULL;
+    append->result = admit(w, append);
+    list_remove(&append->node);
+    list_add_tail(&w->taken, &append->node);
+    if (append->result != ERR_NONE) {
+        append->part = SLICE_NULL;
+    } else if (append->part.len > 0) {
+        w->parts[w->store.count++] = append->part;
+        w->io.bytes += append->part.len;
+    }
+}
+
+static void gather(struct write *w)
+{
+    const struct replica *r = w->replica;
+    take(w, first_of(&w->waiting));
+    if (!replica_is_online(r)) {
+        return;
+    }
+    size_t bytes_max = min_size(GATHER_BYTES_MAX, store_log_segment_bytes_left(r->log));
+    for (int count = 1; count < GATHER_MAX && !list_empty(&w->waiting) &&
+                        may_join(w, first_of(&w->waiting), bytes_max);
+         count++) {
+        take(w, first_of(&w->waiting));
+    }
+}
+
+/* ---- one write ---- */
+
+static void begin(struct dir_write *io)
+{
+    struct write *w = container_of(io, struct write, io);
+    struct replica *r = w->replica;
+    w->store = (struct store_write){.parts = w->parts, .now_ms = net_wall_ms(r->broker->loop)};
+    w->next_offset = replica_is_online(r) ? store_log_end_offset(r->log) : -1;
+    io->bytes = 0;
+    io->plain = true;
+    gather(w);
+    const struct replica_append *first = first_of(&w->taken);
+    bool only_rolls = first->kind == REPLICA_APPEND_ROLL && first->result == ERR_NONE;
+    if (w->store.count == 0 && !only_rolls) {
+        return;
+    }
+    if (first->part.len > 0 && first->kind != REPLICA_APPEND_CLIENT &&
+        replica_marker_aborts(&r->producers, first->part, &w->aborted)) {
+        w->store.aborted = &w->aborted;
+    }
+    enum err e = store_log_write_begin(r->log, &w->store);
+    w->on_disk = e == ERR_NONE;
+    if (!w->on_disk) {
+        w->store.result = e;
+        return;
+    }
+    io->plain = store_write_is_plain(&w->store);
+    if (store_write_rolls(&w->store)) {
+        w->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log));
+    }
+}
+
+/* On any thread. The replica's log and its directory do not change while this is queued. */
+static void run(struct dir_write *io)
+{
+    struct write *w = container_of(io, struct write, io);
+    if (!w->on_disk) {
+        return;
+    }
+    store_write_run(&w->store);
+    /* A snapshot at each segment's base bounds how much has to be scanned after a crash. */
+    if (store_write_has_rolled(&w->store)) {
+        const struct replica *r = w->replica;
+        w->snapshot_result = replica_snapshot_write(&w->snapshot, r->broker->fs, r->log);
+    }
+}
+
+/* Logged once for a stretch of failures. */
+static enum err write_failed(struct replica *r, enum err e, size_t bytes)
+{
+    if (replica_note_no_space(r, e, bytes)) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    if (!r->failing.append) {
+        log_error(r->broker->log, "replica", "append failed", "partition=%s-%d dir=%s error=%s",
+                  r->topic, r->index, store_log_dir(r->log), err_name(e));
+    }
+    r->failing.append = true;
+    if (!replica_is_disk_error(r, e)) {
+        return e;
+    }
+    replica_offline(r, err_text(e));
+    return ERR_KAFKA_STORAGE_ERROR;
+}
+
+static void note_part(struct replica *r, struct replica_append *append, struct replica_appended *at)
+{
+    struct traffic_counts *counts = &r->traffic->counts;
+    at->batches = append->part;
+    at->fresh_from = needs_leader(append) ? 0 : append->fresh_from;
+    enum err e = replica_producers_note(&r->producers, r->log, at);
     if (e != ERR_NONE) {
-        return append_failed(r, e, bytes);
+        replica_offline(r, err_text(e)); /* readers would not be told of an aborted transaction */
     }
-    r->append_fails = false;
-    r->traffic->counts.bytes_in += (int64_t)bytes;
-    r->traffic->counts.messages_in += append->required_offset - append->base_offset;
-    replica_flush_appended(r);
+    at->previous_end = append->required_offset;
+    append->written += append->part.len;
+    if (needs_leader(append)) {
+        counts->bytes_in += (int64_t)append->part.len;
+        counts->messages_in += append->required_offset - append->base_offset;
+    } else {
+        counts->replicated_in += (int64_t)append->part.len;
+    }
+}
+
+/* Returns the error of the appends that were to be written. */
+static enum err note_write(struct write *w)
+{
+    struct replica *r = w->replica;
+    struct replica_appended at = {.previous_end = store_log_end_offset(r->log),
+                                  .now_ms = w->store.now_ms};
+    enum err e = w->on_disk ? store_log_write_done(r->log, &w->store) : w->store.result;
+    if (w->snapshot_result != ERR_NONE) {
+        log_warn(r->broker->log, "replica", "producer snapshot not written",
+                 "partition=%s-%d offset=%" PRId64 " error=%s", r->topic, r->index,
+                 w->snapshot.offset, err_name(w->snapshot_result));
+    }
+    if (e != ERR_NONE || !replica_is_online(r)) {
+        return write_failed(r, e == ERR_NONE ? ERR_IO : e, w->io.bytes);
+    }
+    r->failing.append = false;
+    LIST_EACH(node, &w->taken)
+    {
+        struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);
+        if (append->part.len > 0) {
+            note_part(r, append, &at);
+        }
+    }
+    if (needs_leader(first_of(&w->taken))) {
+        replica_flush_appended(r);
+    }
     return ERR_NONE;
+}
+
+/* Releases what begin() has taken. */
+static void reset(struct write *w)
+{
+    mem_free(w->snapshot.entries);
+    w->snapshot = (struct store_snapshot){0};
+    w->snapshot_result = ERR_NONE;
+    w->on_disk = false;
+}
+
+static void complete(struct replica *r, struct replica_append *append, enum err e)
+{
+    list_remove(&append->node);
+    buf_fini(&append->built);
+    append->done(append, r, e);
+}
+
+static void fail_all(struct replica *r, struct list *appends, enum err e)
+{
+    while (!list_empty(appends)) {
+        complete(r, first_of(appends), e);
+    }
+}
+
+/* No thread has run the write, or the broker ends without looking at it. */
+static void abandon(struct write *w, enum err e)
+{
+    if (w->on_disk) {
+        store_log_write_cancel(w->replica->log, &w->store);
+    }
+    reset(w);
+    fail_all(w->replica, &w->taken, e);
+}
+
+static void complete_taken(struct write *w, enum err written)
+{
+    struct replica *r = w->replica;
+    while (!list_empty(&w->taken)) {
+        struct replica_append *append = first_of(&w->taken);
+        bool was_written = append->part.len > 0 || append->kind == REPLICA_APPEND_ROLL;
+        enum err e = append->result == ERR_NONE && was_written ? written : append->result;
+        bool has_more = e == ERR_NONE && append->kind == REPLICA_APPEND_REPLICATED &&
+                        append->written < append->batches.len;
+        if (has_more && w->cancelled == ERR_NONE) {
+            list_remove(&append->node);
+            list_add_head(&w->waiting, &append->node);
+        } else if (has_more) {
+            complete(r, append, w->cancelled);
+        } else if (e == ERR_NONE && needs_leader(append) && is_deposed(r)) {
+            complete(r, append, ERR_NOT_LEADER_OR_FOLLOWER);
+        } else {
+            complete(r, append, e);
+        }
+    }
+}
+
+/* ---- the operation ---- */
+
+static void finish(struct write *w)
+{
+    replica_queue_remove(w->replica, &w->op);
+    mem_free(w);
+}
+
+static void start(struct replica_op *op, struct replica *r)
+{
+    struct write *w = container_of(op, struct write, op);
+    w->cancelled = ERR_NONE;
+    w->io.urgent = r->part.role != PARTITION_ROLE_LEADER;
+    dir_io_add(r->dir, &w->io);
+}
+
+static void end(struct dir_write *io, bool ran)
+{
+    struct write *w = container_of(io, struct write, io);
+    struct replica *r = w->replica;
+    if (!ran || r->broker->replicas->ending) {
+        abandon(w, w->cancelled);
+    } else {
+        enum err e = w->on_disk || w->store.result != ERR_NONE ? note_write(w) : ERR_NONE;
+        reset(w);
+        complete_taken(w, e);
+    }
+    if (list_empty(&w->waiting)) {
+        finish(w);
+    } else {
+        start(&w->op, r);
+    }
+}
+
+static void cancel(struct replica_op *op, struct replica *r, enum err e)
+{
+    struct write *w = container_of(op, struct write, op);
+    bool with_thread = replica_queue_first(r) == op && !dir_io_withdraw(&w->io);
+    w->cancelled = e;
+    if (!with_thread) {
+        abandon(w, e);
+    }
+    fail_all(r, &w->waiting, e);
+    if (!with_thread) {
+        finish(w);
+    }
+}
+
+static const struct replica_op_type write_type = {.start = start, .cancel = cancel};
+static const struct dir_write_type io_type = {.begin = begin, .run = run, .end = end};
+
+/* ---- appending ---- */
+
+/* The write at the end of the queue. A new one is not queued yet. */
+static struct write *last_write(struct replica *r)
+{
+    struct replica_op *last = replica_queue_last(r);
+    if (last != NULL && last->type == &write_type) {
+        return container_of(last, struct write, op);
+    }
+    struct write *w = MEM_NEW(struct write);
+    replica_op_init(&w->op, &write_type);
+    w->io.type = &io_type;
+    w->replica = r;
+    list_init(&w->waiting);
+    list_init(&w->taken);
+    return w;
+}
+
+/* A batch that has no header is refused when it is validated. */
+static struct producer_batch producer_of(struct slice bytes)
+{
+    struct wire_batch batch;
+    if (slice_is_null(bytes) || wire_batch_parse(bytes, &batch) != ERR_NONE ||
+        batch.producer_id < 0) {
+        return (struct producer_batch){.producer_id = -1};
+    }
+    bool has_sequence = batch.base_sequence >= 0 && batch.last_offset_delta >= 0;
+    return (struct producer_batch){
+        .producer_id = batch.producer_id,
+        .producer_epoch = batch.producer_epoch,
+        .transactional = wire_batch_has(&batch, WIRE_BATCH_TRANSACTIONAL),
+        .first_sequence = batch.base_sequence,
+        .last_sequence = has_sequence ? wire_batch_last_sequence(&batch) : -1};
 }
 
 enum err replica_append(struct replica *r, struct replica_append *append)
 {
-    struct replica_stamped stamped;
-    TRY(replica_append_stamp(r, append, &stamped));
-    if (stamped.batches.len == 0) {
-        return ERR_NONE;
+    if (needs_leader(append) && (r->part.role != PARTITION_ROLE_LEADER || is_deposed(r))) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
     }
-    /* Else these would take each piece of the reserve that is released for the metadata log. */
-    struct store_disk_state disk = daemon_space_state(r->dir->space);
-    enum err e = disk.full && !disk.spare
-                     ? ERR_KAFKA_STORAGE_ERROR
-                     : store_log_append(r->log, &stamped.batches, 1, stamped.now_ms);
-    return replica_append_note(r, append, &stamped, e);
+    if (!replica_is_online(r)) {
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    if (r->broker->replicas->stopped) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    append->built = (struct buf){0};
+    if (append->kind == REPLICA_APPEND_MARKER) {
+        replica_marker_build(append->marker, net_wall_ms(r->broker->loop), &append->built);
+        append->batches = buf_slice(&append->built);
+    }
+    append->producer = producer_of(needs_leader(append) ? append->batches : SLICE_NULL);
+    append->leader_epoch = r->part.state.leader_epoch;
+    append->log_append_time_ms = -1;
+    append->refusal.message = NULL;
+    append->written = 0;
+    struct write *w = last_write(r);
+    list_add_tail(&w->waiting, &append->node);
+    if (!replica_op_is_queued(&w->op)) {
+        replica_queue_add(r, &w->op);
+    }
+    return ERR_NONE;
+}
+
+struct roll {
+    struct replica_append append;
+    void (*done)(struct replica *r, enum err e);
+};
+
+static void on_rolled(struct replica_append *append, struct replica *r, enum err e)
+{
+    struct roll *roll = container_of(append, struct roll, append);
+    if (roll->done != NULL) {
+        roll->done(r, e);
+    }
+    mem_free(roll);
+}
+
+void replica_roll(struct replica *r, void (*done)(struct replica *r, enum err e))
+{
+    struct roll *roll = MEM_NEW(struct roll);
+    roll->append = (struct replica_append){.kind = REPLICA_APPEND_ROLL, .done = on_rolled};
+    roll->done = done;
+    if (replica_append(r, &roll->append) != ERR_NONE) {
+        mem_free(roll);
+    }
+}
+
+static bool has_marker(const struct list *appends, int64_t producer_id)
+{
+    LIST_EACH(node, appends)
+    {
+        const struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);
+        if (append->kind == REPLICA_APPEND_MARKER && append->marker->producer_id == producer_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool replica_has_marker_queued(const struct replica *r, int64_t producer_id)
+{
+    LIST_EACH(node, &r->queue)
+    {
+        const struct replica_op *op = LIST_ENTRY(node, struct replica_op, node);
+        const struct write *w = op->type == &write_type ? container_of(op, struct write, op) : NULL;
+        if (w != NULL &&
+            (has_marker(&w->taken, producer_id) || has_marker(&w->waiting, producer_id))) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -9,10 +9,10 @@
 
 /* ---- claims ---- */
 
-struct replica_claim *replica_claim(const struct replica *r)
+struct replica_claim *replica_claim(const struct replica *r, const struct broker_dir *dir)
 {
     struct replica_claim *claim = MEM_NEW(struct replica_claim);
-    claim->dir = r->dir;
+    claim->dir = dir;
     claim->name = store_dir_format(slice_str(r->topic), r->index);
     list_add_tail(&r->broker->replicas->claims, &claim->node);
     return claim;

@@ -27,6 +27,7 @@ static enum err cut_log(struct cut *cut)
         return store_log_truncate_fully(job->log, cut->offset);
     }
     TRY(store_log_truncate_to(job->log, cut->offset));
+    TRY(store_log_prepare_writes(job->log));
     if (!cut->read && producers_cut(&job->producers, store_log_end_offset(job->log))) {
         return ERR_NONE;
     }
@@ -108,6 +109,9 @@ void replica_begin_anew(struct replica *r, int64_t offset)
 
 enum err replica_begin_at(struct replica *r, int64_t offset)
 {
+    if (replica_queue_first(r) != NULL) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
     log_restart(r, offset);
     TRY(store_log_truncate_fully(r->log, offset));
     producers_clear(&r->producers);

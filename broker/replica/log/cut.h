@@ -11,7 +11,8 @@ bool replica_cut(struct replica *r, int64_t offset);
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 
-/* The same at once, for a log without a batch: there is nothing to remove or to read. */
+/* The same at once, for a log without a batch: there is nothing to remove or to read.
+ * ERR_NOT_LEADER_OR_FOLLOWER: not now, as the replica's queue is not empty. */
 enum err replica_begin_at(struct replica *r, int64_t offset) MUST_USE;
 
 #endif

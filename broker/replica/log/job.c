@@ -63,10 +63,9 @@ void replica_jobs_look(struct broker *broker)
     }
 }
 
-void replica_job_start(struct replica *r, struct replica_job *job)
+static void start_op(struct replica_op *op, struct replica *r)
 {
-    ASSERT(r->job == NULL);
-    ASSERT(r->write == NULL);
+    struct replica_job *job = container_of(op, struct replica_job, op);
     struct broker_replicas *replicas = r->broker->replicas;
     job->broker = r->broker;
     job->replica = r;
@@ -79,9 +78,28 @@ void replica_job_start(struct replica *r, struct replica_job *job)
     list_init(&job->written.node);
     r->log = NULL;
     r->producers = (struct producers){0};
-    r->job = job;
     list_add_tail(&replicas->jobs_waiting, &job->node);
     try_to_run(job);
+}
+
+static void cancel_op(struct replica_op *op, struct replica *r, enum err e)
+{
+    (void)e;
+    struct replica_job *job = container_of(op, struct replica_job, op);
+    if (replica_queue_first(r) != op) {
+        r->job = NULL;
+        replica_queue_remove(r, op);
+        job->free(job);
+    }
+}
+
+void replica_job_start(struct replica *r, struct replica_job *job)
+{
+    static const struct replica_op_type type = {.start = start_op, .cancel = cancel_op};
+    ASSERT(r->job == NULL);
+    r->job = job;
+    replica_op_init(&job->op, &type);
+    replica_queue_add(r, &job->op);
 }
 
 void replica_job_again(struct replica_job *job)
@@ -106,7 +124,7 @@ void replica_job_give_back(struct replica_job *job)
     r->job = NULL;
     r->log = job->log;
     r->producers = job->producers;
-    r->noted_end = r->log == NULL ? 0 : store_log_end_offset(r->log);
+    replica_queue_remove(r, &job->op);
     job->producers = (struct producers){0};
     end(job);
     if (outdated) {
@@ -257,6 +275,7 @@ void replica_job_leave(struct replica *r, bool keep)
         return;
     }
     r->job = NULL;
+    replica_queue_remove(r, &job->op);
     job->replica = NULL;
     job->keep = keep;
     list_remove(&job->node);

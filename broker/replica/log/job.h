@@ -26,7 +26,8 @@
 
 /* The first member of what a kind of job needs besides. */
 struct replica_job {
-    struct list node; /* in the broker's list */
+    struct replica_op op; /* in the replica's queue */
+    struct list node;     /* in the broker's list */
     struct broker *broker;
     struct broker_dir *dir;
     struct store_dir_text name; /* of the partition's directory */
@@ -52,8 +53,9 @@ struct replica_job {
     void (*free)(struct replica_job *job); /* what it needed besides, and itself */
 };
 
-/* Takes the log of a replica that has no job, if it has one, and has the work done; as soon as no
- * other job is on a log of that name, and the directories have been looked through. */
+/* Queues the job of a replica that has none. At its turn it takes the log, if there is one, and the
+ * work is done as soon as no other job is on a log of that name. Before its turn it may be
+ * cancelled, and is then only freed. */
 void replica_job_start(struct replica *r, struct replica_job *job);
 
 /* For `done`: has the work done once more. */
@@ -66,7 +68,7 @@ void replica_job_finish(struct replica_job *job);
 /* For `done`: the replica has its log again, if there is one, and that is all. Frees the job. */
 void replica_job_give_back(struct replica_job *job);
 
-/* The replica goes, or its directory has failed (`keep`). */
+/* The replica goes, or its directory has failed (`keep`); its queue was cancelled. */
 void replica_job_leave(struct replica *r, bool keep);
 
 /* The log of a replica without a job is removed: its directory is renamed by a thread, and emptied

@@ -3,43 +3,15 @@
 
 #include <stdio.h>
 
-#include "base/mem.h"
 #include "base/prng.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
-#include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/compress.h"
 
 /* ---- producer state ---- */
-
-/* Nobody was told of these batches yet, and no flush has seen them. */
-static enum err take_back(struct replica *r, struct slice batches)
-{
-    struct store_batch first;
-    TRY(store_batch_parse(batches, &first));
-    return store_log_truncate_to(r->log, first.base_offset);
-}
-
-enum err replica_log_note_producers(struct replica *r, struct slice batches, int64_t fresh_from)
-{
-    struct replica_appended appended = {.batches = batches,
-                                        .previous_end = r->noted_end,
-                                        .fresh_from = fresh_from,
-                                        .now_ms = net_wall_ms(r->broker->loop)};
-    enum err e = replica_producers_note(&r->producers, r->log, &appended);
-    bool full = e == ERR_NO_SPACE;
-    if (full) {
-        e = take_back(r, appended.batches);
-    }
-    if (e != ERR_NONE) {
-        replica_offline(r, err_text(e)); /* readers would not be told of an aborted transaction */
-    }
-    r->noted_end = store_log_end_offset(r->log);
-    return full && e == ERR_NONE ? ERR_NO_SPACE : ERR_NONE;
-}
 
 void replica_log_drop_stale_producers(struct replica *r)
 {
@@ -49,25 +21,10 @@ void replica_log_drop_stale_producers(struct replica *r)
     }
 }
 
-static enum err save_producers(struct replica *r, int64_t offset)
-{
-    return replica_producers_save(&r->producers, r->broker->fs, r->log, offset);
-}
-
-/* A snapshot at each segment's base bounds how much has to be scanned after a crash. */
 void replica_log_rolled(void *arg, int64_t base_offset)
 {
-    struct replica *r = arg;
-    /* In the middle of an append the producers of its first batches are not noted yet: without a
-     * snapshot here a restart only scans more. */
-    bool whole = base_offset == r->noted_end;
-    enum err e = whole ? save_producers(r, base_offset) : ERR_NONE;
-    if (e != ERR_NONE) {
-        log_warn(r->broker->log, "replica", "producer snapshot not written",
-                 "partition=%s-%d offset=%" PRId64 " error=%s", r->topic, r->index, base_offset,
-                 err_name(e));
-    }
-    replica_flush_soon(r, 0); /* the segment that is full now */
+    (void)base_offset;
+    replica_flush_soon(arg, 0); /* the segment that is full now */
 }
 
 /* ---- settings ---- */
@@ -172,8 +129,10 @@ enum err replica_log_close(struct replica *r)
     }
     replica_flush_detach(r);
     /* In a directory that has failed they may not know the last write. */
-    enum err saved =
-        replica_is_online(r) ? save_producers(r, store_log_end_offset(r->log)) : ERR_IO;
+    enum err saved = replica_is_online(r)
+                         ? replica_producers_save(&r->producers, r->broker->fs, r->log,
+                                                  store_log_end_offset(r->log))
+                         : ERR_IO;
     /* The checkpoint of the recovery point is written after this: everything is flushed then. */
     r->part.log_end_offset = store_log_end_offset(r->log);
     enum err closed = store_log_close(r->log);
@@ -201,13 +160,9 @@ void replica_log_give_up(struct replica *r)
 
 /* ---- into another directory ---- */
 
-enum err replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to)
+void replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to)
 {
     ASSERT(store_log_end_offset(log) == store_log_end_offset(r->log));
-    char *path = replica_path_in(r, to);
-    enum err e = store_log_rename(log, path);
-    mem_free(path);
-    TRY(e);
     replica_flush_detach(r);
     if (r->part.role == PARTITION_ROLE_LEADER) {
         store_log_assign_epoch(log, r->part.state.leader_epoch);
@@ -219,10 +174,5 @@ enum err replica_log_replace(struct replica *r, struct store_log *log, struct br
     r->dir = to;
     store_log_set_owner(log, replica_log_rolled, r);
     replica_log_configure(r);
-    if (save_producers(r, store_log_end_offset(log)) != ERR_NONE) {
-        log_warn(r->broker->log, "replica", "producer snapshot not written", "partition=%s-%d",
-                 r->topic, r->index);
-    }
     replica_flush_soon(r, 0); /* its name is new, and records may wait to count */
-    return ERR_NONE;
 }

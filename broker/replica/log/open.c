@@ -10,6 +10,12 @@
 #include "broker/replica/log/producers.h"
 #include "metadata/way_back.h"
 
+/* A partition that came while the broker was running has no log yet. */
+struct replicas_making {
+    struct list node;
+    int64_t before_offset; /* of the last metadata that did not have it */
+};
+
 struct opening {
     struct replica_job job;
     struct replicas_making making;
@@ -26,6 +32,36 @@ struct opening {
     bool lacks_space; /* no new log is made: many would use up the disk reserve */
     struct store_error why;
 };
+
+/* ---- new partitions ---- */
+
+/* Heartbeats do not say that a partition is there while its log is being opened. */
+static void replicas_make(struct broker *broker, struct replicas_making *making)
+{
+    list_init(&making->node);
+    making->before_offset = broker->replicas->before_offset;
+    if (broker->replicas->all_open) {
+        list_add_tail(&broker->replicas->making, &making->node);
+    }
+}
+
+static void replicas_made(struct broker *broker, struct replicas_making *making)
+{
+    bool waits = !list_empty(&making->node);
+    list_remove(&making->node);
+    if (waits && list_empty(&broker->replicas->making) && !broker->replicas->stopped) {
+        broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
+    }
+}
+
+int64_t broker_replicas_made_offset(const struct broker *broker, int64_t offset)
+{
+    const struct list *making = &broker->replicas->making;
+    if (list_empty(making)) {
+        return offset;
+    }
+    return min_i64(offset, LIST_ENTRY(making->next, struct replicas_making, node)->before_offset);
+}
 
 /* ---- on the thread ---- */
 
@@ -122,6 +158,7 @@ static enum err open_log(struct opening *o)
         TRY(make_dir(fs, o->path, o->topic_id, &o->why));
     }
     TRY(store_log_open(&o->options, &o->job.log, &o->why));
+    TRY(store_log_prepare_writes(o->job.log));
     /* One that is new to us may have records: of a release without topic ids, or after a crash. */
     return o->is_new && store_log_end_offset(o->job.log) == 0
                ? ERR_NONE
@@ -161,11 +198,11 @@ static void failed(struct opening *o)
     struct replica *r = o->job.replica;
     enum err e = o->job.result;
     bool no_space = e == ERR_KAFKA_STORAGE_ERROR || replica_note_no_space(r, e, 0);
-    if (!no_space || !r->open_fails) { /* it is tried again and again */
+    if (!no_space || !r->failing.open) { /* it is tried again and again */
         log_error(r->broker->log, "replica", "log not opened", "dir=%s error=%s reason=\"%s\"",
                   o->path, err_name(e), o->why.text);
     }
-    r->open_fails = no_space;
+    r->failing.open = no_space;
     e = no_space ? ERR_NO_SPACE : e;
     replica_job_give_back(&o->job);
     r->broker->replicas->log_refused(r, e);

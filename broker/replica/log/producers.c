@@ -257,20 +257,33 @@ static struct store_producer_entry entry_of(const struct producer *p)
     return entry;
 }
 
-enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
-                                const struct store_log *log, int64_t offset)
+struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset)
 {
-    if (offset == 0) {
-        return ERR_NONE; /* nobody ever wrote: a broker has thousands of such logs to close */
-    }
-    struct store_producer_entry *entries = mem_zalloc(ps->by_id.count + 1, sizeof *entries);
-    size_t used = 0;
+    struct store_snapshot snapshot = {
+        .offset = offset, .entries = mem_zalloc(ps->by_id.count + 1, sizeof *snapshot.entries)};
     size_t at = 0;
     for (const struct producer *p = producers_next(ps, &at); p != NULL;
          p = producers_next(ps, &at)) {
-        entries[used++] = entry_of(p);
+        snapshot.entries[snapshot.count++] = entry_of(p);
     }
-    enum err e = store_snapshot_write(fs, store_log_dir(log), offset, entries, used);
-    mem_free(entries);
+    return snapshot;
+}
+
+enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,
+                                const struct store_log *log)
+{
+    if (snapshot->offset == 0) {
+        return ERR_NONE; /* nobody ever wrote: a broker has thousands of such logs to close */
+    }
+    return store_snapshot_write(fs, store_log_dir(log), snapshot->offset, snapshot->entries,
+                                snapshot->count);
+}
+
+enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
+                                const struct store_log *log, int64_t offset)
+{
+    struct store_snapshot snapshot = replica_producers_snapshot(ps, offset);
+    enum err e = replica_snapshot_write(&snapshot, fs, log);
+    mem_free(snapshot.entries);
     return e;
 }

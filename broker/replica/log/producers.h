@@ -26,7 +26,12 @@ enum err replica_producers_note(struct producers *ps, struct store_log *log,
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms) MUST_USE;
 
-/* Writes a snapshot at `offset`. */
+/* A snapshot of the state at `offset`; the caller frees its entries. And writing it. */
+struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset);
+enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,
+                                const struct store_log *log) MUST_USE;
+
+/* Both at once. */
 enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
                                 const struct store_log *log, int64_t offset) MUST_USE;
 

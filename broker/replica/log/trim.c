@@ -1,12 +1,13 @@
-/* Raising log starts. */
+/* The start of a log: raising it, and retention; see trim.h. */
 #include "broker/replica/log/trim.h"
 
 #include "broker/replica/log/log.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
+#include "broker/replica/log/append.h"
 
-/* Makes retention.c come back soon for segments beyond REPLICA_REMOVALS_MAX. */
+/* Brings the next check of retention forward, for segments beyond REPLICA_REMOVALS_MAX. */
 static void remove_more_soon(struct broker *broker)
 {
     struct broker_replicas *replicas = broker->replicas;
@@ -79,7 +80,7 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
 
 static void retention_failed(struct replica *r, enum err e)
 {
-    if (!r->retention_fails) {
+    if (!r->failing.retention) {
         log_warn(r->broker->log, "replica", "old records not deleted",
                  "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
     }
@@ -88,10 +89,20 @@ static void retention_failed(struct replica *r, enum err e)
     }
 }
 
-/* Segments whose timestamps are still on the disk follow when a thread has loaded them. */
+static void on_rolled(struct replica *r, enum err e)
+{
+    if (e == ERR_NONE) {
+        replica_retain(r);
+    }
+}
+
+/* The active segment follows when it has been rolled. Segments whose timestamps are still on the
+ * disk follow when a thread has loaded them. */
 static enum err remove_expired(struct replica *r)
 {
-    struct store_retention retention = {.bytes = replica_log_setting(r, "retention.bytes"),
+    bool roll_due = false;
+    struct store_retention retention = {.roll_due = &roll_due,
+                                        .bytes = replica_log_setting(r, "retention.bytes"),
                                         .ms = replica_log_setting(r, "retention.ms"),
                                         .high_watermark = r->part.high_watermark,
                                         .now_ms = net_wall_ms(r->broker->loop)};
@@ -103,6 +114,9 @@ static enum err remove_expired(struct replica *r)
         int64_t until_ms = retention.ms < 0 ? INT64_MIN : retention.now_ms - retention.ms;
         replica_preload(r, missed, until_ms, replica_retain);
         return ERR_NONE;
+    }
+    if (roll_due && replica_queue_first(r) == NULL) {
+        replica_roll(r, on_rolled);
     }
     if (removed == REPLICA_REMOVALS_MAX) {
         remove_more_soon(r->broker);
@@ -125,7 +139,7 @@ void replica_retain(struct replica *r)
     if (e != ERR_NONE) {
         retention_failed(r, e); /* the next check tries again; closed segments may be gone */
     }
-    r->retention_fails = e != ERR_NONE;
+    r->failing.retention = e != ERR_NONE;
     if (!replica_is_online(r) || (!trims && !moved) || note_start(r, ERR_NONE) != ERR_NONE) {
         return;
     }
@@ -139,4 +153,71 @@ void replica_retain(struct replica *r)
         replica_log_start_moved(r);
         replica_check_low(r);
     }
+}
+
+/* ---- the periodic check of retention ---- */
+
+/* Some microseconds each on the loop, with room for other work between the rounds. */
+enum { LOGS_MAX = 64, PAUSE_MS = 10 };
+
+/* On a full disk, an operator who lowers retention waits for the result. */
+enum { FULL_INTERVAL_MS = 1000 };
+
+static uint32_t segments_of(const struct replica *r)
+{
+    return replica_is_online(r) ? store_log_segment_count(r->log) : 0;
+}
+
+/* Returns how many segments it has removed. */
+static int64_t retain(struct replica *r)
+{
+    int64_t before = segments_of(r);
+    replica_retain(r);
+    return max_i64(before - segments_of(r), 0);
+}
+
+static void look(void *arg)
+{
+    struct broker *broker = arg;
+    struct broker_replicas *replicas = broker->replicas;
+    int64_t removed = 0;
+    replicas->retention_again = replicas->retention_again && replicas->retention_at > 0;
+    for (int i = 0; i < LOGS_MAX && removed < REPLICA_REMOVALS_MAX; i++) {
+        size_t before = replicas->retention_at;
+        struct replica *r = broker_replicas_next(broker, &replicas->retention_at);
+        if (r == NULL) {
+            int64_t interval_ms =
+                settings_long(broker->settings, "log.retention.check.interval.ms");
+            replicas->retention_at = 0;
+            if (broker_dirs_any_full(broker)) {
+                interval_ms = min_i64(interval_ms, FULL_INTERVAL_MS);
+            }
+            net_timer_set(&replicas->retention_timer,
+                          replicas->retention_again ? PAUSE_MS : interval_ms);
+            return;
+        }
+        int64_t count = retain(r);
+        removed += count;
+        if (count >= REPLICA_REMOVALS_MAX) {
+            replicas->retention_at = before; /* it may have more */
+        }
+    }
+    net_timer_set(&replicas->retention_timer, PAUSE_MS);
+}
+
+void replicas_retention_start(struct broker *broker)
+{
+    struct net_timer *timer = &broker->replicas->retention_timer;
+    net_timer_init(timer, broker->loop, look, broker);
+    net_timer_set(timer, settings_long(broker->settings, "log.initial.task.delay.ms"));
+}
+
+void replicas_retention_hurry(struct broker *broker)
+{
+    net_timer_set(&broker->replicas->retention_timer, 0);
+}
+
+void replicas_retention_stop(struct broker *broker)
+{
+    net_timer_stop(&broker->replicas->retention_timer);
 }

@@ -25,6 +25,14 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start) MUST_USE;
  * number and waits for no disk; the rest follows by itself. */
 void replica_retain(struct replica *r);
 
+/* Checks all replicas log.initial.task.delay.ms after the start, and then
+ * log.retention.check.interval.ms after the last check has ended. */
+void replicas_retention_start(struct broker *broker);
+void replicas_retention_stop(struct broker *broker);
+
+/* A disk is full: checks now, and every second while it is. */
+void replicas_retention_hurry(struct broker *broker);
+
 /* The low watermark of a partition led here; −1 while a live follower has not told. */
 int64_t replica_low_watermark(const struct replica *r);
 

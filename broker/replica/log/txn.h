@@ -12,11 +12,20 @@ struct replica_marker {
     int32_t coordinator_epoch;
 };
 
-/* Appends a marker as the leader, with acks=all: done when the high watermark reaches
- * `*required_offset`. Errors: those of replica_append(), INVALID_PRODUCER_EPOCH,
- * TRANSACTION_COORDINATOR_FENCED. */
-enum err replica_append_marker(struct replica *r, const struct replica_marker *marker,
-                               int64_t *required_offset) MUST_USE;
+/* Appends its batch to `out`, without an offset. */
+void replica_marker_build(const struct replica_marker *marker, int64_t now_ms, struct buf *out);
+
+/* May the leader append it? Errors: INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED. */
+enum err replica_marker_check(const struct replica *r,
+                              const struct replica_marker *marker) MUST_USE;
+
+/* Is the batch, whose header was parsed from `bytes`, an abort marker? */
+bool replica_marker_is_abort(const struct store_batch *batch, const uint8_t *bytes);
+
+/* Does the first of the batches abort an open transaction? Then `*out` is its entry for the
+ * .txnindex. */
+bool replica_marker_aborts(const struct producers *ps, struct slice batches,
+                           struct store_aborted_txn *out);
 
 /* A control batch that is in a log now, or was found there. */
 struct replica_control {

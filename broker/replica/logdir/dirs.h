@@ -17,7 +17,7 @@
 
 enum { BROKER_DIRS_MAX = 64 };
 
-struct replica_writes;
+struct dir_io;
 struct replicas_checkpoint_job;
 
 struct broker_dir {
@@ -36,11 +36,8 @@ struct broker_dir {
     struct daemon_space *space;       /* NULL: not watched */
     struct net_work_queue *queue;     /* flushes and checkpoints: one thread, in order */
     struct net_work_queue *log_queue; /* opening and cutting logs */
-    /* Of broker/replica/log/write.h, for leaders and for followers; NULL: the loop writes. */
-    struct net_work_queue *write_queue;
-    struct net_work_queue *follow_queue;
-    struct replica_writes *writes;
-    size_t logs; /* that are in it, those that are being moved here too */
+    struct dir_io *io;                /* appends: io.h */
+    size_t logs;                      /* that are in it, those that are being moved here too */
     /* Of broker/replica/logdir/checkpoint.c: what the files said at the start (struct
      * replicas_checkpoint, by name), how many logs have gone since, how many of those the files do
      * not speak of any more, and the writing under way. */

@@ -1,7 +1,7 @@
 /* Log directories whose disks are full: who is told, and what is done sooner. */
 #include "broker/replica/replicas_private.h"
-#include "broker/replica/log/retention.h"
 #include "raft/node/node.h"
+#include "broker/replica/log/trim.h"
 
 struct metadata_dirs broker_dirs_full(const struct broker *broker, struct arena *arena)
 {

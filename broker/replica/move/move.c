@@ -1,4 +1,4 @@
-/* Moves between log directories: the copying, and the exchange at its end. */
+/* Moves between log directories: the copying, and the swap at its end. */
 #include "broker/replica/move/move.h"
 
 #include "base/mem.h"
@@ -6,11 +6,13 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/move/private.h"
 #include "broker/replica/replica_place.h"
-#include "broker/replica/log/write.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/log/producers.h"
 
 enum { NAME_TAKEN_MS = 100 }; /* until it is looked at again */
 
 static void step(void *arg);
+static const struct replica_op_type swap_type;
 
 /* ---- life ---- */
 
@@ -58,6 +60,7 @@ void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_l
     move->end_seen = INT64_MAX;
     /* A future log that was found at the start may lack any of them: recovery removes indexes. */
     move->aborted_to = store_log_base_offset(take_log);
+    replica_op_init(&move->swap, &swap_type);
     net_timer_init(&move->timer, broker->loop, step, move);
     list_add_tail(&broker->replicas->moves, &move->node);
     to->logs++;
@@ -90,14 +93,31 @@ static void move_free(struct replica_move *move)
     start_waiting(broker);
 }
 
+void move_end_swap(struct replica_move *move)
+{
+    struct replica_claim *claim = move->renaming;
+    move->renaming = NULL;
+    mem_free(move->path);
+    move->path = NULL;
+    mem_free(move->snapshot.entries);
+    move->snapshot.entries = NULL;
+    if (replica_op_is_queued(&move->swap)) {
+        replica_queue_remove(move->replica, &move->swap);
+    }
+    if (claim != NULL) {
+        replica_claim_end(move->broker, claim);
+    }
+}
+
 void replica_move_give_up(struct replica *r, bool keep)
 {
     struct replica_move *move = r->move;
-    if (move == NULL) {
-        return;
+    if (move == NULL || move->renaming != NULL) {
+        return; /* renamed() looks at the directories again */
     }
     log_info(r->broker->log, "move", "given up", "partition=%s-%d to=%s", r->topic, r->index,
              move->view.to->path);
+    move_end_swap(move);
     r->move = NULL;
     r->future = NULL;
     move->replica = NULL;
@@ -206,7 +226,7 @@ static enum err copy_aborted(struct replica_move *move)
     return e;
 }
 
-/* On the thread of moves, or on the loop for the last piece. */
+/* On a thread. */
 static void copy_piece(void *arg)
 {
     struct replica_move *move = arg;
@@ -256,8 +276,7 @@ static enum err find_records(struct replica_move *move)
     if (move->view.end_offset == move->end_seen) {
         return ERR_NONE; /* only aborted transactions are missing */
     }
-    TRY(move->broker->waits != NULL ? store_log_read(r->log, &query, &move->read)
-                                    : read_nowait(move, &query));
+    TRY(read_nowait(move, &query));
     move->unflushed_bytes += move->read.length;
     /* There is something between here and the log end. */
     return move->read.length == 0 ? ERR_CORRUPT : ERR_NONE;
@@ -300,7 +319,7 @@ static void failed(struct replica_move *move, enum err e, bool reading)
 static void work_done(void *arg)
 {
     struct replica_move *move = arg;
-    if (move->closed) {
+    if (move->closed || move->broker->replicas->ending) {
         return;
     }
     move->busy = false;
@@ -321,10 +340,13 @@ static void work_done(void *arg)
     move_step_soon(move);
 }
 
+/* Appends that wait for the swap must not wait for other moves, too. */
 static void work(struct replica_move *move, net_fn *run, net_fn *done)
 {
+    bool swaps = replica_op_is_queued(&move->swap);
     move->busy = true;
-    net_work_on(move->broker->replicas->move_queue, run, done, move);
+    net_work_on(swaps ? move->view.to->log_queue : move->broker->replicas->move_queue, run, done,
+                move);
 }
 
 static void flush_piece(void *arg)
@@ -343,7 +365,7 @@ static void flush_done(void *arg)
     work_done(move);
 }
 
-/* ---- the exchange ---- */
+/* ---- the swap ---- */
 
 /* Up to where the future log has the records and their aborted transactions. */
 static int64_t copied_to(const struct replica_move *move)
@@ -356,52 +378,42 @@ static bool has_all(const struct replica_move *move)
     return copied_to(move) == store_log_end_offset(move->replica->log);
 }
 
-/* What is durable in the old log must be durable in the new one. */
+/* What is durable in the old log must be durable in the new one. With flush.messages that is
+ * everything: more may be acknowledged while the future log is being renamed. */
 static bool is_durable(const struct replica_move *move)
 {
-    return move->view.recovery_point >= store_log_recovery_point(move->replica->log) &&
-           !move->backfilled;
+    const struct replica *r = move->replica;
+    bool syncs = replica_log_setting(r, "flush.messages") < INT64_MAX;
+    int64_t needed = syncs ? store_log_end_offset(r->log) : store_log_recovery_point(r->log);
+    return move->view.recovery_point >= needed && !move->backfilled;
 }
 
-/* Appends that came since the last piece, on the loop: they are few, and none can come between. */
-static enum err copy_rest(struct replica_move *move)
+static void rename_log(void *arg)
 {
-    for (int i = 0; i < MOVE_REST_PIECES; i++) {
-        if (has_all(move)) {
-            break;
-        }
-        TRY(read_piece(move));
-        copy_piece(move);
-        TRY(move->result);
-        move_note_log(move);
+    struct replica_move *move = arg;
+    move->result = store_log_prepare_writes(move->log);
+    if (move->result == ERR_NONE) {
+        move->result = store_log_rename(move->log, move->path);
     }
-    return ERR_NONE;
+    if (move->result == ERR_NONE) {
+        move->snapshot_result =
+            replica_snapshot_write(&move->snapshot, move->broker->fs, move->log);
+    }
 }
 
-static enum err exchange(struct replica_move *move, bool *exchanged)
-{
-    struct replica *r = move->replica;
-    *exchanged = false;
-    TRY(copy_rest(move));
-    if (!has_all(move) || replica_is_writing(r)) {
-        return ERR_NONE;
-    }
-    if (!is_durable(move)) {
-        TRY(store_log_flush(move->log));
-        move->backfilled = false;
-        move_note_log(move);
-    }
-    struct broker_dir *from = r->dir;
-    TRY(replica_log_replace(r, move->log, move->view.to));
-    log_info(move->broker->log, "move", "done", "partition=%s-%d from=%s to=%s", r->topic, r->index,
-             from->path, r->dir->path);
-    *exchanged = true;
-    return ERR_NONE;
-}
-
-static void forget(struct replica_move *move)
+static void swap_logs(struct replica_move *move)
 {
     struct replica *r = move->replica;
+    const struct log *log = move->broker->log;
+    if (move->snapshot_result != ERR_NONE) {
+        log_warn(log, "replica", "producer snapshot not written", "partition=%s-%d", r->topic,
+                 r->index);
+    }
+    log_info(log, "move", "done", "partition=%s-%d from=%s to=%s", r->topic, r->index, r->dir->path,
+             move->view.to->path);
+    enum err e = follow_start(move); /* it may have moved during the rename */
+    replica_log_replace(r, move->log, move->view.to);
+    move_end_swap(move);
     r->move = NULL;
     r->future = NULL;
     move->replica = NULL;
@@ -409,7 +421,64 @@ static void forget(struct replica_move *move)
     move_free(move);
     replicas_checkpoints_rewrite(r->dir);
     replica_tell(r, BROKER_NEWS_PLACE);
+    if (e != ERR_NONE) {
+        replica_offline(r, err_text(e));
+    }
 }
+
+/* Once the future log has the partition's name, a restart would take it for the log. So the old one
+ * gets no more appends, even if the new directory has failed meanwhile. */
+static void renamed(void *arg)
+{
+    struct replica_move *move = arg;
+    struct broker *broker = move->broker;
+    const struct broker_dir *to = move->view.to;
+    if (broker->replicas->ending) {
+        return;
+    }
+    move->busy = false;
+    if (move->result != ERR_NONE) {
+        move_end_swap(move);
+        failed(move, move->result, false);
+    } else if (replica_is_online(move->replica)) {
+        swap_logs(move);
+    } else {
+        move_end_swap(move);
+        replica_move_give_up(move->replica, true);
+    }
+    if (!to->online && !broker->replicas->stopped) {
+        broker->tell(broker, BROKER_NEWS_DIRS_LOST, NULL);
+    }
+}
+
+static void rename_on(struct replica_move *move)
+{
+    struct replica *r = move->replica;
+    move->renaming = replica_claim(r, move->view.to);
+    move->path = replica_path_in(r, move->view.to);
+    move->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log));
+    work(move, rename_log, renamed);
+}
+
+static void start_swap(struct replica_op *op, struct replica *r)
+{
+    (void)r;
+    move_step_soon(container_of(op, struct replica_move, swap));
+}
+
+/* The next step queues it again. */
+static void cancel_swap(struct replica_op *op, struct replica *r, enum err e)
+{
+    (void)r;
+    (void)e;
+    struct replica_move *move = container_of(op, struct replica_move, swap);
+    if (move->renaming == NULL) {
+        move_end_swap(move);
+        move_step_soon(move);
+    }
+}
+
+static const struct replica_op_type swap_type = {.start = start_swap, .cancel = cancel_swap};
 
 /* ---- one step ---- */
 
@@ -456,27 +525,25 @@ static void flush_on(struct replica_move *move)
     }
 }
 
-static void end_now(struct replica_move *move)
+/* Does a compaction of an earlier log of this name still have files in the new directory? */
+static bool is_name_taken(const struct replica_move *move)
 {
-    bool exchanged = false;
-    struct store_dir_text name =
-        store_dir_format(slice_str(move->replica->topic), move->replica->index);
-    move->awaits_write = replica_is_writing(move->replica);
-    if (replicas_is_claimed(move->view.to, name.text) || move->awaits_write) {
-        net_timer_set(&move->timer, NAME_TAKEN_MS); /* until a compaction or the write has ended */
-        return;
-    }
-    move->read_failed = false;
-    struct broker *broker = move->broker;
-    broker->waits = REPLICA_MOVE_WAITS;
-    enum err e = exchange(move, &exchanged);
-    broker->waits = NULL;
-    if (e != ERR_NONE) {
-        failed(move, e, move->read_failed);
-    } else if (exchanged) {
-        forget(move);
+    const struct replica *r = move->replica;
+    return replicas_is_claimed(move->view.to, store_dir_format(slice_str(r->topic), r->index).text);
+}
+
+/* Nothing is appended meanwhile. */
+static void step_of_swap(struct replica_move *move)
+{
+    if (!is_told(move) || is_name_taken(move)) {
+        move_end_swap(move);
+        net_timer_set(&move->timer, NAME_TAKEN_MS);
+    } else if (!has_all(move)) {
+        copy_on(move);
+    } else if (!is_durable(move)) {
+        flush_on(move);
     } else {
-        move_step_soon(move);
+        rename_on(move);
     }
 }
 
@@ -490,6 +557,10 @@ static void step(void *arg)
     enum err e = follow_log(move);
     if (e != ERR_NONE) {
         failed(move, e, false);
+        return;
+    }
+    if (replica_queue_first(r) == &move->swap) {
+        step_of_swap(move);
         return;
     }
     bool all = has_all(move);
@@ -511,22 +582,12 @@ static void step(void *arg)
         move->state = MOVE_TELLING;
         replica_tell(r, BROKER_NEWS_PLACE);
     }
-    if (move->state == MOVE_TELLING && is_told(move) && (all || fresh) && !must_flush) {
-        end_now(move); /* little has come since the last piece */
+    if (move->state == MOVE_TELLING && is_told(move) && caught_up &&
+        !replica_op_is_queued(&move->swap)) {
+        replica_queue_add(r, &move->swap);
     } else if (!all) {
         copy_on(move);
     } else if (!is_durable(move)) {
         flush_on(move);
-    }
-}
-
-void replica_move_write_ended(struct replica *r)
-{
-    struct replica_move *move = r->move;
-    bool broker_leaves = r->broker->waits != NULL;
-    if (move != NULL && move->awaits_write && !broker_leaves) {
-        move->awaits_write = false;
-        move->fresh = true; /* it lacks only this write */
-        step(move);
     }
 }

@@ -3,9 +3,9 @@
  * Beside the log a *future* one grows in the other directory, "<topic>-<n>.<hex>-future", by
  * copying the log piece by piece on a thread of its own. When it has caught up and
  * little is left to flush, the controller is told of the new directory; when the metadata say so,
- * too, the future log takes the place of the old one, whose directory is removed. Reading and
- * writing go on all the while. A move survives a restart and is given up when the other directory
- * fails.
+ * too, the future log takes the place of the old one, whose directory is removed. That swap is an
+ * operation in the replica's queue: appends wait for it, reads go on all the while. A move survives
+ * a restart and is given up when the other directory fails.
  *
  *     WAITING → COPYING → (told to the controller) → TELLING → (in the metadata) → over
  *
@@ -16,18 +16,25 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replica.h"
 
-/* The exception to the rule that nothing on the loop waits for a disk: a move begins, is found
- * again at the start, and ends there, as nothing may be appended in between. Admins wish for it,
- * rarely. */
+/* The exception to the rule that nothing on the main loop waits for a disk: a future log is created
+ * there, or opened again after a restart. Only an administrator causes that, and rarely. */
 #define REPLICA_MOVE_WAITS "a replica is moved to another log directory"
 
 /* Copied side by side; others wait their turn. */
 enum { REPLICA_MOVES_MAX = 8 };
 
+/* Counts the cancellations that a restart would not know of yet. `done` is called whenever that
+ * falls to zero. */
+struct replica_move_wait {
+    int pending;
+    void (*done)(struct replica_move_wait *wait);
+};
+
 /* Begins to move the replica, which is online, to `to`, or goes on if it is on its way there. A
- * move to another directory is given up, and that is all if the log is in `to` already.
- * Errors: KAFKA_STORAGE_ERROR. */
-enum err replica_move_to(struct replica *r, struct broker_dir *to) MUST_USE;
+ * move to another directory is cancelled, and that is all if the log is in `to` already. `wait` may
+ * be NULL. Errors: KAFKA_STORAGE_ERROR; REPLICA_NOT_AVAILABLE: another move is just ending. */
+enum err replica_move_to(struct replica *r, struct broker_dir *to,
+                         struct replica_move_wait *wait) MUST_USE;
 
 /* Gives the move up, if there is one, and removes what was copied; `keep` leaves the files alone,
  * as when their disk has failed. */
@@ -38,9 +45,6 @@ void replica_move_give_up(struct replica *r, bool keep);
 void replica_move_appended(struct replica *r);
 void replica_move_cut(struct replica *r);
 void replica_move_changed(struct replica *r);
-
-/* A thread's write has ended and the next has not begun: a move that waits for that ends now. */
-void replica_move_write_ended(struct replica *r);
 
 /* The directory that the metadata should name: that of the log, or of a future log that has
  * caught up. */

@@ -54,17 +54,41 @@ static char *cancel_mark_of(const char *future)
     return (char *)path.data;
 }
 
-/* A thread deletes the copy some time after the response. A broker that is killed before that must
- * not resume it. The mark is not synced: at worst a power cut lets the move complete. */
-static void mark_cancelled(const struct replica_move *move)
+struct cancellation {
+    const struct store_fs *fs;
+    char *path;
+    struct replica_move_wait *wait;
+};
+
+static void write_mark(void *arg)
 {
-    char *path = cancel_mark_of(store_log_dir(move->log));
+    const struct cancellation *c = arg;
     int fd;
-    if (store_fs_open(move->broker->fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd) ==
-        ERR_NONE) {
-        store_fs_close(move->broker->fs, fd);
+    if (store_fs_open(c->fs, c->path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd) == ERR_NONE) {
+        store_fs_close(c->fs, fd);
     }
-    mem_free(path);
+}
+
+static void mark_written(void *arg)
+{
+    struct cancellation *c = arg;
+    if (c->wait != NULL && --c->wait->pending == 0) {
+        c->wait->done(c->wait);
+    }
+    mem_free(c->path);
+    mem_free(c);
+}
+
+/* The copy is deleted some time after the response. A broker that is killed before that must not
+ * resume it. The mark is not synced: at worst a power cut lets the move complete. */
+static void mark_cancelled(const struct replica_move *move, struct replica_move_wait *wait)
+{
+    struct cancellation *c = MEM_NEW(struct cancellation);
+    *c = (struct cancellation){move->broker->fs, cancel_mark_of(store_log_dir(move->log)), wait};
+    if (wait != NULL) {
+        wait->pending++;
+    }
+    net_work_on(move->view.to->log_queue, write_mark, mark_written, c);
 }
 
 static bool is_cancelled(const struct broker *broker, const char *future)
@@ -75,13 +99,16 @@ static bool is_cancelled(const struct broker *broker, const char *future)
     return exists;
 }
 
-enum err replica_move_to(struct replica *r, struct broker_dir *to)
+enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replica_move_wait *wait)
 {
     if (r->move != NULL && r->move->view.to == to) {
         return ERR_NONE;
     }
+    if (r->move != NULL && r->move->renaming != NULL) {
+        return ERR_REPLICA_NOT_AVAILABLE;
+    }
     if (r->move != NULL) {
-        mark_cancelled(r->move);
+        mark_cancelled(r->move, wait);
     }
     replica_move_give_up(r, false);
     replica_tell(r, BROKER_NEWS_PLACE);
@@ -311,6 +338,7 @@ void replica_moves_free(struct broker *broker)
     end_queue(replicas);
     while (!list_empty(&replicas->moves)) {
         struct replica_move *move = LIST_ENTRY(replicas->moves.next, struct replica_move, node);
+        move_end_swap(move);
         if (move->replica != NULL) {
             move->replica->move = NULL;
             move->replica->future = NULL;

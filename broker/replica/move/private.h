@@ -8,8 +8,8 @@
 
 enum {
     MOVE_PIECE_BYTES = 1 << 20,
-    MOVE_REST_PIECES = 2,               /* copied on the loop at the end */
-    MOVE_REST_UNFLUSHED_BYTES = 8 << 20 /* flushed there; more by a thread, before */
+    /* The swap flushes at most about this much, while appends wait; more is flushed before. */
+    MOVE_REST_UNFLUSHED_BYTES = 8 << 20
 };
 
 enum move_state {
@@ -44,9 +44,15 @@ struct replica_move {
     struct store_flush flush;
     int64_t now_ms;
     enum err result;
-    bool read_failed;  /* and not the writing */
-    bool awaits_write; /* it would have ended, but a thread is writing to the log */
-    bool fresh;        /* the last step ended a moment ago */
+    bool read_failed; /* and not the writing */
+    bool fresh;       /* the last step ended a moment ago */
+    /* The swap: it keeps appends out while the rest is copied and flushed. */
+    struct replica_op swap;
+    /* Set while a thread gives the future log the partition's name. That cannot be cancelled. */
+    struct replica_claim *renaming;
+    char *path;
+    struct store_snapshot snapshot;
+    enum err snapshot_result;
 };
 
 /* Looks what there is to do. */
@@ -62,6 +68,9 @@ enum err move_first_offset(struct replica *r, int64_t *base) MUST_USE;
 
 /* Begins a move with a future log that is open. */
 void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_log);
+
+/* Takes the swap out of the replica's queue, and releases what the rename needed. */
+void move_end_swap(struct replica_move *move);
 
 /* Notes what the log says about itself. */
 void move_note_log(struct replica_move *move);

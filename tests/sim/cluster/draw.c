@@ -683,5 +683,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (chance(&d, 25)) {
         sim_scenario_set(s, "brokers", "num.replica.fetchers=%" PRId64, between(&d, 2, 4));
     }
+    if (chance(&d, 50)) { /* else a quiet broker's main loop writes, and few writes are pending */
+        sim_scenario_set(s, "brokers", "craft.log.inline.write.bytes=0");
+    }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -272,7 +272,7 @@ START_TEST(a_move_ends_the_round)
     begin_slowly(&f);
     f.broker.tell = tell;
     uint64_t size = store_log_size(f.r->log);
-    ck_assert_int_eq(replica_move_to(f.r, add_other_dir(&f)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, add_other_dir(&f), NULL), ERR_NONE);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
     UNTIL(&f, !f.r->compacting);
     for (int i = 0; i < 20; i++) {
@@ -312,7 +312,7 @@ START_TEST(what_was_compacted_moves_with_the_log)
     compact_once(&f);
     UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
     struct broker_dir *other = add_other_dir(&f);
-    ck_assert_int_eq(replica_move_to(f.r, other), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, other, NULL), ERR_NONE);
     assign(&f, other->id);
     UNTIL(&f, f.r->dir == other);
     UNTIL(&f, checkpoint_says(&f, "/other", "0\n1\nt 0 3000\n"));

@@ -180,13 +180,13 @@ START_TEST(a_marker_waits_for_room_to_tell_readers_of_it)
     fixture_start(&f, FIXTURE_ME, NULL);
     struct replica_append data = {.batches = txn_batch(&bytes, false),
                                   .acks = 1,
-                                  .from_client = true,
+                                  .kind = REPLICA_APPEND_CLIENT,
                                   .guard = PRODUCER_GUARD_ANY};
-    ck_assert_int_eq(replica_append(f.r, &data), ERR_NONE);
+    ck_assert_int_eq(append_and_wait(f.r, &data), ERR_NONE);
     /* There is room for the marker, and then for nothing. */
     fault_fs_fail(f.disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
     for (int i = 0; i < 3; i++) {
-        ck_assert_int_eq(replica_append_marker(f.r, &abort_marker, &end), ERR_KAFKA_STORAGE_ERROR);
+        ck_assert_int_eq(append_marker_and_wait(f.r, &abort_marker, &end), ERR_KAFKA_STORAGE_ERROR);
         ck_assert(fault_fs_struck(f.disk));
         ck_assert(replica_is_online(f.r));
         ck_assert_int_eq(store_log_end_offset(f.r->log), 1);
@@ -194,7 +194,7 @@ START_TEST(a_marker_waits_for_room_to_tell_readers_of_it)
         fault_fs_fail(f.disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
     }
     fault_fs_heal(f.disk);
-    ck_assert_int_eq(replica_append_marker(f.r, &abort_marker, &end), ERR_NONE);
+    ck_assert_int_eq(append_marker_and_wait(f.r, &abort_marker, &end), ERR_NONE);
     ck_assert_int_eq(end, 2);
     ck_assert_int_eq(aborted(&f), 1);
     fixture_settle(&f);

@@ -13,6 +13,7 @@
 #include "broker/replica/replicas_private.h"
 #include "tests/lib/fault_fs.h"
 #include "proto/kafka/batch.h"
+#include "tests/unit/broker/test_appending.h"
 
 enum { FIXTURE_ME = 1, FIXTURE_OTHER = 2, FIXTURE_PRODUCER = 42, FIXTURE_EPOCH = 3 };
 
@@ -155,17 +156,18 @@ static inline enum err fixture_produce(struct replica_fixture *f, int32_t sequen
                                        int64_t *base_offset)
 {
     struct buf bytes = {0};
-    struct replica_append append = {
-        .batches = fixture_batch(&bytes, sequence, records), .acks = 1, .from_client = true};
-    enum err e = replica_append(f->r, &append);
+    struct replica_append append = {.batches = fixture_batch(&bytes, sequence, records),
+                                    .acks = 1,
+                                    .kind = REPLICA_APPEND_CLIENT};
+    enum err e = append_and_wait(f->r, &append);
     *base_offset = append.base_offset;
     buf_fini(&bytes);
     return e;
 }
 
-/* As a follower: asks for what comes next, and is answered. */
-static inline void fixture_answer(struct replica_fixture *f,
-                                  struct wire_fetch_response_responses_partitions *answer)
+/* As a follower: asks for what comes next, and is answered. The records are not written yet. */
+static inline void fixture_answer_begin(struct replica_fixture *f,
+                                        struct wire_fetch_response_responses_partitions *answer)
 {
     struct fetch_source *source = ((struct fetch_partition *)f->r->fetcher_state)->source;
     struct arena arena = {0};
@@ -183,6 +185,13 @@ static inline void fixture_answer(struct replica_fixture *f,
     response.responses_count = 1;
     fetch_response_apply(source, &response, source->requests, false);
     arena_fini(&arena);
+}
+
+static inline void fixture_answer(struct replica_fixture *f,
+                                  struct wire_fetch_response_responses_partitions *answer)
+{
+    fixture_answer_begin(f, answer);
+    wait_for_writes(f->r);
 }
 
 /* The answer brings a batch that begins at `offset`. */

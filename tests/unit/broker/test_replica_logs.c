@@ -35,10 +35,10 @@ static void begin_without_space(void)
     broker_replicas_apply(&f.broker, before, f.broker.image);
     metadata_image_unref(before);
     f.r = broker_replica(&f.broker, fixture_topic, 0);
-    for (int turns = 0; turns < TURNS_MAX && !f.r->open_fails; turns++) {
+    for (int turns = 0; turns < TURNS_MAX && !f.r->failing.open; turns++) {
         net_loop_step(f.broker.loop, 10);
     }
-    ck_assert(f.r->open_fails);
+    ck_assert(f.r->failing.open);
 }
 
 START_TEST(an_open_log_is_reported_in_the_epoch_without_a_leader)

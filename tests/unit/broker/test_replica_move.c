@@ -10,6 +10,7 @@
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
+#include "broker/replica/log/flush.h"
 
 enum { FIRST, SECOND, THIRD };
 enum { RECORDS = 3, TURNS_MAX = 1000, IDLE_TURNS = 20 };
@@ -100,7 +101,7 @@ static bool wants(int i)
 /* Up to where the controller is to be told. */
 static void copy_to(int to)
 {
-    ck_assert_int_eq(replica_move_to(f.r, dir(to)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
     for (int turns = 0; turns < TURNS_MAX && !wants(to); turns++) {
         net_loop_step(f.broker.loop, 10);
     }
@@ -137,7 +138,7 @@ static void move_and_leave_the_old_log(void)
 {
     hold_disk(FIRST, &first_disk);
     sem_wait(&first_disk.reached);
-    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     turn_until_in(SECOND);
     ck_assert(exists("/data/t-0"));
 }
@@ -147,7 +148,7 @@ static void moves_on_when_it_is_gone(int to)
 {
     start(NULL);
     move_and_leave_the_old_log();
-    ck_assert_int_eq(replica_move_to(f.r, dir(to)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
     for (int turns = 0; turns < TURNS_MAX && f.r->future->end_offset < RECORDS; turns++) {
         turn();
     }
@@ -198,7 +199,7 @@ START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
 {
     start(NULL);
     move_and_leave_the_old_log();
-    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), NULL), ERR_NONE);
     ck_assert(!line_of("/data/" STORE_HIGH_WATERMARK_FILE).is_there);
     sem_post(&first_disk.released);
     stop();
@@ -437,6 +438,11 @@ START_TEST(the_copy_of_a_compacted_log_starts_again)
 }
 END_TEST
 
+static void ignore_wait(struct replica_move_wait *wait)
+{
+    (void)wait;
+}
+
 /* The broker is killed before the disk's thread has deleted the copy. */
 START_TEST(a_cancelled_move_is_not_resumed)
 {
@@ -446,7 +452,12 @@ START_TEST(a_cancelled_move_is_not_resumed)
     char *path = mem_strdup(store_log_dir(f.r->move->log));
     hold_disk(SECOND, &second_disk);
     sem_wait(&second_disk.reached);
-    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST)), ERR_NONE);
+    struct replica_move_wait wait = {.done = ignore_wait};
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
+    ck_assert_int_eq(wait.pending, 1);
+    for (int turns = 0; turns < TURNS_MAX && wait.pending > 0; turns++) {
+        turn();
+    }
     ck_assert(exists(path));
     buf_put(&f.broker.replicas->futures, path, strlen(path) + 1);
     replica_moves_resume(&f.broker, f.broker.image);
@@ -497,7 +508,7 @@ END_TEST
 START_TEST(it_ends_though_each_turn_brings_durable_records)
 {
     start(NULL);
-    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL; turns++) {
         produce();
         ck_assert_int_eq(store_log_flush(f.r->log), ERR_NONE);
@@ -555,7 +566,7 @@ START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
     hold_disk(FIRST, &first_disk);
     produce();
     ck_assert(replica_has_uncounted(f.r));
-    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     turn_until_in(SECOND);
     fixture_settle(&f);
     ck_assert_int_eq(f.r->part.log_end_offset, 2 * RECORDS);
@@ -582,8 +593,10 @@ static void abort_many(void)
 {
     struct buf bytes = {0};
     put_aborted(&bytes, store_log_end_offset(f.r->log));
-    struct replica_append append = {.batches = buf_slice(&bytes), .acks = 1};
-    ck_assert_int_eq(replica_append(f.r, &append), ERR_NONE);
+    struct replica_append append = {.kind = REPLICA_APPEND_REPLICATED,
+                                    .batches = buf_slice(&bytes)};
+    ck_assert_int_eq(append_and_wait(f.r, &append), ERR_NONE);
+    replica_flush_appended(f.r);
     fixture_settle(&f);
     buf_fini(&bytes);
 }
@@ -598,7 +611,7 @@ static uint64_t entries_in(const char *log_dir)
     return e == ERR_NONE ? st.size / ENTRY_BYTES : 0;
 }
 
-/* So the end of the move, on the main loop, has only those that came since. */
+/* So the swap, which appends wait for, has only those that came since. */
 START_TEST(aborted_transactions_are_copied_with_their_records)
 {
     start(NULL);
@@ -633,7 +646,7 @@ START_TEST(they_are_durable_before_the_old_log_goes)
     start("log.flush.interval.messages=1");
     abort_many();
     hold_disk(SECOND, &second_disk);
-    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     moves_durably(&second_disk);
 }
 END_TEST
@@ -676,7 +689,7 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
     fixture_replicate(&f, 0, RECORDS, 0);
     fixture_replicate(&f, RECORDS, RECORDS, 0);
     fixture_settle(&f);
-    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND)), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     sem_init(&mover.reached, 0, 0);
     sem_init(&mover.released, 0, 0);
     net_work_on(f.broker.replicas->move_queue, stand_still, NULL, &mover);

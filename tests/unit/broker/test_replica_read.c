@@ -230,7 +230,7 @@ static void copy_to_another_dir(struct replica_fixture *f)
     other->queue = net_work_queue_new(f->broker.loop, "disk", 1);
     other->log_queue = net_work_queue_new(f->broker.loop, "logs", 1);
     f->broker.tell = ignore_news;
-    ck_assert_int_eq(replica_move_to(f->r, other), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f->r, other, NULL), ERR_NONE);
     disk.reads_on_loop = 0; /* a move begins on the loop */
     UNTIL(f, f->r->future->end_offset == END);
 }

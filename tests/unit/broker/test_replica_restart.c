@@ -12,6 +12,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/batch.h"
+#include "tests/unit/broker/test_appending.h"
 
 enum { PRODUCER = 42, BATCHES = 7, TURNS_MAX = 6000 };
 
@@ -143,8 +144,8 @@ static enum err append(struct replica *r, int n, int64_t *base_offset)
         wire_builder_add(&builder, &record);
     }
     struct replica_append wanted = {
-        .batches = wire_builder_finish(&builder), .acks = 1, .from_client = true};
-    enum err e = replica_append(r, &wanted);
+        .batches = wire_builder_finish(&builder), .acks = 1, .kind = REPLICA_APPEND_CLIENT};
+    enum err e = append_and_wait(r, &wanted);
     *base_offset = wanted.base_offset;
     buf_fini(&bytes);
     return e;
@@ -261,9 +262,9 @@ static void append_in_txn(struct replica *r, int64_t producer_id, int32_t sequen
     wire_builder_add(&builder, &record);
     struct replica_append wanted = {.batches = wire_builder_finish(&builder),
                                     .acks = 1,
-                                    .from_client = true,
+                                    .kind = REPLICA_APPEND_CLIENT,
                                     .guard = PRODUCER_GUARD_ANY};
-    ck_assert_int_eq(replica_append(r, &wanted), ERR_NONE);
+    ck_assert_int_eq(append_and_wait(r, &wanted), ERR_NONE);
     buf_fini(&bytes);
 }
 
@@ -271,7 +272,7 @@ static void end_txn(struct replica *r, int64_t producer_id, bool commit)
 {
     struct replica_marker marker = {.producer_id = producer_id, .commit = commit};
     int64_t required;
-    ck_assert_int_eq(replica_append_marker(r, &marker, &required), ERR_NONE);
+    ck_assert_int_eq(append_marker_and_wait(r, &marker, &required), ERR_NONE);
     ck_assert_int_eq(required, store_log_end_offset(r->log));
 }
 
@@ -332,8 +333,8 @@ static void append_plain(struct replica *r)
     struct wire_record record = {.timestamp = 1000, .value = slice_str("v")};
     wire_builder_add(&builder, &record);
     struct replica_append wanted = {
-        .batches = wire_builder_finish(&builder), .acks = 1, .from_client = true};
-    ck_assert_int_eq(replica_append(r, &wanted), ERR_NONE);
+        .batches = wire_builder_finish(&builder), .acks = 1, .kind = REPLICA_APPEND_CLIENT};
+    ck_assert_int_eq(append_and_wait(r, &wanted), ERR_NONE);
     buf_fini(&bytes);
 }
 
@@ -346,7 +347,7 @@ START_TEST(a_cut_after_a_clean_restart_opens_what_had_ended)
     set_up(&f);
     struct replica *r = start(&f);
     append_in_txn(r, 100, 0);
-    ck_assert_int_eq(replica_append_marker(r, &marker, &required), ERR_NONE);
+    ck_assert_int_eq(append_marker_and_wait(r, &marker, &required), ERR_NONE);
     for (int i = 0; i < 100; i++) {
         append_plain(r);
     }
@@ -494,6 +495,7 @@ START_TEST(checkpoints_of_an_unopened_partition_stay)
     leave_checkpoints(&f);
     struct broker *b = &f.broker;
     *b = (struct broker){.settings = f.settings,
+                         .given = f.settings,
                          .loop = net_loop_new(NULL),
                          .fs = store_fs_posix(),
                          .failed = on_failed,

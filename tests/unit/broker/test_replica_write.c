@@ -5,23 +5,24 @@
 #include "broker/link/assign.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/move/private.h"
-#include "broker/replica/log/submit.h"
 #include "broker/replica/log/txn.h"
 #include "store/snapshot.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
+#include "broker/replica/log/cut.h"
+#include "broker/replica/logdir/io.h"
 
 enum { RECORDS = 3, TURNS_MAX = 1000, SENT_MAX = 100 };
 
 struct sent {
-    struct replica_submission submission;
+    struct replica_append append;
+    struct replica_marker marker;
     struct buf bytes;
     int told;
     enum err e;
 };
 
 static struct replica_fixture f;
-static struct net_bulk every_write = {.count = 1, .always = true};
 static struct sent sent[SENT_MAX];
 static int sent_count;
 
@@ -30,6 +31,9 @@ static struct {
     struct store_fs_ops ops;
     const struct store_fs_ops *real;
     atomic_bool holds;
+    atomic_bool holds_rename;
+    atomic_int writes;
+    atomic_int writes_on_loop;
     sem_t entered;
     sem_t released;
 } gate;
@@ -37,6 +41,8 @@ static struct {
 static enum err gated_pwritev(void *state, int fd, const struct slice *parts, size_t count,
                               uint64_t offset)
 {
+    gate.writes++;
+    gate.writes_on_loop += net_loop_is_turning(f.broker.loop);
     if (atomic_exchange(&gate.holds, false)) {
         sem_post(&gate.entered);
         sem_wait(&gate.released);
@@ -44,24 +50,49 @@ static enum err gated_pwritev(void *state, int fd, const struct slice *parts, si
     return gate.real->pwritev(state, fd, parts, count, offset);
 }
 
+static enum err gated_rename(void *state, const char *from, const char *to)
+{
+    if (strstr(from, "-future") != NULL && strstr(to, "-future") == NULL &&
+        atomic_exchange(&gate.holds_rename, false)) {
+        sem_post(&gate.entered);
+        sem_wait(&gate.released);
+    }
+    return gate.real->rename(state, from, to);
+}
+
+static void set(const char *setting)
+{
+    struct buf message = {0};
+    ck_assert_int_eq(settings_set_pair(f.settings, setting, &message), ERR_NONE);
+    buf_fini(&message);
+}
+
+/* With one I/O thread, which makes every write. */
+static void make(int32_t leader)
+{
+    fixture_make(&f, leader, "craft.log.inline.write.bytes=0");
+    set("num.io.threads=1");
+}
+
 static void begin(void)
 {
-    fixture_begin(&f, 0);
     struct store_fs *fs = (struct store_fs *)(uintptr_t)f.broker.fs;
     gate.real = fs->ops;
     gate.ops = *fs->ops;
     gate.ops.pwritev = gated_pwritev;
+    gate.ops.rename = gated_rename;
     fs->ops = &gate.ops;
     sem_init(&gate.entered, 0, 0);
     sem_init(&gate.released, 0, 0);
-    f.broker.bulk = &every_write;
-    replica_writes_start(f.r->dir);
+    fixture_begin(&f, 0);
+    gate.writes = 0;
+    gate.writes_on_loop = 0;
     sent_count = 0;
 }
 
 static void start(int32_t leader)
 {
-    fixture_make(&f, leader, NULL);
+    make(leader);
     begin();
 }
 
@@ -75,22 +106,39 @@ static void stop(void)
     }
 }
 
-static void on_done(struct replica_submission *submission, struct replica *r, enum err e)
+static void on_done(struct replica_append *append, struct replica *r, enum err e)
 {
     (void)r;
-    struct sent *s = container_of(submission, struct sent, submission);
+    struct sent *s = container_of(append, struct sent, append);
     s->told++;
     s->e = e;
+}
+
+static struct sent *queue(struct sent *s)
+{
+    s->append.done = on_done;
+    enum err e = replica_append(f.r, &s->append);
+    if (e != ERR_NONE) {
+        on_done(&s->append, f.r, e);
+    }
+    return s;
 }
 
 static struct sent *submit(int32_t sequence)
 {
     struct sent *s = &sent[sent_count++];
-    *s = (struct sent){.submission.done = on_done};
-    s->submission.append = (struct replica_append){
-        .batches = fixture_batch(&s->bytes, sequence, RECORDS), .acks = 1, .from_client = true};
-    replica_submit(f.r, &s->submission);
-    return s;
+    *s = (struct sent){.append = {.kind = REPLICA_APPEND_CLIENT, .acks = 1}};
+    s->append.batches = fixture_batch(&s->bytes, sequence, RECORDS);
+    return queue(s);
+}
+
+/* An abort that fences the fixture's producer. */
+static struct sent *submit_marker(void)
+{
+    struct sent *s = &sent[sent_count++];
+    *s = (struct sent){.append = {.kind = REPLICA_APPEND_MARKER, .marker = &s->marker},
+                       .marker = {.producer_id = FIXTURE_PRODUCER, .producer_epoch = 1}};
+    return queue(s);
 }
 
 static void expect(const struct sent *s, enum err e, int64_t base_offset)
@@ -100,7 +148,7 @@ static void expect(const struct sent *s, enum err e, int64_t base_offset)
     }
     ck_assert_int_eq(s->told, 1);
     ck_assert_int_eq(s->e, e);
-    ck_assert(e != ERR_NONE || s->submission.append.base_offset == base_offset);
+    ck_assert(e != ERR_NONE || s->append.base_offset == base_offset);
 }
 
 static void publish(const struct metadata_record *records, int count)
@@ -130,35 +178,140 @@ static void change_leader(int32_t leader)
     publish(&change, 1);
 }
 
-static void stand_still(void *arg)
-{
-    (void)arg;
-    sem_wait(&gate.released);
-}
+/* Turns the loop until the condition holds. */
+#define UNTIL(condition) \
+    for (int turns_ = 0; !(condition); turns_++) { \
+        ck_assert_int_lt(turns_, TURNS_MAX); \
+        net_loop_step(f.broker.loop, 100); \
+    }
 
-/* All threads of the queue are busy until release_threads(). */
-static void occupy_threads(struct net_work_queue *queue)
+static void until_held(void)
 {
-    for (int i = 0; i < settings_int(f.settings, "num.io.threads"); i++) {
-        net_work_on(queue, stand_still, NULL, NULL);
+    for (int turns = 0; sem_trywait(&gate.entered) != 0; turns++) {
+        ck_assert_int_lt(turns, 10 * TURNS_MAX);
+        net_loop_step(f.broker.loop, 1);
     }
 }
 
-static void release_threads(void)
+/* A thread is in the middle of it until the gate is released. */
+static struct sent *submit_held(int32_t sequence)
 {
-    for (int i = 0; i < settings_int(f.settings, "num.io.threads"); i++) {
-        sem_post(&gate.released);
+    gate.holds = true;
+    struct sent *s = submit(sequence);
+    until_held();
+    return s;
+}
+
+/* ---- the I/O threads ---- */
+
+/* Stands for the write of another partition. */
+struct other_write {
+    struct dir_write io;
+    bool holds;
+    int ran_as; /* its place among them, from 1; 0: it has not run */
+    bool ended;
+};
+
+static atomic_int others_run;
+
+static void begin_other(struct dir_write *write)
+{
+    write->bytes = 1;
+}
+
+static void run_other(struct dir_write *write)
+{
+    struct other_write *other = container_of(write, struct other_write, io);
+    other->ran_as = ++others_run;
+    if (other->holds) {
+        sem_post(&gate.entered);
+        sem_wait(&gate.released);
     }
 }
+
+static void end_other(struct dir_write *write, bool ran)
+{
+    struct other_write *other = container_of(write, struct other_write, io);
+    ck_assert(ran == (other->ran_as > 0));
+    other->ended = true;
+}
+
+static void add_other(struct other_write *other)
+{
+    static const struct dir_write_type type = {begin_other, run_other, end_other};
+    other->io.type = &type;
+    dir_io_add(f.r->dir, &other->io);
+}
+
+static void occupy_thread(struct other_write *other)
+{
+    *other = (struct other_write){.holds = true};
+    add_other(other);
+    until_held();
+}
+
+START_TEST(replication_does_not_wait_behind_clients)
+{
+    struct other_write first;
+    struct other_write client = {0};
+    struct other_write follower = {.io.urgent = true};
+    start(FIXTURE_ME);
+    occupy_thread(&first);
+    add_other(&client);
+    add_other(&follower);
+    sem_post(&gate.released);
+    UNTIL(client.ended && follower.ended);
+    ck_assert_int_lt(follower.ran_as, client.ran_as);
+    stop();
+}
+END_TEST
+
+/* So neither a new leader nor the watchdog waits for a whole round on a slow disk. */
+START_TEST(a_thread_returns_the_writes_behind_a_slow_one)
+{
+    struct other_write slow = {.holds = true};
+    struct other_write behind = {0};
+    start(FIXTURE_ME);
+    add_other(&slow);
+    add_other(&behind);
+    struct sent *s = submit(0);
+    until_held();
+    change_leader(FIXTURE_OTHER);
+    int64_t slow_ms = net_now_ms(f.broker.loop) + 100;
+    UNTIL(net_now_ms(f.broker.loop) > slow_ms);
+    sem_post(&gate.released);
+    expect(s, ERR_NOT_LEADER_OR_FOLLOWER, -1);
+    UNTIL(behind.ended && f.r->part.role == PARTITION_ROLE_FOLLOWER);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
+    stop();
+}
+END_TEST
+
+START_TEST(a_quiet_main_loop_makes_small_plain_writes_and_no_others)
+{
+    struct other_write other;
+    fixture_make(&f, FIXTURE_ME, NULL);
+    begin();
+    expect(submit(0), ERR_NONE, 0);
+    ck_assert_int_eq(gate.writes_on_loop, 1);
+    occupy_thread(&other);
+    expect(submit(RECORDS), ERR_NONE, RECORDS);
+    sem_post(&gate.released);
+    UNTIL(other.ended);
+    replica_roll(f.r, NULL);
+    wait_for_writes(f.r);
+    ck_assert(store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000006.snapshot"));
+    ck_assert_int_eq(gate.writes_on_loop, 1);
+    stop();
+}
+END_TEST
 
 /* ---- the leader ---- */
 
 START_TEST(the_loop_goes_on_while_the_disk_stands_still)
 {
     start(FIXTURE_ME);
-    gate.holds = true;
-    struct sent *first = submit(0);
-    sem_wait(&gate.entered);
+    struct sent *first = submit_held(0);
     struct sent *second = submit(RECORDS);
     net_loop_step(f.broker.loop, 0);
     ck_assert_int_eq(first->told + second->told, 0);
@@ -171,32 +324,16 @@ START_TEST(the_loop_goes_on_while_the_disk_stands_still)
 }
 END_TEST
 
-/* Turns the loop until the condition holds. */
-#define UNTIL(condition) \
-    for (int turns_ = 0; !(condition); turns_++) { \
-        ck_assert_int_lt(turns_, TURNS_MAX); \
-        net_loop_step(f.broker.loop, 100); \
-    }
-
-/* A thread is in the middle of it until the gate is released. */
-static struct sent *submit_held(int32_t sequence)
-{
-    gate.holds = true;
-    struct sent *s = submit(sequence);
-    sem_wait(&gate.entered);
-    return s;
-}
-
 START_TEST(a_write_that_hangs_is_found_and_not_waited_for)
 {
     start(FIXTURE_ME);
     struct sent *s = submit_held(0);
-    ck_assert(!replica_writes_are_stalled(&f.broker));
-    UNTIL(replica_writes_are_stalled(&f.broker));
+    ck_assert(!dir_io_is_any_stalled(&f.broker));
+    UNTIL(dir_io_is_any_stalled(&f.broker));
     ck_assert_int_eq(s->told, 0);
     sem_post(&gate.released);
     expect(s, ERR_NONE, 0);
-    UNTIL(!replica_writes_are_stalled(&f.broker));
+    UNTIL(!dir_io_is_any_stalled(&f.broker));
     stop();
 }
 END_TEST
@@ -217,20 +354,19 @@ START_TEST(each_is_checked_against_all_before_it)
 }
 END_TEST
 
-START_TEST(a_long_line_is_taken_bit_by_bit_and_in_order)
+START_TEST(appends_that_wait_together_are_written_together_and_in_order)
 {
     start(FIXTURE_ME);
-    submit(0);
-    for (int i = 1; i < SENT_MAX - 1; i++) {
+    for (int i = 0; i < SENT_MAX; i++) {
         submit(i * RECORDS);
     }
-    replica_writes_stop(f.r->dir); /* the others are the loop's */
-    expect(&sent[1], ERR_NONE, RECORDS);
-    ck_assert_int_eq(sent[SENT_MAX - 2].told, 0);
-    submit((SENT_MAX - 1) * RECORDS);
     for (int i = 0; i < SENT_MAX; i++) {
         expect(&sent[i], ERR_NONE, i * RECORDS);
     }
+    ck_assert_int_le(gate.writes, SENT_MAX / 16);
+    sent_count--;
+    buf_fini(&sent[sent_count].bytes);
+    expect(submit((SENT_MAX - 2) * RECORDS), ERR_NONE, (SENT_MAX - 2) * RECORDS); /* a retry */
     stop();
 }
 END_TEST
@@ -243,30 +379,21 @@ START_TEST(a_full_disk_leaves_no_hole_in_a_producer_s_sequence)
     struct sent *refused = submit(RECORDS);
     struct sent *next = submit(2 * RECORDS);
     expect(refused, ERR_KAFKA_STORAGE_ERROR, -1);
-    expect(next, ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
+    expect(next, ERR_KAFKA_STORAGE_ERROR, -1);
+    expect(submit(2 * RECORDS), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
     expect(submit(RECORDS), ERR_NONE, RECORDS);
     stop();
 }
 END_TEST
 
-static void on_marker_turn(struct replica_submission *submission, struct replica *r, enum err e)
-{
-    struct replica_marker fence = {.producer_id = FIXTURE_PRODUCER, .producer_epoch = 1};
-    int64_t end = 0;
-    ck_assert_int_eq(e, ERR_NONE);
-    on_done(submission, r, replica_append_marker(r, &fence, &end));
-    submission->append.base_offset = end - 1;
-}
-
 START_TEST(a_marker_waits_for_its_turn_and_the_loop_does_not)
 {
     start(FIXTURE_ME);
     struct sent *written = submit_held(0);
-    struct sent *marker = &sent[sent_count++];
-    *marker = (struct sent){.submission = {.turn_only = true, .done = on_marker_turn}};
-    replica_submit(f.r, &marker->submission);
+    struct sent *marker = submit_marker();
     struct sent *fenced = submit(RECORDS);
-    ck_assert_int_eq(marker->told, 0);
+    ck_assert(replica_has_marker_queued(f.r, FIXTURE_PRODUCER));
+    ck_assert(!replica_has_marker_queued(f.r, FIXTURE_PRODUCER + 1));
     sem_post(&gate.released);
     expect(written, ERR_NONE, 0);
     expect(marker, ERR_NONE, RECORDS);
@@ -302,7 +429,7 @@ START_TEST(a_leader_follows_when_its_write_has_ended_and_acknowledges_nothing)
     ck_assert_int_eq(written->told, 0);
     sem_post(&gate.released);
     expect(written, ERR_NOT_LEADER_OR_FOLLOWER, -1);
-    ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
+    UNTIL(f.r->part.role == PARTITION_ROLE_FOLLOWER);
     ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
     ck_assert_int_eq(store_log_latest_epoch(f.r->log), FIXTURE_EPOCH);
     stop();
@@ -311,14 +438,16 @@ END_TEST
 
 START_TEST(a_new_leader_does_not_wait_for_the_backlog)
 {
+    struct other_write other;
     start(FIXTURE_ME);
-    occupy_threads(f.r->dir->write_queue);
+    occupy_thread(&other);
     struct sent *queued = submit(0);
     change_leader(FIXTURE_OTHER);
     ck_assert_int_eq(queued->e, ERR_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
-    release_threads();
-    replica_writes_stop(f.r->dir);
+    sem_post(&gate.released);
+    UNTIL(other.ended);
+    wait_for_writes(f.r);
     struct store_stat segment;
     ck_assert_int_eq(store_fs_stat(f.broker.fs, "/data/t-0/00000000000000000000.log", &segment),
                      ERR_NONE);
@@ -327,14 +456,16 @@ START_TEST(a_new_leader_does_not_wait_for_the_backlog)
 }
 END_TEST
 
-START_TEST(a_leader_that_leads_on_refuses_nobody)
+START_TEST(a_leader_that_leads_on_refuses_no_client)
 {
     start(FIXTURE_ME);
     struct sent *written = submit_held(0);
-    struct sent *in_line = submit(RECORDS);
     change_leader(FIXTURE_ME);
+    struct sent *marker = submit_marker();
+    struct sent *in_line = submit(RECORDS);
     sem_post(&gate.released);
     expect(written, ERR_NONE, 0);
+    expect(marker, ERR_NOT_LEADER_OR_FOLLOWER, -1); /* a coordinator may be loading again */
     expect(in_line, ERR_NONE, RECORDS);
     ck_assert_int_eq(store_log_epoch_at(f.r->log, RECORDS - 1), FIXTURE_EPOCH);
     ck_assert_int_eq(store_log_epoch_at(f.r->log, RECORDS), FIXTURE_EPOCH + 1);
@@ -362,7 +493,7 @@ START_TEST(a_topic_is_deleted_and_created_again_during_a_write)
     ck_assert(!f.r->job->running);
     sem_post(&gate.released);
     expect(written, ERR_NOT_LEADER_OR_FOLLOWER, -1);
-    ck_assert_ptr_null(broker_replica(&f.broker, fixture_topic, 0));
+    UNTIL(broker_replica(&f.broker, fixture_topic, 0) == NULL);
     UNTIL(replica_is_online(f.r));
     expect(submit(0), ERR_NONE, 0);
     stop();
@@ -372,8 +503,9 @@ END_TEST
 START_TEST(a_broker_that_is_freed_tells_everybody)
 {
     start(FIXTURE_ME);
-    submit(0);
+    submit_held(0);
     submit(RECORDS);
+    sem_post(&gate.released);
     stop();
     ck_assert_int_eq(sent[0].e, ERR_NOT_LEADER_OR_FOLLOWER);
     ck_assert_int_eq(sent[1].e, ERR_NOT_LEADER_OR_FOLLOWER);
@@ -391,8 +523,9 @@ START_TEST(a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot)
     struct store_snapshot snapshot;
     start(FIXTURE_ME);
     f.broker.failed = go_on_regardless;
-    struct sent *written = submit(0);
+    struct sent *written = submit_held(0);
     broker_dir_fail(f.r->dir, "the test says so");
+    sem_post(&gate.released);
     broker_replicas_close(&f.broker);
     expect(written, ERR_KAFKA_STORAGE_ERROR, -1);
     ck_assert_int_eq(store_snapshot_load(f.broker.fs, "/data/t-0", RECORDS, &snapshot), ERR_NONE);
@@ -413,7 +546,7 @@ START_TEST(a_directory_fails_during_a_write)
     expect(in_line, ERR_KAFKA_STORAGE_ERROR, -1);
     sem_post(&gate.released);
     expect(written, ERR_KAFKA_STORAGE_ERROR, -1);
-    ck_assert_ptr_null(f.r->log);
+    UNTIL(f.r->log == NULL);
     stop();
 }
 END_TEST
@@ -425,45 +558,153 @@ START_TEST(a_failed_directory_holds_no_heartbeats_back)
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
     broker_dirs_add(&f.broker, "/other", (struct uuid){8, 8001});
     submit_held(0);
-    UNTIL(replica_writes_are_stalled(&f.broker));
+    UNTIL(dir_io_is_any_stalled(&f.broker));
     broker_dir_fail(f.r->dir, "the test says so");
-    ck_assert(!replica_writes_are_stalled(&f.broker));
+    ck_assert(!dir_io_is_any_stalled(&f.broker));
     sem_post(&gate.released);
     stop();
 }
 END_TEST
 
-/* On a slow disk the next write begins as soon as one has ended. */
-START_TEST(a_move_ends_between_two_writes)
+/* ---- the end of a move ---- */
+
+static const struct uuid other_dir = {8, 8001};
+
+static struct broker_dir *start_with_two_dirs(void)
 {
-    const struct uuid other = {8, 8001};
-    fixture_make(&f, FIXTURE_ME, NULL);
+    make(FIXTURE_ME);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
-    broker_dirs_add(&f.broker, "/other", other);
+    broker_dirs_add(&f.broker, "/other", other_dir);
     f.broker.epoch = -1; /* nothing is sent to a controller */
     f.broker.assign = broker_assign_new(&f.broker);
+    f.broker.failed = go_on_regardless;
     begin();
-    struct broker_dir *to = f.broker.dirs->items[1];
-    struct sent *written = submit_held(0);
-    struct sent *in_line = submit(RECORDS);
-    ck_assert_int_eq(replica_move_to(f.r, to), ERR_NONE);
-    UNTIL(f.r->move->state == MOVE_TELLING);
-    const struct metadata_image *before = f.broker.image;
-    f.broker.image = fixture_image_in(FIXTURE_ME, other);
-    broker_replicas_apply(&f.broker, before, f.broker.image);
-    metadata_image_unref(before);
-    UNTIL(f.r->move->awaits_write && !f.r->move->busy);
-    sem_post(&gate.released);
-    UNTIL(written->told > 0);
-    ck_assert_ptr_eq(f.r->dir, to);
-    expect(written, ERR_NONE, 0);
-    expect(in_line, ERR_NONE, RECORDS);
-    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    return f.broker.dirs->items[1];
+}
+
+static void stop_with_two_dirs(void)
+{
     broker_assign_free(f.broker.assign);
     f.broker.assign = NULL;
     stop();
 }
+
+static void move_until_swap_is_queued(struct broker_dir *to)
+{
+    ck_assert_int_eq(replica_move_to(f.r, to, NULL), ERR_NONE);
+    UNTIL(f.r->move->state == MOVE_TELLING);
+    const struct metadata_image *before = f.broker.image;
+    f.broker.image = fixture_image_in(FIXTURE_ME, other_dir);
+    broker_replicas_apply(&f.broker, before, f.broker.image);
+    metadata_image_unref(before);
+    UNTIL(replica_op_is_queued(&f.r->move->swap));
+}
+
+/* With one batch in the log; a thread is renaming the future log until the gate is released. */
+static struct broker_dir *start_renaming(void)
+{
+    struct broker_dir *to = start_with_two_dirs();
+    expect(submit(0), ERR_NONE, 0);
+    gate.holds_rename = true;
+    move_until_swap_is_queued(to);
+    until_held();
+    return to;
+}
+
+/* On a slow disk the next write begins as soon as one has ended. */
+START_TEST(a_move_ends_between_two_writes)
+{
+    struct broker_dir *to = start_with_two_dirs();
+    struct sent *written = submit_held(0);
+    move_until_swap_is_queued(to);
+    struct sent *behind = submit(RECORDS);
+    sem_post(&gate.released);
+    expect(written, ERR_NONE, 0);
+    expect(behind, ERR_NONE, RECORDS);
+    ck_assert_ptr_eq(f.r->dir, to);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    stop_with_two_dirs();
+}
 END_TEST
+
+START_TEST(a_new_leader_cancels_a_waiting_swap_and_the_move_still_ends)
+{
+    struct broker_dir *to = start_with_two_dirs();
+    submit_held(0);
+    move_until_swap_is_queued(to);
+    change_leader(FIXTURE_OTHER);
+    sem_post(&gate.released);
+    UNTIL(f.r->dir == to && f.r->part.role == PARTITION_ROLE_FOLLOWER);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
+    stop_with_two_dirs();
+}
+END_TEST
+
+START_TEST(the_rename_holds_appends_back_and_cannot_be_cancelled)
+{
+    struct broker_dir *to = start_renaming();
+    struct sent *behind = submit(RECORDS);
+    ck_assert_int_eq(replica_move_to(f.r, f.r->dir, NULL), ERR_REPLICA_NOT_AVAILABLE);
+    net_loop_step(f.broker.loop, 0);
+    ck_assert(replica_is_online(f.r) && behind->told == 0);
+    sem_post(&gate.released);
+    expect(behind, ERR_NONE, RECORDS);
+    ck_assert_ptr_eq(f.r->dir, to);
+    stop_with_two_dirs();
+}
+END_TEST
+
+START_TEST(a_topic_is_deleted_during_the_rename)
+{
+    struct metadata_record removal = {.type = METADATA_RECORD_REMOVE_TOPIC,
+                                      .remove_topic = {fixture_topic}};
+    start_renaming();
+    publish(&removal, 1);
+    sem_post(&gate.released);
+    UNTIL(broker_replica(&f.broker, fixture_topic, 0) == NULL);
+    UNTIL(!store_fs_exists(f.broker.fs, "/other/t-0") &&
+          !store_fs_exists(f.broker.fs, "/data/t-0"));
+    stop_with_two_dirs();
+}
+END_TEST
+
+/* A restart could take either log, so neither may get records that the other lacks. */
+static void fails_during_the_rename(size_t dir)
+{
+    start_renaming();
+    struct sent *behind = submit(RECORDS);
+    broker_dir_fail(f.broker.dirs->items[dir], "the test says so");
+    net_loop_step(f.broker.loop, 0);
+    sem_post(&gate.released);
+    expect(behind, ERR_KAFKA_STORAGE_ERROR, -1);
+    UNTIL(f.r->log == NULL && f.r->move == NULL);
+    ck_assert(store_fs_exists(f.broker.fs, "/other/t-0"));
+    stop_with_two_dirs();
+}
+
+START_TEST(the_old_directory_fails_during_the_rename)
+{
+    fails_during_the_rename(0);
+}
+END_TEST
+
+START_TEST(the_new_directory_fails_during_the_rename)
+{
+    fails_during_the_rename(1);
+}
+END_TEST
+
+START_TEST(a_broker_is_freed_during_the_rename)
+{
+    start_renaming();
+    struct sent *behind = submit(RECORDS);
+    sem_post(&gate.released);
+    stop_with_two_dirs();
+    ck_assert_int_eq(behind->e, ERR_NOT_LEADER_OR_FOLLOWER);
+}
+END_TEST
+
+/* ---- a full disk ---- */
 
 static void ignore(void *arg)
 {
@@ -482,7 +723,7 @@ START_TEST(coordinators_and_markers_leave_the_rest_of_the_reserve_alone)
     daemon_space_note_failure(dir->space, 0);
     ck_assert(!daemon_space_state(dir->space).spare);
     ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_KAFKA_STORAGE_ERROR);
-    ck_assert_int_eq(replica_append_marker(f.r, &marker, &offset), ERR_KAFKA_STORAGE_ERROR);
+    ck_assert_int_eq(append_marker_and_wait(f.r, &marker, &offset), ERR_KAFKA_STORAGE_ERROR);
     ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
     UNTIL(!broker_dir_is_full(dir));
     ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
@@ -503,8 +744,8 @@ static struct fetch_source *fetch_first_batch(void)
     wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
     answer.records = batch;
     answer.high_watermark = RECORDS;
-    fixture_answer(&f, &answer);
-    ck_assert(replica_is_writing(f.r));
+    fixture_answer_begin(&f, &answer);
+    ck_assert_ptr_nonnull(replica_queue_first(f.r));
     return ((struct fetch_partition *)f.r->fetcher_state)->source;
 }
 
@@ -514,7 +755,7 @@ START_TEST(a_follower_has_what_is_written_and_no_more)
     struct fetch_source *source = fetch_first_batch();
     ck_assert_int_eq(f.r->part.log_end_offset, 0);
     ck_assert_int_eq(f.r->part.high_watermark, 0);
-    fixture_answer(&f, &answer); /* a request that was hurried along brings the same again */
+    fixture_answer_begin(&f, &answer); /* a request that was hurried along brings the same again */
     UNTIL(source->writing == 0);
     ck_assert_int_eq(f.r->part.log_end_offset, RECORDS);
     ck_assert_int_eq(f.r->part.high_watermark, RECORDS);
@@ -524,17 +765,20 @@ START_TEST(a_follower_has_what_is_written_and_no_more)
 }
 END_TEST
 
-START_TEST(a_follower_does_not_wait_behind_clients)
+/* It was meant for the old leader's log, and would remove records that a new leader has. */
+START_TEST(a_new_epoch_cancels_a_truncation_that_waits)
 {
     start(FIXTURE_OTHER);
-    occupy_threads(f.r->dir->write_queue);
+    fixture_replicate(&f, 0, RECORDS, 0);
     gate.holds = true;
-    fetch_first_batch();
-    sem_wait(&gate.entered); /* by a thread, as the loop does not turn */
-    release_threads();
+    replica_roll(f.r, NULL);
+    until_held();
+    ck_assert(replica_cut(f.r, 0));
+    change_leader(FIXTURE_ME);
     sem_post(&gate.released);
+    UNTIL(f.r->part.role == PARTITION_ROLE_LEADER);
+    expect(submit(RECORDS), ERR_NONE, RECORDS);
     stop();
-    buf_fini(&fetched);
 }
 END_TEST
 
@@ -555,7 +799,7 @@ START_TEST(a_follower_leads_from_the_end_of_its_write)
     start(FIXTURE_OTHER);
     gate.holds = true;
     fetch_first_batch();
-    sem_wait(&gate.entered);
+    until_held();
     change_leader(FIXTURE_ME);
     ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
     sem_post(&gate.released);
@@ -568,17 +812,25 @@ START_TEST(a_follower_leads_from_the_end_of_its_write)
 }
 END_TEST
 
-UNIT_MAIN("replica_write", the_loop_goes_on_while_the_disk_stands_still,
+UNIT_MAIN("replica_write", replication_does_not_wait_behind_clients,
+          a_thread_returns_the_writes_behind_a_slow_one,
+          a_quiet_main_loop_makes_small_plain_writes_and_no_others,
+          the_loop_goes_on_while_the_disk_stands_still,
           a_write_that_hangs_is_found_and_not_waited_for, each_is_checked_against_all_before_it,
-          a_long_line_is_taken_bit_by_bit_and_in_order,
+          appends_that_wait_together_are_written_together_and_in_order,
           a_full_disk_leaves_no_hole_in_a_producer_s_sequence,
           a_marker_waits_for_its_turn_and_the_loop_does_not, another_isr_does_not_wait_for_a_write,
           a_leader_follows_when_its_write_has_ended_and_acknowledges_nothing,
-          a_new_leader_does_not_wait_for_the_backlog, a_leader_that_leads_on_refuses_nobody,
-          a_topic_is_deleted_and_created_again_during_a_write, a_directory_fails_during_a_write,
-          a_broker_that_is_freed_tells_everybody, a_failed_directory_holds_no_heartbeats_back,
-          a_move_ends_between_two_writes,
-          coordinators_and_markers_leave_the_rest_of_the_reserve_alone,
+          a_new_leader_does_not_wait_for_the_backlog, a_leader_that_leads_on_refuses_no_client,
+          a_topic_is_deleted_and_created_again_during_a_write,
+          a_broker_that_is_freed_tells_everybody,
           a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
-          a_follower_has_what_is_written_and_no_more, a_follower_does_not_wait_behind_clients,
+          a_directory_fails_during_a_write, a_failed_directory_holds_no_heartbeats_back,
+          a_move_ends_between_two_writes,
+          a_new_leader_cancels_a_waiting_swap_and_the_move_still_ends,
+          the_rename_holds_appends_back_and_cannot_be_cancelled,
+          a_topic_is_deleted_during_the_rename, the_old_directory_fails_during_the_rename,
+          the_new_directory_fails_during_the_rename, a_broker_is_freed_during_the_rename,
+          coordinators_and_markers_leave_the_rest_of_the_reserve_alone,
+          a_follower_has_what_is_written_and_no_more, a_new_epoch_cancels_a_truncation_that_waits,
           a_follower_refuses_a_client_at_once, a_follower_leads_from_the_end_of_its_write)

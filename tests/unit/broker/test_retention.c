@@ -3,7 +3,6 @@
 
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/trim.h"
-#include "broker/replica/log/retention.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -49,8 +48,10 @@ START_TEST(what_is_too_old_goes)
     struct replica_fixture f;
     follow(&f, NULL);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
     fixture_replicate(&f, SEGMENTS * RECORDS, RECORDS, 0);
     ck_assert_int_eq(f.r->part.log_end_offset, (SEGMENTS + 1) * RECORDS);
@@ -63,6 +64,7 @@ START_TEST(what_is_too_much_goes)
     struct replica_fixture f;
     follow(&f, "log.retention.ms=-1");
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, 0);
     /* One byte less than all is not a whole segment too much. */
     char pair[64];
@@ -70,10 +72,12 @@ START_TEST(what_is_too_much_goes)
     snprintf(pair, sizeof pair, "log.retention.bytes=%" PRIu64, size - 1);
     set(&f, pair);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, 0);
     snprintf(pair, sizeof pair, "log.retention.bytes=%" PRIu64, size - size / SEGMENTS);
     set(&f, pair);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, RECORDS);
     fixture_stop(&f);
 }
@@ -88,6 +92,7 @@ START_TEST(what_is_not_committed_stays)
     ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
     roll(&f);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     ck_assert_int_eq(store_log_start_offset(f.r->log), 0);
     fixture_stop(&f);
 }
@@ -98,6 +103,7 @@ START_TEST(compacted_topics_keep_their_keys)
     struct replica_fixture f;
     follow(&f, "log.cleanup.policy=compact");
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, 0);
     /* KAFKA-7400: what is below the start of the log goes all the same. */
     ck_assert_int_eq(replica_follow_start(f.r, RECORDS + 1), ERR_NONE);
@@ -155,6 +161,7 @@ START_TEST(many_expired_segments_go_a_few_at_a_time)
     struct replica_fixture f;
     follow_many(&f, NULL);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_removed_in_steps(&f);
     fixture_stop(&f);
 }
@@ -189,11 +196,13 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
     follow(&f, NULL);
     fault_fs_fail(f.disk, FAULT_WRITE | FAULT_OPEN | FAULT_RENAME, 0, ERR_NO_SPACE, FAULT_FOREVER);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, (SEGMENTS - 1) * RECORDS);
     ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000000.log"));
-    ck_assert(f.r->retention_fails);
+    ck_assert(replica_is_online(f.r));
     fault_fs_heal(f.disk);
     replica_retain(f.r);
+    wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
     fixture_stop(&f);
 }

@@ -11,10 +11,10 @@
 #include "broker/news.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
-#include "broker/replica/log/log.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/batch.h"
+#include "tests/unit/broker/test_appending.h"
 
 enum { PARTITIONS = 450, TURNS_MAX = 60000, TURN_MS = 1 };
 
@@ -212,9 +212,9 @@ static void follow(struct replica *r)
     struct buf bytes = {0};
     put_batch(&bytes);
     wire_batch_stamp(bytes.data, store_log_end_offset(r->log), 0);
-    struct slice part = buf_slice(&bytes);
-    ck_assert_int_eq(store_log_append(r->log, &part, 1, 1000), ERR_NONE);
-    ck_assert_int_eq(replica_log_note_producers(r, part, 0), ERR_NONE);
+    struct replica_append append = {.kind = REPLICA_APPEND_REPLICATED,
+                                    .batches = buf_slice(&bytes)};
+    ck_assert_int_eq(append_and_wait(r, &append), ERR_NONE);
     replica_flush_appended(r);
     buf_fini(&bytes);
 }
@@ -223,8 +223,9 @@ static void lead(struct replica *r, struct replica_append *append)
 {
     struct buf bytes = {0};
     put_batch(&bytes);
-    *append = (struct replica_append){.batches = buf_slice(&bytes), .acks = 1, .from_client = true};
-    ck_assert_int_eq(replica_append(r, append), ERR_NONE);
+    *append = (struct replica_append){
+        .batches = buf_slice(&bytes), .acks = 1, .kind = REPLICA_APPEND_CLIENT};
+    ck_assert_int_eq(append_and_wait(r, append), ERR_NONE);
     buf_fini(&bytes);
 }
 

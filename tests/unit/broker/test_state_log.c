@@ -88,9 +88,10 @@ static void append_unreadable(struct replica_fixture *f)
 {
     enum { ATTRIBUTES_AT = 22 /* their lower byte */ };
     struct buf bytes = {0};
-    struct replica_append append = {.batches = fixture_batch(&bytes, 0, 3), .acks = 1};
+    struct replica_append append = {
+        .kind = REPLICA_APPEND_COORDINATOR, .batches = fixture_batch(&bytes, 0, 3), .acks = 1};
     bytes.data[ATTRIBUTES_AT] |= WIRE_COMPRESSION_GZIP;
-    ck_assert_int_eq(replica_append(f->r, &append), ERR_NONE);
+    ck_assert_int_eq(append_and_wait(f->r, &append), ERR_NONE);
     buf_fini(&bytes);
     f->r->part.high_watermark = 3;
     f->r->part.epoch_start_offset = 3;

@@ -6,6 +6,7 @@ enum { RECORDS = 3, NOW_MS = 1000 };
 
 static struct log_bench b;
 static struct buf bytes;
+static struct slice part;
 static struct store_write step;
 
 static void start(void)
@@ -25,7 +26,9 @@ static enum err begin_at(int64_t offset)
 {
     buf_reset(&bytes);
     batch_put(&bytes, &(struct batch_spec){offset, RECORDS, 1, NOW_MS, 20});
-    return store_log_write_begin(b.log, buf_slice(&bytes), NOW_MS, &step);
+    part = buf_slice(&bytes);
+    step = (struct store_write){.parts = &part, .count = 1, .now_ms = NOW_MS};
+    return store_log_write_begin(b.log, &step);
 }
 
 static void write_next(void)
@@ -43,17 +46,83 @@ static bool log_ends_with_the_write(int64_t from)
     return same;
 }
 
-START_TEST(what_is_no_plain_write_is_refused)
+START_TEST(offsets_below_the_log_end_are_refused)
 {
     start();
     ck_assert_int_eq(begin_at(RECORDS - 1), ERR_OFFSET_OUT_OF_RANGE);
-    ck_assert_int_eq(begin_at((int64_t)1 << 32), ERR_UNSUPPORTED);
-    struct store_log_config config = b.options.config;
-    config.segment_bytes = (int32_t)bytes.len - 1;
-    store_log_configure(b.log, &config);
-    ck_assert_int_eq(begin_at(RECORDS), ERR_UNSUPPORTED);
-    ck_assert_uint_eq(store_log_segment_count(b.log), 1);
     ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, NOW_MS), ERR_NONE);
+    stop();
+}
+END_TEST
+
+/* Its offsets do not fit into a segment that begins at the log end. */
+START_TEST(a_segment_behind_a_large_gap_does_not_stay_empty)
+{
+    const int64_t far = (int64_t)1 << 32;
+    start();
+    ck_assert_int_eq(store_log_roll(b.log, NOW_MS), ERR_NONE);
+    ck_assert_int_eq(begin_at(far), ERR_NONE);
+    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    store_write_run(&step);
+    ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_NO_SPACE);
+    ck_assert_int_eq(store_log_active_base(b.log), RECORDS);
+    ck_assert(!store_fs_exists(b.fs, LOG_BENCH_DIR "/00000000004294967296.log"));
+    ck_assert_int_eq(begin_at(far), ERR_NONE);
+    store_write_run(&step);
+    ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_NONE);
+    ck_assert_int_eq(store_log_active_base(b.log), far);
+    ck_assert(log_ends_with_the_write(far));
+    stop();
+}
+END_TEST
+
+enum { CHANGES = FAULT_OPEN | FAULT_READ | FAULT_WRITE | FAULT_TRUNCATE };
+
+/* Writes the next batch as an abort marker. Any file call of the owner's steps would fail. */
+static enum err write_abort(uint32_t calls_before_failure)
+{
+    int64_t end = store_log_end_offset(b.log);
+    struct store_aborted_txn txn = {.producer_id = 7, .first_offset = end, .last_offset = end};
+    buf_reset(&bytes);
+    batch_put(&bytes, &(struct batch_spec){end, RECORDS, 1, NOW_MS, 20});
+    part = buf_slice(&bytes);
+    step = (struct store_write){.parts = &part, .count = 1, .aborted = &txn, .now_ms = NOW_MS};
+    fault_fs_fail(b.disk, CHANGES, 0, ERR_IO, FAULT_FOREVER);
+    ck_assert_int_eq(store_log_write_begin(b.log, &step), ERR_NONE);
+    fault_fs_fail(b.disk, FAULT_OPEN | FAULT_WRITE, calls_before_failure, ERR_NO_SPACE, 1);
+    store_write_run(&step);
+    fault_fs_fail(b.disk, CHANGES, 0, ERR_IO, FAULT_FOREVER);
+    enum err e = store_log_write_done(b.log, &step);
+    ck_assert(!fault_fs_struck(b.disk));
+    fault_fs_heal(b.disk);
+    return e;
+}
+
+static void count_aborted(void *count, const struct store_aborted_txn *txn)
+{
+    (void)txn;
+    (*(int64_t *)count)++;
+}
+
+/* Each write fails at its first file call, then at its second, and so on until it succeeds. */
+START_TEST(rolls_and_indexes_are_written_by_the_thread_whichever_call_fails)
+{
+    int64_t written = 0;
+    int64_t listed = 0;
+    start();
+    for (; store_log_segment_count(b.log) < 4; written++) {
+        for (uint32_t calls = 0; write_abort(calls) != ERR_NONE; calls++) {
+            ck_assert_int_lt(calls, 20);
+            ck_assert_int_eq(store_log_end_offset(b.log), (written + 1) * RECORDS);
+        }
+    }
+    ck_assert_int_eq(store_log_close(b.log), ERR_NONE);
+    b.log = NULL;
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(store_log_end_offset(b.log), (written + 1) * RECORDS);
+    ck_assert_int_eq(store_log_aborted(b.log, 0, INT64_MAX, count_aborted, &listed), ERR_NONE);
+    ck_assert_int_eq(listed, written);
+    ck_assert(log_ends_with_the_write(written * RECORDS));
     stop();
 }
 END_TEST
@@ -141,7 +210,9 @@ START_TEST(segments_roll_and_outlive_the_process)
 }
 END_TEST
 
-UNIT_MAIN("write", what_is_no_plain_write_is_refused, a_write_that_fails_is_taken_back,
-          a_log_that_went_offline_meanwhile_does_not_take_it,
+UNIT_MAIN("write", offsets_below_the_log_end_are_refused,
+          a_segment_behind_a_large_gap_does_not_stay_empty,
+          rolls_and_indexes_are_written_by_the_thread_whichever_call_fails,
+          a_write_that_fails_is_taken_back, a_log_that_went_offline_meanwhile_does_not_take_it,
           it_is_neither_read_nor_promised_before_it_is_done,
           retention_spares_the_segment_that_is_written, segments_roll_and_outlive_the_process)

@@ -1,0 +1,238 @@
+/* The I/O threads of a log directory; see io.h. */
+#include "broker/replica/logdir/io.h"
+
+#include "base/mem.h"
+
+enum {
+    /* What a thread gets at once: enough that waking it costs a tenth of the writes. */
+    ROUND_WRITES_MAX = 32,
+    ROUND_BYTES = 256 << 10,
+    /* On a slow disk it returns the rest of its writes after this long, for other threads. */
+    ROUND_US_MAX = 50 * 1000,
+    INLINE_WRITES_MAX = 4,
+    /* The watchdog counts its ticks, so that a pause of the whole process is not a stall. */
+    TICK_MS = 500,
+    STALL_TICKS = 4,  /* without the end of any round */
+    STUCK_TICKS = 60, /* of a single round, while others end */
+};
+
+struct dir_io {
+    struct broker_dir *dir;
+    struct net_work_queue *threads;
+    int threads_free;
+    size_t inline_bytes_max;
+    struct list ready;  /* struct dir_write */
+    struct list rounds; /* struct io_round that threads have */
+    bool dispatch_deferred;
+    struct net_timer watchdog;
+    int idle_ticks; /* since a round ended */
+    bool stalled;
+};
+
+/* Writes that one thread makes one after the other. */
+struct io_round {
+    struct list node;
+    struct dir_io *io;
+    struct dir_write *writes[ROUND_WRITES_MAX];
+    int count;
+    int ran; /* belongs to the thread until the round ends */
+    size_t bytes;
+    bool plain;
+    int ticks;
+};
+
+/* ---- the watchdog ---- */
+
+static void set_stalled(struct dir_io *io, bool stalled)
+{
+    struct broker *broker = io->dir->broker;
+    if (io->stalled == stalled) {
+        return;
+    }
+    io->stalled = stalled;
+    if (stalled) {
+        log_warn(broker->log, "replica", "writes stall, heartbeats are held back", "dir=%s",
+                 io->dir->path);
+    } else {
+        log_info(broker->log, "replica", "writes go on", "dir=%s", io->dir->path);
+        broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
+    }
+}
+
+static void on_tick(void *arg)
+{
+    struct dir_io *io = arg;
+    bool stuck = false;
+    LIST_EACH(node, &io->rounds)
+    {
+        struct io_round *round = LIST_ENTRY(node, struct io_round, node);
+        round->ticks++;
+        stuck = stuck || round->ticks >= STUCK_TICKS;
+    }
+    bool busy = !list_empty(&io->rounds);
+    io->idle_ticks = busy ? io->idle_ticks + 1 : 0;
+    set_stalled(io, stuck || io->idle_ticks > STALL_TICKS);
+    if (busy) {
+        net_timer_set(&io->watchdog, TICK_MS);
+    }
+}
+
+bool dir_io_is_any_stalled(const struct broker *broker)
+{
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        const struct broker_dir *dir = broker->dirs->items[i];
+        if (dir->io != NULL && dir->io->stalled && dir->online) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- rounds ---- */
+
+static void dispatch(void *arg);
+
+static void dispatch_soon(struct dir_io *io)
+{
+    if (!io->dispatch_deferred && io->threads_free > 0 && !list_empty(&io->ready)) {
+        io->dispatch_deferred = true;
+        net_defer(io->dir->broker->loop, dispatch, io);
+    }
+}
+
+static void run_round(void *arg)
+{
+    struct io_round *round = arg;
+    const struct net_loop *loop = round->io->dir->broker->loop;
+    int64_t until_us = net_now_us(loop) + ROUND_US_MAX;
+    do {
+        struct dir_write *write = round->writes[round->ran++];
+        write->type->run(write);
+    } while (round->ran < round->count && net_now_us(loop) < until_us);
+}
+
+static void end_round(struct io_round *round)
+{
+    struct dir_io *io = round->io;
+    for (int i = 0; i < round->count; i++) {
+        struct dir_write *write = round->writes[i];
+        write->with_thread = false;
+        if (i < round->ran || write->withdrawn) {
+            write->type->end(write, i < round->ran);
+        } else {
+            list_add_head(&io->ready, &write->node);
+        }
+    }
+    mem_free(round);
+    dispatch_soon(io);
+}
+
+static void on_round_done(void *arg)
+{
+    struct io_round *round = arg;
+    list_remove(&round->node);
+    round->io->threads_free++;
+    round->io->idle_ticks = 0;
+    end_round(round);
+}
+
+/* A write that a thread has returned is for a slow disk: it gets a round of its own. */
+static struct io_round *take_round(struct dir_io *io)
+{
+    struct io_round *round = MEM_NEW(struct io_round);
+    bool returned = false;
+    round->io = io;
+    round->plain = true;
+    while (!list_empty(&io->ready) && round->count < ROUND_WRITES_MAX &&
+           round->bytes < ROUND_BYTES && !returned) {
+        struct dir_write *write = LIST_ENTRY(io->ready.next, struct dir_write, node);
+        list_remove(&write->node);
+        returned = write->begun;
+        if (!write->begun) {
+            write->begun = true;
+            write->type->begin(write);
+        }
+        write->with_thread = true;
+        round->writes[round->count++] = write;
+        round->bytes += write->bytes;
+        round->plain = round->plain && write->plain && !returned;
+    }
+    return round;
+}
+
+static bool is_inline(const struct dir_io *io, const struct io_round *round)
+{
+    return list_empty(&io->rounds) && list_empty(&io->ready) && round->plain &&
+           round->count <= INLINE_WRITES_MAX && round->bytes <= io->inline_bytes_max;
+}
+
+static void dispatch(void *arg)
+{
+    struct dir_io *io = arg;
+    io->dispatch_deferred = false;
+    while (io->threads_free > 0 && !list_empty(&io->ready)) {
+        struct io_round *round = take_round(io);
+        if (is_inline(io, round)) {
+            run_round(round);
+            end_round(round);
+            return;
+        }
+        io->threads_free--;
+        list_add_tail(&io->rounds, &round->node);
+        if (!net_timer_is_set(&io->watchdog)) {
+            net_timer_set(&io->watchdog, TICK_MS);
+        }
+        net_work_on(io->threads, run_round, on_round_done, round);
+    }
+}
+
+void dir_io_add(struct broker_dir *dir, struct dir_write *write)
+{
+    struct dir_io *io = dir->io;
+    write->begun = false;
+    write->withdrawn = false;
+    list_init(&write->node);
+    if (write->urgent) {
+        list_add_head(&io->ready, &write->node);
+    } else {
+        list_add_tail(&io->ready, &write->node);
+    }
+    dispatch_soon(io);
+}
+
+bool dir_io_withdraw(struct dir_write *write)
+{
+    write->withdrawn = true;
+    list_remove(&write->node);
+    return !write->with_thread;
+}
+
+/* ---- start and end ---- */
+
+void dir_io_start(struct broker_dir *dir)
+{
+    const struct broker *broker = dir->broker;
+    struct dir_io *io = MEM_NEW(struct dir_io);
+    io->dir = dir;
+    io->threads_free = settings_int(broker->given, "num.io.threads");
+    io->threads = net_work_queue_new(broker->loop, "craft-io", io->threads_free);
+    io->inline_bytes_max = (size_t)settings_int(broker->given, "craft.log.inline.write.bytes");
+    list_init(&io->ready);
+    list_init(&io->rounds);
+    net_timer_init(&io->watchdog, broker->loop, on_tick, io);
+    dir->io = io;
+}
+
+void dir_io_stop(struct broker_dir *dir)
+{
+    struct dir_io *io = dir->io;
+    if (io == NULL) {
+        return;
+    }
+    net_work_queue_free(io->threads);
+    ASSERT(list_empty(&io->ready));
+    net_undefer(dir->broker->loop, dispatch, io);
+    net_timer_stop(&io->watchdog);
+    mem_free(io);
+    dir->io = NULL;
+}

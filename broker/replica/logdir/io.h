@@ -1,0 +1,58 @@
+/* The I/O threads of a log directory, which write to its logs.
+ *
+ * Writes that become ready in one iteration of the main loop are handed over together at its end, a
+ * few dozen to a thread. While all threads are busy they wait here, where their owners can still
+ * add to them or withdraw them.
+ *
+ * Waking a thread and being woken by it takes longer than copying a small batch into the page
+ * cache. So when no thread is writing and an iteration has only a few plain writes, of at most
+ * craft.log.inline.write.bytes together, the main loop makes them itself.
+ *
+ * A watchdog tells a disk that hangs from one that is slow. When threads are writing and none has
+ * finished for 2 s, or a single write has run for 30 s, the broker holds its heartbeats back. It is
+ * then fenced, where it would go on leading partitions to which nothing can be appended. */
+#ifndef BROKER_DIR_IO_H
+#define BROKER_DIR_IO_H
+
+#include "broker/replica/logdir/dirs.h"
+
+struct dir_write;
+
+struct dir_write_type {
+    /* On the main loop, when a thread is free: decides what to write; sets `bytes` and `plain`. */
+    void (*begin)(struct dir_write *write);
+    void (*run)(struct dir_write *write); /* on any thread */
+    /* On the main loop. `ran` is false after a dir_io_withdraw() that came too late to succeed at
+     * once. */
+    void (*end)(struct dir_write *write, bool ran);
+};
+
+/* Embedded in its owner. */
+struct dir_write {
+    const struct dir_write_type *type;
+    bool urgent; /* goes first: replication does not wait behind clients */
+    bool plain;  /* one system call on an open file */
+    size_t bytes;
+    /* Private. */
+    struct list node;
+    bool begun;
+    bool with_thread;
+    bool withdrawn;
+};
+
+void dir_io_add(struct broker_dir *dir, struct dir_write *write);
+
+/* True: `run` and `end` will not be called, though `begin` may have been. False: a thread has the
+ * write, and `end` follows. */
+bool dir_io_withdraw(struct dir_write *write);
+
+/* Does the watchdog of any directory say that its disk hangs? */
+bool dir_io_is_any_stalled(const struct broker *broker);
+
+void dir_io_start(struct broker_dir *dir);
+
+/* All writes must have been withdrawn. Waits for the threads and ends the writes that they have.
+ * Does nothing if the directory has no threads. */
+void dir_io_stop(struct broker_dir *dir);
+
+#endif
