@@ -56,16 +56,29 @@ static enum err find_replica(const struct fetch *fetch, struct fetch_result *res
     return broker_replica_find_id(broker, entry->topic_id, entry->index, &result->replica);
 }
 
-static bool note_epoch(void *arg, const struct store_batch *batch)
+static void lookup_done(void *arg);
+
+/* ERR_WOULD_BLOCK: a thread finds the position, and the pass is made again. */
+static enum err read_or_look_up(struct fetch *fetch, const struct fetch_result *result,
+                                struct map *lookups, struct replica_read *read,
+                                struct store_read *out)
 {
-    *(bool *)arg = batch->leader_epoch >= 0;
-    return false;
+    read->urgent = fetch_is_follower(fetch);
+    read->ready = lookup_done;
+    read->arg = fetch;
+    read->lookup = lookups->count == 0 ? NULL : map_get(lookups, result->entry->key);
+    enum err e = replica_read(result->replica, read, out);
+    if (e == ERR_WOULD_BLOCK) {
+        map_put(lookups, result->entry->key, read->lookup);
+        fetch->lookups_running++;
+    }
+    return e;
 }
 
 /* A follower has records but no leader epoch. Where our log begins with messages of format 0 or 1,
  * it has diverged if its own reach into our batches that have an epoch. The batch is read, as old
  * releases of Apache Kafka noted epochs for such messages, too. */
-static enum err check_without_epoch(struct fetch_result *result)
+static enum err check_without_epoch(struct fetch *fetch, struct fetch_result *result)
 {
     const struct fetch_entry *entry = result->entry;
     struct store_log *log = result->replica->log;
@@ -75,21 +88,27 @@ static enum err check_without_epoch(struct fetch_result *result)
         store_log_epoch_at(log, end.end_offset - 1) >= 0) {
         return ERR_NONE;
     }
-    bool has_epoch = true; /* behind the log end, too */
-    TRY(store_log_scan(log, entry->fetch_offset - 1, note_epoch, &has_epoch));
-    result->diverging = has_epoch;
+    struct replica_read last = {.query = {.offset = entry->fetch_offset - 1,
+                                          .end_offset = store_log_end_offset(log),
+                                          .min_one = true}};
+    struct store_read batch = {0};
+    if (last.query.offset < last.query.end_offset) {
+        TRY(read_or_look_up(fetch, result, &fetch->epoch_lookups, &last, &batch));
+    }
+    result->diverging = batch.length == 0 || batch.has_epoch; /* behind the log end, too */
+    store_read_done(&batch);
     result->diverging_end = end;
     return ERR_NONE;
 }
 
 /* Where the fetcher's log and ours part, if they do (KIP-595's form of KIP-101). */
-static enum err check_divergence(const struct fetch *fetch, struct fetch_result *result)
+static enum err check_divergence(struct fetch *fetch, struct fetch_result *result)
 {
     const struct fetch_entry *entry = result->entry;
     if (entry->last_fetched_epoch < 0) {
         bool tells =
             fetch_is_follower(fetch) && fetch->req->header.api_version >= FETCH_VERSION_LAST_EPOCH;
-        return tells ? check_without_epoch(result) : ERR_NONE;
+        return tells ? check_without_epoch(fetch, result) : ERR_NONE;
     }
     struct store_epoch_end end =
         store_log_epoch_end(result->replica->log, entry->last_fetched_epoch);
@@ -161,23 +180,14 @@ static int64_t limit_of(const struct fetch *fetch, const struct fetch_result *re
     return fetch->committed ? result->stable_offset : part->high_watermark;
 }
 
-static void lookup_done(void *arg);
-
 static enum err read_log(struct fetch *fetch, struct fetch_result *result,
                          const struct store_read_query *query)
 {
     struct replica *r = result->replica;
-    struct replica_read read = {
-        .query = *query,
-        .aborted = fetch->committed ? &result->aborted : NULL,
-        .urgent = fetch_is_follower(fetch),
-        .ready = lookup_done,
-        .arg = fetch,
-        .lookup = fetch->lookups.count == 0 ? NULL : map_get(&fetch->lookups, result->entry->key)};
-    enum err e = replica_read(r, &read, &result->read);
+    struct replica_read read = {.query = *query,
+                                .aborted = fetch->committed ? &result->aborted : NULL};
+    enum err e = read_or_look_up(fetch, result, &fetch->lookups, &read, &result->read);
     if (e == ERR_WOULD_BLOCK) {
-        map_put(&fetch->lookups, result->entry->key, read.lookup);
-        fetch->lookups_running++;
         return ERR_NONE;
     }
     r->traffic->counts.failed_fetches += e != ERR_NONE;
@@ -216,9 +226,9 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
         fetch->req->header.api_version < FETCH_VERSION_ZSTD) {
         return ERR_UNSUPPORTED_COMPRESSION_TYPE; /* older clients may not know it (KIP-110) */
     }
-    TRY(check_divergence(fetch, result));
-    if (result->diverging) {
-        return ERR_NONE;
+    enum err e = check_divergence(fetch, result);
+    if (e != ERR_NONE || result->diverging) {
+        return e == ERR_WOULD_BLOCK ? ERR_NONE : e;
     }
     TRY(check_range(result));
     if (result->read_at != BROKER_READ_AT_LEADER) {
@@ -279,17 +289,23 @@ static void drop_reads(struct fetch *fetch)
     }
 }
 
-static void drop_lookups(struct fetch *fetch)
+static void free_lookups(struct map *lookups)
 {
     size_t at = 0;
-    if (fetch->lookups.count == 0) {
+    if (lookups->count == 0) {
         return;
     }
-    for (struct replica_lookup *lookup = map_next(&fetch->lookups, &at); lookup != NULL;
-         lookup = map_next(&fetch->lookups, &at)) {
+    for (struct replica_lookup *lookup = map_next(lookups, &at); lookup != NULL;
+         lookup = map_next(lookups, &at)) {
         replica_lookup_free(lookup);
     }
-    map_fini(&fetch->lookups);
+    map_fini(lookups);
+}
+
+static void drop_lookups(struct fetch *fetch)
+{
+    free_lookups(&fetch->lookups);
+    free_lookups(&fetch->epoch_lookups);
 }
 
 static void retry(void *arg);

@@ -32,6 +32,7 @@ struct fetch {
     size_t count;
     size_t room;
     struct map lookups; /* struct replica_lookup, by entry key: kept until a pass needs no more */
+    struct map epoch_lookups; /* the same, for the last batch of a follower without an epoch */
     size_t lookups_running;
     bool woken_meanwhile; /* so their results may be too short */
     bool timed_out;

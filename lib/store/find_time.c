@@ -25,7 +25,8 @@ static enum err start_position(struct store_log *log, struct segment *seg,
 static enum err hand_out(const struct store_batch *batch, struct store_read *read)
 {
     store_file_pin_again(batch->file);
-    *read = (struct store_read){batch->file, batch->position, batch->size, batch->base_offset};
+    *read = (struct store_read){batch->file, batch->position, batch->size, batch->base_offset,
+                                batch->leader_epoch >= 0};
     return ERR_NONE;
 }
 

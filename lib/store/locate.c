@@ -29,7 +29,8 @@ void log_recent_clear(struct store_log *log)
 void log_recent_add(struct store_log *log, const struct store_batch *batch, uint32_t position)
 {
     log->recent[log->recent_next] = (struct recent_batch){
-        batch->base_offset, (uint32_t)(batch->last_offset - batch->base_offset), position};
+        batch->base_offset, (uint32_t)(batch->last_offset - batch->base_offset) & INT32_MAX,
+        batch->leader_epoch >= 0, position};
     log->recent_next = (uint8_t)((log->recent_next + 1) % RECENT_MAX);
     log->recent_count = (uint8_t)min_size(log->recent_count + 1u, RECENT_MAX);
 }
@@ -64,8 +65,8 @@ static bool recent_find(struct store_log *log, int64_t offset, struct place *out
     if (hit == NULL || (oldest && hit->position > 0)) {
         return false;
     }
-    *out = (struct place){log->segment_count - 1, hit->position, hit->base, hit->base + hit->delta,
-                          end - hit->position};
+    *out = (struct place){log->segment_count - 1, hit->position,       hit->base,
+                          hit->base + hit->delta, end - hit->position, hit->has_epoch};
     return true;
 }
 
@@ -97,8 +98,9 @@ static enum err locate_on_disk(struct store_log *log, uint32_t i, int64_t offset
     enum err e;
     while ((e = walk_next(&walk, &batch, found)) == ERR_NONE && *found) {
         if (batch.last_offset >= offset) {
-            *out =
-                (struct place){i, batch.position, batch.base_offset, batch.last_offset, batch.size};
+            *out = (struct place){
+                i,          batch.position,         batch.base_offset, batch.last_offset,
+                batch.size, batch.leader_epoch >= 0};
             break;
         }
     }

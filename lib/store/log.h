@@ -303,6 +303,7 @@ struct store_read {
     uint64_t position;
     uint32_t length;
     int64_t base_offset; /* of the first batch; the query's offset when there is nothing */
+    bool has_epoch;      /* the first batch has a leader epoch; formats 0 and 1 have none */
 };
 
 /* Copies no byte. Nothing to read, or a first batch that does not fit without min_one: ERR_NONE

@@ -63,7 +63,8 @@ enum { RECENT_MAX = 16 };
 
 struct recent_batch {
     int64_t base;
-    uint32_t delta; /* last offset − base */
+    uint32_t delta : 31; /* last offset − base */
+    uint32_t has_epoch : 1;
     uint32_t position;
 };
 
@@ -251,6 +252,7 @@ struct place {
     int64_t base_offset;
     int64_t last_offset;
     uint32_t size;
+    bool has_epoch;
 };
 
 /* The last segment whose base is ≤ `offset`, or the first one. */

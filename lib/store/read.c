@@ -50,7 +50,8 @@ static enum err find_span(struct store_log *log, const struct store_read_query *
     *out = (struct store_span){.base_offset = place.base_offset,
                                .position = place.position,
                                .length = (uint32_t)length,
-                               .first_size = place.size};
+                               .first_size = place.size,
+                               .has_epoch = place.has_epoch};
     *segment = place.segment;
     return ERR_NONE;
 }
@@ -64,7 +65,8 @@ static enum err hand_out(struct store_log *log, uint32_t segment, const struct s
     size_t length = max_size(min_size(query->max_bytes, span->length), span->first_size);
     struct store_file *file = log->segments[segment].file;
     TRY(store_file_pin_to_read(file, log->nowait));
-    *out = (struct store_read){file, span->position, (uint32_t)length, span->base_offset};
+    *out = (struct store_read){file, span->position, (uint32_t)length, span->base_offset,
+                               span->has_epoch};
     return ERR_NONE;
 }
 
@@ -84,7 +86,7 @@ enum err store_log_find_span(struct store_log *log, const struct store_read_quer
     uint32_t segment = 0;
     *out = (struct store_span){0};
     TRY(find_span(log, query, out, &segment));
-    struct store_read read = {NULL, out->position, out->length, out->base_offset};
+    struct store_read read = {NULL, out->position, out->length, out->base_offset, out->has_epoch};
     return with_bound && out->length > 0 ? store_log_read_bound(log, &read, &out->bound) : ERR_NONE;
 }
 

@@ -63,6 +63,7 @@ struct store_span {
     uint32_t position;
     uint32_t length; /* 0: there is nothing */
     uint32_t first_size;
+    bool has_epoch;
 };
 
 /* Where store_log_read() would read with min_one. Nothing stays pinned. */
