@@ -96,14 +96,16 @@ def parse() -> tuple[argparse.Namespace, Site]:
 
 
 def floors(arguments: argparse.Namespace) -> Floors:
-    """What a test of this length has at least: two acknowledgements and a poll in a second, a fault
-    in a minute or, where they come in turn, each of them."""
+    """What a test of this length has at least: two acknowledgements a second, a poll with records
+    (before the last reads) for every 200 operations, up to one a second, and a fault in a minute
+    or, where they come in turn, each of them."""
     seconds = arguments.time_limit
     faults = max(1, seconds // 60) if arguments.nemesis else 0
     if PROFILES[arguments.profile].in_turn:
         faults = len(arguments.nemesis)
     changes = 0 if MILD.issuperset(arguments.nemesis) else (faults + 1) // 2
-    return Floors(2 * seconds, seconds, faults, changes)
+    polls = seconds * min(arguments.rate or 200, 200) // 200
+    return Floors(2 * seconds, polls, faults, changes)
 
 
 def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> list[str]:

@@ -15,7 +15,7 @@ SHIM_SOURCES := $(sort $(wildcard jepsen/shim/*.c))
 $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
-.PHONY: jepsen jepsen-smoke jepsen-mutants jepsen-ready
+.PHONY: jepsen jepsen-smoke jepsen-soak jepsen-mutants jepsen-ready
 JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
 jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
@@ -26,6 +26,8 @@ jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
 	    --time-limit 25 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
 	    --set broker.heartbeat.interval.ms=500 \
 	    --set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 --if-possible $(JEPSEN_SMOKE)
+jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
+	@$(PYTHON) -B jepsen/soak.py $(SOAK)
 # What the daemons are linked of, for programs with planted mistakes.
 LINKED_broker = $(O)/obj/broker/main.o $(call libs_for,broker/combined)
 LINKED_controller = $(O)/obj/controller/main.o $(call libs_for,controller)

@@ -61,11 +61,16 @@ static void write_segment(const struct pair *pair, const char *partition, struct
     write_file(path, "00000000000000000000.log", content);
 }
 
-static enum verdict judge(const struct pair *pair)
+static enum verdict judge_with(const struct pair *pair, struct check_options options)
 {
     const char *paths[] = {pair->roots[0], pair->roots[1], NULL};
-    struct check_options options = {.paths = paths};
+    options.paths = paths;
     return check_replicas(&options);
+}
+
+static enum verdict judge(const struct pair *pair)
+{
+    return judge_with(pair, (struct check_options){0});
 }
 
 static void fini(const struct pair *pair)
@@ -122,6 +127,32 @@ START_TEST(what_is_not_committed_may_differ)
     write_segment(&pair, "t0-1", buf_slice(&log));
     write_file(pair.roots[1], STORE_HIGH_WATERMARK_FILE, slice_str("0\n1\nt0 1 6\n"));
     ck_assert_int_eq(judge(&pair), VERDICT_VALID);
+    /* But a member of the ISR has all that the leader has committed. */
+    ck_assert_int_eq(judge_with(&pair, (struct check_options){.in_sync = true}), VERDICT_ANOMALIES);
+    buf_fini(&log);
+    fini(&pair);
+}
+END_TEST
+
+/* X-DELETED */
+START_TEST(only_retention_takes_the_beginning_of_a_log)
+{
+    struct pair pair;
+    struct buf log = {0};
+    char path[256];
+    make(&pair, "t0-1");
+    read_segment(&pair, "t0-1", &log);
+    snprintf(path, sizeof path, "%s/t0-1/00000000000000000000.log", pair.roots[1]);
+    ck_assert_int_eq(unlink(path), 0);
+    write_file(pair.roots[1], "t0-1/00000000000000000003.log",
+               slice_of(log.data + log.len / 3, log.len / 3 * 2));
+    const struct check_options with_retention = {.in_sync = true, .deletes = true};
+    ck_assert_int_eq(judge_with(&pair, with_retention), VERDICT_VALID);
+    ck_assert_int_eq(judge_with(&pair, (struct check_options){.in_sync = true}), VERDICT_ANOMALIES);
+    /* It takes whole segments. */
+    write_file(pair.roots[1], "t0-1/00000000000000000003.log",
+               slice_of(log.data + log.len / 3 * 2, log.len / 3));
+    ck_assert_int_eq(judge_with(&pair, with_retention), VERDICT_ANOMALIES);
     buf_fini(&log);
     fini(&pair);
 }
@@ -174,6 +205,69 @@ START_TEST(compacted_logs_have_the_same_last_records)
 }
 END_TEST
 
+/* A batch of one record for each letter, at the offset of the letter. All have the same key.
+ * v: a value; d: a tombstone; t: a value in a transaction; C, A: its markers; space: compacted. */
+static void put_letters(const struct pair *pair, int broker, const char *letters)
+{
+    struct buf log = {0};
+    for (int64_t offset = 0; letters[offset] != 0; offset++) {
+        char letter = letters[offset];
+        struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS, .base_offset = offset};
+        struct wire_record record = {.offset = offset,
+                                     .key = slice_str("k"),
+                                     .value = letter == 'd' ? SLICE_NULL : slice_str("v")};
+        struct buf marker = {0};
+        if (strchr("tCA", letter) != NULL) {
+            options.producer_id = 7;
+            options.attributes = WIRE_BATCH_TRANSACTIONAL;
+        }
+        if (strchr("CA", letter) != NULL) {
+            options.attributes |= WIRE_BATCH_CONTROL;
+            wire_control_key_encode(letter == 'C' ? WIRE_CONTROL_COMMIT : WIRE_CONTROL_ABORT,
+                                    &marker);
+            record.key = buf_slice(&marker);
+        }
+        if (letter != ' ') {
+            struct wire_builder builder;
+            struct buf batch = {0};
+            wire_builder_init(&builder, &options, &batch);
+            wire_builder_add_at(&builder, &record);
+            buf_put_slice(&log, wire_builder_finish(&builder));
+            buf_fini(&batch);
+        }
+        buf_fini(&marker);
+    }
+    write_file(pair->roots[broker], "t0-1/00000000000000000000.log", buf_slice(&log));
+    buf_fini(&log);
+}
+
+/* X-COMPACTED */
+START_TEST(compacted_logs_show_consumers_the_same)
+{
+    static const struct {
+        const char *logs[2];
+        enum verdict verdict;
+    } cases[] = {
+        {{"vd", " d"}, VERDICT_VALID},       {{"vd", "  "}, VERDICT_VALID},
+        {{"v ", "  "}, VERDICT_ANOMALIES}, /* it missed the tombstone */
+        {{"vtA", "v  "}, VERDICT_VALID},     {{"vtC", "v  "}, VERDICT_ANOMALIES},
+        {{"vtC", " tC"}, VERDICT_VALID},     {{"vtA", " tA"}, VERDICT_ANOMALIES},
+        {{"vt ", "v  "}, VERDICT_ANOMALIES}, /* it missed the marker */
+        {{"vt ", "vt "}, VERDICT_VALID},
+    };
+    struct pair pair;
+    make(&pair, "t0-1");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        put_letters(&pair, 0, cases[i].logs[0]);
+        put_letters(&pair, 1, cases[i].logs[1]);
+        ck_assert_msg(judge_with(&pair, (struct check_options){.compacts = true}) ==
+                          cases[i].verdict,
+                      "case %zu", i);
+    }
+    fini(&pair);
+}
+END_TEST
+
 static void put_old_segment(const struct pair *pair, int broker, const char *format)
 {
     struct buf log = {0};
@@ -200,4 +294,5 @@ END_TEST
 
 UNIT_MAIN("jepsen-check replicas", the_same_bytes_are_valid, a_flipped_bit_is_found,
           a_log_that_ends_too_early_is_found, what_is_not_committed_may_differ,
+          only_retention_takes_the_beginning_of_a_log, compacted_logs_show_consumers_the_same,
           compacted_logs_have_the_same_last_records, messages_of_old_formats_are_compared)

@@ -1,4 +1,5 @@
 /* Operations in Jepsen's form, and the keys that they are about. */
+#include "jepsen/client/payload.h"
 #include "jepsen/client/queue.h"
 #include "tests/unit/unit.h"
 
@@ -112,6 +113,25 @@ START_TEST(targets_are_what_anybody_saw)
 }
 END_TEST
 
-UNIT_MAIN("operations", invoked_half_done_and_done, keys_are_partitions,
-          values_are_unique_over_all_programs, a_key_makes_way_when_it_was_written_enough,
-          targets_are_what_anybody_saw)
+START_TEST(every_byte_of_a_payload_is_checked)
+{
+    const struct options options = {.record_bytes = 100000, .large_one_in = 2};
+    size_t largest = 0;
+    for (int64_t value = 0; value < 50; value++) {
+        struct buf payload = {0};
+        payload_put(&payload, &options, value);
+        largest = max_size(largest, payload.len);
+        ck_assert_int_eq(payload_value(&options, buf_slice(&payload)), value);
+        ck_assert_int_ne(payload_value(&options, slice_of(payload.data, payload.len - 1)), value);
+        payload.data[payload.len - 1] ^= 1;
+        ck_assert_int_ne(payload_value(&options, buf_slice(&payload)), value);
+        buf_fini(&payload);
+    }
+    ck_assert_uint_gt(largest, 50000);
+    ck_assert_uint_le(largest, 100000);
+}
+END_TEST
+
+UNIT_MAIN("operations", every_byte_of_a_payload_is_checked, invoked_half_done_and_done,
+          keys_are_partitions, values_are_unique_over_all_programs,
+          a_key_makes_way_when_it_was_written_enough, targets_are_what_anybody_saw)

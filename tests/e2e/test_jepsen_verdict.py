@@ -1,0 +1,250 @@
+"""What the verdict of a partition test counts and what it excuses, with shell loops as nodes."""
+import os
+import signal
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random
+from types import SimpleNamespace
+from typing import Any
+
+from lib import DIR, ROOT, case, main
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+import features  # noqa: E402
+import replicas  # noqa: E402
+import soak  # noqa: E402
+import verdict as judge  # noqa: E402
+from drivers import driver as drivers  # noqa: E402
+from drivers.driver import Driver, Node  # noqa: E402
+from nemesis import FAMILIES, disk, partition  # noqa: E402
+from nemesis.fault import Family, Fault, Scene  # noqa: E402
+from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
+from workloads import WORKLOADS  # noqa: E402
+
+CLEAN, CRASH, IGNORE, DEFAULT = "exit 0", "kill -SEGV $$", "", "-"  # what a node does at SIGTERM
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+class Shells(Driver):
+    """Three controllers and three brokers. SIGUSR1 makes one exit with status 1."""
+
+    def __init__(self, at_term: str = CLEAN) -> None:
+        nodes = [Node(f"{role}-{i}", first + i, "", None,  # type: ignore[arg-type]
+                      os.path.join(DIR, f"{role}-{i}.log"))
+                 for role, first in (("controller", 3000), ("broker", 0)) for i in (1, 2, 3)]
+        network: Any = SimpleNamespace(inside=lambda name: [])
+        super().__init__(nodes, network, [], {})
+        self.at_term = at_term
+        self.now_s = 0.0
+        history: Any = SimpleNamespace(now_s=lambda: self.now_s, nemesis=lambda *_: None)
+        self.scene = Scene(self, network, None, history, [], False)  # type: ignore[arg-type]
+
+    def format(self, node: Node, founds: bool) -> None:
+        raise NotImplementedError
+
+    def is_craft(self, node: Node) -> bool:
+        return True
+
+    def unready(self) -> str | None:
+        return "for ever"
+
+    def command(self, node: Node) -> list[str]:
+        return ["sh", "-c", f"ulimit -c 0; trap '{self.at_term}' TERM; trap 'exit 1' USR1; "
+                "echo up; while :; do sleep 0.02; done"]
+
+    def up(self, name: str, age_s: float = drivers.STARTING_S) -> Node:
+        node = self.scene.node(name)
+        open(node.log, "wb").close()
+        self.start(node)
+        wait_for(lambda: os.path.getsize(node.log))
+        node.started_s -= age_s
+        return node
+
+    def crash(self, node: Node, number: signal.Signals) -> None:
+        self.send(node, number)
+        assert node.process
+        node.process.wait()
+
+
+def findings(nemesis: Nemesis) -> list[str]:
+    nemesis.look_for_deaths()
+    nemesis.scene.driver.kill(*nemesis.scene.driver.nodes)
+    return [str(death) for death in nemesis.deaths]
+
+
+def after_term(at_term: str, age_s: float = drivers.STARTING_S) -> list[str]:
+    shells = Shells(at_term)
+    shells.term(shells.up("broker-1", age_s))
+    return findings(Nemesis(shells.scene))
+
+
+@case
+def after_sigterm_only_status_0_is_valid() -> None:
+    assert after_term(CLEAN) == []
+    assert after_term(CRASH) == ["broker-1 ended with SIGSEGV when it was told to stop"]
+    assert after_term("exit 1") == ["broker-1 ended with status 1 when it was told to stop"]
+
+
+@case
+def only_a_starting_node_may_die_of_sigterm() -> None:
+    """X-STARTING"""
+    assert after_term(DEFAULT, age_s=-60) == []
+    assert after_term(DEFAULT) == ["broker-1 ended with SIGTERM when it was told to stop"]
+    assert after_term(CRASH, age_s=-60) == ["broker-1 ended with SIGSEGV when it was told to stop"]
+
+
+@case
+def a_node_that_does_not_stop_is_invalid() -> None:
+    usual, drivers.STOP_DEADLINE_S = drivers.STOP_DEADLINE_S, 0
+    try:
+        assert after_term(IGNORE) == ["broker-1 did not stop within 0 s"]
+    finally:
+        drivers.STOP_DEADLINE_S = usual
+
+
+@case
+def a_kill_does_not_hide_a_crash_before_it() -> None:
+    shells = Shells()
+    node = shells.up("broker-1")
+    shells.crash(node, signal.SIGKILL)
+    shells.kill(node)
+    assert findings(Nemesis(shells.scene)) == \
+        ["broker-1 ended with SIGKILL when it was told to stop"]
+
+
+@case
+def a_rolling_restart_excuses_nobody() -> None:
+    shells = Shells()
+    first, second = shells.up("broker-1"), shells.up("broker-2")
+    old = first.process
+    nemesis = Nemesis(shells.scene)
+    value = {"what": "rolling", "nodes": [first.name, second.name]}
+    nemesis.begin(Fault("restart", "", value, 0, 1))
+    wait_for(lambda: first.process not in (old, None))
+    shells.crash(second, signal.SIGSEGV)
+    nemesis.heal()
+    assert findings(nemesis) == ["broker-2 ended with SIGSEGV by itself"]
+
+
+def during_disk_fault(what: str, number: signal.Signals, age_s: float = drivers.STARTING_S,
+                      over_for_s: float = 0) -> list[str]:
+    shells = Shells()
+    node = shells.up("broker-1", age_s)
+    value = {"what": what, "nodes": [node.name]}
+    nemesis = Nemesis(shells.scene)
+    disk.excuse(shells.scene, value, node)
+    shells.scene.excuse_no_more(value)
+    shells.now_s += over_for_s
+    nemesis.look_for_deaths()
+    shells.crash(node, number)
+    return findings(nemesis)
+
+
+@case
+def a_failed_disk_excuses_an_exit_and_no_crash() -> None:
+    """X-DISK-FAILED, X-STARTING"""
+    exited = ["broker-1 ended with status 1 by itself"]
+    assert during_disk_fault("dead", signal.SIGUSR1) == []
+    assert during_disk_fault("dead", signal.SIGSEGV) == ["broker-1 ended with SIGSEGV by itself"]
+    assert during_disk_fault("dead", signal.SIGUSR1, over_for_s=6) == exited
+    assert during_disk_fault("slow", signal.SIGUSR1) == exited
+    assert during_disk_fault("full", signal.SIGUSR1) == exited
+    assert during_disk_fault("full", signal.SIGUSR1, age_s=-60) == []
+    assert during_disk_fault("torn-write", signal.SIGKILL) == []
+    assert during_disk_fault("torn-write", signal.SIGUSR1) == exited
+
+
+@case
+def a_family_that_never_struck_makes_the_verdict_unknown() -> None:
+    shells = Shells()
+    nemesis = Nemesis(shells.scene)
+    nemesis.past = [Fault("kill", "leader", {"nodes": ["broker-2"]}, 0, 1),
+                    Fault("kill", "all", {"nodes": ["broker-1", "controller-1"]}, 2, 3),
+                    Fault("membership", "move", {"nodes": []}, 4, 5)]
+    shells.scene.miss(nemesis.past[2].value)  # it was refused
+    verdict = judge.Verdict()
+    judge.check_faults(verdict, ["kill"], nemesis.struck())
+    assert verdict.text() == "valid    faults: kill: 1 all [broker+controller], 1 leader [broker]\n"
+    judge.check_faults(verdict, ["kill", "membership", "power"], nemesis.struck())
+    assert verdict.status == judge.UNKNOWN and "never struck: membership, power;" in verdict.text()
+
+
+@case
+def each_family_strikes_before_one_comes_twice() -> None:
+    """Also one that is possible only while no other fault is on."""
+    idle = Family("", {"any": lambda scene, rng: {}}, lambda *_: None, lambda *_: None)
+    families = {name: replace(idle, name=name) for name in "abcdef"}
+    families["alone"] = replace(idle, name="alone",
+                                draws={"any": lambda scene, rng: None if scene.active else {}})
+    for profile, seed in ((profile, seed) for profile in ("jepsen", "storm") for seed in range(20)):
+        shells = Shells()
+        nemesis = Nemesis(shells.scene, families)
+        plan = Drawn(PROFILES[profile], list(families.values()), seed)
+        while len(nemesis.past) < len(families):
+            shells.now_s += 0.1
+            nemesis.end_due(shells.now_s)
+            plan.due(nemesis, shells.now_s)
+        assert {fault.family for fault in nemesis.past} == set(families), (profile, seed)
+
+
+@case
+def a_ring_and_a_bridge_cut_within_each_role() -> None:
+    for draw in partition.ring, partition.bridge:
+        for seed in range(50):
+            value = draw(Shells().scene, Random(seed))
+            assert value and {("b", "b"), ("c", "c")} <= {(a[0], b[0]) for a, b in value["pairs"]}
+
+
+@case
+def a_probe_that_failed_is_invalid() -> None:
+    path = os.path.join(DIR, "probes.edn")
+    for kind, status, text in (("ok", judge.VALID, "passed: 1 partition"),
+                               ("fail", judge.INVALID, "partition t0-1 took no write")):
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(f'{{:index 7, :process 1, :type :{kind}, :f :probe, '
+                       ':value [:partition "t0-1"], :time 5}\n')
+        verdict = judge.Verdict()
+        judge.check_probes(verdict, path)
+        assert verdict.findings == [judge.Finding("probes", status, text)]
+
+
+@case
+def a_replica_that_is_on_no_disk_is_found() -> None:
+    os.makedirs(os.path.join(DIR, "disk/data2/t0-0"), exist_ok=True)
+    on: Any = SimpleNamespace(path=os.path.join(DIR, "disk"))
+    brokers = [Node("broker-1", 1, "", on, "", dir_count=2)]
+    assert replicas.absent(brokers, {"t0-0": [1], "t0-1": [1], "t1-0": [2]}) == \
+        ["broker-1 has no t0-1"]
+
+
+@case
+def only_a_clock_that_was_ahead_shortens_retention() -> None:
+    assert WORKLOADS["retention"].removal_flags([-9000, 4000]) == ["--retention-ms", "11000"]
+    assert WORKLOADS["append"].removal_flags([4000]) == []
+
+
+@case
+def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
+    drawn: dict[bool, set[str]] = {False: set(), True: set()}
+    for seed, java in ((seed, java) for seed in range(100) for java in (False, True)):
+        def fits(names: list[str]) -> bool:
+            return features.conflict(names, "txn", features.Control.MACHINES, "craft") is None
+        names = features.draw([], seed, java, fits)
+        assert fits(names) and names == features.draw([], seed, java, fits)
+        drawn[java].update(names)
+    assert drawn[True] == set(features.FEATURES)
+    assert drawn[True] - drawn[False] == {"java", "kip-848", "mixed"}
+    asked = [words[words.index("--nemesis") + 1] for words in map(soak.draw, range(8, 12))]
+    assert sorted(",".join(asked).split(",")) == sorted(FAMILIES)
+
+
+if __name__ == "__main__":
+    main(own_clusters=True)

@@ -1,0 +1,149 @@
+/* The check of the last reads: each exception has a history just inside it and one just outside. */
+#include <jansson.h>
+#include <unistd.h>
+
+#include "jepsen/check/check.h"
+#include "tests/unit/unit.h"
+
+/* Times are in seconds. Key 0 is the only log. */
+#define OP(process, type, f, s, rest) \
+    "{:process " #process " :type :" type " :f :" f " :time " #s "000000000 :value " rest "}"
+#define ENDS(type, s, offset, value) \
+    OP(0, "invoke", "send", s, "[[:send 0 " #value "]]") \
+    OP(0, type, "send", s, "[[:send 0 [" #offset " " #value "]]]")
+#define SENT(s, offset, value) ENDS("ok", s, offset, value)
+#define POLL_WITH(type, s, records, more) OP(1, type, "poll", s, "[[:poll {0 [" records "]}]]" more)
+#define POLL(s, records) POLL_WITH("ok", s, records, "")
+#define MOVED(key) " :rebalance-log [{:type :revoked :keys [" #key "]}]"
+#define LAST_FROM(begin, end, records) \
+    OP(9, "invoke", "assign", begin, "[0] :seek-to-beginning? true") \
+    OP(9, "ok", "assign", begin, "[0] :seek-to-beginning? true") \
+    OP(9, "ok", "poll", end, "[[:poll {0 [" records "]}]]")
+#define LAST(s, records) LAST_FROM(s, s, records)
+#define THREE SENT(1, 0, 11) SENT(2, 1, 21) SENT(3, 2, 31)
+#define ALL "[0 11] [1 21] [2 31]"
+
+struct history {
+    const char *text;
+    const char *found; /* the only type of anomaly; NULL: valid */
+};
+
+static void expect(struct check_options options, const struct history *histories, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        char path[] = "/tmp/test_retained.XXXXXX";
+        char json_path[] = "/tmp/test_retained.XXXXXX";
+        int fd = mkstemp(path);
+        size_t len = strlen(histories[i].text);
+        ck_assert_int_eq(write(fd, histories[i].text, len), (ssize_t)len);
+        close(fd);
+        close(mkstemp(json_path));
+        const char *paths[] = {path, NULL};
+        options.paths = paths;
+        options.json_path = json_path;
+        enum verdict verdict = check_retained(&options);
+        json_t *json = json_load_file(json_path, 0, NULL);
+        json_t *types = json_object_get(json, "types");
+        const char *found = histories[i].found;
+        ck_assert_msg(verdict == (found == NULL ? VERDICT_VALID : VERDICT_ANOMALIES) &&
+                          json_object_size(types) == (found != NULL) &&
+                          (found == NULL || json_object_get(types, found) != NULL),
+                      "history %zu", i);
+        json_decref(json);
+        unlink(path);
+        unlink(json_path);
+    }
+}
+
+START_TEST(everything_is_in_the_last_reads)
+{
+    static const struct history histories[] = {
+        {THREE POLL(4, ALL) LAST(5, ALL), NULL},
+        {THREE POLL(4, ALL) LAST(5, "[1 21] [2 31]"), "not-retained"},
+        {THREE POLL(4, ALL) LAST(5, "[0 11] [1 21]"), "not-retained"},
+        {THREE LAST(5, "[0 11] [2 31]"), "not-retained"},
+        {THREE LAST(5, ""), "not-retained"},
+        {THREE SENT(4, nil, 41) LAST(5, ALL), "not-retained"},
+        {THREE LAST(5, ALL " [3 31]"), "duplicate"},
+        {SENT(1, 0, 11) SENT(2, 0, 21) LAST(5, "[0 11]") LAST(5, "[0 21]"), "inconsistent-offsets"},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
+/* X-UNKNOWN ends when somebody has read the record. */
+START_TEST(a_send_without_an_outcome_may_be_missing)
+{
+    static const struct history histories[] = {
+        {THREE ENDS("info", 4, 3, 41) LAST(5, ALL), NULL},
+        {THREE ENDS("info", 4, 3, 41) POLL(4, "[3 41]") LAST(5, ALL), "not-retained"},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    static const struct history of_a_burst = {THREE ENDS("info", 4, 3, 41) LAST(5, ALL),
+                                              "not-retained"};
+    expect((struct check_options){.no_transactions = true}, &of_a_burst, 1);
+}
+END_TEST
+
+/* X-REBALANCE */
+START_TEST(a_consumer_jumps_only_where_its_partition_moved)
+{
+    static const struct history histories[] = {
+        {THREE POLL(4, "[1 21]") POLL_WITH("ok", 4, "[0 11]", MOVED(0)) LAST(5, ALL), NULL},
+        {THREE POLL(4, "[0 11]") POLL_WITH("ok", 4, "", MOVED(0)) POLL(4, "[2 31]") LAST(5, ALL),
+         NULL},
+        {THREE POLL(4, "[1 21]") POLL_WITH("ok", 4, "[0 11]", MOVED(1)) LAST(5, ALL),
+         "nonmonotonic-poll"},
+        {THREE POLL(4, "[0 11]") POLL_WITH("ok", 4, "", MOVED(1)) POLL(4, "[2 31]") LAST(5, ALL),
+         "poll-skip"},
+        {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[1 21]", "") POLL(4, "[1 21]") LAST(5, ALL),
+         NULL},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
+/* X-DELETED */
+START_TEST(retention_removes_only_what_is_old)
+{
+    static const struct history histories[] = {
+        {THREE LAST(12, "[2 31]"), NULL},
+        {THREE LAST(11, "[2 31]"), "not-retained"},
+        {THREE POLL(11, "[1 21]") LAST(20, ""), NULL},
+        {THREE POLL(10, "[1 21]") LAST(20, ""), "poll-skip"},
+        {THREE ENDS("fail", 4, 3, 41) LAST(20, "[3 41]"), "G1a"},
+        {THREE LAST(20, "[3 41]"), "no-writer-of-value"},
+    };
+    expect((struct check_options){.deletes = true, .retention_ms = 10000}, histories,
+           ARRAY_LEN(histories));
+}
+END_TEST
+
+/* X-COMPACTED. 11 and 1000011 are values of record key 1, and 2000010 is its tombstone. */
+START_TEST(compaction_keeps_the_last_record_of_each_key)
+{
+#define DELETED SENT(1, 0, 11) SENT(2, 1, 2000010) SENT(3, 2, 31)
+    static const struct history histories[] = {
+        {THREE SENT(4, 3, 1000011) LAST(5, "[1 21] [2 31] [3 1000011]"), NULL},
+        {THREE SENT(4, 3, 1000011) LAST(5, "[0 11] [2 31] [3 1000011]"), "not-retained"},
+        {THREE SENT(4, 3, 1000011) LAST(5, ALL), "not-retained"},
+        /* The newer record was aborted, or nobody has it. */
+        {THREE ENDS("fail", 4, 3, 1000011) LAST(5, "[1 21] [2 31]"), "not-retained"},
+        {THREE ENDS("info", 4, 3, 1000011) LAST(5, "[1 21] [2 31]"), "not-retained"},
+        {THREE ENDS("info", 4, 3, 2000010) LAST(20, "[1 21] [2 31]"), NULL},
+        /* It was not sent yet. */
+        {THREE POLL(4, "[1 21]") SENT(5, 3, 1000011) LAST(6, "[1 21] [2 31] [3 1000011]"),
+         "poll-skip"},
+        {DELETED LAST(5, "[2 31]"), NULL},
+        {DELETED LAST(4, "[2 31]"), "not-retained"},
+        {DELETED LAST_FROM(17, 20, "[0 11] [2 31]"), NULL},
+        {DELETED LAST_FROM(18, 20, "[0 11] [2 31]"), "undeleted"},
+    };
+    expect((struct check_options){.compacts = true, .delete_retention_ms = 3000}, histories,
+           ARRAY_LEN(histories));
+}
+END_TEST
+
+UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
+          a_send_without_an_outcome_may_be_missing, a_consumer_jumps_only_where_its_partition_moved,
+          retention_removes_only_what_is_old, compaction_keeps_the_last_record_of_each_key)
