@@ -6,8 +6,8 @@ import re
 
 from tree import ROOT, Report, read, tracked
 
-FOLDERS = ("base|broker|cli|controller|daemon|dev|docs|jepsen|metadata|net|proto|raft|scripts|sim|"
-           "store|tests|wire")
+FOLDERS = ("base|broker|cli|controller|daemon|docs|jepsen|lib|metadata|migrate|net|packaging|proto|"
+           "raft|scripts|security|sim|store|tests")
 CODE = re.compile(r"(?m)^ {4}.*$")
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 PATH = re.compile(rf"`((?:{FOLDERS})/[\w./*-]+)`")
