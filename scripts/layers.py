@@ -51,7 +51,8 @@ ROOMS = {
     "broker/cleaner": 4, "broker/coordinator": 4,
     "broker/clients": 5,
     "broker/api": 6,
-    "broker/metrics": 7, "broker/console": 7,
+    "broker/metrics": 7,
+    "broker/console": 8,
 }
 ROOF = 9
 
@@ -61,7 +62,7 @@ PUBLIC = {
     "lib/base": "*",
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
-             "mirror.h", "tags.h", "aborted.h", "list_offsets.h", "one_way.h"],
+             "mirror.h", "tags.h", "fetched.h", "list_offsets.h", "one_way.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h",

@@ -107,8 +107,8 @@ def main() -> None:
     overview = ask([craft])
     known = commands(overview)
     whole = Help(usage="craft COMMAND [OPTIONS]",
-                 about=["Each command has a page of its own: craft-topic-create(1).", "",
-                        "Exit codes: 0 done, 1 failed, 2 wrong usage."],
+                 about=["Each command has its own page, such as craft-topic-create(1).", "",
+                        "Exit codes: 0 success, 1 failure, 2 usage error."],
                  options=[(name, [about]) for name, about in known.items()])
     write("craft", 1, "the command line of an event-streaming cluster", whole)
     for name, about in known.items():

@@ -3,8 +3,7 @@
 
 #include "base/text.h"
 #include "metadata/record/quote.h"
-#include "proto/kafka/aborted.h"
-#include "proto/kafka/legacy.h"
+#include "proto/kafka/fetched.h"
 
 /* ---- bytes ---- */
 
@@ -90,10 +89,9 @@ static void put_record(struct buf *out, const struct wire_record *record)
 
 static bool is_wanted(const struct console_records *r, const struct wire_record *record)
 {
-    return record->offset >= r->next && record->offset < r->until &&
-           (slice_is_null(r->needle) ||
-            (!slice_is_null(record->key) &&
-             memmem(record->key.data, record->key.len, r->needle.data, r->needle.len) != NULL));
+    return slice_is_null(r->needle) ||
+           (!slice_is_null(record->key) &&
+            memmem(record->key.data, record->key.len, r->needle.data, r->needle.len) != NULL);
 }
 
 static void take_record(struct console_records *r, const struct wire_record *record)
@@ -118,64 +116,30 @@ bool console_records_are_enough(const struct console_records *r)
     return is_full(r) || r->next >= r->until || r->looked_at >= CONSOLE_LOOKED_AT_BYTES_MAX;
 }
 
-static enum err read_records(struct console_records *r, const struct wire_batch *batch,
-                             struct arena *arena)
+static bool visit(void *arg, const struct wire_batch *batch, const struct wire_record *record)
 {
-    struct wire_records records;
-    TRY(wire_records_open(&records, batch, CONSOLE_BATCH_BYTES_MAX, arena));
-    r->looked_at += reader_left(&records.r);
-    while (!is_full(r)) {
-        struct wire_record record;
-        bool got;
-        TRY(wire_record_next(&records, &record, &got));
-        if (!got) {
-            break;
-        }
-        if (is_wanted(r, &record)) {
-            take_record(r, &record);
-        }
-        r->next = max_i64(r->next, record.offset + 1);
+    (void)batch;
+    struct console_records *r = arg;
+    if (is_wanted(r, record)) {
+        take_record(r, record);
     }
-    return ERR_NONE;
-}
-
-/* ---- batches ---- */
-
-static enum err read_batch(struct console_records *r, const struct wire_batch *batch,
-                           struct wire_aborted *aborted)
-{
-    bool hidden;
-    TRY(wire_batch_check_crc(batch));
-    TRY(wire_aborted_hides(aborted, batch, &hidden));
-    if (!hidden) {
-        struct arena arena = {0};
-        enum err e = read_records(r, batch, &arena);
-        arena_fini(&arena);
-        TRY(e);
-    }
-    if (!is_full(r)) { /* else some of it may not have been looked at */
-        r->next = max_i64(r->next, wire_batch_last_offset(batch) + 1);
-    }
-    return ERR_NONE;
+    return !is_full(r);
 }
 
 enum err console_records_read(struct console_records *r,
                               const struct wire_fetch_response_responses_partitions *from)
 {
-    struct wire_batches it = wire_batches_of(from->records);
-    struct wire_aborted aborted;
-    wire_aborted_init(&aborted, from);
-    enum err e = ERR_NONE;
-    bool got = true;
-    while (e == ERR_NONE && got && !console_records_are_enough(r)) {
-        struct arena arena = {0};
-        struct wire_batch batch;
-        e = wire_any_batch_next(&it, CONSOLE_BATCH_BYTES_MAX, &arena, &batch, &got);
-        if (e == ERR_NONE && got) {
-            e = read_batch(r, &batch, &aborted);
-        }
-        arena_fini(&arena);
+    if (is_full(r)) {
+        return ERR_NONE;
     }
-    wire_aborted_fini(&aborted);
+    struct wire_fetched reader = {.position = &r->next,
+                                  .until = r->until,
+                                  .batch_bytes_max = CONSOLE_BATCH_BYTES_MAX,
+                                  .bytes_max = CONSOLE_LOOKED_AT_BYTES_MAX,
+                                  .bytes = r->looked_at,
+                                  .each = visit,
+                                  .arg = r};
+    enum err e = wire_fetched_read(&reader, from);
+    r->looked_at = reader.bytes;
     return e;
 }

@@ -14,11 +14,12 @@ struct sentence {
 };
 
 #define ABOUT_WORDS \
-    "PRINCIPAL is `User:alice`, or `User:*`: everybody. OPERATION is one or more of all, read, " \
-    "write, create,\ndelete, alter, describe, describe-configs, alter-configs, idempotent-write, " \
-    "…, with commas. RESOURCE is\n`topic NAME`, `group NAME`, `transactional-id NAME`, " \
-    "`delegation-token ID`, `user User:NAME` or `cluster`. A name that ends\nwith a star is for " \
-    "all that begin like it, a star alone for all; --literal takes it as it is."
+    "PRINCIPAL is `User:alice`, or `User:*` for all. OPERATION is a comma-separated list of " \
+    "all,\n" \
+    "read, write, create, delete, alter, describe, describe-configs, alter-configs,\n" \
+    "idempotent-write, …. RESOURCE is `topic NAME`, `group NAME`, `transactional-id NAME`,\n" \
+    "`delegation-token ID`, `user User:NAME` or `cluster`. A name that ends in a star is a\n" \
+    "prefix, and a star alone matches all; --literal turns that off."
 
 static void read_operations(struct cli *cli, const char *text, struct sentence *out)
 {
@@ -103,8 +104,10 @@ static const struct table_column columns[] = {{"PERMISSION", "permission", TABLE
                                               {0}};
 
 static const struct args_option rule_options[] = {
-    ARGS_TEXT("host", "ADDRESS", "only from there: an address, or a network like 10.1.0.0/16"),
-    ARGS_FLAG("literal", "a star at the end of the name is a part of it"),
+    ARGS_TEXT("host", "ADDRESS",
+              "only from this IP address, or from a network such as\n"
+              "10.1.0.0/16"),
+    ARGS_FLAG("literal", "treat a trailing star as part of the name"),
     {0}};
 
 /* ---- add, remove ---- */
@@ -124,7 +127,7 @@ static void add(struct cli *cli)
 const struct cli_verb cli_acl_add = {
     .name = "acl add",
     .words = "allow|deny PRINCIPAL OPERATION RESOURCE [NAME]",
-    .about = "Allows or denies something to somebody; a deny counts more than any allow",
+    .about = "Adds ACLs; a deny overrides any allow",
     .more = ABOUT_WORDS,
     .examples = "craft acl add allow User:alice read,write topic clicks {B}\n"
                 "craft acl add allow User:team read group 'team-*' --host 10.1.0.0/16 {B}",
@@ -156,7 +159,7 @@ static void remove_rules(struct cli *cli)
 const struct cli_verb cli_acl_remove = {
     .name = "acl remove",
     .words = "allow|deny PRINCIPAL OPERATION RESOURCE [NAME]",
-    .about = "Takes back what `craft acl add` with the same words has said",
+    .about = "Removes the ACLs that `craft acl add` creates from the same arguments",
     .more = ABOUT_WORDS,
     .examples = "craft acl remove allow User:alice write topic clicks {B}",
     .options = rule_options,
@@ -201,7 +204,7 @@ static void list(struct cli *cli)
 const struct cli_verb cli_acl_list = {
     .name = "acl list",
     .words = "[PRINCIPAL] [RESOURCE] [NAME]",
-    .about = "Lists ACLs: all, those for a principal, those that are about a resource",
+    .about = "Lists ACLs, optionally for one principal or resource",
     .examples =
         "craft acl list {B}\ncraft acl list User:alice {B}\ncraft acl list topic clicks {B}",
     .columns = columns,
@@ -340,8 +343,8 @@ static void check(struct cli *cli)
 }
 
 static const struct args_option check_options[] = {
-    ARGS_TEXT("host", "ADDRESS", "from there; default: 127.0.0.1"),
-    ARGS_FLAG("literal", "a star at the end of the name is a part of it"),
+    ARGS_TEXT("host", "ADDRESS", "the client's address; default: 127.0.0.1"),
+    ARGS_FLAG("literal", "treat a trailing star as part of the name"),
     {0}};
 
 static const struct table_column check_columns[] = {
@@ -353,8 +356,8 @@ const struct cli_verb cli_acl_check = {
     .words_min = 1,
     .words_max = CHECK_WORDS_MAX,
     .uses = CLI_HAS_ONE_ROW,
-    .about = "Says whether somebody may do something, and which ACL has decided; exit code 1: no",
-    .more = "The ACLs are the cluster's, super.users those of one of its brokers.",
+    .about = "Checks a permission and shows the deciding ACL; exit code 1 if denied",
+    .more = "It uses the cluster's ACLs and the super.users of one broker.",
     .examples = "craft acl check User:alice read topic clicks {B}\n"
                 "craft acl check 'may User:alice read topic clicks, and why?' {B}",
     .options = check_options,

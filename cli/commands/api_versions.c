@@ -50,9 +50,10 @@ const struct cli_verb cli_api_versions = {
     .name = "api-versions",
     .words = "[ID…]",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Shows the requests that nodes serve, and in which versions",
-    .more = "Without an id the first server that answers is asked. KNOWN TO is the newest version "
-            "that this\ntool knows.",
+    .about = "Shows the APIs and versions that nodes serve",
+    .more = "Without an id it queries the first server that responds. KNOWN TO is the newest "
+            "version that\n"
+            "this tool supports.",
     .examples = "craft api-versions {B}\n"
                 "craft api-versions 1 2 3 --format tsv {B}\n"
                 "craft api-versions {C}",

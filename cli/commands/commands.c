@@ -10,19 +10,19 @@ const struct cli_verb *const commands[] = {COMMANDS(ROW) NULL};
 /* ---- options ---- */
 
 static const struct args_option format_options[] = {
-    ARGS_TEXT("format", "table|json|tsv", "how to print; default: table"), {0}};
+    ARGS_TEXT("format", "table|json|tsv", "output format; default: table"), {0}};
 static const struct args_option cluster_options[] = {
-    ARGS_TEXT("bootstrap-server,b", "HOST:PORT,…",
-              "brokers to ask, one after the other until one answers"),
-    ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to try; default: 10"),
+    ARGS_TEXT("bootstrap-server,b", "HOST:PORT,…", "brokers to connect to, tried in order"),
+    ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to retry; default: 10"),
     ARGS_TEXT("command-config", "FILE",
-              "properties of the client, as Kafka's tools take them:\nsecurity.protocol, ssl.* and "
-              "sasl.*"),
+              "a client properties file, as for Kafka's tools:\n"
+              "security.protocol, ssl.* and sasl.*"),
     {0}};
 static const struct args_option controller_options[] = {
-    ARGS_TEXT("bootstrap-controller", "HOST:PORT,…", "controllers to ask in place of brokers"),
+    ARGS_TEXT("bootstrap-controller", "HOST:PORT,…",
+              "controllers to connect to instead of brokers"),
     {0}};
-static const struct args_option help_options[] = {ARGS_FLAG("help,h", "this text"), {0}};
+static const struct args_option help_options[] = {ARGS_FLAG("help,h", "show this help"), {0}};
 
 bool commands_has_format(const struct cli_verb *verb)
 {

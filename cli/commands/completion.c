@@ -151,7 +151,7 @@ static void run_completion(struct cli *cli)
 const struct cli_verb cli_completion = {
     .name = "completion",
     .words = "bash|zsh",
-    .about = "Prints what a shell needs to complete commands and options",
+    .about = "Prints a shell completion script",
     .examples = "eval \"$(craft completion bash)\"\n"
                 "craft completion zsh > ~/.zsh/completions/_craft",
     .run = run_completion,

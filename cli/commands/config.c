@@ -50,8 +50,8 @@ static void read_target(struct cli *cli, struct target *out)
 }
 
 #define ABOUT_RESOURCES \
-    "RESOURCE is `topic NAME`, `broker ID`, `group NAME` or `defaults`: the settings of all " \
-    "brokers,\nand so of all topics that do not set their own."
+    "RESOURCE is `topic NAME`, `broker ID`, `group NAME` or `defaults`, the cluster-wide\n" \
+    "settings that brokers and topics inherit."
 
 /* ---- get ---- */
 
@@ -127,17 +127,17 @@ static void get(struct cli *cli)
     show(cli, cli->state);
 }
 
-static const struct args_option get_options[] = {ARGS_FLAG("all", "also what nobody has set"),
-                                                 ARGS_FLAG("docs", "with what each setting means"),
-                                                 {0}};
+static const struct args_option get_options[] = {
+    ARGS_FLAG("all", "include default values"),
+    ARGS_FLAG("docs", "include each setting's description"),
+    {0}};
 
 const struct cli_verb cli_config_get = {
     .name = "config get",
     .words = "RESOURCE [SETTING…]",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Shows settings and where their values come from",
-    .more = ABOUT_RESOURCES " Without the name of a setting those are shown\nthat were set while "
-                            "the cluster runs.",
+    .about = "Shows settings and their sources",
+    .more = ABOUT_RESOURCES "\nWithout a setting's name it shows the dynamic overrides.",
     .examples = "craft config get topic clicks {B}\n"
                 "craft config get broker 1 --all --docs {B}\n"
                 "craft config get topic clicks retention.ms --format tsv {B}",
@@ -189,7 +189,7 @@ static void change(struct cli *cli)
 }
 
 static const struct args_option change_options[] = {
-    ARGS_FLAG("validate-only", "find out whether it could be changed"), {0}};
+    ARGS_FLAG("validate-only", "validate the change without applying it"), {0}};
 
 const struct cli_verb cli_config_set = {
     .name = "config set",
@@ -197,7 +197,7 @@ const struct cli_verb cli_config_set = {
     .words_min = 1,
     .words_max = CLI_WORDS_ANY,
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Changes settings, all of them or none",
+    .about = "Changes settings atomically",
     .more = ABOUT_RESOURCES,
     .examples = "craft config set topic clicks retention.ms=86400000 cleanup.policy=compact {B}\n"
                 "craft config set defaults log.retention.hours=24 --validate-only {B}",
@@ -212,7 +212,7 @@ const struct cli_verb cli_config_unset = {
     .words_min = 1,
     .words_max = CLI_WORDS_ANY,
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Takes settings back, so that the defaults count",
+    .about = "Resets settings to their defaults",
     .more = ABOUT_RESOURCES,
     .examples = "craft config unset topic clicks retention.ms {B}",
     .options = change_options,
@@ -233,7 +233,7 @@ static void topic_configs(struct cli *cli)
 const struct cli_verb cli_topic_configs = {
     .name = "topic configs",
     .words = "NAME [SETTING…]",
-    .about = "Shows the settings of a topic and where their values come from",
+    .about = "Shows a topic's settings and their sources",
     .examples = "craft topic configs clicks --all {B}",
     .options = get_options,
     .columns = columns,

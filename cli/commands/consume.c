@@ -209,29 +209,29 @@ static void check(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("group,G", "GROUP", "as a member of this group: go on where it was, and commit"),
-    ARGS_FLAG("no-commit", "commit nothing in the group"),
-    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this one"),
-    ARGS_FLAG("from-beginning", "from the oldest record on; default: what is written from now on. "
-                                "In a group: where\nnothing "
-                                "is committed"),
+    ARGS_FLAG("no-commit", "do not commit offsets for the group"),
+    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this partition"),
+    ARGS_FLAG("from-beginning", "start at the oldest record instead of the end; in a group,\n"
+                                "only for partitions without a committed offset"),
     ARGS_NUMBER("offset,o", "N", INT64_MIN, INT64_MAX,
-                "from this offset on, in every partition; -N: N before the end"),
-    ARGS_TEXT("since", "TIME",
-              "from the first record of this time on: a date, or milliseconds since 1970"),
+                "start at this offset in every partition; -N: N records\n"
+                "before the end"),
+    ARGS_TEXT("since", "TIME", "start at this time: a date, or milliseconds since 1970"),
     ARGS_TEXT("until", "TIME",
-              "end in front of the first record of this time, or with those that are there"),
-    ARGS_FLAG("until-end,e", "end with the records that are there at the start"),
-    ARGS_NUMBER("max-messages,c", "N", 1, INT64_MAX, "end after so many"),
-    ARGS_NUMBER("timeout-ms", "MS", 0, INT64_MAX, "end when nothing came for so long"),
+              "stop before the first record at this time, or at the current\n"
+              "end"),
+    ARGS_FLAG("until-end,e", "stop at the current end of the log"),
+    ARGS_NUMBER("max-messages,c", "N", 1, INT64_MAX, "stop after N records"),
+    ARGS_NUMBER("timeout-ms", "MS", 0, INT64_MAX, "stop after this long without a record"),
     ARGS_NUMBER("metadata-ms", "MS", 1, INT64_MAX,
-                "how often to look for new partitions; default: 60000"),
-    ARGS_FLAG("read-committed", "leave out what aborted transactions wrote"),
+                "how often to check for new partitions; default: 60000"),
+    ARGS_FLAG("read-committed", "omit records of aborted transactions"),
     ARGS_TEXT("key-separator,K", "TEXT", "print the key and this text in front of the value"),
     ARGS_TEXT(
         "print,f", "TEMPLATE",
         "print so: %t topic %p partition %o offset %T time %h headers %k key %s value\n%K %S their "
         "lengths %R the value's in 4 bytes %% \\n \\r \\t \\0 \\\\ \\xNN"),
-    ARGS_TEXT("null", "TEXT", "what is printed for null; default: nothing"),
+    ARGS_TEXT("null", "TEXT", "the text to print for null; default: nothing"),
     {0}};
 
 const struct cli_verb cli_consume = {
@@ -239,10 +239,11 @@ const struct cli_verb cli_consume = {
     .words = "TOPIC…",
     .uses = CLI_USES_FORMAT,
     .about = "Prints the records of topics",
-    .more = "Needs no group, and commits nothing without one. By default values are printed as "
-            "they are, a\nline each. --format json prints an object a line, with key, headers, "
-            "offset and time. A\npartition that cannot be read for --timeout ends it with exit "
-            "code 1.",
+    .more =
+        "It needs no group, and commits nothing without one. By default it prints each value on a\n"
+        "line. --format json prints one object per line, with key, headers, offset and timestamp. "
+        "The\n"
+        "exit code is 1 if a partition is unreadable for --timeout.",
     .examples =
         "craft consume greetings --from-beginning {B}\n"
         "craft consume greetings --partition 0 --offset 42 --max-messages 1 --format json {B}\n"

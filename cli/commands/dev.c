@@ -31,19 +31,21 @@ static void run_dev(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("dir", "DIR", "where its data is; default: a new directory, removed at the end"),
+    ARGS_TEXT("dir", "DIR", "data directory; default: a temporary one, removed at exit"),
     ARGS_TEXT("brokers", "N", "default: 1"),
     ARGS_TEXT("controllers", "N", "default: 1"),
-    ARGS_TEXT("override", "NAME=VALUE", "a setting of every node; may be repeated"),
-    ARGS_FLAG("verbose", "log lines on stderr"),
+    ARGS_TEXT("override", "NAME=VALUE", "a setting for every node; may be repeated"),
+    ARGS_FLAG("verbose", "log to stderr"),
     {0}};
 
 const struct cli_verb cli_dev = {
     .name = "dev",
     .about = "Runs a whole cluster in one process, for development",
-    .more = "No files are needed: ports are free ones, and without --dir nothing is left behind. "
-            "When the\ncluster serves, one line of JSON on stdout says where: bootstrap, "
-            "controllers, dir, pid.\nCtrl-C or SIGTERM ends it.",
+    .more =
+        "It uses free ports, needs no files, and without --dir leaves nothing behind. When the\n"
+        "cluster is ready it prints one line of JSON with bootstrap, controllers, dir and pid. "
+        "Stop\n"
+        "it with Ctrl-C or SIGTERM.",
     .examples = "craft dev\n"
                 "craft dev --brokers 3 --controllers 3 --dir ./data",
     .options = options,

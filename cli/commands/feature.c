@@ -35,8 +35,8 @@ static const struct table_column columns[] = {{"FEATURE", "feature", TABLE_TEXT}
 const struct cli_verb cli_feature_describe = {
     .name = "feature describe",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Shows the levels of features: what the node asked supports, what the cluster uses",
-    .more = "EPOCH is the offset of the metadata as of which the node answers.",
+    .about = "Shows supported and finalized feature levels",
+    .more = "EPOCH is the metadata offset that the responding node has applied.",
     .examples = "craft feature describe {B}\n"
                 "craft feature describe {C} --format json",
     .columns = columns,
@@ -135,9 +135,9 @@ static void check_downgrade(struct cli *cli)
 }
 
 static const struct args_option upgrade_options[] = {
-    ARGS_FLAG("latest", "every feature to the highest level that the node asked supports,\nbut "
-                        "those without a way back"),
-    ARGS_FLAG("dry-run", "only ask whether it could be done"),
+    ARGS_FLAG("latest", "raise every feature to the highest level that the queried\n"
+                        "node supports, except irreversible ones"),
+    ARGS_FLAG("dry-run", "validate the change without applying it"),
     {0}};
 
 const struct cli_verb cli_feature_upgrade = {
@@ -145,14 +145,16 @@ const struct cli_verb cli_feature_upgrade = {
     .words = "[FEATURE=LEVEL…]",
     .words_max = UPDATES_MAX,
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Raises levels of features, when all nodes run the new release",
-    .more = "All or none. It is refused while a registered node does not support the level. From\n"
-            "then on nodes of older releases are refused, and stop. Levels of metadata.version\n"
-            "have names, too: 33 is 4.4-IV2, and 4.4 means the last of that release.\n"
-            "kraft.version=1 makes the voters of controller.quorum.voters records of the log, so\n"
-            "that they can change (craft quorum add); there is no way back.\n"
-            "craft.metadata.encoding=1 ends a cluster's time with Apache Kafka: none of its nodes\n"
-            "can come back, and none may be left. New clusters are at that level.",
+    .about = "Raises feature levels after all nodes run the new release",
+    .more =
+        "The change is atomic, and is rejected while a registered node lacks support for a level.\n"
+        "Afterwards nodes of older releases are rejected and stop. Levels of metadata.version "
+        "also\n"
+        "have names: 33 is 4.4-IV2, and 4.4 means the last level of that release.\n"
+        "kraft.version=1 makes static voters dynamic (see craft quorum add). It is irreversible.\n"
+        "craft.metadata.encoding=1 ends compatibility with Apache Kafka nodes: none may be left, "
+        "and\n"
+        "none can rejoin. New clusters start at this level.",
     .examples = "craft feature upgrade --latest {B}\n"
                 "craft feature upgrade metadata.version=4.4-IV2 group.version=1 {C}",
     .options = upgrade_options,
@@ -161,8 +163,8 @@ const struct cli_verb cli_feature_upgrade = {
 };
 
 static const struct args_option downgrade_options[] = {
-    ARGS_FLAG("unsafe", "even if something would be lost, where the feature allows that"),
-    ARGS_FLAG("dry-run", "only ask whether it could be done"),
+    ARGS_FLAG("unsafe", "allow a lossy downgrade, where the feature supports one"),
+    ARGS_FLAG("dry-run", "validate the change without applying it"),
     {0}};
 
 const struct cli_verb cli_feature_downgrade = {
@@ -171,10 +173,10 @@ const struct cli_verb cli_feature_downgrade = {
     .words_min = 1,
     .words_max = UPDATES_MAX,
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Lowers levels of features, before nodes go back to an older release",
-    .more = "metadata.version is lowered only if nothing in the metadata needs the higher level.\n"
-            "Every node then writes a snapshot at once, so that an older release that is started\n"
-            "in its place finds nothing that it does not know.",
+    .about = "Lowers feature levels before a return to an older release",
+    .more =
+        "metadata.version is lowered only if no metadata needs the higher level. Every node then\n"
+        "writes a snapshot, from which an older release can start.",
     .examples = "craft feature downgrade metadata.version=25 {B}",
     .options = downgrade_options,
     .check = check_downgrade,

@@ -153,9 +153,9 @@ static void run_dump(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("batches", "only the headers of batches, not their records"),
-    ARGS_FLAG("metadata",
-              "records are those of __cluster_metadata; default: by the directory's name"),
+    ARGS_FLAG("batches", "print only batch headers, not records"),
+    ARGS_FLAG("metadata", "decode records as __cluster_metadata; default: by the\n"
+                          "directory's name"),
     METADATA_SECRETS_OPTION,
     {0}};
 
@@ -163,11 +163,12 @@ const struct cli_verb cli_log_dump = {
     .name = "log dump",
     .words = "PATH…",
     .uses = CLI_USES_FORMAT,
-    .about = "Shows what the files of a log hold, and what is damaged",
-    .more = "A PATH is a segment (.log), an index, a snapshot, a checkpoint, quorum-state, "
-            "meta.properties,\nor a directory with such files. Records of __cluster_metadata, "
-            "__consumer_offsets and\n__transaction_state are decoded. --format json prints an "
-            "object a line. The exit code is 1\nif anything is damaged; stderr says where.",
+    .about = "Decodes the files of a log and reports corruption",
+    .more = "A PATH is a segment (.log), an index, a snapshot, a checkpoint, quorum-state,\n"
+            "meta.properties, or a directory of such files. Records of __cluster_metadata,\n"
+            "__consumer_offsets and __transaction_state are decoded. --format json prints one "
+            "object per\n"
+            "line. The exit code is 1 if anything is corrupt, and stderr says where.",
     .examples = "craft log dump data/clicks-0\n"
                 "craft log dump data/__cluster_metadata-0/00000000000000000000.log --format json\n"
                 "craft log dump --batches data/clicks-0/00000000000000000000.log",

@@ -264,36 +264,40 @@ static void check(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "all records go there; default: by key, or any"),
+    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX,
+                "the partition for all records; default: by key, or any"),
     ARGS_TEXT("key-separator,K", "TEXT",
               "what stands between key and value of a line; default: no keys"),
     ARGS_TEXT("key,k", "TEXT", "the key of every record"),
     ARGS_TEXT("null-marker", "TEXT", "a key or value of exactly this text is null"),
     ARGS_TEXT("header,H", "NAME=VALUE", "of every record; may be repeated"),
     ARGS_TEXT("timestamp", "TIME",
-              "of every record: a date, or milliseconds since 1970; default: now"),
+              "the timestamp of every record: a date, or milliseconds since\n"
+              "1970; default: now"),
     ARGS_TEXT(
         "input,i", "lines|json|whole",
         "what the input is: a record a line, an object a line as `consume --format json`\nprints "
         "them, or one record; default: lines, and whole for files"),
     ARGS_TEXT("delimiter,D", "TEXT", "what ends a line; default: \\n"),
-    ARGS_TEXT("acks", "all|1", "written to all replicas in sync, or to the leader; default: all"),
+    ARGS_TEXT("acks", "all|1",
+              "wait for all in-sync replicas, or only for the leader;\n"
+              "default: all"),
     ARGS_TEXT("compression,z", "CODEC", "none, gzip, snappy, lz4 or zstd; default: none"),
-    ARGS_NUMBER("rate", "N", 1, 1000000000, "at most so many records a second"),
-    ARGS_NUMBER("max-messages,c", "N", 1, INT64_MAX, "end after so many"),
+    ARGS_NUMBER("rate", "N", 1, 1000000000, "at most N records per second"),
+    ARGS_NUMBER("max-messages,c", "N", 1, INT64_MAX, "stop after N records"),
     {0}};
 
 const struct cli_verb cli_produce = {
     .name = "produce",
     .words = "TOPIC [FILE…]",
     .uses = CLI_USES_FORMAT,
-    .about = "Writes the lines of the standard input, or files, to a topic",
-    .more = "A record that is not written within --timeout counts as failed, and the exit code is "
-            "1. With\n--acks 1 a record may be written twice when a connection breaks. Keys choose "
-            "partitions as in\nthe Java client. A FILE is one record; \"-\" is the standard input. "
-            "In TEXTs of "
-            "separators, \\n \\r\n\\t \\0 \\\\ \\xNN are what they are in C. --format json prints "
-            "how much was written.",
+    .about = "Produces lines of the standard input, or files, to a topic",
+    .more = "A record that is not written within --timeout fails, and the exit code is 1. With "
+            "--acks 1 a\n"
+            "broken connection may duplicate records. Keys are partitioned as in the Java client. "
+            "Each\n"
+            "FILE is one record; \"-\" is the standard input. Separators accept the escapes \\n "
+            "\\r \\t \\0 \\\\ \\xNN. --format json prints the totals.",
     .examples = "echo hello | craft produce greetings {B}\n"
                 "craft produce users -K : --compression zstd {B} < users.txt\n"
                 "craft produce pictures --key cat cat.jpg {B}\n"

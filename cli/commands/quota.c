@@ -4,10 +4,11 @@
 #include "cli/client/admin/quotas.h"
 
 #define ABOUT_ENTITIES \
-    "Whom: `user NAME`, `client ID`, both, or `ip ADDRESS`; `default` in place of a name: all " \
-    "that have no quota\nof their own. The quota of a user is shared by its clients.\n" \
-    "QUOTA is producer_byte_rate, consumer_byte_rate (bytes a second, of each broker), " \
-    "request_percentage (of one\nthread), controller_mutation_rate or, of addresses, " \
+    "The entity is `user NAME`, `client ID`, both, or `ip ADDRESS`. `default` in place of a " \
+    "name\n" \
+    "matches all that have no quota of their own. A user's clients share its quota.\n" \
+    "QUOTA is producer_byte_rate or consumer_byte_rate (bytes per second per broker),\n" \
+    "request_percentage (of one thread), controller_mutation_rate or, for IP addresses,\n" \
     "connection_creation_rate."
 
 /* "user alice client kcat": sets the parts; returns how many words it took. */
@@ -81,7 +82,7 @@ const struct cli_verb cli_quota_set = {
     .words = "WHOM QUOTA=NUMBER…",
     .words_min = 3,
     .words_max = CLI_WORDS_ANY,
-    .about = "Limits what clients may do; who does more has to wait",
+    .about = "Sets client quotas; clients that exceed them are throttled",
     .more = ABOUT_ENTITIES,
     .examples = "craft quota set user alice producer_byte_rate=1048576 {B}\n"
                 "craft quota set user default client default request_percentage=20 {B}",
@@ -94,7 +95,7 @@ const struct cli_verb cli_quota_unset = {
     .words = "WHOM QUOTA…",
     .words_min = 3,
     .words_max = CLI_WORDS_ANY,
-    .about = "Takes quotas back",
+    .about = "Removes client quotas",
     .more = ABOUT_ENTITIES,
     .examples = "craft quota unset user alice producer_byte_rate {B}",
     .check = check_unset,
@@ -142,7 +143,7 @@ const struct cli_verb cli_quota_list = {
     .name = "quota list",
     .words = "[WHOM]",
     .words_max = 4,
-    .about = "Lists quotas: all, or those of a user, a client id or an address",
+    .about = "Lists quotas, optionally for one user, client id or IP address",
     .examples = "craft quota list {B}\ncraft quota list user alice {B}",
     .columns = columns,
     .check = check_list,

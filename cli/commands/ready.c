@@ -168,19 +168,22 @@ static const struct table_column columns[] = {
     {"READY", "ready", TABLE_BOOL}, {"REASON", "reason", TABLE_TEXT}, {0}};
 
 static const struct args_option options[] = {
-    ARGS_NUMBER("brokers", "N", 1, 100000, "so many brokers must serve; default: 1"),
-    ARGS_NUMBER("broker", "ID", 0, INT32_MAX, "this one must serve"),
-    ARGS_TEXT("topic", "NAME", "every partition of it must have a leader; may be repeated"),
+    ARGS_NUMBER("brokers", "N", 1, 100000,
+                "the number of brokers that must be unfenced; default: 1"),
+    ARGS_NUMBER("broker", "ID", 0, INT32_MAX, "this broker must be unfenced"),
+    ARGS_TEXT("topic", "NAME",
+              "every partition of this topic must have a leader; may be\n"
+              "repeated"),
     ARGS_FLAG("in-sync", "every replica must be in sync, of these topics or of all"),
     {0}};
 
 const struct cli_verb cli_ready = {
     .name = "ready",
     .uses = CLI_USES_CONTROLLERS | CLI_HAS_ONE_ROW,
-    .about = "Waits until a cluster is ready; exit code 0, or 1 when the time is up",
-    .more = "Ready: brokers serve (are not fenced), a controller leads and a majority of the "
-            "controllers is\nwith it. With --bootstrap-controller only the latter. A probe that "
-            "must not wait gives\n--timeout 1.",
+    .about = "Waits until a cluster is ready; exit code 1 on timeout",
+    .more = "A cluster is ready when brokers are unfenced and a controller leads with a majority. "
+            "With\n"
+            "--bootstrap-controller only the quorum is checked. Use --timeout 1 in a probe.",
     .examples = "craft ready --brokers 3 --timeout 60 {B}\n"
                 "craft ready --topic clicks --in-sync {B}\n"
                 "craft ready --timeout 1 {C}",

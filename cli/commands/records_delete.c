@@ -66,17 +66,17 @@ static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
                                               {0}};
 
 static const struct args_option options[] = {
-    ARGS_NUMBER("before-offset", "N", 0, INT64_MAX, "records in front of this offset"),
-    ARGS_TEXT("before-datetime", "TIME", "records in front of the first that is not older"),
-    ARGS_FLAG("all", "all records that are there now"),
-    ARGS_TEXT("from-file", "FILE", "JSON, as kafka-delete-records takes it"),
+    ARGS_NUMBER("before-offset", "N", 0, INT64_MAX, "records before this offset"),
+    ARGS_TEXT("before-datetime", "TIME", "records before the first one at or after this time"),
+    ARGS_FLAG("all", "all current records"),
+    ARGS_TEXT("from-file", "FILE", "a JSON file in the format of kafka-delete-records"),
     {0}};
 
 const struct cli_verb cli_records_delete = {
     .name = "records delete",
     .words = "[TOPIC[:P,…]…]",
     .about = "Deletes the oldest records of partitions",
-    .more = "They are gone for every reader at once; their space comes back a segment at a time.",
+    .more = "They become unreadable immediately. Disk space is freed one segment at a time.",
     .examples = "craft records delete clicks:0,1 --before-offset 5000 {B}\n"
                 "craft records delete clicks --before-datetime 2026-11-01T00:00:00Z {B}",
     .options = options,

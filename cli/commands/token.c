@@ -46,10 +46,12 @@ static void create(struct cli *cli)
 }
 
 static const struct args_option create_options[] = {
-    ARGS_TEXT("renewer", "User:NAME", "who may renew it besides its owner; may be repeated"),
-    ARGS_TEXT("owner", "User:NAME", "whom it stands for; default: who asks"),
+    ARGS_TEXT("renewer", "User:NAME",
+              "a principal that may renew it besides its owner; may be\n"
+              "repeated"),
+    ARGS_TEXT("owner", "User:NAME", "the token's owner; default: the requester"),
     ARGS_NUMBER("lifetime", "SECONDS", 1, 1000000000,
-                "how long it can be renewed; default: as the cluster allows"),
+                "maximum lifetime; default: the cluster's setting"),
     {0}};
 static const struct table_column create_columns[] = {
     {"ID", "id", TABLE_TEXT},
@@ -62,10 +64,10 @@ static const struct table_column create_columns[] = {
 const struct cli_verb cli_token_create = {
     .name = "token create",
     .uses = CLI_HAS_ONE_ROW,
-    .about = "Makes a token that logs in as a user without his password",
-    .more =
-        "Clients log in by SCRAM with the id as user name, the password, and tokenauth=\"true\" "
-        "in\nsasl.jaas.config.",
+    .about = "Creates a delegation token",
+    .more = "Clients authenticate with SCRAM, using the token's id and password and "
+            "tokenauth=\"true\" in\n"
+            "sasl.jaas.config.",
     .examples = "craft token create {B} --command-config alice.properties\n"
                 "craft token create --renewer User:scheduler --lifetime 86400 {B} "
                 "--command-config alice.properties",
@@ -99,13 +101,14 @@ static void renew(struct cli *cli)
 }
 
 static const struct args_option renew_options[] = {
-    ARGS_NUMBER("for", "SECONDS", 1, 1000000000, "from now on; default: the cluster's usual time"),
+    ARGS_NUMBER("for", "SECONDS", 1, 1000000000,
+                "the new validity, from now; default: the cluster's setting"),
     {0}};
 
 const struct cli_verb cli_token_renew = {
     .name = "token renew",
     .words = "ID",
-    .about = "Lets a token expire later",
+    .about = "Renews a delegation token",
     .examples = "craft token renew 4L6g3nShT-eMCtK--X86sw {B} --command-config alice.properties",
     .options = renew_options,
     .ask = renew,
@@ -122,13 +125,14 @@ static void expire(struct cli *cli)
 }
 
 static const struct args_option expire_options[] = {
-    ARGS_NUMBER("in", "SECONDS", 1, 1000000000, "not before; default: at once"), {0}};
+    ARGS_NUMBER("in", "SECONDS", 1, 1000000000, "expire after this time; default: immediately"),
+    {0}};
 
 const struct cli_verb cli_token_expire = {
     .name = "token expire",
     .words = "ID",
-    .about = "Ends a token",
-    .more = "Connections that logged in with it stay until it would have expired.",
+    .about = "Expires a delegation token",
+    .more = "Connections that authenticated with it stay open until its original expiry.",
     .examples = "craft token expire 4L6g3nShT-eMCtK--X86sw {B} --command-config alice.properties",
     .options = expire_options,
     .ask = expire,
@@ -153,7 +157,10 @@ static void list(struct cli *cli)
 }
 
 static const struct args_option list_options[] = {
-    ARGS_TEXT("owner", "User:NAME", "only what this one owns or may renew; may be repeated"), {0}};
+    ARGS_TEXT("owner", "User:NAME",
+              "only tokens that this principal owns or may renew; may be\n"
+              "repeated"),
+    {0}};
 static const struct table_column list_columns[] = {
     {"ID", "id", TABLE_TEXT},
     {"OWNER", "owner", TABLE_TEXT},
@@ -165,7 +172,7 @@ static const struct table_column list_columns[] = {
 
 const struct cli_verb cli_token_list = {
     .name = "token list",
-    .about = "Lists the tokens that one may see",
+    .about = "Lists the delegation tokens that you may see",
     .examples = "craft token list {B} --command-config alice.properties",
     .options = list_options,
     .columns = list_columns,

@@ -24,7 +24,7 @@ static const struct table_column list_columns[] = {
 
 const struct cli_verb cli_txn_list = {
     .name = "txn list",
-    .about = "Lists the transactional ids and the state of their last transaction",
+    .about = "Lists transactional ids and their states",
     .examples = "craft txn list {B}",
     .columns = list_columns,
     .ask = list,
@@ -62,8 +62,7 @@ static const struct table_column describe_columns[] = {
 const struct cli_verb cli_txn_describe = {
     .name = "txn describe",
     .words = "ID…",
-    .about = "Shows the transaction of a transactional id, and the partitions that it still has to "
-             "end in",
+    .about = "Shows a transaction and the partitions that still need a marker",
     .examples = "craft txn describe payments-1 {B}",
     .columns = describe_columns,
     .ask = describe,
@@ -104,11 +103,13 @@ static void abort_hanging(struct cli *cli)
 }
 
 static const struct args_option abort_options[] = {
-    ARGS_FLAG("hanging", "those that are open in a partition and that no coordinator knows"),
+    ARGS_FLAG("hanging", "transactions that are open in a partition and unknown to the\n"
+                         "coordinator"),
     ARGS_TEXT("topic", "TOPIC", "only in this topic"),
     ARGS_NUMBER("older-than", "MINUTES", 0, INT32_MAX,
-                "without a write for so long; default: 15, as\ntransaction.max.timeout.ms"),
-    ARGS_FLAG("dry-run", "only say which they are"),
+                "minimum time without a write; default: 15, as\n"
+                "transaction.max.timeout.ms"),
+    ARGS_FLAG("dry-run", "only list them"),
     {0}};
 
 static const struct table_column abort_columns[] = {{"TOPIC", "topic", TABLE_TEXT},
@@ -120,8 +121,7 @@ static const struct table_column abort_columns[] = {{"TOPIC", "topic", TABLE_TEX
 
 const struct cli_verb cli_txn_abort = {
     .name = "txn abort",
-    .about =
-        "Aborts transactions that nobody will end, and that hold up readers of committed records",
+    .about = "Aborts hanging transactions, which block read_committed consumers",
     .examples = "craft txn abort --hanging --dry-run {B}",
     .options = abort_options,
     .columns = abort_columns,

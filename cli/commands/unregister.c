@@ -56,9 +56,10 @@ const struct cli_verb cli_broker_unregister = {
     .name = "broker unregister",
     .words = "ID…",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Forgets brokers that are gone for good",
-    .more = "The broker must not be running, or it registers again. Its replicas stay assigned to "
-            "it; move\nthem first.",
+    .about = "Unregisters decommissioned brokers",
+    .more = "Stop the broker first, or it registers again. Its replicas stay assigned to it, so "
+            "move them\n"
+            "beforehand.",
     .examples = "craft broker unregister 4 {B}",
     .check = read_brokers,
     .ask = unregister_brokers,
@@ -68,10 +69,11 @@ const struct cli_verb cli_quorum_unregister = {
     .name = "quorum unregister",
     .words = "ID…",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Forgets controllers that are gone for good",
-    .more = "A controller that is registered holds the levels of features down to those that it\n"
-            "supports. If it is a voter remove it first (craft quorum remove). It must not be\n"
-            "running, or it registers again. Needs metadata.version 4.4-IV2.",
+    .about = "Unregisters decommissioned controllers",
+    .more = "A registered controller limits feature levels to those that it supports. Remove it "
+            "from the\n"
+            "voters first (craft quorum remove) and stop it, or it registers again. Needs\n"
+            "metadata.version 4.4-IV2.",
     .examples = "craft quorum unregister 3004 {B}",
     .check = read_controllers,
     .ask = unregister_controllers,

@@ -89,9 +89,10 @@ static const struct table_column columns[] = {{"STEP", "step", TABLE_NUMBER},
 
 const struct cli_verb cli_upgrade_plan = {
     .name = "upgrade plan",
-    .about = "Says in which order the nodes are restarted when a new release is installed",
-    .more = "A package that is upgraded restarts no node. The exit code is 1 while a restart would "
-            "keep\nclients waiting, since partitions lack replicas.",
+    .about = "Prints the restart order for a rolling upgrade",
+    .more = "Installing a package restarts no node. The exit code is 1 while under-replicated "
+            "partitions\n"
+            "would make a restart disrupt clients.",
     .examples = "craft upgrade plan {B}",
     .columns = columns,
     .ask = plan,

@@ -98,16 +98,16 @@ static void add(struct cli *cli)
 static const struct args_option add_options[] = {
     ARGS_TEXT("mechanism", "NAME", "only for SCRAM-SHA-256 or SCRAM-SHA-512; default: both"),
     ARGS_NUMBER("iterations", "N", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX,
-                "how much work a guess takes; default: 4096"),
+                "SCRAM iteration count; default: 4096"),
     {0}};
 
 const struct cli_verb cli_user_add = {
     .name = "user add",
     .words = "NAME",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Adds a user who logs in by SCRAM, or gives him another password",
-    .more = "The password is asked for, or is the first line of standard input. Connections that "
-            "are open stay.",
+    .about = "Creates a SCRAM user or changes its password",
+    .more = "The password is prompted for, or read from the first line of standard input. Open\n"
+            "connections are not affected.",
     .examples = "craft user add alice {B}\n"
                 "craft user add alice --mechanism SCRAM-SHA-512 {B} < password-file",
     .options = add_options,
@@ -144,8 +144,8 @@ const struct cli_verb cli_user_remove = {
     .name = "user remove",
     .words = "NAME",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Removes a user who logs in by SCRAM",
-    .more = "Connections that are open stay.",
+    .about = "Removes a SCRAM user",
+    .more = "Open connections are not affected.",
     .examples = "craft user remove alice {B}",
     .options = remove_options,
     .check = check,
@@ -174,7 +174,7 @@ static const struct table_column columns[] = {{"USER", "user", TABLE_TEXT},
 const struct cli_verb cli_user_list = {
     .name = "user list",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Lists the users who log in by SCRAM",
+    .about = "Lists the SCRAM users",
     .examples = "craft user list {B}",
     .columns = columns,
     .ask = list,

@@ -29,10 +29,9 @@ void help_print_all(FILE *out)
     for (const struct cli_verb *const *at = commands; *at != NULL; at++) {
         print_line(out, *at);
     }
-    fputs(
-        "\n`craft COMMAND --help` tells options and gives examples. Exit codes: 0 done, 1 failed,\n"
-        "2 wrong usage. `craft --version` names the version.\n",
-        out);
+    fputs("\n`craft COMMAND --help` shows options and examples. Exit codes: 0 success, 1 failure,\n"
+          "2 usage error. `craft --version` prints the version.\n",
+          out);
 }
 
 void help_print_some(FILE *out, char **argv, int count)
@@ -48,8 +47,7 @@ void help_print_some(FILE *out, char **argv, int count)
             print_line(out, *at);
         }
     }
-    fprintf(out, "\n`craft %.*s COMMAND --help` tells options and gives examples.\n",
-            SLICE_ARG(text));
+    fprintf(out, "\n`craft %.*s COMMAND --help` shows options and examples.\n", SLICE_ARG(text));
     buf_fini(&path);
 }
 

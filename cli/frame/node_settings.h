@@ -7,9 +7,8 @@
 
 /* The rows of these options, for the table of a command. */
 #define NODE_SETTINGS_OPTIONS \
-    ARGS_TEXT("config", "FILE", "the settings of the node"), \
-        ARGS_TEXT("override", "NAME=VALUE", \
-                  "a setting that counts more than the file's; may be repeated")
+    ARGS_TEXT("config", "FILE", "the node's settings file"), \
+        ARGS_TEXT("override", "NAME=VALUE", "override a setting of the file; may be repeated")
 
 /* Reads --config, which must be given, and --override, or the command ends. Only the placeholders
  * of ids, addresses and directories need to be resolvable. */

@@ -350,24 +350,24 @@ static void complain(struct cli *cli, const char *about, enum err e, const char 
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("topic", "TOPIC", "what to read"),
+    ARGS_TEXT("topic", "TOPIC", "the topic to read"),
     ARGS_TEXT("include,whitelist", "REGEX", "read all topics that match"),
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("partition", "P", "only this one, without a group"),
+    ARGS_TEXT("partition", "P", "only this partition, without a group"),
     ARGS_TEXT("offset", "OFFSET", "a number, earliest or latest, of --partition; default: latest"),
-    ARGS_FLAG("from-beginning", "begin with the oldest record where nothing is committed"),
-    ARGS_TEXT("group", "GROUP", "as a member of this group, and commit"),
-    ARGS_TEXT("max-messages", "N", "end after so many"),
-    ARGS_TEXT("timeout-ms", "MS", "end when nothing came for so long"),
+    ARGS_FLAG("from-beginning", "start at the oldest record if there is no committed offset"),
+    ARGS_TEXT("group", "GROUP", "join this group and commit offsets"),
+    ARGS_TEXT("max-messages", "N", "stop after N records"),
+    ARGS_TEXT("timeout-ms", "MS", "stop after this long without a record"),
     ARGS_TEXT("isolation-level", "LEVEL",
               "read_committed or read_uncommitted; default: read_uncommitted"),
-    ARGS_FLAG("skip-message-on-error", "go on when a record cannot be printed"),
+    ARGS_FLAG("skip-message-on-error", "continue when a record cannot be printed"),
     ARGS_TEXT(
         "property,formatter-property", "NAME=VALUE",
         "print.timestamp, print.key, print.offset, print.partition, print.headers, print.value,\n"
         "key.separator, line.separator, headers.separator, null.literal, key.deserializer,\n"
         "value.deserializer, headers.deserializer"),
-    ARGS_TEXT("formatter-config", "FILE", "properties of the same names"),
+    ARGS_TEXT("formatter-config", "FILE", "a file of formatter properties"),
     ARGS_TEXT(
         "formatter", "CLASS",
         "Default-, Logging-, NoOp-, Offsets-, GroupMetadata- or TransactionLogMessageFormatter\nof "

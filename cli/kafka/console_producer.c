@@ -261,19 +261,20 @@ static void check(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("topic", "TOPIC", "where to"),
+    ARGS_TEXT("topic", "TOPIC", "the topic to write to"),
     ARGS_TEXT("bootstrap-server,broker-list", "SERVERS", "host:port,… of brokers"),
     ARGS_FLAG("sync", "wait for each record"),
-    ARGS_TEXT("compression-codec", "[CODEC]", "none, gzip, snappy, lz4 or zstd; alone: gzip"),
-    ARGS_TEXT("batch-size", "BYTES", "of a batch"),
-    ARGS_TEXT("max-partition-memory-bytes", "BYTES", "the same"),
+    ARGS_TEXT("compression-codec", "[CODEC]",
+              "none, gzip, snappy, lz4 or zstd; without a value: gzip"),
+    ARGS_TEXT("batch-size", "BYTES", "the maximum size of a batch"),
+    ARGS_TEXT("max-partition-memory-bytes", "BYTES", "its partition"),
     ARGS_TEXT("request-required-acks", "ACKS",
               "all (-1), 1, or 0, which is taken as 1; default: all"),
-    ARGS_TEXT("max-block-ms", "MS", "how long the topic is looked for"),
-    ARGS_TEXT("message-send-max-retries", "N", "has no effect: delivery.timeout.ms counts"),
+    ARGS_TEXT("max-block-ms", "MS", "how long to wait for the topic's metadata"),
+    ARGS_TEXT("message-send-max-retries", "N", "has no effect; delivery.timeout.ms applies"),
     ARGS_TEXT("retry-backoff-ms", "MS", "has no effect"),
-    ARGS_TEXT("timeout", "MS", "has no effect: nothing waits for a batch to fill"),
-    ARGS_TEXT("request-timeout-ms", "MS", "has no effect: delivery.timeout.ms counts"),
+    ARGS_TEXT("timeout", "MS", "has no effect; batches are sent without lingering"),
+    ARGS_TEXT("request-timeout-ms", "MS", "has no effect; delivery.timeout.ms applies"),
     ARGS_TEXT("metadata-expiry-ms", "MS", "has no effect"),
     ARGS_TEXT("max-memory-bytes", "BYTES", "has no effect"),
     ARGS_TEXT("socket-buffer-size", "BYTES", "has no effect"),
@@ -281,7 +282,7 @@ static const struct args_option options[] = {
     ARGS_TEXT("property,reader-property", "NAME=VALUE",
               "parse.key, key.separator (tab), parse.headers, headers.delimiter (tab),\n"
               "headers.separator (,), headers.key.separator (:), null.marker, ignore.error"),
-    ARGS_TEXT("reader-config", "FILE", "properties of the same names"),
+    ARGS_TEXT("reader-config", "FILE", "a file of formatter properties"),
     ARGS_TEXT("producer-property,command-property", "NAME=VALUE", "a property of the producer"),
     ARGS_TEXT("command-config,producer.config", "FILE", "properties of the producer"),
     {0}};

@@ -152,18 +152,17 @@ static void complain(struct cli *cli, const char *about, enum err e, const char 
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client, who must log in"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file with credentials"),
     ARGS_FLAG("create", "create a token"),
-    ARGS_FLAG("renew", "let a token expire later"),
-    ARGS_FLAG("expire", "let a token expire sooner"),
-    ARGS_FLAG("describe", "list tokens, of the owners that are named or all that one may see"),
-    ARGS_TEXT("owner-principal", "PRINCIPAL", "whom the token stands for, as User:alice"),
-    ARGS_TEXT("renewer-principal", "PRINCIPAL", "who may renew it, as User:bob"),
-    ARGS_TEXT("max-life-time-period", "MS",
-              "how long the token can be renewed; -1: as the cluster allows"),
-    ARGS_TEXT("renew-time-period", "MS", "until it expires; -1: the cluster's usual time"),
-    ARGS_TEXT("expiry-time-period", "MS", "until it expires; -1: at once"),
-    ARGS_TEXT("hmac", "HMAC", "what proves the token, in Base64"),
+    ARGS_FLAG("renew", "renew a token"),
+    ARGS_FLAG("expire", "expire a token"),
+    ARGS_FLAG("describe", "list the tokens of the given owners, or all visible ones"),
+    ARGS_TEXT("owner-principal", "PRINCIPAL", "the token's owner, such as User:alice"),
+    ARGS_TEXT("renewer-principal", "PRINCIPAL", "a renewer, such as User:bob"),
+    ARGS_TEXT("max-life-time-period", "MS", "maximum lifetime; -1: the cluster's setting"),
+    ARGS_TEXT("renew-time-period", "MS", "the new validity; -1: the cluster's setting"),
+    ARGS_TEXT("expiry-time-period", "MS", "the time until it expires; -1: immediately"),
+    ARGS_TEXT("hmac", "HMAC", "the token's HMAC, in Base64"),
     {0}};
 
 const struct cli_verb kafka_delegation_tokens = {

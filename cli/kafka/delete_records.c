@@ -42,7 +42,7 @@ static void delete_records(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
     ARGS_TEXT(
         "offset-json-file", "FILE",
         "{\"version\": 1, \"partitions\": [{\"topic\": \"t\", \"partition\": 0, \"offset\": 7}]}"),
@@ -50,7 +50,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb kafka_delete_records = {
     .name = "kafka-delete-records",
-    .about = "Deletes records in front of an offset",
+    .about = "Deletes records before an offset",
     .options = options,
     .check = check,
     .ask = delete_records,

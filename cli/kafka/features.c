@@ -301,14 +301,14 @@ static void complain(struct cli *cli, const char *about, enum err e, const char 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
     ARGS_TEXT("bootstrap-controller", "SERVERS", "host:port,… of controllers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
-    ARGS_TEXT("node-id", "ID", "describe: ask this node"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
+    ARGS_TEXT("node-id", "ID", "describe: query this node"),
     ARGS_TEXT("release-version", "RELEASE",
               "all features as in that release, 4.4 or 4.4-IV2;\nnot with --feature"),
-    ARGS_TEXT("feature", "FEATURE=LEVEL", "one feature; may be given again"),
+    ARGS_TEXT("feature", "FEATURE=LEVEL", "one feature; may be repeated"),
     ARGS_TEXT("metadata", "RELEASE", "metadata.version alone"),
-    ARGS_FLAG("unsafe", "downgrade, disable: even if something would be lost"),
-    ARGS_FLAG("dry-run", "only ask whether it could be done"),
+    ARGS_FLAG("unsafe", "downgrade, disable: allow a lossy change"),
+    ARGS_FLAG("dry-run", "validate the change without applying it"),
     {0}};
 
 const struct cli_verb kafka_features = {

@@ -217,7 +217,7 @@ static void complain(struct cli *cli, const char *about, enum err e, const char 
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
     ARGS_TEXT("topic", "REGEX", "topics; default: all"),
     ARGS_TEXT("partitions", "N,…", "only these partitions"),
     ARGS_TEXT("topic-partitions", "RULES",
@@ -226,13 +226,13 @@ static const struct args_option options[] = {
         "time", "TIME",
         "milliseconds, latest (-1), earliest (-2), max-timestamp (-3), "
         "earliest-local (-4),\nlatest-tiered (-5), earliest-pending-upload (-6); default: latest"),
-    ARGS_FLAG("exclude-internal-topics", "leave internal topics out"),
+    ARGS_FLAG("exclude-internal-topics", "omit internal topics"),
     {0}};
 
 const struct cli_verb kafka_get_offsets = {
     .name = "kafka-get-offsets",
     .more = "Error occurred: ",
-    .about = "Shows offsets of partitions: the end, the begin, or those of a time",
+    .about = "Shows the latest or earliest offsets of partitions, or those at a timestamp",
     .options = options,
     .check = check,
     .ask = get,

@@ -114,10 +114,9 @@ static void elect(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
-    ARGS_TEXT("admin.config", "FILE", "the same, as it was called before Kafka 4.2"),
-    ARGS_TEXT("election-type", "TYPE",
-              "preferred, or unclean: a replica that is not in sync may lead"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
+    ARGS_TEXT("admin.config", "FILE", "the name of this option before Kafka 4.2"),
+    ARGS_TEXT("election-type", "TYPE", "preferred, or unclean to allow an out-of-sync leader"),
     ARGS_TEXT("topic", "NAME", "the topic"),
     ARGS_TEXT("partition", "N", "its partition"),
     ARGS_FLAG("all-topic-partitions", "all partitions"),

@@ -134,7 +134,7 @@ static void describe(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
     ARGS_FLAG("describe", "show the log directories"),
     ARGS_TEXT("topic-list", "NAMES", "only these topics; default: all"),
     ARGS_TEXT("broker-list", "IDS", "only these brokers; default: all"),

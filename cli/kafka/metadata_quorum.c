@@ -182,13 +182,14 @@ static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
     ARGS_TEXT("bootstrap-controller", "SERVERS", "host:port,… of controllers"),
     ARGS_TEXT("command-config", "FILE",
-              "properties of the client; for add-controller\nthose of the controller, too"),
-    ARGS_FLAG("status", "describe: the quorum in a few lines"),
-    ARGS_FLAG("replication", "describe: how far each replica is"),
-    ARGS_FLAG("human-readable", "with --replication: how long ago, not when"),
+              "a client properties file; for add-controller also the\n"
+              "controller's settings"),
+    ARGS_FLAG("status", "describe: a summary of the quorum"),
+    ARGS_FLAG("replication", "describe: each replica's progress"),
+    ARGS_FLAG("human-readable", "with --replication: print relative times"),
     ARGS_TEXT("controller-id,i", "ID", "remove-controller: its node id"),
     ARGS_TEXT("controller-directory-id,d", "ID", "remove-controller: the id of its log directory"),
-    ARGS_FLAG("dry-run", "only say what would be done"),
+    ARGS_FLAG("dry-run", "only show what would be done"),
     {0}};
 
 const struct cli_verb kafka_metadata_quorum = {
@@ -196,7 +197,7 @@ const struct cli_verb kafka_metadata_quorum = {
     .words = "describe|add-controller|remove-controller",
     .words_max = 1,
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Describes the quorum of the controllers, adds a voter, removes one",
+    .about = "Describes the metadata quorum, and adds or removes voters",
     .more = "usage: kafka-metadata-quorum [-h] [--command-config COMMAND_CONFIG]\n"
             "                             (--bootstrap-server BOOTSTRAP_SERVER |\n"
             "                             --bootstrap-controller BOOTSTRAP_CONTROLLER)\n"

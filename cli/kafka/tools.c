@@ -46,8 +46,8 @@ const struct cli_verb *kafka_tools_find(const char *path)
 }
 
 static const struct args_option common_options[] = {
-    ARGS_FLAG("help,h", "this text"),
-    ARGS_FLAG("version", "the release of Kafka that this is like"),
+    ARGS_FLAG("help,h", "show this help"),
+    ARGS_FLAG("version", "print the Kafka release that this tool is compatible with"),
     {0}};
 
 /* Of two values the tool would take one, which may not be the one that was meant. */

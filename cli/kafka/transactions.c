@@ -249,29 +249,30 @@ static void ask(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"),
-    ARGS_TEXT("command-config", "FILE", "properties of the client"),
-    ARGS_TEXT("duration-filter", "MS", "list: only those that have been open for longer"),
+    ARGS_TEXT("command-config", "FILE", "a client properties file"),
+    ARGS_TEXT("duration-filter", "MS", "list: only transactions that have been open for longer"),
     ARGS_TEXT("transactional-id-pattern", "PATTERN",
               "list: only ids that match the regular expression"),
-    ARGS_TEXT("transactional-id", "ID", "describe: whose transaction"),
+    ARGS_TEXT("transactional-id", "ID", "describe: the transactional id"),
     ARGS_TEXT("transactionalId", "ID", "forceTerminateTransaction: the same"),
-    ARGS_TEXT("topic", "TOPIC", "describe-producers, abort, find-hanging: where"),
-    ARGS_TEXT("partition", "N", "the same"),
+    ARGS_TEXT("topic", "TOPIC", "describe-producers, abort, find-hanging: the topic"),
+    ARGS_TEXT("partition", "N", "its partition"),
     ARGS_TEXT("broker-id", "ID",
-              "describe-producers, find-hanging: ask this replica, not the leader"),
+              "describe-producers, find-hanging: query this replica instead\n"
+              "of the leader"),
     ARGS_TEXT("max-transaction-timeout", "MINUTES",
-              "find-hanging: younger ones are let be; default: 15"),
-    ARGS_TEXT("start-offset", "OFFSET", "abort: where the transaction begins"),
-    ARGS_TEXT("producer-id", "ID", "abort: whose it is, in place of --start-offset"),
-    ARGS_TEXT("producer-epoch", "EPOCH", "the same"),
-    ARGS_TEXT("coordinator-epoch", "EPOCH", "the same"),
+              "find-hanging: ignore younger transactions; default: 15"),
+    ARGS_TEXT("start-offset", "OFFSET", "abort: the transaction's first offset"),
+    ARGS_TEXT("producer-id", "ID", "abort: the producer id, instead of --start-offset"),
+    ARGS_TEXT("producer-epoch", "EPOCH", "its partition"),
+    ARGS_TEXT("coordinator-epoch", "EPOCH", "its partition"),
     {0}};
 
 const struct cli_verb kafka_transactions = {
     .name = "kafka-transactions",
     .words = "list|describe|describe-producers|abort|find-hanging|forceTerminateTransaction",
     .words_max = 1,
-    .about = "Lists and describes transactions, finds those that hang and aborts them",
+    .about = "Lists and describes transactions, and finds and aborts hanging ones",
     .more = "usage: kafka-transactions.sh [-h] [-v] [--command-config FILE] "
             "--bootstrap-server host:port COMMAND ...\n"
             "kafka-transactions.sh: error: ",

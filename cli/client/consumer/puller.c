@@ -4,8 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "proto/kafka/aborted.h"
-#include "proto/kafka/legacy.h"
+#include "proto/kafka/fetched.h"
 #include "base/grow.h"
 
 enum {
@@ -156,67 +155,38 @@ static void advance(struct pulled *pulled, int64_t next)
     pulled->is_wanted = pulled->next < pulled->end;
 }
 
-static enum err read_records(struct puller *p, struct pulled *pulled,
-                             const struct wire_batch *batch, struct arena *arena)
-{
-    struct wire_records records;
-    TRY(wire_records_open(&records, batch, BATCH_BYTES_MAX, arena));
-    while (!p->is_over && pulled->is_wanted) {
-        struct puller_record found = {.topic = pulled->topic,
-                                      .partition = pulled->id,
-                                      .is_append_time =
-                                          wire_batch_has(batch, WIRE_BATCH_LOG_APPEND_TIME)};
-        bool got;
-        TRY(wire_record_next(&records, &found.record, &got));
-        if (!got) {
-            break;
-        }
-        if (found.record.offset >= pulled->next && found.record.offset < pulled->end) {
-            p->is_over = !p->options.each(p->options.arg, &found);
-            advance(pulled, found.record.offset + 1);
-        }
-    }
-    return ERR_NONE;
-}
+struct delivery {
+    struct puller *puller;
+    const struct pulled *pulled;
+};
 
-/* ---- batches ---- */
-
-static enum err read_batch(struct puller *p, struct pulled *pulled, const struct wire_batch *batch,
-                           struct wire_aborted *aborted)
+static bool deliver(void *arg, const struct wire_batch *batch, const struct wire_record *record)
 {
-    TRY(wire_batch_check_crc(batch));
-    bool hidden;
-    TRY(wire_aborted_hides(aborted, batch, &hidden));
-    if (!hidden) {
-        struct arena arena = {0};
-        enum err e = read_records(p, pulled, batch, &arena);
-        arena_fini(&arena);
-        TRY(e);
-    }
-    if (!p->is_over) { /* else the callback has not seen all of it */
-        advance(pulled, wire_batch_last_offset(batch) + 1);
-    }
-    return ERR_NONE;
+    const struct delivery *to = arg;
+    struct puller *p = to->puller;
+    struct puller_record found = {.topic = to->pulled->topic,
+                                  .partition = to->pulled->id,
+                                  .is_append_time =
+                                      wire_batch_has(batch, WIRE_BATCH_LOG_APPEND_TIME),
+                                  .record = *record};
+    p->is_over = !p->options.each(p->options.arg, &found);
+    return !p->is_over;
 }
 
 static enum err read_batches(struct puller *p, struct pulled *pulled,
                              const struct wire_fetch_response_responses_partitions *result)
 {
-    struct wire_batches it = wire_batches_of(result->records);
-    struct wire_aborted aborted;
-    wire_aborted_init(&aborted, result);
-    enum err e = ERR_NONE;
-    bool got = true;
-    while (e == ERR_NONE && got && !p->is_over && pulled->is_wanted) {
-        struct arena arena = {0};
-        struct wire_batch batch;
-        e = wire_any_batch_next(&it, BATCH_BYTES_MAX, &arena, &batch, &got);
-        if (e == ERR_NONE && got) {
-            e = read_batch(p, pulled, &batch, &aborted);
-        }
-        arena_fini(&arena);
+    if (p->is_over || !pulled->is_wanted) {
+        return ERR_NONE;
     }
-    wire_aborted_fini(&aborted);
+    struct wire_fetched reader = {.position = &pulled->next,
+                                  .until = pulled->end,
+                                  .batch_bytes_max = BATCH_BYTES_MAX,
+                                  .bytes_max = SIZE_MAX,
+                                  .each = deliver,
+                                  .arg = &(struct delivery){p, pulled}};
+    enum err e = wire_fetched_read(&reader, result);
+    advance(pulled, pulled->next);
     return e;
 }
 

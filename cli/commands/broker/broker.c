@@ -216,11 +216,14 @@ static void list(struct cli *cli)
 const struct cli_verb cli_broker_list = {
     .name = "broker list",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Lists the brokers: who serves, who does not, since when and why",
-    .more = "The active controller says it, after it has made sure that nobody else is active.\n"
-            "LAG is how many records of the metadata log a broker has not applied, BEHIND MS how\n"
-            "long ago it last had all. The exit code is 1 when a broker is fenced, shuts down, or\n"
-            "has been behind for 10 s.",
+    .about = "Lists the brokers with their state, its reason and their metadata lag",
+    .more = "The data comes from the active controller, after it has confirmed its leadership. LAG "
+            "is the\n"
+            "number of metadata records that a broker has not applied, and BEHIND MS the time "
+            "since it\n"
+            "was last caught up. The exit code is 1 if a broker is fenced, is shutting down or has "
+            "lagged\n"
+            "for 10 s.",
     .examples = "craft broker list {B}\n"
                 "craft broker list {C} --format json",
     .columns = columns,

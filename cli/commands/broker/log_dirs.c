@@ -86,14 +86,14 @@ static void log_dirs(struct cli *cli)
 }
 
 static const struct args_option log_dirs_options[] = {
-    ARGS_FLAG("partitions", "a line for each partition"),
-    ARGS_TEXT("topic", "NAME", "a line for each partition of this topic"),
+    ARGS_FLAG("partitions", "one line per partition"),
+    ARGS_TEXT("topic", "NAME", "one line per partition of this topic"),
     {0}};
 
 const struct cli_verb cli_broker_log_dirs = {
     .name = "broker log-dirs",
     .words = "[ID…]",
-    .about = "Shows the log directories of brokers, how much lies in them and how much is free",
+    .about = "Shows the brokers' log directories with their used and free space",
     .examples = "craft broker log-dirs {B}\n"
                 "craft broker log-dirs 1 2 --topic clicks {B}",
     .options = log_dirs_options,

@@ -97,15 +97,15 @@ static void wipe(struct cli *cli)
 }
 
 #define ALL_OR_ONE "[NODE]"
-#define NODES "NODE is controller-1 … or broker-1 …; without it all of them are meant."
+#define NODES "NODE is controller-1 … or broker-1 …; the default is all nodes."
 
 const struct cli_verb cli_cluster_start = {
     .name = "cluster start",
     .words = ALL_OR_ONE,
-    .about = "Starts a cluster on this machine, and waits until it serves",
-    .more = "Formats what is new and spares what runs. " NODES
+    .about = "Starts a cluster on this machine and waits until it is ready",
+    .more = "Formats new nodes and leaves running ones alone.\n" NODES
             "\nSettings, logs and data are in --dir: NODE.properties, NODE.log, NODE/.\n"
-            "CRAFT_START_DEADLINE_S is how long it waits (30).",
+            "CRAFT_START_DEADLINE_S sets the timeout in seconds (30).",
     .examples = "craft cluster start\n"
                 "craft cluster start --dir ./data --brokers 5 --override num.partitions=12\n"
                 "craft cluster start broker-2",
@@ -116,8 +116,8 @@ const struct cli_verb cli_cluster_start = {
 const struct cli_verb cli_cluster_stop = {
     .name = "cluster stop",
     .words = ALL_OR_ONE,
-    .about = "Stops it, brokers first; the data stays",
-    .more = "Who has not ended after 20 s is killed. " NODES,
+    .about = "Stops the local cluster, brokers first; keeps the data",
+    .more = "A node that has not exited after 20 s is killed.\n" NODES,
     .examples = "craft cluster stop",
     .options = local_options,
     .run = stop,
@@ -126,7 +126,7 @@ const struct cli_verb cli_cluster_stop = {
 const struct cli_verb cli_cluster_restart = {
     .name = "cluster restart",
     .words = ALL_OR_ONE,
-    .about = "Stops and starts it",
+    .about = "Restarts nodes of the local cluster",
     .more = NODES,
     .examples = "craft cluster restart broker-1",
     .options = local_options,
@@ -146,7 +146,7 @@ const struct cli_verb cli_cluster_kill = {
 const struct cli_verb cli_cluster_term = {
     .name = "cluster term",
     .words = ALL_OR_ONE,
-    .about = "Asks nodes to end (SIGTERM), and does not wait",
+    .about = "Sends SIGTERM to nodes without waiting",
     .more = NODES,
     .examples = "craft cluster term controller-1",
     .options = local_options,
@@ -166,7 +166,7 @@ const struct cli_verb cli_cluster_pause = {
 const struct cli_verb cli_cluster_resume = {
     .name = "cluster resume",
     .words = ALL_OR_ONE,
-    .about = "Lets paused nodes go on (SIGCONT)",
+    .about = "Resumes paused nodes (SIGCONT)",
     .more = NODES,
     .examples = "craft cluster resume broker-1",
     .options = local_options,
@@ -176,7 +176,7 @@ const struct cli_verb cli_cluster_resume = {
 const struct cli_verb cli_cluster_logs = {
     .name = "cluster logs",
     .words = ALL_OR_ONE,
-    .about = "Shows the ends of the nodes' logs",
+    .about = "Shows the last lines of the nodes' logs",
     .more = NODES,
     .examples = "craft cluster logs controller-1",
     .options = local_options,
@@ -185,7 +185,7 @@ const struct cli_verb cli_cluster_logs = {
 
 const struct cli_verb cli_cluster_wipe = {
     .name = "cluster wipe",
-    .about = "Removes the directory of a stopped cluster, data and all",
+    .about = "Deletes a stopped local cluster and its data",
     .examples = "craft cluster wipe --dir ./data",
     .options = local_options,
     .run = wipe,

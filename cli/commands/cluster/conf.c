@@ -19,23 +19,25 @@ enum {
 };
 
 const struct args_option local_options[] = {
-    ARGS_TEXT("dir", "DIR", "where all of it is; default: craft/cluster in ~/.local/share"),
-    ARGS_TEXT("controllers", "N", "default: 3; remembered, as the options below"),
+    ARGS_TEXT("dir", "DIR",
+              "the cluster's directory; default: craft/cluster in\n"
+              "~/.local/share"),
+    ARGS_TEXT("controllers", "N", "default: 3; remembered, like the options below"),
     ARGS_TEXT("brokers", "N", "default: 3"),
     ARGS_TEXT("combined", "N",
-              "the first N brokers are controllers, too; default: 0, and with it "
-              "--controllers is 0"),
+              "the first N brokers are also controllers; default: 0. With\n"
+              "it --controllers defaults to 0"),
     ARGS_TEXT("port-base", "P", "broker N has port P+N, controller N P+1000+N; default: 9091"),
     ARGS_TEXT("log-dirs", "N", "log directories of each broker; default: 1"),
-    ARGS_TEXT("racks", "N", "brokers are spread over so many racks; default: 0"),
-    ARGS_FLAG("secure", "TLS, logins by SCRAM, and ACLs; what the first user, admin, needs is in "
-                        "DIR/secure"),
-    ARGS_FLAG("certificates", "TLS as well; clients show a certificate, and may do everything"),
-    ARGS_FLAG("console", "the cluster in a browser, and numbers for Prometheus: at a node's port + "
-                         "4000"),
-    ARGS_TEXT("bin", "DIR", "the programs; default: those beside this one"),
-    ARGS_TEXT("override", "NAME=VALUE", "a setting of every node; may be repeated"),
-    ARGS_FLAG("quiet", "start says nothing when all is well"),
+    ARGS_TEXT("racks", "N", "spread the brokers over N racks; default: 0"),
+    ARGS_FLAG("secure", "TLS, SCRAM and ACLs; the credentials of the user admin are\n"
+                        "in DIR/secure"),
+    ARGS_FLAG("certificates", "mutual TLS without an authorizer"),
+    ARGS_FLAG("console", "serve the console and Prometheus metrics at each node's port\n"
+                         "+ 4000"),
+    ARGS_TEXT("bin", "DIR", "the directory of the programs; default: that of this one"),
+    ARGS_TEXT("override", "NAME=VALUE", "a setting for every node; may be repeated"),
+    ARGS_FLAG("quiet", "start prints nothing on success"),
     {0}};
 
 /* ---- reading ---- */

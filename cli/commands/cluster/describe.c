@@ -64,9 +64,9 @@ static const struct table_column columns[] = {{"CLUSTER ID", "clusterId", TABLE_
 const struct cli_verb cli_cluster_describe = {
     .name = "cluster describe",
     .uses = CLI_HAS_ONE_ROW,
-    .about = "Shows a cluster in a few numbers",
-    .more = "`craft broker list`, `craft quorum status` and `craft topic describe "
-            "--under-replicated` show\nmore of what is not well.",
+    .about = "Summarizes a cluster",
+    .more = "For details use `craft broker list`, `craft quorum status` and `craft topic describe\n"
+            "--under-replicated`.",
     .examples = "craft cluster describe {B}\n"
                 "craft cluster describe {B} --format json",
     .columns = columns,

@@ -76,8 +76,8 @@ static void status(struct cli *cli)
 
 const struct cli_verb cli_cluster_status = {
     .name = "cluster status",
-    .about = "Shows the nodes of the cluster on this machine",
-    .more = "The exit code is 1 when one is down, fenced or paused.",
+    .about = "Shows the nodes of the local cluster",
+    .more = "The exit code is 1 if a node is down, fenced or paused.",
     .examples = "craft cluster status\n"
                 "craft cluster status --format json",
     .options = local_options,

@@ -362,13 +362,13 @@ static void examine(struct cli *cli)
 
 const struct cli_verb cli_doctor = {
     .name = "doctor",
-    .about = "Connects as a client does, and says which address fails and what to set",
-    .more = "A client asks one of the addresses that it was given for the brokers, and then "
-            "connects to the\naddresses that these advertise. Run it where the client runs. "
-            "--timeout is for each check.\nThe coordinator of groups is looked for, which may "
-            "create __consumer_offsets.\n"
-            "Then it looks at brokers, disks, groups, transactions, settings and the clock, and "
-            "names the command\nthat mends what is wrong.",
+    .about = "Diagnoses the connection to a cluster and the cluster's health",
+    .more = "Run it on the client's machine. It bootstraps as a client does and connects to every\n"
+            "advertised address. --timeout applies to each check. It looks up a group coordinator, "
+            "which\n"
+            "may create __consumer_offsets. It then checks brokers, disks, groups, transactions, "
+            "settings\n"
+            "and the clock, and suggests a fix for each problem.",
     .examples = "craft doctor --bootstrap-server kafka.example.org:9092\n"
                 "craft doctor --timeout 3 {B} --format json",
     .columns = columns,

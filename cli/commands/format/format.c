@@ -87,33 +87,40 @@ static const struct args_option options[] = {
     ARGS_TEXT("cluster-id", "ID", "the same for all nodes of a cluster"),
     ARGS_FLAG("standalone", "this controller is the first voter, others are added later"),
     ARGS_TEXT("initial-controllers", "VOTERS",
-              "the first voters, the same on each of them:\nid@host:port:directory-id,…"),
-    ARGS_FLAG("no-initial-controllers", "this controller joins a quorum that exists"),
+              "the first voters, the same on each:\n"
+              "id@host:port:directory-id,…"),
+    ARGS_FLAG("no-initial-controllers", "this controller joins an existing quorum"),
     ARGS_TEXT("release-version", "VERSION",
-              "the levels of features that a release of Kafka begins with,\nlike 3.9 or 3.9-IV0"),
+              "start at the feature levels of this Kafka release, such as\n"
+              "3.9 or 3.9-IV0"),
     ARGS_TEXT("feature", "NAME=LEVEL",
-              "the level of one feature, like group.version=0; may be repeated"),
+              "the level of one feature, such as group.version=0; may be\n"
+              "repeated"),
     ARGS_TEXT("add-scram", "USER",
-              "a user that the cluster begins with, the same on each controller:\n"
+              "an initial user, the same on each controller:\n"
               "SCRAM-SHA-512=[name=admin,password=…]; may be repeated"),
     ARGS_TEXT("add-user", "NAME=FILE",
-              "the same by all mechanisms of SCRAM; the file's first line is the\npassword, which "
-              "nobody else on the machine sees then"),
-    ARGS_FLAG("new-id", "print a new id, of a cluster or a directory, and nothing else"),
+              "an initial user for all SCRAM mechanisms, with the password\n"
+              "in the file's first line, where other processes cannot see\n"
+              "it"),
+    ARGS_FLAG("new-id", "only print a new cluster or directory id"),
     {0}};
 
 const struct cli_verb cli_format = {
     .name = "format",
-    .about = "Prepares the log directories of a node",
-    .more =
-        "Every node is formatted once, with the same cluster id, before its first start. To do "
-        "it again\nchanges nothing. Data is never removed: a directory of another cluster or "
-        "node is refused.\n\nA controller says where its quorum begins, unless "
-        "controller.quorum.voters is set, which is\nfor static voters. One that "
-        "has lost its disk is another voter: format it with\n--no-initial-controllers and "
-        "use `craft quorum replace`.\n\n--release-version and --feature say with which levels of "
-        "features the cluster begins, the\nsame on each controller. Without them these are the "
-        "highest; `craft feature` changes them later.",
+    .about = "Formats the log directories of a node",
+    .more = "Format every node once, with the same cluster id, before its first start. Formatting "
+            "again\n"
+            "changes nothing. Data is never removed: a directory of another cluster or node is "
+            "rejected.\n"
+            "\nA controller needs --standalone, --initial-controllers or --no-initial-controllers, "
+            "unless\n"
+            "controller.quorum.voters is set. A controller that has lost its disk is a different "
+            "voter:\n"
+            "format it with --no-initial-controllers and use `craft quorum replace`.\n"
+            "\n--release-version and --feature set the initial feature levels, and must be the "
+            "same on each\n"
+            "controller. The default is the highest levels; `craft feature` changes them later.",
     .examples = "craft format --new-id\n"
                 "craft format --config controller.properties --cluster-id 4L6g3nShT-eMCtK--X86sw "
                 "--standalone\n"

@@ -19,12 +19,12 @@ static void delete_groups(struct cli *cli)
 }
 
 static const struct args_option delete_options[] = {
-    ARGS_FLAG("if-exists", "a group that does not exist is no failure"), {0}};
+    ARGS_FLAG("if-exists", "succeed if the group does not exist"), {0}};
 
 const struct cli_verb cli_group_delete = {
     .name = "group delete",
     .words = "GROUP…",
-    .about = "Deletes groups without members, and their offsets",
+    .about = "Deletes empty groups and their offsets",
     .examples = "craft group delete billing {B}",
     .options = delete_options,
     .ask = delete_groups,
@@ -71,13 +71,15 @@ static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
                                               {0}};
 
 static const struct args_option offsets_options[] = {
-    ARGS_TEXT("topic", "TOPIC[:P,…]", "all partitions of a topic, or those named; may be repeated"),
+    ARGS_TEXT("topic", "TOPIC[:P,…]",
+              "all partitions of a topic, or the listed ones; may be\n"
+              "repeated"),
     {0}};
 
 const struct cli_verb cli_group_delete_offsets = {
     .name = "group delete-offsets",
     .words = "GROUP",
-    .about = "Forgets the offsets of a group for topics that it does not consume",
+    .about = "Deletes a group's offsets for topics that it does not consume",
     .examples = "craft group delete-offsets billing --topic clicks --topic orders:0,1 {B}",
     .options = offsets_options,
     .columns = columns,

@@ -177,7 +177,7 @@ static void describe(struct cli *cli)
 }
 
 static const struct args_option describe_options[] = {
-    ARGS_FLAG("members", "only the members, with the partitions that they have"),
+    ARGS_FLAG("members", "only the members and their partitions"),
     ARGS_FLAG("offsets", "only the offsets"),
     {0}};
 
@@ -185,7 +185,7 @@ const struct cli_verb cli_group_describe = {
     .name = "group describe",
     .words = "GROUP",
     .uses = CLI_USES_FORMAT,
-    .about = "Shows the members of a group, its offsets and how far it is behind",
+    .about = "Shows a group's members, offsets and lag",
     .examples = "craft group describe billing {B}\n"
                 "craft group describe billing --members {B} --format tsv",
     .options = describe_options,

@@ -206,18 +206,22 @@ static void reset(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("topic", "TOPIC[:P,…]", "all partitions of a topic, or those named; may be repeated"),
-    ARGS_FLAG("all-topics", "every partition that the group has an offset of"),
-    ARGS_FLAG("to-earliest", "where the log begins"),
-    ARGS_FLAG("to-latest", "where it ends: skip what is there"),
-    ARGS_FLAG("to-current", "what is committed now; where nothing is, the end"),
-    ARGS_NUMBER("to-offset", "N", 0, INT64_MAX, "this one"),
-    ARGS_NUMBER("shift-by", "N", INT64_MIN, INT64_MAX, "so many further, or (if negative) back"),
+    ARGS_TEXT("topic", "TOPIC[:P,…]",
+              "all partitions of a topic, or the listed ones; may be\n"
+              "repeated"),
+    ARGS_FLAG("all-topics", "every partition for which the group has an offset"),
+    ARGS_FLAG("to-earliest", "the start of the log"),
+    ARGS_FLAG("to-latest", "the end of the log"),
+    ARGS_FLAG("to-current", "the committed offset, or the end if there is none"),
+    ARGS_NUMBER("to-offset", "N", 0, INT64_MAX, "this offset"),
+    ARGS_NUMBER("shift-by", "N", INT64_MIN, INT64_MAX, "move forward by N, or back if negative"),
     ARGS_TEXT("to-datetime", "TIME",
-              "the first record that is not older, e.g. 2026-11-21T14:50:00.000Z"),
-    ARGS_TEXT("by-duration", "SPAN", "the same, so long ago, e.g. P1D or PT2H30M"),
+              "the first record at or after this time, such as\n"
+              "2026-11-21T14:50:00.000Z"),
+    ARGS_TEXT("by-duration", "SPAN", "the first record from this long ago, such as P1D or PT2H30M"),
     ARGS_TEXT("from-file", "FILE",
-              "lines topic,partition,offset (of several groups: group,topic,…)"),
+              "lines of topic,partition,offset; for several groups\n"
+              "group,topic,…"),
     ARGS_FLAG("dry-run", "only show what would change"),
     ARGS_FLAG("execute", "commit the new offsets"),
     ARGS_FLAG("export", "print lines for --from-file"),
@@ -226,8 +230,8 @@ static const struct args_option options[] = {
 const struct cli_verb cli_group_reset_offsets = {
     .name = "group reset-offsets",
     .words = "GROUP…",
-    .about = "Commits other offsets for groups without members",
-    .more = "An offset outside of the log becomes the log's begin or end.",
+    .about = "Resets the offsets of groups that have no members",
+    .more = "An offset outside the log is clamped to the log's start or end.",
     .examples = "craft group reset-offsets billing --topic clicks --to-earliest --dry-run {B}\n"
                 "craft group reset-offsets billing --all-topics --by-duration PT1H --execute {B}\n"
                 "craft group reset-offsets billing --from-file offsets.csv --execute {B}",

@@ -16,16 +16,17 @@ static void run_export(struct cli *cli)
 
 static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
-    ARGS_TEXT("at", "OFFSET|TIME", "the state then; default: the end of the log"),
+    ARGS_TEXT("at", "OFFSET|TIME",
+              "the state at this offset or time; default: the end of the\n"
+              "log"),
     {0}};
 
 const struct cli_verb cli_metadata_export = {
     .name = "metadata export",
     .about = "Writes the cluster's metadata as text",
     .more =
-        "One record a line, in the order of a snapshot. `craft metadata import` makes of it the\n"
-        "beginning of a log whose state exports to the same text, byte for byte. Passwords\n"
-        "among the settings are in it.",
+        "It writes one record per line, in snapshot order, including passwords. `craft metadata\n"
+        "import` turns the text into a log that exports to the same bytes.",
     .examples = "craft metadata export --log-dir data/controller-1 > metadata.txt\n"
                 "craft metadata export {C} --at 1234",
     .options = options,

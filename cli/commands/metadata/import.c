@@ -151,18 +151,18 @@ static void run_import(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("log-dir", "DIR",
-              "the directory of the metadata log of a controller, just formatted"),
+    ARGS_TEXT("log-dir", "DIR", "the metadata log directory of a freshly formatted controller"),
     {0}};
 
 const struct cli_verb cli_metadata_import = {
     .name = "metadata import",
     .words = "FILE",
-    .about = "Makes the beginning of a metadata log of what `craft metadata export` wrote",
-    .more =
-        "FILE - is the standard input. The directory must have been formatted with the cluster's\n"
-        "id and hold no log yet. It gets a snapshot at the offset and epoch of the text; a\n"
-        "controller that starts there goes on from it. Import into each of the first voters.",
+    .about = "Creates a metadata log from the output of `craft metadata export`",
+    .more = "FILE - is the standard input. The directory must be formatted with the cluster's id "
+            "and have\n"
+            "no log yet. It gets a snapshot at the text's offset and epoch. Import into each of "
+            "the first\n"
+            "voters.",
     .examples = "craft format --config controller.properties --cluster-id ID\n"
                 "craft metadata import metadata.txt --log-dir data/controller-1",
     .options = options,

@@ -19,12 +19,11 @@ void metadata_print(struct cli *cli,
               "__cluster_metadata-0; its node may run or not"), \
         ARGS_TEXT("bootstrap-controller", "HOST:PORT,…", \
                   "read the log of a running quorum instead"), \
-        ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to try that; default: 10"), \
-        ARGS_TEXT("command-config", "FILE", "properties of the client, if it is secured")
+        ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to retry; default: 10"), \
+        ARGS_TEXT("command-config", "FILE", "a client properties file, for a secured quorum")
 
 #define METADATA_SECRETS_OPTION \
-    ARGS_FLAG("show-sensitive", \
-              "values of passwords, too, and of settings not known; else (redacted)")
+    ARGS_FLAG("show-sensitive", "show passwords and unknown settings instead of (redacted)")
 
 /* The option --at; the end of the log if it is not given. */
 struct history_point metadata_point(struct cli *cli);

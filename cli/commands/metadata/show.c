@@ -165,7 +165,8 @@ static void run_show(struct cli *cli)
 static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
     ARGS_TEXT("at", "OFFSET|TIME",
-              "the state then, e.g. 1234 or 2026-11-21T14:50:17Z; default: the end"),
+              "an offset or time, such as 1234 or 2026-11-21T14:50:17Z;\n"
+              "default: the end"),
     METADATA_SECRETS_OPTION,
     {0}};
 
@@ -174,9 +175,10 @@ const struct cli_verb cli_metadata_show = {
     .uses = CLI_USES_FORMAT,
     .about = "Shows the cluster's metadata at a point of its log",
     .more =
-        "OFFSET: the state after all batches that begin there or before. TIME: after all that\n"
-        "were written by then. The log of a directory does not say what is committed: its last\n"
-        "records may not be. --format json prints the records that make the state.",
+        "OFFSET selects the state after all batches that start at or before it, and TIME the "
+        "state\n"
+        "after all batches written by then. The last records in a directory may be uncommitted.\n"
+        "--format json prints the state as records.",
     .examples = "craft metadata show --log-dir data/controller-1\n"
                 "craft metadata show --log-dir data/controller-1 --at 2026-11-21T14:50:17Z\n"
                 "craft metadata show {C} --format json",

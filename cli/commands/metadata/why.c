@@ -349,15 +349,17 @@ static void run_why(struct cli *cli)
 
 static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
-    ARGS_TEXT("at", "OFFSET|TIME", "why it was as it was then; default: the end of the log"),
+    ARGS_TEXT("at", "OFFSET|TIME",
+              "explain the state at this offset or time; default: the end\n"
+              "of the log"),
     {0}};
 
 const struct cli_verb cli_metadata_why = {
     .name = "metadata why",
     .words = "TOPIC-PARTITION",
     .uses = CLI_USES_FORMAT,
-    .about = "Tells which records made this broker the leader and these the ISR, when and why",
-    .more = "What is older than the oldest snapshot of the log has no reason any more.",
+    .about = "Explains a partition's leader and ISR: which records, when and why",
+    .more = "Causes are known only back to the oldest snapshot.",
     .examples = "craft metadata why clicks-0 --log-dir data/controller-1\n"
                 "craft metadata why clicks-0 {C} --format json",
     .options = options,

@@ -58,16 +58,16 @@ static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
 
 static const struct args_option options[] = {
     ARGS_FLAG("all", "all partitions"),
-    ARGS_FLAG("unclean", "of those without a leader: a replica that is not in sync may lead, and\n"
-                         "records may be lost"),
-    ARGS_TEXT("from-file", "FILE", "JSON, as kafka-leader-election takes it"),
+    ARGS_FLAG("unclean", "for leaderless partitions: elect an out-of-sync replica,\n"
+                         "which may lose records"),
+    ARGS_TEXT("from-file", "FILE", "a JSON file in the format of kafka-leader-election"),
     {0}};
 
 const struct cli_verb cli_partition_elect = {
     .name = "partition elect",
     .words = "[TOPIC[:P,…]…]",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Lets the preferred replica lead, which is the first of a partition's",
+    .about = "Runs preferred or unclean leader elections",
     .examples = "craft partition elect --all {B}\n"
                 "craft partition elect clicks:0 --unclean {B}",
     .options = options,

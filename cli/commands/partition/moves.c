@@ -56,10 +56,10 @@ const struct cli_verb cli_partition_reassign_apply = {
     .name = "partition reassign apply",
     .words = "FILE",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Begins the moves of a file",
-    .more = "The file is JSON as `craft partition reassign plan` and kafka-reassign-partitions "
-            "write it. The\nmoves go on when the command has ended: see `craft partition reassign "
-            "status`.",
+    .about = "Starts the reassignments in a file",
+    .more =
+        "The file is JSON from `craft partition reassign plan` or kafka-reassign-partitions. The\n"
+        "reassignments continue after the command returns; see `craft partition reassign status`.",
     .examples = "craft partition reassign apply plan.json {B}",
     .columns = result_columns,
     .check = read_moves,
@@ -153,13 +153,13 @@ static void status(struct cli *cli)
 }
 
 static const struct args_option status_options[] = {
-    ARGS_FLAG("wait", "until nothing moves any more, but no longer than --timeout"), {0}};
+    ARGS_FLAG("wait", "wait for completion, at most --timeout"), {0}};
 
 const struct cli_verb cli_partition_reassign_status = {
     .name = "partition reassign status",
     .words = "[FILE]",
-    .about = "Shows the moves under way, or how far those of a file are",
-    .more = "With a file the exit code is 1 until every partition is where the file says.",
+    .about = "Shows running reassignments, or the progress of those in a file",
+    .more = "With a file, the exit code is 1 until all its reassignments are complete.",
     .examples = "craft partition reassign status {B}\n"
                 "craft partition reassign status plan.json --wait --timeout 600 {B}",
     .options = status_options,
@@ -191,13 +191,14 @@ static void cancel(struct cli *cli)
     alter(cli, parts);
 }
 
-static const struct args_option cancel_options[] = {ARGS_FLAG("all", "every move under way"), {0}};
+static const struct args_option cancel_options[] = {ARGS_FLAG("all", "all running reassignments"),
+                                                    {0}};
 
 const struct cli_verb cli_partition_reassign_cancel = {
     .name = "partition reassign cancel",
     .words = "[FILE]",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Gives moves up: replicas stay where they were",
+    .about = "Cancels reassignments and keeps the original replicas",
     .examples = "craft partition reassign cancel plan.json {B}\n"
                 "craft partition reassign cancel --all {B}",
     .options = cancel_options,

@@ -141,20 +141,21 @@ static void make_plan(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("brokers", "ID,…", "only these may have replicas; default: all that serve"),
-    ARGS_TEXT("drain", "ID,…", "these shall have none"),
+    ARGS_TEXT("brokers", "ID,…", "use only these brokers; default: all unfenced ones"),
+    ARGS_TEXT("drain", "ID,…", "move all replicas off these brokers"),
     ARGS_NUMBER("replication-factor", "N", 1, REPLICAS_MAX,
-                "so many replicas; default: as many as there are"),
+                "the new replication factor; default: unchanged"),
     ARGS_FLAG("ignore-racks", "replicas of a partition may share a rack"),
     {0}};
 
 const struct cli_verb cli_partition_reassign_plan = {
     .name = "partition reassign plan",
     .words = "[TOPIC…]",
-    .about = "Proposes moves that give brokers equal shares; changes nothing",
-    .more = "Without a topic all are meant. As few replicas are copied as can be, and those of a "
-            "partition are\nspread over racks. --format json prints the file for `craft partition "
-            "reassign apply`.",
+    .about = "Proposes a balanced reassignment; changes nothing",
+    .more =
+        "Without a topic it covers all topics. It copies as few replicas as possible and spreads "
+        "each\n"
+        "partition over racks. --format json prints the file for `craft partition reassign apply`.",
     .examples =
         "craft partition reassign plan --drain 3 {B}\n"
         "craft partition reassign plan clicks --replication-factor 3 --format json {B} > plan.json",

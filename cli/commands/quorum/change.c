@@ -283,23 +283,27 @@ static void replace_voter(struct cli *cli)
 }
 
 #define NEW_VOTER \
-    ARGS_TEXT("address", "HOST:PORT", \
-              "where the others reach it; default: what it has registered"), \
+    ARGS_TEXT("address", "HOST:PORT", "its address; default: the one that it registered"), \
         ARGS_TEXT("listener", "NAME", "the listener of that address; default: the leader's"), \
-        ARGS_TEXT("directory-id", "ID", "of its disk; default: the one it runs on")
+        ARGS_TEXT("directory-id", "ID", \
+                  "its directory id; default: the one that it is running on")
 
 static const struct args_option add_options[] = {NEW_VOTER, {0}};
 
 static const struct args_option remove_options[] = {
-    ARGS_TEXT("directory-id", "ID", "of the voter; default: that of the voter with this id"), {0}};
+    ARGS_TEXT("directory-id", "ID",
+              "the voter's directory id; default: that of the voter with\n"
+              "this id"),
+    {0}};
 
 const struct cli_verb cli_quorum_add = {
     .name = "quorum add",
     .words = "ID",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Makes a running controller a voter",
-    .more = "The controller must run, formatted with --no-initial-controllers, and follow the "
-            "metadata\nlog. The leader calls it at its address before it counts.",
+    .about = "Adds a running controller as a voter",
+    .more = "The controller must be running, formatted with --no-initial-controllers, and "
+            "following the\n"
+            "metadata log. The leader probes its address first.",
     .examples = "craft quorum add 3004 {C}\n"
                 "craft quorum add 3004 {B} --address 10.0.0.4:10095",
     .options = add_options,
@@ -311,10 +315,12 @@ const struct cli_verb cli_quorum_remove = {
     .name = "quorum remove",
     .words = "ID",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Makes a controller a voter no more",
-    .more = "It need not run. It is refused if the voters that are left would have no majority "
-            "that lives.\nA controller with controller.quorum.auto.join.enable=true would come "
-            "back: stop it first.",
+    .about = "Removes a controller from the voters",
+    .more =
+        "It need not be running. The change is rejected if the remaining voters would have no "
+        "live\n"
+        "majority. Stop a controller with controller.quorum.auto.join.enable=true first, or it\n"
+        "rejoins.",
     .examples = "craft quorum remove 3003 {C}",
     .options = remove_options,
     .check = read_arguments,
@@ -325,9 +331,10 @@ const struct cli_verb cli_quorum_replace = {
     .name = "quorum replace",
     .words = "ID",
     .uses = CLI_USES_CONTROLLERS,
-    .about = "Puts a controller with a new disk in the place of the voter that has lost its disk",
-    .more = "The controller must run on the new disk, formatted with --no-initial-controllers. "
-            "When it has\ncaught up, the old voter is removed and the new one added.",
+    .about = "Replaces a voter that has lost its disk",
+    .more =
+        "The controller must be running on the new disk, formatted with --no-initial-controllers.\n"
+        "When it has caught up, the old voter is removed and the new one is added.",
     .examples = "craft quorum replace 3002 {C}",
     .options = add_options,
     .check = read_arguments,

@@ -379,19 +379,21 @@ static void run_recover(struct cli *cli)
 
 static const struct args_option recover_options[] = {
     NODE_SETTINGS_OPTIONS,
-    ARGS_TEXT("compare", "DIR", "show what another log has that this one lacks; may be repeated"),
+    ARGS_TEXT("compare", "DIR",
+              "list the records that another log has and this one lacks;\n"
+              "may be repeated"),
     ARGS_FLAG("show", "show everything, change nothing"),
-    ARGS_FLAG("accept-loss", "go on although another log has more"),
-    ARGS_FLAG("yes", "do not ask"),
+    ARGS_FLAG("accept-loss", "continue although another log has more records"),
+    ARGS_FLAG("yes", "do not prompt"),
     {0}};
 
 const struct cli_verb cli_quorum_recover = {
     .name = "quorum recover",
-    .about = "Makes a stopped controller the only voter, when the majority is lost for good",
+    .about = "Forces a stopped controller to be the only voter, after the majority is lost",
     .more =
-        "To be done once, on the controller whose log has the most. What that log lacks is lost. "
-        "The\nforced change stands in the log, with who did it and when. "
-        "docs/runbook-quorum-lost.md has all steps.",
+        "Run it once, on the controller with the most complete log. Records missing from that log "
+        "are\n"
+        "lost. The log records who forced the change and when. See docs/runbook-quorum-lost.md.",
     .examples = "craft quorum recover --config controller.properties --show\n"
                 "craft quorum recover --config controller.properties --compare /mnt/broker-1/data",
     .options = recover_options,

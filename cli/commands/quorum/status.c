@@ -199,16 +199,17 @@ static void status(struct cli *cli)
 
 static const struct args_option status_options[] = {
     ARGS_NUMBER("max-lag-ms", "N", 1, INT32_MAX,
-                "a voter that has not had all records for this long is a problem;\ndefault: 5000"),
+                "report a voter that has lagged for this long; default: 5000"),
     {0}};
 
 const struct cli_verb cli_quorum_status = {
     .name = "quorum status",
     .uses = CLI_USES_CONTROLLERS | CLI_USES_FORMAT,
-    .about = "Shows who leads the controllers, and how far the others are",
-    .more = "Observers are the brokers, which follow the same log, and controllers that are no "
-            "voters.\n\nExit code 1 if something is wrong: no leader, a voter that is silent or "
-            "lags, or one whose\ndisk was replaced.",
+    .about = "Shows the quorum's leader and each replica's lag",
+    .more =
+        "Observers are the brokers, and controllers that are not voters.\n"
+        "\nThe exit code is 1 if there is no leader, or if a voter is silent, lags or runs on a\n"
+        "replaced disk.",
     .examples = "craft quorum status {C}\n"
                 "craft quorum status {B} --format json",
     .options = status_options,

@@ -46,10 +46,9 @@ static const struct args_option apply_options[] = {PLAN_OPTIONS, CARRY_OPTIONS, 
 const struct cli_verb cli_rebalance_apply = {
     .name = "rebalance apply",
     .words = "[FILE]",
-    .about = "Makes the brokers' shares equal: carries out a plan, and waits until it is done",
-    .more = "The plan is the FILE that `craft rebalance plan --format json` or "
-            "kafka-reassign-partitions printed,\nor made anew. The command can be interrupted and "
-            "run again: it goes on where it was.",
+    .about = "Balances the brokers: runs a plan and waits for it",
+    .more = "It runs a new plan, or a FILE from `craft rebalance plan --format json` or\n"
+            "kafka-reassign-partitions. If it is interrupted, run it again to continue.",
     .examples = "craft rebalance apply --throttle 50000000 {B}\n"
                 "craft rebalance apply plan.json --batch 5 {B}",
     .options = apply_options,
@@ -81,8 +80,8 @@ static void cancel(struct cli *cli)
 
 const struct cli_verb cli_rebalance_cancel = {
     .name = "rebalance cancel",
-    .about = "Gives up all moves that are under way, and takes throttles away",
-    .more = "Replicas that have moved stay where they are now.",
+    .about = "Cancels all running reassignments and removes their throttles",
+    .more = "Completed reassignments are not undone.",
     .examples = "craft rebalance cancel {B}",
     .ask = cancel,
 };

@@ -8,8 +8,8 @@
 /* Of the commands that carry out moves. */
 #define CARRY_OPTIONS \
     ARGS_NUMBER("throttle", "BYTES", 1, INT64_MAX, \
-                "so many bytes a second may leave or reach a broker for these moves"), \
-        ARGS_NUMBER("batch", "N", 1, 100000, "so many partitions move at a time; default: 20")
+                "limit each broker's reassignment traffic, in bytes per\nsecond"), \
+        ARGS_NUMBER("batch", "N", 1, 100000, "partitions to move at a time; default: 20")
 
 /* SIGINT and SIGTERM end the command from now on, with a sentence about what goes on and how. */
 void carry_mind_signals(struct cli *cli);

@@ -164,15 +164,17 @@ static void drain(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("wait", "until the broker holds nothing"), CARRY_OPTIONS, {0}};
+    ARGS_FLAG("wait", "wait until the broker has no replicas"), CARRY_OPTIONS, {0}};
 
 const struct cli_verb cli_broker_drain = {
     .name = "broker drain",
     .words = "ID",
-    .about = "Moves all that a broker has to the others, leaders first",
-    .more = "Nothing moves if a partition has no place to go. What is on other brokers stays "
-            "there. The broker\nmay be down. When it is empty, shut it down and run `craft broker "
-            "unregister`; or give it its share\nagain with `craft rebalance apply`.",
+    .about = "Moves leadership and then all replicas off a broker",
+    .more = "Nothing moves if a partition has no other broker to go to. The broker may be down. "
+            "When it\n"
+            "is empty, stop it and run `craft broker unregister`, or undo the drain with `craft "
+            "rebalance\n"
+            "apply`.",
     .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
     .options = options,
     .check = check,

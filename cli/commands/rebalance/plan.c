@@ -153,12 +153,12 @@ static const struct args_option options[] = {PLAN_OPTIONS, {0}};
 
 const struct cli_verb cli_rebalance_plan = {
     .name = "rebalance plan",
-    .about = "Says which few moves make the brokers' shares equal, and why; changes nothing",
-    .more =
-        "Shares are of replicas, of bytes, of leaders and of the bytes that they lead. What "
-        "differs in bytes\nby less than a fifth is even. Replicas of a partition live in different "
-        "racks. Brokers that do not\nserve get nothing, and what they have stays. --format "
-        "json prints a file for `craft rebalance apply`\nand for kafka-reassign-partitions.",
+    .about = "Proposes the moves that balance the brokers; changes nothing",
+    .more = "It balances replicas, bytes, leaders and led bytes, and ignores byte differences "
+            "below 20 %.\n"
+            "Each partition is spread over racks. Fenced brokers keep their replicas and receive "
+            "none.\n"
+            "--format json prints a file for `craft rebalance apply` or kafka-reassign-partitions.",
     .examples = "craft rebalance plan {B}\n"
                 "craft rebalance plan --topic clicks --brokers 1,4 --format json {B} > plan.json",
     .options = options,

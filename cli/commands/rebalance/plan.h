@@ -6,8 +6,9 @@
 
 /* What may be chosen. */
 #define PLAN_OPTIONS \
-    ARGS_TEXT("topic", "NAME", "only partitions of this one move; may be repeated"), \
-        ARGS_TEXT("brokers", "ID,…", "only these give and get replicas; default: all that serve")
+    ARGS_TEXT("topic", "NAME", "move only this topic's partitions; may be repeated"), \
+        ARGS_TEXT("brokers", "ID,…", \
+                  "move replicas only between these brokers; default: all\nunfenced ones")
 
 /* Reads the cluster, with these options, and makes the plan. */
 void plan_take(struct cli *cli, struct survey *out);

@@ -160,10 +160,9 @@ static void run(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("node", "NAME=HOST,…",
-              "a node and how it is reached, by names and addresses; may be repeated"),
-    ARGS_TEXT("client", "NAME", "a client; brokers know it as User:NAME; may be repeated"),
-    ARGS_FLAG("certificates", "clients show certificates in place of passwords: User:CN=NAME"),
+    ARGS_TEXT("node", "NAME=HOST,…", "a node with its host names and addresses; may be repeated"),
+    ARGS_TEXT("client", "NAME", "a client, with the principal User:NAME; may be repeated"),
+    ARGS_FLAG("certificates", "clients use certificates instead of passwords: User:CN=NAME"),
     ARGS_NUMBER("days", "N", 1, 36500, "how long certificates are valid; default: 825"),
     {0}};
 static const struct table_column columns[] = {
@@ -172,14 +171,14 @@ static const struct table_column columns[] = {
 const struct cli_verb cli_secure_init = {
     .name = "secure init",
     .words = "DIR",
-    .about = "Makes a certificate authority, certificates and settings for a secured cluster",
+    .about = "Generates a CA, certificates and settings for a secured cluster",
     .more =
-        "Nodes show each other certificates; clients log in by SCRAM over TLS, or show one, too, "
-        "with\n--certificates. The first client is admin, who may do everything; a cluster begins "
-        "with him by\ncraft format --add-user admin=DIR/admin.password. Without --node and "
-        "--client "
-        "there is a node, for\nthis machine. Called again it adds nodes and clients to the same "
-        "authority.",
+        "Nodes use mutual TLS. Clients authenticate with SCRAM over TLS, or with a certificate "
+        "under\n"
+        "--certificates. The first client is the super user admin; create it with craft format\n"
+        "--add-user admin=DIR/admin.password. The default is one node for this machine. Run it "
+        "again\n"
+        "to add nodes and clients under the same CA.",
     .examples = "craft secure init /etc/craft/secure\n"
                 "craft secure init secure --node broker-4=broker-4.example,10.0.0.4\n"
                 "craft secure init secure --client reports",

@@ -133,16 +133,17 @@ static void run(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_NUMBER("interval", "SECONDS", 1, 3600, "between two looks; default: 2"),
+    ARGS_NUMBER("interval", "SECONDS", 1, 3600, "refresh interval; default: 2"),
     ARGS_NUMBER("count", "N", 1, INT32_MAX,
-                "end after so many; default: on a terminal never,\nelse after one"),
+                "exit after N refreshes; default: never on a terminal,\n"
+                "otherwise 1"),
     {0}};
 
 const struct cli_verb cli_top = {
     .name = "top",
     .uses = CLI_USES_CLUSTER,
-    .about = "Shows a cluster live: brokers, the busiest topics, the groups that are behind most",
-    .more = "Rates are those since the look before. Ctrl-C ends it.",
+    .about = "Shows brokers, the busiest topics and the most lagging groups, live",
+    .more = "Rates cover the last interval. Ctrl-C exits.",
     .examples = "craft top {B}\n"
                 "craft top --count 3 --interval 10 {B} | tee watch.txt",
     .options = options,

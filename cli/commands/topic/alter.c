@@ -51,19 +51,19 @@ static void alter(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_NUMBER("partitions", "N", 1, PARTITIONS_MAX,
-                "how many it shall have; never fewer than now"),
+                "the new partition count; it cannot decrease"),
     ARGS_TEXT("assignment", "A:B,C:D,…",
               "the brokers of each new partition, the preferred leader first"),
     ARGS_TEXT("config", "NAME=VALUE", "a setting; may be repeated"),
-    ARGS_TEXT("unset", "NAME", "a setting to take back; may be repeated"),
+    ARGS_TEXT("unset", "NAME", "a setting to reset; may be repeated"),
     {0}};
 
 const struct cli_verb cli_topic_alter = {
     .name = "topic alter",
     .words = "NAME",
-    .about = "Adds partitions to a topic, changes its settings",
-    .more = "Records with a key go to other partitions when there are more of them. Replicas are "
-            "moved by\n`craft partition reassign`.",
+    .about = "Adds partitions to a topic or changes its settings",
+    .more = "Adding partitions changes which partition a key maps to. To move replicas use `craft\n"
+            "partition reassign`.",
     .examples =
         "craft topic alter clicks --partitions 24 {B}\n"
         "craft topic alter clicks --config retention.ms=86400000 --unset cleanup.policy {B}",

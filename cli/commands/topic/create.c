@@ -86,9 +86,9 @@ static const struct args_option options[] = {
                 "default: the cluster's default.replication.factor"),
     ARGS_TEXT("assignment", "A:B,C:D,…",
               "the brokers of each partition, the preferred leader first"),
-    ARGS_TEXT("config", "NAME=VALUE", "a setting of the topic; may be repeated"),
-    ARGS_FLAG("if-not-exists", "a topic that exists is no failure, and is left as it is"),
-    ARGS_FLAG("validate-only", "find out whether it could be created"),
+    ARGS_TEXT("config", "NAME=VALUE", "a topic setting; may be repeated"),
+    ARGS_FLAG("if-not-exists", "succeed without a change if the topic exists"),
+    ARGS_FLAG("validate-only", "validate the request without creating the topic"),
     {0}};
 
 const struct cli_verb cli_topic_create = {

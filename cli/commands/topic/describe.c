@@ -299,7 +299,7 @@ static void describe(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("under-replicated", "only partitions with a replica that is not in sync"),
+    ARGS_FLAG("under-replicated", "only partitions with an out-of-sync replica"),
     ARGS_FLAG("unavailable", "only partitions without a leader"),
     {0}};
 
@@ -308,7 +308,7 @@ const struct cli_verb cli_topic_describe = {
     .words = "[NAME…]",
     .uses = CLI_USES_FORMAT,
     .about = "Shows partitions, leaders, replicas and settings of topics",
-    .more = "Without a name all topics are shown. Settings are those set for the topic itself.",
+    .more = "Without a name it shows all topics. Only topic-level overrides are listed.",
     .examples = "craft topic describe clicks {B}\n"
                 "craft topic describe --under-replicated {B} --format tsv",
     .options = options,

@@ -53,7 +53,7 @@ static void delete_topics(struct cli *cli)
 }
 
 static const struct args_option delete_options[] = {
-    ARGS_FLAG("if-exists", "a topic that does not exist is no failure"), {0}};
+    ARGS_FLAG("if-exists", "succeed if the topic does not exist"), {0}};
 
 const struct cli_verb cli_topic_delete = {
     .name = "topic delete",

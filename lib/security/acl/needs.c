@@ -27,7 +27,7 @@ const struct acl_need acl_needs[] = {
     {API(FETCH), MAY(CLUSTER_ACTION, CLUSTER), ALL_ITEMS, WHEN(replica_fetches),
      .error = ERR_TOPIC_AUTHORIZATION_FAILED},
     {API(FETCH), MAY(READ, TOPIC), HANDLER, .names = "Topics.Topic", WHEN(consumer_fetches),
-     .told = "beside the item: TOPIC_AUTHORIZATION_FAILED"},
+     .told = "TOPIC_AUTHORIZATION_FAILED for the item"},
     {API(LIST_OFFSETS), MAY(DESCRIBE, TOPIC), ITEMS, .names = "Topics.Name"},
     {API(METADATA), MAY(DESCRIBE, TOPIC), ITEMS, .names = "Topics.Name"},
     {API(METADATA), MAY(CREATE, TOPIC), ITEMS, .names = "Topics.Name", OR(CREATE),

@@ -52,19 +52,19 @@ static void put_denied(struct buf *out, const struct acl_need *need)
         buf_put_str(out, error);
         return;
     case ACL_ALL_ITEMS:
-        buf_printf(out, "%s beside each item", error);
+        buf_printf(out, "%s for every item", error);
         return;
     case ACL_ITEMS:
-        buf_printf(out, "%s beside the item", error);
+        buf_printf(out, "%s for the item", error);
         return;
     case ACL_ITEMS_ALL:
-        buf_printf(out, "%s beside the item, OPERATION_NOT_ATTEMPTED beside the others", error);
+        buf_printf(out, "%s for the item, OPERATION_NOT_ATTEMPTED for the others", error);
         return;
     case ACL_LEFT_OUT:
-        buf_put_str(out, "left out");
+        buf_put_str(out, "omitted");
         return;
     case ACL_OPERATIONS:
-        buf_put_str(out, "only operations that are allowed");
+        buf_put_str(out, "only the allowed operations");
         return;
     case ACL_AT_THE_END:
     case ACL_HANDLER:
@@ -76,7 +76,7 @@ static void put_denied(struct buf *out, const struct acl_need *need)
 
 void acl_needs_print(struct buf *out)
 {
-    buf_put_str(out, "| API | needs | who may not is told |\n|---|---|---|\n");
+    buf_put_str(out, "| API | needs | if denied |\n|---|---|---|\n");
     for (size_t i = 0; i < acl_needs_count; i++) {
         const struct acl_need *need = &acl_needs[i];
         bool same = i > 0 && acl_needs[i - 1].api == need->api;

@@ -13,25 +13,27 @@ enum { NEVER_FLEXIBLE = 127 };
 
 /* ---- the page ---- */
 
-static const char intro[] =
-    "# The Kafka protocol, as far as it is spoken here\n\n"
-    "*encoded*: what `proto/kafka/` can encode and decode: from the first version to that of "
-    "Apache "
-    "Kafka 4.4. *broker* and\n*controller*: what they serve, which is exactly what their "
-    "ApiVersions answers name. Versions that Kafka 4 has\ndropped are served on.\n\n"
-    "What is not served is not named there, and clients do without. GetTelemetrySubscriptions and "
-    "PushTelemetry (KIP-714)\nare named only by brokers that ask clients for their metrics "
-    "(`craft.client.telemetry.interval.ms`). A client that asks\nall the same for what is not "
-    "served "
-    "is disconnected, with a line in the node's log. A version outside of what is served\ngets "
-    "UNSUPPORTED_VERSION.\n\n"
-    "APIs with keys from 10000 on are ours; Kafka's clients pass over keys that they do not know. "
-    "DescribeBrokers is\nwhat `craft broker list` asks: the active controller's view of each "
-    "broker.\n\n"
-    "The page is written from the schemas and the dispatch tables by "
-    "`tests/unit/house/test_protocol_doc.c`, which also\nchecks it.\n\n"
-    "| key | API | encoded | flexible from | broker | controller |\n"
-    "|---:|---|---|---|---|---|\n";
+static const char intro[] = "# The Kafka protocol\n"
+                            "\n"
+                            "*encoded* lists the versions that `proto/kafka/` can encode and "
+                            "decode, up to those of Apache Kafka 4.4. *broker* and\n"
+                            "*controller* list the versions that each serves and advertises in "
+                            "ApiVersions, including some that Kafka 4 has dropped.\n"
+                            "\n"
+                            "A client that sends an API that is not advertised is disconnected, "
+                            "with a line in the node's log. An unsupported version gets\n"
+                            "UNSUPPORTED_VERSION. GetTelemetrySubscriptions and PushTelemetry "
+                            "(KIP-714) are advertised only with\n"
+                            "`craft.client.telemetry.interval.ms`.\n"
+                            "\n"
+                            "Keys from 10000 on are craft's own APIs, which Kafka clients ignore. "
+                            "`craft broker list` uses DescribeBrokers.\n"
+                            "\n"
+                            "`tests/unit/house/test_protocol_doc.c` generates this page from the "
+                            "schemas and dispatch tables, and checks it.\n"
+                            "\n"
+                            "| key | API | encoded | flexible from | broker | controller |\n"
+                            "|---:|---|---|---|---|---|\n";
 
 static const struct net_api *find(const struct net_api *apis, int count, int16_t key)
 {
@@ -90,7 +92,7 @@ static void put_apis(struct buf *out)
 
 static void put_structures(struct buf *out)
 {
-    buf_put_str(out, "\nBesides these, the structures in records, headers and opaque bytes:\n\n"
+    buf_put_str(out, "\nStructures in records, headers and opaque fields:\n\n"
                      "| structure | versions | flexible from |\n|---|---|---|\n");
     for (size_t i = 0; i < wire_messages_count; i++) {
         const struct wire_message *m = wire_messages[i];
@@ -103,12 +105,15 @@ static void put_structures(struct buf *out)
     }
 }
 
-static const char needs[] =
-    "\n## What requests need\n\n"
-    "With an authorizer (`authorizer.class.name`) brokers and controllers go by this table at "
-    "their front door; it is printed\nfrom `security/acl/needs.c`. All rows of an API must hold. "
-    "Topics are judged before anybody looks whether they exist.\nRequests that a broker forwards "
-    "are judged by the controller, for the client.\n\n";
+static const char needs[] = "\n"
+                            "## Authorization\n"
+                            "\n"
+                            "With an authorizer (`authorizer.class.name`), brokers and controllers "
+                            "check each request against this table, which is generated\n"
+                            "from `lib/security/acl/needs.c`. All rows of an API must hold. Topics "
+                            "are authorized before their existence is checked. The\n"
+                            "controller authorizes a forwarded request as the original client.\n"
+                            "\n";
 
 static void put_page(struct buf *out)
 {

@@ -130,50 +130,55 @@ static void put_ignored(struct buf *out)
 
 static void put_page(struct buf *out)
 {
-    buf_put_str(
-        out,
-        "# Settings\n\n"
-        "Names, types, defaults and ranges are Apache Kafka's; names that begin with `craft.` are "
-        "our own. A server reads them\nfrom a `.properties` file and from "
-        "`--override name=value`; the command line wins. A wrong value stops the start\nwith "
-        "file, line, name, value and what is allowed. An unknown name is reported and ignored, "
-        "and so is one that Kafka\nknows but that has no effect here, or none yet (listed at the "
-        "end). One that restricts or promises something is [refused](#unsupported) instead.\n"
-        "Values may have [placeholders](security.md#secrets-outside-the-settings).\n\n"
-        "*allowed*: `1..` at least 1, `0..1` between, `a|b` one of, `~` in any case, `@voters` "
-        "items `id@host:port`,\n`@servers` items `host:port`, `@throttled` `*` or items "
-        "`partition:broker`, `@counts` items `host:number`.\n\n"
-        "*change*: *at start* in the file only; *per broker*, *cluster-wide* and *always* also "
-        "by an admin client. A value set for\none broker wins over the cluster-wide one, and "
-        "that over the file. A topic's own value wins over all of them; a topic\nwithout one "
-        "takes the server's setting of the same meaning (`segment.ms`: `log.roll.ms`, else "
-        "`log.roll.hours`).\nChanged values take effect at once, while everything runs, and again "
-        "at "
-        "every start. Controllers follow those that\ntopics take from the server; their own "
-        "listeners and limits stay as the file has them.\n\n"
-        "`listener.name.<listener>.<setting>`, the listener's name in lower case, sets a value "
-        "for one listener.\n\n"
-        "This page is written from the tables by "
-        "`tests/unit/metadata/test_settings_doc.c`, which also checks it.\n\n"
-        "## Servers\n\n");
+    buf_put_str(out, "# Settings\n"
+                     "\n"
+                     "Names, types, defaults and ranges are Apache Kafka's; names that start with "
+                     "`craft.` are craft's own. A server reads a\n"
+                     "`.properties` file, and `--override name=value` takes precedence. Values may "
+                     "contain [placeholders](security.md#config-providers).\n"
+                     "\n"
+                     "An invalid value stops startup with the file, line and valid range. An "
+                     "unknown setting is ignored with a warning, and so is a\n"
+                     "Kafka setting that has no effect here (listed at the end). One that "
+                     "restricts or promises something is [rejected](#unsupported).\n"
+                     "\n"
+                     "*allowed*: `1..` at least 1, `0..1` a range, `a|b` one of these, `~` "
+                     "case-insensitive, `@voters` a list of `id@host:port`,\n"
+                     "`@servers` of `host:port`, `@throttled` `*` or a list of `partition:broker`, "
+                     "`@counts` a list of `host:number`.\n"
+                     "\n"
+                     "*change*: *at start* means only in the file; *per broker*, *cluster-wide* "
+                     "and *always* mean also dynamically, with immediate effect.\n"
+                     "A topic's value overrides a per-broker value, which overrides the "
+                     "cluster-wide value, which overrides the file. A topic inherits the\n"
+                     "corresponding server setting (`segment.ms`: `log.roll.ms`, else "
+                     "`log.roll.hours`). Controllers apply dynamic topic defaults, but take\n"
+                     "their own listeners and limits from the file.\n"
+                     "\n"
+                     "`listener.name.<listener>.<setting>`, with the listener in lower case, sets "
+                     "a value for one listener.\n"
+                     "\n"
+                     "`tests/unit/metadata/test_settings_doc.c` generates this page from the "
+                     "tables, and checks it.\n"
+                     "\n"
+                     "## Servers\n\n");
     put_table(out, SETTINGS_SERVER);
     buf_put_str(out, "\n## Topics\n\n");
     put_table(out, SETTINGS_TOPIC);
     buf_put_str(out, "\n## Groups\n\n");
     put_table(out, SETTINGS_GROUP);
     buf_put_str(out, "\n## Unsupported\n\n"
-                     "Ignoring these would leave a cluster more open, or less capable, than its "
-                     "operator believes. With a value that is not\n"
-                     "accepted, also behind a listener's prefix, a node does not start, and an "
-                     "admin client gets INVALID_CONFIG. To go on\n"
-                     "without the effect, remove the setting or name it in "
-                     "`craft.ignored.settings`; for admin clients the controllers' value\n"
-                     "counts. Values that are already stored in the cluster's metadata stay there, "
-                     "without effect.\n\n");
+                     "Ignoring these would leave a cluster less secure or less capable than its "
+                     "operator believes. With a value that is not accepted,\n"
+                     "also under a listener prefix, a node does not start and an admin client gets "
+                     "INVALID_CONFIG. To continue without the effect, remove\n"
+                     "the setting or list it in `craft.ignored.settings`; for admin clients the "
+                     "controllers' list applies. Values that are already\n"
+                     "stored in the cluster's metadata are kept and have no effect.\n"
+                     "\n");
     put_unsupported(out);
     buf_put_str(out, "\n## Without effect yet\n\n"
-                     "Their parts of the product are not there yet. They are checked, stored and "
-                     "described, and do nothing.\n\n");
+                     "These are validated, stored and described, but not implemented.\n\n");
     put_later(out);
     buf_put_str(out, "\n## Known, without effect\n\n");
     put_ignored(out);
