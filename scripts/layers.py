@@ -62,7 +62,7 @@ PUBLIC = {
     "lib/base": "*",
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
-             "mirror.h", "tags.h", "fetched.h", "list_offsets.h", "one_way.h"],
+                    "mirror.h", "tags.h", "fetched.h", "list_offsets.h", "one_way.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h",
