@@ -119,8 +119,7 @@ const struct setting settings_server_rows[] = {
          "A JAAS file, read at startup. The default is -Djava.security.auth.login.config in "
          "KAFKA_OPTS."),
     ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-                  "A JAAS file, read at startup. The default is -Djava.security.auth.login.config "
-                  "in KAFKA_OPTS."),
+                  "Set by the node: what the JAAS file held at start."),
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: the JVM options of its environment."),
     ACTS("craft.log.inline.write.bytes", INT, "65536", "0..", READ_ONLY, NULL,
@@ -177,7 +176,7 @@ const struct setting settings_server_rows[] = {
          "Maximum members of a group that uses the consumer protocol."),
     ACTS_INTERNAL("group.consumer.migration.policy", STRING, "BIDIRECTIONAL",
                   "~BIDIRECTIONAL|UPGRADE|DOWNGRADE|DISABLED", READ_ONLY, NULL,
-                  "Maximum members of a group that uses the consumer protocol."),
+                  "Which way groups may move between the classic and the consumer protocol."),
     KNOWN("group.consumer.min.assignment.interval.ms", INT, "0", "0..", READ_ONLY, NULL),
     ACTS("group.consumer.min.heartbeat.interval.ms", INT, "5000", "1..", READ_ONLY, NULL,
          "Smallest value a group may set."),
@@ -307,7 +306,7 @@ const struct setting settings_server_rows[] = {
     ACTS("log.index.size.max.bytes", INT, "10485760", "4..", CLUSTER_WIDE, NULL,
          "Maximum size of an index file; the segment rolls when it is full."),
     ACTS_INTERNAL("log.initial.task.delay.ms", LONG, "30000", "0..", READ_ONLY, NULL,
-                  "Maximum size of an index file; the segment rolls when it is full."),
+                  "Wait between the start and the first look for old segments."),
     KNOWN("log.local.retention.bytes", LONG, "-2", "-2..", CLUSTER_WIDE, NULL),
     KNOWN("log.local.retention.ms", LONG, "-2", "-2..", CLUSTER_WIDE, NULL),
     KNOWN("log.message.downconversion.enable", BOOLEAN, "true", NULL, CLUSTER_WIDE, NULL),
@@ -343,7 +342,7 @@ const struct setting settings_server_rows[] = {
     ACTS("log.roll.ms", LONG, NULL, NULL, CLUSTER_WIDE, "log.roll.hours",
          "Age at which a segment rolls; if not set, log.roll.hours."),
     ACTS_KEEPING("14..", "log.segment.bytes", INT, "1073741824", "1048576..", CLUSTER_WIDE, NULL,
-                 "Age at which a segment rolls; if not set, log.roll.hours."),
+                 "Size of a log segment file."),
     ACTS("log.segment.delete.delay.ms", LONG, "60000", "0..", CLUSTER_WIDE, NULL,
          "Wait between renaming and removing a deleted file."),
     ACTS("max.connection.creation.rate", INT, "2147483647", "0..", CLUSTER_WIDE, NULL,
@@ -374,8 +373,7 @@ const struct setting settings_server_rows[] = {
          "Segment size of the metadata log; at least metadata.log.segment.min.bytes. A snapshot "
          "also rolls a segment."),
     ACTS_INTERNAL("metadata.log.segment.min.bytes", INT, "8388608", "12..", READ_ONLY, NULL,
-                  "Segment size of the metadata log; at least metadata.log.segment.min.bytes. A "
-                  "snapshot also rolls a segment."),
+                  "What metadata.log.segment.bytes may not be smaller than; for tests."),
     ACTS("metadata.log.segment.ms", LONG, "604800000", NULL, READ_ONLY, NULL,
          "Age at which a segment of the metadata log rolls."),
     ACTS("metadata.max.idle.interval.ms", INT, "500", "0..", READ_ONLY, NULL,
