@@ -125,7 +125,7 @@ static enum err check_range(const struct fetch_result *result)
 {
     const struct partition *part = &result->replica->part;
     int64_t offset = result->entry->fetch_offset;
-    return offset < part->log_start_offset || offset > part->log_end_offset
+    return offset < part->log_start_offset || offset > partition_replication_end(part)
                ? ERR_OFFSET_OUT_OF_RANGE
                : ERR_NONE;
 }
@@ -175,7 +175,7 @@ static int64_t limit_of(const struct fetch *fetch, const struct fetch_result *re
 {
     const struct partition *part = &result->replica->part;
     if (fetch_is_follower(fetch)) {
-        return part->log_end_offset;
+        return partition_replication_end(part);
     }
     return fetch->committed ? result->stable_offset : part->high_watermark;
 }
@@ -267,7 +267,7 @@ static bool may_rest(const struct fetch *fetch, const struct fetch_result *resul
     const struct partition *part = &result->replica->part;
     int64_t offset = result->entry->fetch_offset;
     return fetch_is_follower(fetch)
-               ? offset == part->log_end_offset && offset == part->high_watermark &&
+               ? offset == partition_replication_end(part) && offset == part->high_watermark &&
                      partition_in_isr(part, fetch->session->replica_id) && !part->proposal_in_flight
                : offset >= limit_of(fetch, result);
 }

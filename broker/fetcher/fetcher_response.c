@@ -100,10 +100,11 @@ static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *an
     if (!got || first.base_offset >= end || wire_batch_last_offset(&first) < end) {
         return ERR_NONE;
     }
-    if (r->part.log_start_offset == end) {
+    bool is_empty = r->part.log_start_offset == end;
+    if (is_empty && !store_log_is_journaled(r->log)) {
         return replica_begin_at(r, first.base_offset);
     }
-    if (answer->log_start_offset == end) {
+    if (is_empty || answer->log_start_offset == end) {
         replica_begin_anew(r, end);
     }
     return ERR_NONE;

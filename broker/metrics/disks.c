@@ -1,5 +1,6 @@
 /* Log directories: what is free, what has failed, how long flushes take. */
 #include "broker/metrics/private.h"
+#include "broker/replica/log/journal.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 
@@ -20,10 +21,43 @@ static const struct metric metrics[] = {
     [LOGS] = {"craft_log_directory_logs", METRIC_GAUGE, "Replicas in the log directory."},
 };
 
+enum { JOURNAL_FILE, JOURNAL_LIVE, COMMITS, ENTRIES, WRITTEN, CHECKPOINTS };
+
+static const struct metric journals[] = {
+    [JOURNAL_FILE] = {"craft_journal_size_bytes", METRIC_GAUGE,
+                      "Size of the journal. 0: there is none, and each log is synced by itself."},
+    [JOURNAL_LIVE] = {"craft_journal_used_bytes", METRIC_GAUGE,
+                      "What a start would replay. Near its size, commits wait for checkpoints."},
+    [COMMITS] = {"craft_journal_commits_total", METRIC_COUNTER, "Syncs of the journal."},
+    [ENTRIES] = {"craft_journal_entries_total", METRIC_COUNTER,
+                 "Syncs of logs that commits have replaced."},
+    [WRITTEN] = {"craft_journal_written_bytes_total", METRIC_COUNTER, "Bytes of all commits."},
+    [CHECKPOINTS] = {"craft_journal_checkpoints_total", METRIC_COUNTER,
+                     "Times that the segments were synced to free half of the journal."},
+};
+
 static const struct metric flushes[] = {
     {"craft_log_flush_seconds", METRIC_HISTOGRAM,
      "From the wish to have records on the disk until they are there."},
 };
+
+static void add_journals(const struct broker_dirs *dirs, struct metrics_page *page)
+{
+    struct metrics_sheet *sheet = metrics_sheet(page, journals, ARRAY_LEN(journals));
+    for (size_t i = 0; i < dirs->count; i++) {
+        struct store_journal_stats stats;
+        if (dirs->items[i]->online && broker_journal_stats(dirs->items[i], &stats)) {
+            metrics_label(sheet, "directory", slice_str(dirs->items[i]->path));
+            double *row = metrics_row(sheet);
+            row[JOURNAL_FILE] = (double)stats.file_bytes;
+            row[JOURNAL_LIVE] = (double)stats.live_bytes;
+            row[COMMITS] = (double)stats.commits;
+            row[ENTRIES] = (double)stats.entries;
+            row[WRITTEN] = (double)stats.written_bytes;
+            row[CHECKPOINTS] = (double)stats.checkpoints;
+        }
+    }
+}
 
 void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page)
 {
@@ -43,6 +77,7 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page)
             row[LOGS] = (double)dir->logs;
         }
     }
+    add_journals(dirs, page);
     metrics_row(metrics_sheet(page, sums, ARRAY_LEN(sums)))[OFFLINE_DIRS] = offline;
     metrics_histogram(metrics_sheet(page, flushes, ARRAY_LEN(flushes)),
                       broker_replicas_flushes(m->broker));

@@ -6,7 +6,7 @@
 bool partition_caught_up(const struct partition *p, const struct partition_remote *remote,
                          int64_t now_ms)
 {
-    return remote->log_end_offset == p->log_end_offset ||
+    return remote->log_end_offset >= p->log_end_offset ||
            (!remote->disk_full &&
             now_ms - remote->last_caught_up_ms <= p->config.replica_lag_time_max_ms);
 }
@@ -82,6 +82,13 @@ void partition_appended(struct partition *p, int64_t log_end, int64_t now_ms,
     partition_maybe_advance(p, now_ms, may_join, effects);
 }
 
+void partition_written(struct partition *p, int64_t log_end)
+{
+    ASSERT(p->role == PARTITION_ROLE_LEADER);
+    ASSERT(log_end >= partition_replication_end(p));
+    p->written_end_offset = log_end;
+}
+
 /* A follower is caught up now if it asks for our end, and was at its previous fetch if it asks for
  * what was our end then. */
 static void note_fetch(struct partition *p, struct partition_remote *remote,
@@ -112,7 +119,7 @@ enum err partition_fetched(struct partition *p, const struct partition_fetch *fe
         (fetch->broker_epoch >= 0 && fetch->broker_epoch < remote->broker_epoch)) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
-    if (fetch->fetch_offset > p->log_end_offset || fetch->fetch_offset < 0) {
+    if (fetch->fetch_offset > partition_replication_end(p) || fetch->fetch_offset < 0) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     effects->log_starts_moved = fetch->log_start_offset != remote->log_start_offset;

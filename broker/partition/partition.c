@@ -109,6 +109,7 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
     }
     bool was_follower = p->role == PARTITION_ROLE_FOLLOWER;
     p->remotes_count = 0;
+    p->written_end_offset = 0;
     if (state->leader == PARTITION_NO_LEADER) {
         p->role = PARTITION_ROLE_OFFLINE;
         return PARTITION_CHANGE_OFFLINE;

@@ -104,6 +104,7 @@ struct partition {
 
     int64_t log_start_offset;
     int64_t log_end_offset;
+    int64_t written_end_offset; /* leader: see partition_written() */
     int64_t high_watermark;     /* log_start_offset ≤ it ≤ log_end_offset */
     int64_t epoch_start_offset; /* leader: log end offset when its epoch began */
 
@@ -143,6 +144,16 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
 void partition_appended(struct partition *p, int64_t log_end, int64_t now_ms,
                         const struct partition_eligibility *may_join,
                         struct partition_effects *effects);
+
+/* The leader has written records below `log_end` and is syncing them. Followers may fetch them
+ * meanwhile; the high watermark does not pass them before partition_appended(). */
+void partition_written(struct partition *p, int64_t log_end);
+
+/* Up to where followers may fetch. */
+static inline int64_t partition_replication_end(const struct partition *p)
+{
+    return max_i64(p->log_end_offset, p->written_end_offset);
+}
 
 struct partition_fetch {
     int32_t replica_id;

@@ -44,6 +44,7 @@ struct replica_config {
     bool compact;         /* cleanup.policy has "compact": records need keys */
     bool delete;          /* cleanup.policy has "delete": records may be deleted */
     int64_t flush_ms;     /* flush.ms, INT64_MAX: never */
+    bool asks_for_syncs;  /* flush.messages or flush.ms is set */
     bool log_append_time; /* message.timestamp.type */
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
@@ -93,6 +94,8 @@ struct replica {
     struct uuid dir_sent;           /* by that, the last time; zero: none was */
     bool dir_answered;              /* the controller has decided on it */
     struct replica_flush *flushing; /* a background flush under way, or NULL */
+    struct list in_commit_queue;    /* of log/journal.h: it waits for the next commit */
+    struct list in_commit;          /* it is in the one under way */
     struct net_timer flush_timer;
     bool flush_names_only; /* what the timer is for */
     bool flush_waits;      /* it was due while the log was busy */

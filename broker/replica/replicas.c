@@ -81,6 +81,8 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     list_init(&r->starts_waiting);
     list_init(&r->in_isr_queue);
     list_init(&r->in_assign_queue);
+    list_init(&r->in_commit_queue);
+    list_init(&r->in_commit);
     r->traffic = traffic_join(&broker->replicas->traffic, c->topic_id, r->topic);
     replica_make_key(c->topic_id, c->index, r->key);
     map_put(&broker->replicas->by_key, slice_of(r->key, sizeof r->key), r);
@@ -431,6 +433,11 @@ void broker_replicas_dirs_failed(struct broker *broker)
             replica_tell(r, BROKER_NEWS_PLACE);
         }
     }
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        if (!broker->dirs->items[i]->online) {
+            broker_journal_fail(broker->dirs->items[i]);
+        }
+    }
 }
 
 /* ---- a change that has waited in the queue ---- */
@@ -578,6 +585,7 @@ static void start_dir(struct broker_dir *dir)
     }
     log_nowait_method(dir);
     replicas_remove_deleted(dir);
+    broker_journal_replay(dir);
 }
 
 void broker_replicas_start(struct broker *broker)
@@ -678,6 +686,9 @@ static void drop_changes(struct broker *broker)
 static void end_queues(struct broker *broker)
 {
     end_appends(broker); /* first: a write may ask for a flush */
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        broker_journal_stop(broker->dirs->items[i]);
+    }
     drop_changes(broker);
     replica_jobs_end(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
@@ -692,6 +703,9 @@ void broker_replicas_close(struct broker *broker)
     struct broker_replicas *replicas = broker->replicas;
     broker->waits = "the broker leaves: it serves nobody, and the controller has let it go";
     end_queues(broker);
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        broker_journal_close(broker->dirs->items[i]);
+    }
     if (replicas->scanned) {
         replicas_checkpoints_stop(broker);
         replica_moves_close(broker);
@@ -738,6 +752,9 @@ void broker_replicas_free(struct broker *broker)
     end_queues(broker);
     replica_reads_stop(broker);
     net_work_queue_free(replicas->queue);
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        broker_journal_free(broker->dirs->items[i]);
+    }
     replicas_checkpoints_stop(broker);
     net_timer_stop(&replicas->expiry_timer);
     replicas_retention_stop(broker);

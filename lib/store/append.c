@@ -113,6 +113,7 @@ static enum err take_back(struct store_log *log, struct segment *seg, enum err e
     enum err back = store_fs_truncate(log->fs, store_file_fd(seg->file), seg->size);
     seg->file_size = seg->size;
     seg->reserved = 0;
+    log_note_shrunk(log);
     return back == ERR_NONE ? e : log_go_offline(log, "take back a failed append", back);
 }
 

@@ -55,7 +55,9 @@ enum err store_log_clean_range(struct store_log *log, const struct clean_wishes 
         return ERR_NONE;
     }
     TRY(describe_all(log, wishes, &segments));
-    *range = clean_range_of(wishes, log->start, segments, log->segment_count);
+    /* A segment with entries in the journal is left alone like the active one. */
+    uint32_t count = log_segment_floor(log, log_journaled_base(log)) + 1;
+    *range = clean_range_of(wishes, log->start, segments, count);
     mem_free(segments);
     return ERR_NONE;
 }
@@ -74,6 +76,7 @@ struct store_cleaning *store_cleaning_new(struct store_log *log,
 {
     struct store_cleaning *c = MEM_NEW(struct store_cleaning);
     ASSERT(options->range.from < options->range.to);
+    ASSERT(options->range.to <= max_i64(log_journaled_base(log), log->segments[0].base));
     c->files = log->files;
     c->fs = log->fs;
     c->dir = mem_strdup(log->dir);

@@ -4,9 +4,14 @@
 #include "base/mem.h"
 #include "store/meta.h"
 
+int64_t store_log_durable_offset(const struct store_log *log)
+{
+    return max_i64(log->recovery_point, log->durable.offset);
+}
+
 bool store_log_flush_due(const struct store_log *log)
 {
-    return log->end - log->recovery_point >= log->config.flush_messages;
+    return log->end - store_log_durable_offset(log) >= log->config.flush_messages;
 }
 
 static enum err pin_for(struct store_flush *flush, struct store_file *file)
@@ -47,6 +52,9 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
         bool is_new = log_segment_end(log, i) > log->recovery_point && seg->size > 0;
         if (is_new || !seg->cut_synced) {
             TRY(pin_for(flush, seg->file));
+        }
+        if (is_new && seg == log_active(log)) {
+            flush->end = log_end_position(log);
         }
         if (indexes_want_sync(seg)) {
             TRY(pin_for(flush, seg->offsets.file));
@@ -96,8 +104,10 @@ static void enter(struct store_log *log, struct store_flush *flush)
 
 enum err store_log_flush_names_begin(struct store_log *log, struct store_flush *flush)
 {
-    *flush = (struct store_flush){
-        .offset = log->recovery_point, .generation = log->generation, .fs = log->fs};
+    *flush = (struct store_flush){.offset = log->recovery_point,
+                                  .end = POSITION_UNKNOWN,
+                                  .generation = log->generation,
+                                  .fs = log->fs};
     if (log->offline) {
         return ERR_IO;
     }
@@ -107,7 +117,8 @@ enum err store_log_flush_names_begin(struct store_log *log, struct store_flush *
 
 enum err store_log_flush_begin(struct store_log *log, struct store_flush *flush)
 {
-    *flush = (struct store_flush){.offset = log->end, .generation = log->generation, .fs = log->fs};
+    *flush = (struct store_flush){
+        .offset = log->end, .end = POSITION_UNKNOWN, .generation = log->generation, .fs = log->fs};
     if (log->offline) {
         return ERR_IO;
     }
@@ -189,6 +200,11 @@ void store_flush_run(struct store_flush *flush)
     flush->result = run(flush);
 }
 
+bool store_flush_has_failed(const struct store_flush *flush)
+{
+    return flush->result != ERR_NONE && flush->result != ERR_BUSY && !flush->no_space;
+}
+
 void store_flush_drop(struct store_flush *flush)
 {
     for (uint32_t i = 0; i < flush->count; i++) {
@@ -222,6 +238,7 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
         log->dir_synced = flush->dir_version;
         log->parent_synced = log->parent_synced || flush->sync_parent;
     }
+    log_note_durable(log, flush->end);
     /* After a truncation, `offset` may be of other records than those that were synced. And an
      * index that an earlier flush took upon itself is durable only when that one is done. */
     bool first = flush->alone || log->flushes == 0;

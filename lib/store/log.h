@@ -246,8 +246,19 @@ void store_trash_drop(struct store_trash *trash);
 
 /* ---- durability ---- */
 
-/* Are flush_messages or more records behind the recovery point? */
+/* Everything below it survives a power cut: the recovery point, or more with journal.h. */
+int64_t store_log_durable_offset(const struct store_log *log);
+
+/* Are flush_messages or more records beyond the durable offset? */
 bool store_log_flush_due(const struct store_log *log);
+
+/* Private. Where the log ended at some time. */
+struct store_position {
+    int64_t offset;
+    int64_t segment_base; /* -1: unknown */
+    uint32_t position;
+    uint32_t shrinks; /* of the log's files until then */
+};
 
 /* begin and done on the owner's thread, run on any: it syncs files and nothing else. Until `done`,
  * the log can be used as usual. Several flushes may be under way; one that overtakes an earlier one
@@ -256,6 +267,7 @@ struct store_flush {
     int64_t offset; /* everything below it is durable after done */
     enum err result;
     /* The rest is private. */
+    struct store_position end;
     uint64_t generation;       /* of truncations, to find out that one came in between */
     struct store_file **files; /* pinned */
     uint32_t count;
@@ -279,6 +291,9 @@ void store_flush_run(struct store_flush *flush);
  * process is out of descriptors; ERR_NO_SPACE: the leader epochs do not fit on the disk. Nothing
  * has changed then, flush again. */
 enum err store_log_flush_done(struct store_log *log, struct store_flush *flush) MUST_USE;
+
+/* After run: would done put the log offline? */
+bool store_flush_has_failed(const struct store_flush *flush);
 
 /* For a flush whose log is gone. */
 void store_flush_drop(struct store_flush *flush);

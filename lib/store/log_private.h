@@ -2,6 +2,7 @@
 #ifndef STORE_LOG_PRIVATE_H
 #define STORE_LOG_PRIVATE_H
 
+#include "base/list.h"
 #include "store/epochs.h"
 #include "store/index.h"
 #include "store/log.h"
@@ -68,6 +69,18 @@ struct recent_batch {
     uint32_t position;
 };
 
+#define POSITION_UNKNOWN ((struct store_position){.offset = -1, .segment_base = -1})
+
+/* A log that has entries in its directory's journal, which owns this structure. */
+struct journal_member {
+    struct store_log *log; /* NULL: it was abandoned */
+    char *name;            /* of its directory */
+    int64_t end_offset;    /* of its last entry */
+    int64_t first_base[2]; /* of the first segment with entries in that half; INT64_MAX: none */
+    struct list in_half[2];
+    struct list in_unflushed;
+};
+
 struct store_log {
     struct store_files *files;
     const struct store_fs *fs;
@@ -84,6 +97,9 @@ struct store_log {
     int64_t start;
     int64_t end;
     int64_t recovery_point;
+    struct store_position durable; /* by the last flush or commit since the last truncation */
+    uint32_t shrinks;              /* truncations, and failed writes that were taken back */
+    struct journal_member *member; /* NULL: the journal has no entry of it */
     int64_t promised_end;
     int64_t last_aborted; /* no .txnindex has a later marker */
     bool empties_in_order;
@@ -126,6 +142,34 @@ static inline int64_t log_segment_end(const struct store_log *log, uint32_t i)
 static inline void log_note_unsynced(struct store_log *log, const struct segment *seg)
 {
     log->flushed_below = min_i64(log->flushed_below, seg->base);
+}
+
+static inline struct store_position log_end_position(struct store_log *log)
+{
+    return (struct store_position){log->end, log_active(log)->base, log_active(log)->size,
+                                   log->shrinks};
+}
+
+static inline void log_note_durable(struct store_log *log, struct store_position end)
+{
+    if (end.shrinks == log->shrinks && end.offset >= log->durable.offset) {
+        log->durable = end;
+    }
+}
+
+/* The active segment got shorter. The journal must not be used until the file has been synced, or a
+ * power cut could bring the removed batches back behind newer ones. */
+static inline void log_note_shrunk(struct store_log *log)
+{
+    log->shrinks++;
+    log->durable = POSITION_UNKNOWN;
+}
+
+/* The first segment that a replay of the journal would write to; INT64_MAX: none. */
+static inline int64_t log_journaled_base(const struct store_log *log)
+{
+    const struct journal_member *member = log->member;
+    return member == NULL ? INT64_MAX : min_i64(member->first_base[0], member->first_base[1]);
 }
 
 /* ---- log.c ---- */

@@ -9,6 +9,10 @@
 #include "store/files_private.h"
 #include "store/text.h"
 
+/* Apache Kafka and our older releases know no such version, and so refuse the directory. Both quote
+ * the value. Java takes the last line of a key. */
+#define JOURNAL_LINE "version=journal in use, run craft log replay on this directory first"
+
 enum { META_FILE_MAX = 64 << 10 };
 
 static void path_in(char out[STORE_PATH_MAX], const char *dir, const char *name)
@@ -111,7 +115,9 @@ static enum err read_properties(struct slice content, struct store_meta *out, st
             continue;
         }
         split(line, &key, &value);
-        if (!is_known(key)) {
+        if (slice_eq_str(line, JOURNAL_LINE)) {
+            out->has_journal = true;
+        } else if (!is_known(key)) {
             buf_put_slice(other, line);
             buf_put_str(other, "\n");
         } else if (!read_property(key, value, out)) {
@@ -192,6 +198,9 @@ enum err store_meta_write(const struct store_fs *fs, const char *root,
     }
     if (meta->other != NULL) {
         buf_put_str(&b, meta->other);
+    }
+    if (meta->has_journal) {
+        buf_put_str(&b, JOURNAL_LINE "\n");
     }
     errno = 0;
     enum err e = store_fs_write_file(fs, path, buf_slice(&b), true);

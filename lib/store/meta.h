@@ -20,6 +20,7 @@ struct store_meta {
     int32_t node_id;                           /* −1: not in the file (version 0 may lack it) */
     char cluster_id[STORE_CLUSTER_ID_MAX + 1]; /* "": not in the file */
     struct uuid directory_id;                  /* zero: not in the file */
+    bool has_journal;                          /* see journal.h */
     char *other; /* lines with keys that we do not know, kept; NULL or mem_free()d by fini */
 };
 

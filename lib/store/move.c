@@ -6,6 +6,7 @@ enum err store_log_rename(struct store_log *log, const char *dir)
 {
     ASSERT(log->flushes == 0);
     ASSERT(!log->writing);
+    ASSERT(log->member == NULL);
     if (log->offline) {
         return ERR_IO;
     }
@@ -13,6 +14,7 @@ enum err store_log_rename(struct store_log *log, const char *dir)
     mem_free((char *)(uintptr_t)log->dir);
     log->dir = mem_strdup(dir);
     log->parent_synced = false;
+    log->durable = POSITION_UNKNOWN; /* the journal refers to logs by name */
     log->dir_version++;
     return ERR_NONE;
 }

@@ -9,6 +9,9 @@
 
 static void free_log(struct store_log *log)
 {
+    if (log->member != NULL) {
+        log->member->log = NULL;
+    }
     for (uint32_t i = 0; i < log->segment_count; i++) {
         segment_fini(&log->segments[i]);
     }
@@ -34,6 +37,7 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->empties_in_order = options->empties_in_order;
     log->recovery.cut_offset = -1;
     log->last_aborted = -1;
+    log->durable = POSITION_UNKNOWN;
     return log;
 }
 
@@ -165,6 +169,7 @@ static enum err close_clean(struct store_log *log)
     if (log->offline) {
         return ERR_IO;
     }
+    ASSERT(log->member == NULL);
     TRY(segment_cut_ahead(log, log_active(log)));
     TRY(segment_finish(log_active(log)));
     return store_log_flush(log);
@@ -187,6 +192,7 @@ void store_log_abandon(struct store_log *log)
 enum err store_log_delete(struct store_log *log, struct uuid unique, char **path)
 {
     ASSERT(!log->writing);
+    ASSERT(log->member == NULL);
     const char *slash = strrchr(log->dir, '/');
     size_t root = slash == NULL ? 0 : (size_t)(slash - log->dir) + 1;
     struct store_dir_name name;

@@ -3,6 +3,7 @@
  *   fs.h        every file call, real or simulated; atomic files; error texts
  *   files.h     open files, shared and capped
  *   log.h       a partition's log: append, read, truncate, flush, recover, leader epochs
+ *   journal.h   one sync for appends to many logs of a directory
  *   view.h      reading a log without waiting for its disk
  *   cleaning.h  compaction of a log; what is kept of it is decided in store/clean/
  *   ahead.h     room that a log of many syncs writes before it is needed
@@ -22,6 +23,7 @@
 #include "store/dir.h"
 #include "store/disk_reserve.h"
 #include "store/fs.h"
+#include "store/journal.h"
 #include "store/log.h"
 #include "store/meta.h"
 #include "store/snapshot.h"

@@ -115,6 +115,7 @@ static enum err drop_newest(struct store_log *log, uint32_t keep)
 static void cut_state(struct store_log *log, int64_t end)
 {
     log->generation++;
+    log_note_shrunk(log);
     log->flushed_below = 0;
     log->dir_version++;
     log->end = end;
@@ -159,6 +160,7 @@ enum err store_log_truncate_to(struct store_log *log, int64_t offset)
         return ERR_NONE;
     }
     offset = min_i64(offset, log->end);
+    ASSERT(log->member == NULL || offset >= log->member->end_offset);
     if (offset < log->segments[0].base) {
         return store_log_truncate_fully(log, offset);
     }
@@ -201,6 +203,7 @@ enum err store_log_truncate_fully(struct store_log *log, int64_t offset)
     if (log->offline) {
         return ERR_IO;
     }
+    ASSERT(log->member == NULL);
     log_info(log->log, "store", "truncating fully",
              "dir=%s start=%" PRId64 " end=%" PRId64 " to=%" PRId64, log->dir, log->start, log->end,
              offset);

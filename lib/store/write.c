@@ -274,6 +274,7 @@ static enum err note_failure(struct store_log *log, const struct store_write *wr
     if (write->pinned && seg->file == write->file) {
         seg->reserved = 0;
     }
+    log_note_shrunk(log);
     return write->damaged ? log_go_offline(log, "take back a failed append", ERR_IO)
                           : write->result;
 }

@@ -120,6 +120,9 @@ const struct setting settings_server_rows[] = {
          "KAFKA_OPTS."),
     ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: what the JAAS file held at start."),
+    ACTS("craft.journal.bytes", LONG, "134217728", "0..2147483648", READ_ONLY, NULL,
+         "Size of the journal of a log directory that has topics with flush.messages or flush.ms; "
+         "at most a sixteenth of its disk and at least 64 KiB. 0: each log is synced by itself."),
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: the JVM options of its environment."),
     ACTS("craft.log.inline.write.bytes", INT, "65536", "0..", READ_ONLY, NULL,

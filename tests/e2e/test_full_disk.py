@@ -3,9 +3,11 @@
 
 The test runs in a mount namespace of its own, so that nothing stays mounted however it ends."""
 import errno
+import fcntl
 import json
 import os
 import shutil
+import struct
 import subprocess
 import sys
 import time
@@ -24,6 +26,7 @@ from wire import Connection
 
 NONE, NOT_LEADER, STORAGE_ERROR, PREFERRED_LEADER_NOT_AVAILABLE = 0, 6, 56, 80
 PATIENCE_S = 60
+FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 MKFS = {"ext4": (96, ["mkfs.ext4", "-q", "-F", "-m", "0", "-b", "4096"]),
         "xfs": (304, ["mkfs.xfs", "-q", "-f"])}  # it makes none that is smaller
 
@@ -49,6 +52,16 @@ class Disk:
     def empty(self) -> None:
         os.unlink(self.filler)
 
+    def lose_power(self) -> None:
+        """What was not synced is gone. Nobody may have a file open."""
+        fd = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            fcntl.ioctl(fd, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
+        finally:
+            os.close(fd)
+        subprocess.run(["umount", self.path], check=True)
+        subprocess.run(["mount", "-o", "loop", self.path + ".img", self.path], check=True)
+
 
 @contextmanager
 def mounted(kind: str, path: str) -> Iterator[Disk]:
@@ -59,12 +72,12 @@ def mounted(kind: str, path: str) -> Iterator[Disk]:
     try:
         subprocess.run([*mkfs, image.name], check=True, capture_output=True)
         subprocess.run(["mount", "-o", "loop", image.name, path], check=True, capture_output=True)
+        try:
+            yield Disk(path)
+        finally:
+            subprocess.run(["umount", path], check=True)
     finally:
         os.unlink(image.name)
-    try:
-        yield Disk(path)
-    finally:
-        subprocess.run(["umount", path], check=True)
 
 
 class Node:
@@ -113,8 +126,11 @@ class Node:
             return log.read()
 
     def health(self) -> str:
+        return self.page("/health/ready")
+
+    def page(self, path: str) -> str:
         try:
-            url = f"http://127.0.0.1:{self.port + 2000}/health/ready"
+            url = f"http://127.0.0.1:{self.port + 2000}{path}"
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as page:
                 return str(page.read().decode())
         except urllib.error.HTTPError as refusal:
@@ -338,6 +354,62 @@ def without_a_reserve_a_node_waits_and_names_the_disk() -> None:
         disk.empty()
         node.wait_until_ready()
         node.craft("topic", "create", "new")
+
+
+def journal_on_a_full_disk(kind: str) -> None:
+    with Site("journal-" + kind) as site:
+        disk = site.disk(kind)
+        journal = disk.path + "/data/.journal"
+        segment = disk.path + "/data/synced-0/00000000000000000000.log"
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         metadata_log_dir=site.dir + "/metadata", craft_disk_reserve_bytes=524288)
+
+        def metric(name: str) -> float:
+            return float(node.page("/metrics").split(f"\n{name}{{")[1].split()[1])
+
+        def end_offset() -> int:
+            latest = {"PartitionIndex": 0, "CurrentLeaderEpoch": -1, "Timestamp": -1}
+            answer = node.call("ListOffsets", 4, ReplicaId=-1,
+                               Topics=[{"Name": "synced", "Partitions": [latest]}])
+            return int(answer["Topics"][0]["Partitions"][0]["Offset"])
+
+        def write(count: int) -> None:
+            wait_for(lambda: node.produce("synced") == NONE, PATIENCE_S, "a write")
+            wait_for(lambda: metric("craft_journal_size_bytes"), PATIENCE_S, "a journal")
+            assert [node.produce("synced") for _ in range(count - 1)] == [NONE] * (count - 1)
+        node.wait_until_ready()
+        node.craft("topic", "create", "synced", "--config", "flush.messages=1")
+        write(100)
+        assert metric("craft_journal_entries_total") == 99
+        node.kill()
+        disk.lose_power()
+        assert os.path.getsize(segment) < 50 * 20000, "the power cut took too little"
+
+        disk.fill()
+        node.start()
+        wait_for(lambda: "journal: postponed" in node.log() and "is full" in node.health(),
+                 PATIENCE_S, "the node runs, and the replay waits for space")
+        assert node.produce("synced") in (STORAGE_ERROR, NOT_LEADER)
+        disk.empty()
+        wait_for(lambda: end_offset() == 100, PATIENCE_S, "all records are back")
+
+        write(10)
+        node.fill(disk)
+        wait_for(lambda: not os.path.exists(journal), PATIENCE_S, "the journal frees its space")
+        node.kill()
+        disk.lose_power()
+        node.start()
+        wait_for(lambda: end_offset() == 110, PATIENCE_S, "all records are there")
+
+
+@case
+def a_journal_survives_a_power_cut_on_a_full_ext4() -> None:
+    journal_on_a_full_disk("ext4")
+
+
+@case
+def a_journal_survives_a_power_cut_on_a_full_xfs() -> None:
+    journal_on_a_full_disk("xfs")
 
 
 def why_nothing_mounts() -> str | None:

@@ -7,9 +7,21 @@
  * right. */
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "store/journal_file.h"
 #include "tests/lib/log_bench.h"
 
-enum kind { SEGMENT, INDEX, TIMEINDEX, TXNINDEX, EPOCHS, CHECKPOINT, META, SNAPSHOT, KINDS };
+enum kind {
+    SEGMENT,
+    INDEX,
+    TIMEINDEX,
+    TXNINDEX,
+    EPOCHS,
+    CHECKPOINT,
+    META,
+    SNAPSHOT,
+    JOURNAL,
+    KINDS
+};
 
 enum { SIZE_MAX_FUZZ = 16 << 10, BIG = 1 << 30 };
 
@@ -20,7 +32,8 @@ static const char *const names[KINDS] = {"00000000000000000000.log",
                                          "leader-epoch-checkpoint",
                                          "recovery-point-offset-checkpoint",
                                          "meta.properties",
-                                         "00000000000000000000.snapshot"};
+                                         "00000000000000000000.snapshot",
+                                         STORE_JOURNAL_FILE};
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 size_t LLVMFuzzerMutate(uint8_t *data, size_t size, size_t max_size);
@@ -154,6 +167,66 @@ static void target_small(enum kind kind, struct slice content)
     log_bench_fini(&b);
 }
 
+/* Overwrites the journal with commits that have the right id and checksums; everything else in them
+ * comes from the input. */
+static void put_commits(struct log_bench *b, int fd, const struct journal_header *header,
+                        struct reader *input)
+{
+    while (reader_left(input) > 0) {
+        struct journal_commit commit = {.generation = reader_u8(input) % 4};
+        commit.position = reader_u8(input) % 8 * JOURNAL_BLOCK;
+        commit.previous_bytes = reader_u8(input) % 8 * JOURNAL_BLOCK;
+        struct buf body = {0};
+        struct journal_entry entry = {.name = slice_str("topic-0")};
+        entry.position = reader_u16(input);
+        entry.length = reader_u8(input);
+        memset(journal_entry_encode(&entry, &body), 7, entry.length);
+        size_t raw = reader_u8(input);
+        buf_put_slice(&body, reader_bytes(input, min_size(raw, reader_left(input))));
+        commit.body_bytes = (uint32_t)body.len;
+        commit.body_crc = crc32c(0, body.data, body.len);
+        uint8_t head[JOURNAL_COMMIT_HEADER];
+        journal_commit_encode(header, &commit, head);
+        struct slice parts[] = {slice_of(head, sizeof head), buf_slice(&body)};
+        enum err e = store_fs_pwritev(
+            b->fs, fd, parts, 2, journal_file_offset(header, commit.generation, commit.position));
+        ASSERT(e == ERR_NONE);
+        buf_fini(&body);
+        if (input->bad) {
+            return;
+        }
+    }
+}
+
+/* A replay either succeeds or names damage, and then succeeds when told to skip it. */
+static void target_journal(struct slice content)
+{
+    struct log_bench b;
+    struct store_meta meta = {.version = 1, .node_id = 1, .cluster_id = "c"};
+    struct journal_header header;
+    struct store_replay replay = {0};
+    struct reader input = reader_of(content);
+    int fd = -1;
+    log_bench_init(&b, 1);
+    enum err e = log_bench_open(&b, false);
+    ASSERT(e == ERR_NONE);
+    log_bench_close(&b);
+    e = store_meta_write(b.fs, "/data", &meta, NULL);
+    ASSERT(e == ERR_NONE);
+    e = journal_file_create(b.fs, "/data", 0, &header, &fd);
+    ASSERT(e == ERR_NONE);
+    put_commits(&b, fd, &header, &input);
+    store_fs_close(b.fs, fd);
+    e = store_journal_replay(b.fs, "/data", &replay, &b.why);
+    ASSERT(e == (replay.damaged ? ERR_CORRUPT : ERR_NONE));
+    replay.skip_damage = true;
+    e = store_journal_replay(b.fs, "/data", &replay, &b.why);
+    ASSERT(e == ERR_NONE);
+    ASSERT(!store_journal_is_left(b.fs, "/data"));
+    exercise(&b, false);
+    log_bench_fini(&b);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0 || size > SIZE_MAX_FUZZ) {
@@ -161,7 +234,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     enum kind kind = (enum kind)(data[0] % KINDS);
     struct slice content = slice_of(data + 1, size - 1);
-    if (kind == CHECKPOINT || kind == META || kind == SNAPSHOT) {
+    if (kind == JOURNAL) {
+        target_journal(content);
+    } else if (kind == CHECKPOINT || kind == META || kind == SNAPSHOT) {
         target_small(kind, content);
     } else {
         target_log(kind, content);

@@ -57,7 +57,7 @@ static void put_settings(const struct house_node *node, int number, struct buf *
                is_broker ? number - w->controllers + 1 : 3001 + number);
     buf_printf(out, "listeners=%s://%s:%d\n", is_broker ? "PLAINTEXT" : "CONTROLLER",
                sim_host_name(node->host), is_broker ? HOUSE_BROKER_PORT : HOUSE_CONTROLLER_PORT);
-    buf_put_str(out, "craft.disk.reserve.bytes=1048576\n");
+    buf_put_str(out, "craft.disk.reserve.bytes=1048576\ncraft.journal.bytes=1048576\n");
     if (is_broker) {
         buf_printf(out, "replica.lag.time.max.ms=%d\n", HOUSE_LAG_MS_MAX);
     }

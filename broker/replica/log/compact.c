@@ -39,6 +39,9 @@ enum err replica_compact_range(struct replica *r, struct clean_range *range)
     if (store_log_active_base(r->log) <= max_i64(r->compacted_to, r->part.log_start_offset)) {
         return ERR_NONE; /* as most logs are: no setting needs to be looked up */
     }
+    if (store_log_has_journaled_closed_segment(r->log)) {
+        broker_journal_checkpoint(r->dir); /* a later round will take that segment */
+    }
     struct settings_view view = broker_settings_view(r->broker);
     struct clean_wishes wishes = {.cleaned_to = r->compacted_to,
                                   .last_stable_offset = replica_last_stable_offset(r),

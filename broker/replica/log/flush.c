@@ -2,12 +2,15 @@
 #include "broker/replica/log/flush.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/journal.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/replicas_private.h"
 
+#define FLUSH_FAILED "a flush failed; what was written since the last one may be lost"
+
 enum { FLUSH_RETRY_MS = 1000 /* without a descriptor or space left */, FLUSH_NAMES_MS = 1000 };
 
-static void begin(void *arg);
+static void on_timer(void *arg);
 static void begin_due(struct replica *r);
 static void set_timer(struct replica *r, int64_t delay_ms);
 
@@ -43,7 +46,7 @@ static void count_flushed(struct replica *r)
         return;
     }
     bool due = store_log_flush_due(r->log);
-    int64_t end = due ? store_log_recovery_point(r->log) : store_log_end_offset(r->log);
+    int64_t end = due ? store_log_durable_offset(r->log) : store_log_end_offset(r->log);
     count(r, max_i64(end, r->part.log_end_offset));
     if (due) {
         begin_due(r);
@@ -63,6 +66,10 @@ static void done(void *arg)
     struct replica *r = flush->replica;
     if (r != NULL && r->log == NULL) {
         flush->over = true;
+        /* At once, or the journal's checkpoint would trust a second sync of the same file. */
+        if (store_flush_has_failed(&flush->flush) && r->dir->journal != NULL) {
+            replica_offline(r, FLUSH_FAILED);
+        }
         return;
     }
     list_remove(&flush->node);
@@ -74,7 +81,7 @@ static void done(void *arg)
         if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
             replica_flush_soon(r, FLUSH_RETRY_MS);
         } else if (e != ERR_NONE) {
-            replica_offline(r, "a flush failed; what was written since the last one may be lost");
+            replica_offline(r, FLUSH_FAILED);
         } else {
             histogram_add(&r->broker->replicas->flushes_took,
                           net_now_us(r->broker->loop) - flush->since_us);
@@ -84,9 +91,8 @@ static void done(void *arg)
     mem_free(flush);
 }
 
-static void begin(void *arg)
+static void begin(struct replica *r)
 {
-    struct replica *r = arg;
     if (r->log == NULL) {
         r->flush_waits = true;
         return;
@@ -116,10 +122,35 @@ static void begin(void *arg)
     net_work_on(r->dir->queue, run, done, flush);
 }
 
+static bool goes_to_journal(struct replica *r)
+{
+    return r->config.asks_for_syncs && r->log != NULL &&
+           store_log_durable_offset(r->log) < store_log_end_offset(r->log) && broker_journal_add(r);
+}
+
+static void on_timer(void *arg)
+{
+    struct replica *r = arg;
+    if (r->flush_names_only || !goes_to_journal(r)) {
+        begin(r);
+    }
+}
+
+void replica_flush_committed(struct replica *r)
+{
+    count_flushed(r);
+}
+
+void replica_flush_directly(struct replica *r)
+{
+    r->flush_names_only = false;
+    begin(r);
+}
+
 /* For records that wait for it. One that is under way has a look when it is done. */
 static void begin_due(struct replica *r)
 {
-    if (r->flushing == NULL) {
+    if (!goes_to_journal(r) && r->flushing == NULL) {
         r->flush_names_only = false;
         begin(r);
     }
@@ -128,7 +159,7 @@ static void begin_due(struct replica *r)
 static void set_timer(struct replica *r, int64_t delay_ms)
 {
     if (r->flush_timer.loop == NULL) {
-        net_timer_init(&r->flush_timer, r->broker->loop, begin, r);
+        net_timer_init(&r->flush_timer, r->broker->loop, on_timer, r);
     }
     if (!net_timer_is_set(&r->flush_timer) ||
         delay_ms < net_timer_due_ms(&r->flush_timer) - net_now_ms(r->broker->loop)) {
@@ -152,6 +183,10 @@ void replica_flush_appended(struct replica *r)
 {
     bool has_more = replica_has_uncounted(r);
     if (has_more && store_log_flush_due(r->log)) {
+        if (r->part.role == PARTITION_ROLE_LEADER) {
+            partition_written(&r->part, store_log_end_offset(r->log));
+            replica_data_appended(r);
+        }
         begin_due(r);
         return;
     }
@@ -175,6 +210,7 @@ void replica_flush_resume(struct replica *r)
 
 void replica_flush_detach(struct replica *r)
 {
+    broker_journal_forget(r);
     r->flush_waits = false;
     if (r->flush_timer.loop != NULL) {
         net_timer_stop(&r->flush_timer);

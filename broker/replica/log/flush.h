@@ -2,7 +2,9 @@
  *
  * Data survives by replication; fsync only bounds what a restart must scan, unless the topic asks
  * for more: a rolled segment is flushed soon, flush.ms flushes
- * that long after an append, and with flush.messages an append counts when it is durable. */
+ * that long after an append, and with flush.messages an append counts when it is durable.
+ * Such topics share syncs through the journal (journal.h), and a leader's followers fetch its
+ * records while it syncs them. */
 #ifndef BROKER_REPLICA_LOG_FLUSH_H
 #define BROKER_REPLICA_LOG_FLUSH_H
 
@@ -23,6 +25,10 @@ void replica_flush_appended(struct replica *r);
 
 /* The log is back from a thread: what waited for it goes on. */
 void replica_flush_resume(struct replica *r);
+
+/* For journal.h: a commit has made records durable, or the journal cannot take them after all. */
+void replica_flush_committed(struct replica *r);
+void replica_flush_directly(struct replica *r);
 
 /* The log is about to be closed or deleted: a flush under way ends without it. */
 void replica_flush_detach(struct replica *r);

@@ -8,13 +8,14 @@
 static void run(void *arg)
 {
     struct replica_job *job = arg;
-    job->skipped = job->may_skip && atomic_load(&job->broker->replicas->stopped);
+    job->skipped |= job->may_skip && atomic_load(&job->broker->replicas->stopped);
     if (!job->skipped) {
         job->work(job);
     }
 }
 
 static void completed(void *arg);
+static void deleted(struct replica_job *job);
 
 bool replica_job_is_left(const struct broker_dir *dir, const char *name)
 {
@@ -35,11 +36,35 @@ static bool is_free(const struct replica_job *job)
            !(opens && replicas_is_claimed(job->dir, job->name.text));
 }
 
-static void give_to_thread(struct replica_job *job, struct net_work_queue *queue)
+static void journal_released(struct broker_journal_wait *wait);
+
+/* Entries in the journal would be replayed over what a job does to the log, so it waits until there
+ * are none. */
+static void give_to_thread(struct replica_job *job)
 {
     job->running = true;
     job->now_ms = net_wall_ms(job->broker->loop);
-    net_work_on(queue, run, completed, job);
+    if (job->log != NULL && store_log_is_journaled(job->log)) {
+        job->journal_wait.log = job->log;
+        job->journal_wait.released = journal_released;
+        if (broker_journal_wait(job->dir, &job->journal_wait)) {
+            return;
+        }
+        job->skipped = true;
+    }
+    /* A deletion goes behind the flushes of its log, which write files by their names. */
+    struct net_work_queue *queue = job->done == deleted ? job->dir->queue : job->dir->log_queue;
+    if (queue != NULL) {
+        net_work_on(queue, run, completed, job);
+    } else { /* the broker ends, and the journal is closed after the threads */
+        run(job);
+        completed(job);
+    }
+}
+
+static void journal_released(struct broker_journal_wait *wait)
+{
+    give_to_thread(container_of(wait, struct replica_job, journal_wait));
 }
 
 static void try_to_run(struct replica_job *job)
@@ -50,7 +75,7 @@ static void try_to_run(struct replica_job *job)
         if (job->begin != NULL) {
             job->begin(job);
         }
-        give_to_thread(job, job->dir->log_queue);
+        give_to_thread(job);
     }
 }
 
@@ -76,6 +101,7 @@ static void start_op(struct replica_op *op, struct replica *r)
     job->recovery_point = r->log == NULL ? 0 : store_log_recovery_point(r->log);
     job->producers = r->producers;
     list_init(&job->written.node);
+    list_init(&job->journal_wait.node);
     r->log = NULL;
     r->producers = (struct producers){0};
     list_add_tail(&replicas->jobs_waiting, &job->node);
@@ -104,7 +130,7 @@ void replica_job_start(struct replica *r, struct replica_job *job)
 
 void replica_job_again(struct replica_job *job)
 {
-    give_to_thread(job, job->dir->log_queue);
+    give_to_thread(job);
 }
 
 /* ---- the end of a job ---- */
@@ -113,6 +139,7 @@ static void end(struct replica_job *job)
 {
     list_remove(&job->node);
     list_remove(&job->written.node);
+    list_remove(&job->journal_wait.node);
     producers_fini(&job->producers);
     job->free(job);
 }
@@ -208,6 +235,10 @@ static void deletion_free(struct replica_job *job)
 static void deleted(struct replica_job *job)
 {
     struct deletion *deletion = container_of(job, struct deletion, job);
+    if (job->skipped) { /* its journal has failed; the next start renames it as stray */
+        store_log_abandon(job->log);
+        return;
+    }
     if (job->result != ERR_NONE) {
         log_error(job->broker->log, "replicas", "directory not renamed for deletion",
                   "partition=%s dir=%s error=%s", job->name.text, job->dir->path,
@@ -237,9 +268,9 @@ static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
                                 .free = deletion_free};
     deletion->successor = successor;
     list_init(&job->written.node);
+    list_init(&job->journal_wait.node);
     list_add_tail(&dir->broker->replicas->jobs_left, &job->node);
-    /* Behind flushes of that log, which write files by their names. */
-    give_to_thread(job, dir->queue);
+    give_to_thread(job);
 }
 
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)

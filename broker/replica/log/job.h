@@ -22,6 +22,7 @@
 #ifndef BROKER_REPLICA_LOG_JOB_H
 #define BROKER_REPLICA_LOG_JOB_H
 
+#include "broker/replica/log/journal.h"
 #include "broker/replica/replicas_private.h"
 
 /* The first member of what a kind of job needs besides. */
@@ -39,6 +40,7 @@ struct replica_job {
     int64_t recovery_point;     /* of the log as it was taken, or as it is after the work */
     int64_t now_ms;
     struct replicas_checkpoint_wait written;
+    struct broker_journal_wait journal_wait; /* counts as running */
 
     /* The thread's while it is running. */
     struct store_log *log; /* NULL: there is none */

@@ -101,6 +101,8 @@ void replica_log_configure(struct replica *r)
             settings_topic_has(&view, topic, "message.timestamp.type", "LogAppendTime"),
         .timestamp_before_max_ms = replica_log_setting(r, "message.timestamp.before.max.ms"),
         .flush_ms = replica_log_setting(r, "flush.ms"),
+        .asks_for_syncs = replica_log_setting(r, "flush.messages") < INT64_MAX ||
+                          replica_log_setting(r, "flush.ms") < INT64_MAX,
         .leader_throttled = is_throttled(r, "leader.replication.throttled.replicas"),
         .follower_throttled = is_throttled(r, "follower.replication.throttled.replicas"),
         .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),

@@ -25,11 +25,12 @@ struct opening {
     bool may_make;    /* the checkpoints speak of no log of that name */
     bool must_forget; /* they do, and there is none */
     bool is_new;
-    bool is_ours;     /* the metadata leave no doubt whose directory of that name this is */
-    bool counts;      /* they count on what this broker has of the partition */
-    bool migrating;   /* it was copied from ZooKeeper, and not served since */
-    bool mended;      /* it says so again; what the checkpoints say may be of another log */
-    bool lacks_space; /* no new log is made: many would use up the disk reserve */
+    bool is_ours;       /* the metadata leave no doubt whose directory of that name this is */
+    bool counts;        /* they count on what this broker has of the partition */
+    bool migrating;     /* it was copied from ZooKeeper, and not served since */
+    bool mended;        /* it says so again; what the checkpoints say may be of another log */
+    bool awaits_replay; /* of the directory's journal */
+    bool lacks_space;   /* no new log is made: many would use up the disk reserve */
     struct store_error why;
 };
 
@@ -141,6 +142,9 @@ static enum err make_dir(const struct store_fs *fs, const char *path, struct uui
 static enum err open_log(struct opening *o)
 {
     const struct store_fs *fs = o->job.broker->fs;
+    if (o->awaits_replay) {
+        return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the journal is not replayed yet");
+    }
     TRY(check_topic_id(o));
     if (o->is_new && o->lacks_space && !store_fs_exists(fs, o->path)) {
         return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the disk is full");
@@ -305,6 +309,7 @@ static void begin(struct replica_job *job)
     struct opening *o = container_of(job, struct opening, job);
     struct replica *r = job->replica;
     o->lacks_space = replica_lacks_space(r);
+    o->awaits_replay = broker_journal_awaits_replay(job->dir);
     o->options = log_options(r, job->dir, o->path, checkpoint_in(r, job->dir));
     o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
 }
@@ -357,6 +362,9 @@ enum err replica_open_future(struct replica *r, const char *path, int64_t base,
     struct broker_dir *dir = broker_dir_by_path(r->broker, root);
     struct replicas_checkpoint *known = base < 0 ? checkpoint_in(r, dir) : NULL;
     struct store_log_options options = log_options(r, dir, path, known);
+    if (base >= 0 && broker_journal_awaits_replay(dir)) {
+        return store_fail(why, ERR_NO_SPACE, "the journal is not replayed yet");
+    }
     if (base >= 0) {
         options.log_start_offset = base;
         TRY(make_future(r, dir, path, why));

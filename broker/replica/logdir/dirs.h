@@ -17,6 +17,7 @@
 
 enum { BROKER_DIRS_MAX = 64 };
 
+struct broker_journal;
 struct dir_io;
 struct replicas_checkpoint_job;
 
@@ -37,7 +38,9 @@ struct broker_dir {
     struct net_work_queue *queue;     /* flushes and checkpoints: one thread, in order */
     struct net_work_queue *log_queue; /* opening and cutting logs */
     struct dir_io *io;                /* appends: io.h */
-    size_t logs;                      /* that are in it, those that are being moved here too */
+    struct broker_journal *journal;   /* log/journal.h; NULL: none was needed */
+    bool journal_is_stopped;
+    size_t logs; /* that are in it, those that are being moved here too */
     /* Of broker/replica/logdir/checkpoint.c: what the files said at the start (struct
      * replicas_checkpoint, by name), how many logs have gone since, how many of those the files do
      * not speak of any more, and the writing under way. */

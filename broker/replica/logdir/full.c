@@ -1,5 +1,6 @@
 /* Log directories whose disks are full: who is told, and what is done sooner. */
 #include "broker/replica/replicas_private.h"
+#include "broker/replica/log/journal.h"
 #include "raft/node/node.h"
 #include "broker/replica/log/trim.h"
 
@@ -30,6 +31,7 @@ static void on_dir_changed(void *arg)
         }
     }
     if (broker_dir_is_full(dir)) {
+        broker_journal_give_up_space(dir);
         replicas_removals_hurry(broker);
         replicas_retention_hurry(broker);
     } else if (broker->replicas->scanned) {

@@ -384,7 +384,7 @@ static bool is_durable(const struct replica_move *move)
 {
     const struct replica *r = move->replica;
     bool syncs = replica_log_setting(r, "flush.messages") < INT64_MAX;
-    int64_t needed = syncs ? store_log_end_offset(r->log) : store_log_recovery_point(r->log);
+    int64_t needed = syncs ? store_log_end_offset(r->log) : store_log_durable_offset(r->log);
     return move->view.recovery_point >= needed && !move->backfilled;
 }
 

@@ -36,7 +36,7 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
     buf_printf(out, "listeners=%s://%s:%d\n", controller ? "CONTROLLER" : "PLAINTEXT", m->name,
                controller ? SIM_CONTROLLER_PORT : SIM_BROKER_PORT);
     buf_printf(out, "log.dirs=/data\ncontroller.listener.names=CONTROLLER\n");
-    buf_printf(out, "craft.disk.reserve.bytes=524288\n");
+    buf_printf(out, "craft.disk.reserve.bytes=524288\ncraft.journal.bytes=262144\n");
     buf_printf(out, "default.replication.factor=%d\noffsets.topic.replication.factor=%d\n",
                replicas, replicas);
     buf_printf(out, "min.insync.replicas=%d\noffsets.topic.num.partitions=4\n",

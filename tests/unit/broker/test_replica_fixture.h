@@ -81,6 +81,8 @@ static void fixture_make(struct replica_fixture *f, int32_t leader, const char *
     *f = (struct replica_fixture){.disk = fault_fs_new(1), .settings = settings_new()};
     ck_assert_int_eq(setting == NULL ? ERR_NONE : settings_set_pair(f->settings, setting, &message),
                      ERR_NONE);
+    /* Tests hold up or fail single flushes; test_replica_journal.c turns the journal on. */
+    ck_assert_int_eq(settings_set_pair(f->settings, "craft.journal.bytes=0", &message), ERR_NONE);
     buf_fini(&message);
     struct broker *b = &f->broker;
     *b = (struct broker){.settings = f->settings,

@@ -323,6 +323,7 @@ START_TEST(with_flush_messages_records_count_when_they_are_durable)
     set_up(&f, 1);
     ck_assert_int_eq(settings_set_pair(f.settings, "log.flush.interval.messages=1", &why),
                      ERR_NONE);
+    ck_assert_int_eq(settings_set_pair(f.settings, "craft.journal.bytes=0", &why), ERR_NONE);
     start(&f);
     struct replica *r = partition(&f, 0);
     hold(&f.disk, true);

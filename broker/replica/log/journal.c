@@ -1,0 +1,378 @@
+/* See journal.h. */
+#include "broker/replica/log/journal.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/replicas_private.h"
+
+enum { RETRY_MS = 1000 /* without space or descriptors */ };
+
+struct broker_journal {
+    struct broker_dir *dir;
+    struct store_journal *store;  /* NULL: closed */
+    struct net_work_queue *queue; /* commits; NULL: stopped */
+    bool has_ended;               /* no log will be released any more */
+    bool is_disabled;             /* craft.journal.bytes=0: it is only replayed */
+    bool is_committing;
+    bool is_deferred;
+    bool has_warned; /* since the last commit that succeeded */
+    struct net_timer retry_timer;
+    struct list waiting;    /* struct replica, for the next commit */
+    struct list committing; /* struct replica, in the one under way */
+    struct list waits;      /* struct broker_journal_wait */
+    int64_t commit_since_us;
+
+    bool awaits_replay;
+    /* These belong to the thread while it replays. */
+    struct store_replay replay;
+    enum err replay_result;
+    struct store_error replay_why;
+};
+
+static void advance(void *arg);
+static void retry(void *arg);
+
+static struct broker_journal *journal_of(struct broker_dir *dir)
+{
+    if (dir->journal != NULL) {
+        return dir->journal;
+    }
+    struct broker *broker = dir->broker;
+    struct broker_journal *journal = MEM_NEW(struct broker_journal);
+    int64_t bytes = settings_long(broker->given, "craft.journal.bytes");
+    journal->dir = dir;
+    journal->store = store_journal_new(broker->fs, dir->path, (uint64_t)bytes, broker->log);
+    journal->queue = net_work_queue_new(broker->loop, "craft-journal", 1);
+    journal->is_disabled = bytes == 0;
+    net_timer_init(&journal->retry_timer, broker->loop, retry, journal);
+    list_init(&journal->waiting);
+    list_init(&journal->committing);
+    list_init(&journal->waits);
+    dir->journal = journal;
+    return journal;
+}
+
+static bool is_active(const struct broker_journal *journal)
+{
+    return journal->queue != NULL && journal->dir->online;
+}
+
+static void advance_soon(struct broker_journal *journal)
+{
+    if (!journal->is_deferred && is_active(journal)) {
+        journal->is_deferred = true;
+        net_defer(journal->dir->broker->loop, advance, journal);
+    }
+}
+
+static void note_error(struct broker_journal *journal, enum err e, const char *why)
+{
+    struct broker_dir *dir = journal->dir;
+    if (dir->broker->replicas->ending) {
+        return;
+    }
+    if (e != ERR_NO_SPACE && e != ERR_BUSY) {
+        broker_dir_fail(dir, why);
+        return;
+    }
+    if (!journal->has_warned) {
+        log_warn(dir->broker->log, "journal", "postponed", "dir=%s reason=\"%s\"", dir->path, why);
+    }
+    journal->has_warned = true;
+    net_timer_set(&journal->retry_timer, RETRY_MS);
+}
+
+/* ---- replay ---- */
+
+static void replay_work(void *arg)
+{
+    struct broker_journal *journal = arg;
+    const struct broker_dir *dir = journal->dir;
+    journal->replay_result =
+        store_journal_replay(dir->broker->fs, dir->path, &journal->replay, &journal->replay_why);
+}
+
+static void replay_done(void *arg)
+{
+    struct broker_journal *journal = arg;
+    struct broker_dir *dir = journal->dir;
+    struct broker_replicas *replicas = dir->broker->replicas;
+    if (journal->replay_result == ERR_NO_SPACE && !replicas->ending) {
+        daemon_space_note_failure(dir->space, 0);
+    }
+    if (journal->replay_result != ERR_NONE) {
+        note_error(journal, journal->replay_result, journal->replay_why.text);
+        return;
+    }
+    log_info(dir->broker->log, "journal", "replayed",
+             "dir=%s entries=%" PRIu64 " bytes=%" PRIu64 " segments=%" PRIu64, dir->path,
+             journal->replay.entries, journal->replay.bytes, journal->replay.segments);
+    journal->awaits_replay = false;
+    if (replicas->scanned && is_active(journal)) {
+        net_timer_set(&replicas->reopen_timer, 0);
+    }
+}
+
+static void start_replay(struct broker_journal *journal)
+{
+    journal->awaits_replay = true;
+    net_work_on(journal->dir->broker->replicas->queue, replay_work, replay_done, journal);
+}
+
+void broker_journal_replay(struct broker_dir *dir)
+{
+    if (store_journal_is_left(dir->broker->fs, dir->path)) {
+        start_replay(journal_of(dir));
+    }
+}
+
+bool broker_journal_awaits_replay(const struct broker_dir *dir)
+{
+    return dir->journal != NULL && dir->journal->awaits_replay;
+}
+
+/* ---- logs that wait for their release ---- */
+
+/* A callback may end other waits, so they are taken out first. */
+static void end_waits(struct broker_journal *journal)
+{
+    struct list ended;
+    list_init(&ended);
+    LIST_EACH(node, &journal->waits)
+    {
+        const struct store_log *log = LIST_ENTRY(node, struct broker_journal_wait, node)->log;
+        if (journal->has_ended || !store_log_is_journaled(log)) {
+            list_remove(node);
+            list_add_tail(&ended, node);
+        }
+    }
+    while (!list_empty(&ended)) {
+        struct broker_journal_wait *wait = LIST_ENTRY(ended.next, struct broker_journal_wait, node);
+        list_remove(&wait->node);
+        wait->released(wait);
+    }
+}
+
+void broker_journal_checkpoint(struct broker_dir *dir)
+{
+    if (is_active(dir->journal)) {
+        store_journal_request_checkpoint(dir->journal->store);
+        advance_soon(dir->journal);
+    }
+}
+
+bool broker_journal_wait(struct broker_dir *dir, struct broker_journal_wait *wait)
+{
+    if (dir->journal->has_ended) {
+        return false;
+    }
+    list_add_tail(&dir->journal->waits, &wait->node);
+    broker_journal_checkpoint(dir);
+    return true;
+}
+
+/* ---- checkpoints ---- */
+
+static void checkpoint_work(void *arg)
+{
+    store_journal_checkpoint_run(((struct broker_journal *)arg)->store);
+}
+
+static void checkpoint_done(void *arg)
+{
+    struct broker_journal *journal = arg;
+    enum err e = store_journal_checkpoint_done(journal->store);
+    if (e != ERR_NONE) {
+        note_error(journal, e, store_journal_error(journal->store));
+    }
+    advance_soon(journal);
+}
+
+/* ---- commits ---- */
+
+static void commit_work(void *arg)
+{
+    store_journal_commit_run(((struct broker_journal *)arg)->store);
+}
+
+static void commit_done(void *arg)
+{
+    struct broker_journal *journal = arg;
+    struct broker *broker = journal->dir->broker;
+    enum err e = store_journal_commit_done(journal->store);
+    journal->is_committing = false;
+    if (e != ERR_NONE) {
+        note_error(journal, e, store_journal_error(journal->store));
+    } else if (!list_empty(&journal->committing)) {
+        journal->has_warned = false;
+        histogram_add(&broker->replicas->flushes_took,
+                      net_now_us(broker->loop) - journal->commit_since_us);
+    }
+    while (!list_empty(&journal->committing)) {
+        struct replica *r = LIST_ENTRY(journal->committing.next, struct replica, in_commit);
+        list_remove(&r->in_commit);
+        if (e == ERR_NONE && !broker->replicas->ending) {
+            replica_flush_committed(r);
+        } else if (is_active(journal)) {
+            replica_flush_directly(r);
+        }
+    }
+    if (is_active(journal)) {
+        end_waits(journal);
+    }
+    advance_soon(journal);
+}
+
+/* Those that do not fit stay first in the queue. */
+static void stage_waiting(struct broker_journal *journal)
+{
+    while (!list_empty(&journal->waiting)) {
+        struct replica *r = LIST_ENTRY(journal->waiting.next, struct replica, in_commit_queue);
+        enum err e = r->log == NULL ? ERR_UNSUPPORTED : store_journal_stage(journal->store, r->log);
+        if (e == ERR_WOULD_BLOCK) {
+            return;
+        }
+        list_remove(&r->in_commit_queue);
+        if (e == ERR_NONE) {
+            list_add_tail(&journal->committing, &r->in_commit);
+        } else {
+            replica_flush_directly(r);
+        }
+    }
+}
+
+/* Begins whatever can begin. */
+static void advance(void *arg)
+{
+    struct broker_journal *journal = arg;
+    journal->is_deferred = false;
+    if (!is_active(journal)) {
+        return;
+    }
+    bool backs_off = net_timer_is_set(&journal->retry_timer);
+    if (!journal->is_committing) {
+        stage_waiting(journal);
+        if ((!backs_off || !list_empty(&journal->committing)) &&
+            store_journal_commit_begin(journal->store)) {
+            journal->is_committing = true;
+            journal->commit_since_us = net_now_us(journal->dir->broker->loop);
+            net_work_on(journal->queue, commit_work, commit_done, journal);
+        }
+    }
+    if (!backs_off && store_journal_checkpoint_begin(journal->store)) {
+        net_work_on(journal->dir->queue, checkpoint_work, checkpoint_done, journal);
+    }
+}
+
+static void retry(void *arg)
+{
+    struct broker_journal *journal = arg;
+    if (journal->awaits_replay && is_active(journal)) {
+        start_replay(journal);
+    } else {
+        advance_soon(journal);
+    }
+}
+
+bool broker_journal_add(struct replica *r)
+{
+    if (r->dir->journal_is_stopped) {
+        return false;
+    }
+    struct broker_journal *journal = journal_of(r->dir);
+    if (!is_active(journal) || journal->is_disabled || journal->awaits_replay) {
+        return false;
+    }
+    bool accepts = store_journal_accepts(journal->store, r->log);
+    if (accepts && list_empty(&r->in_commit_queue)) {
+        list_add_tail(&journal->waiting, &r->in_commit_queue);
+    } else if (!accepts && !broker_dir_is_full(r->dir)) {
+        store_journal_request_file(journal->store);
+    }
+    advance_soon(journal);
+    return accepts;
+}
+
+void broker_journal_forget(struct replica *r)
+{
+    list_remove(&r->in_commit_queue);
+    list_remove(&r->in_commit);
+}
+
+/* ---- the directory ---- */
+
+void broker_journal_give_up_space(struct broker_dir *dir)
+{
+    if (dir->journal != NULL && is_active(dir->journal)) {
+        store_journal_request_removal(dir->journal->store);
+        advance_soon(dir->journal);
+    }
+}
+
+void broker_journal_fail(struct broker_dir *dir)
+{
+    if (dir->journal != NULL) {
+        dir->journal->has_ended = true;
+        end_waits(dir->journal);
+    }
+}
+
+bool broker_journal_stats(const struct broker_dir *dir, struct store_journal_stats *out)
+{
+    if (dir->journal == NULL || dir->journal->store == NULL) {
+        return false;
+    }
+    *out = store_journal_stats(dir->journal->store);
+    return true;
+}
+
+void broker_journal_stop(struct broker_dir *dir)
+{
+    struct broker_journal *journal = dir->journal;
+    dir->journal_is_stopped = true;
+    if (journal != NULL) {
+        struct net_work_queue *queue = journal->queue;
+        journal->queue = NULL;
+        net_work_queue_free(queue);
+        net_undefer(dir->broker->loop, advance, journal);
+    }
+}
+
+/* Logs that are still journaled go offline. */
+static void end_store(struct broker_dir *dir)
+{
+    broker_journal_fail(dir);
+    store_journal_free(dir->journal->store);
+    dir->journal->store = NULL;
+}
+
+void broker_journal_close(struct broker_dir *dir)
+{
+    struct broker_journal *journal = dir->journal;
+    if (journal == NULL) {
+        return;
+    }
+    if (dir->online && store_journal_close(journal->store) != ERR_NONE) {
+        log_error(dir->broker->log, "journal", "not closed", "dir=%s reason=\"%s\"", dir->path,
+                  store_journal_error(journal->store));
+        dir->left_dirty = true;
+    }
+    dir->left_dirty |= journal->awaits_replay;
+    end_store(dir);
+}
+
+void broker_journal_free(struct broker_dir *dir)
+{
+    struct broker_journal *journal = dir->journal;
+    if (journal == NULL) {
+        return;
+    }
+    end_store(dir);
+    net_timer_stop(&journal->retry_timer);
+    LIST_EACH(node, &journal->waiting)
+    {
+        list_remove(node);
+    }
+    mem_free(journal);
+    dir->journal = NULL;
+}

@@ -1,0 +1,89 @@
+/* The journal's file: its format (docs/storage.md), its creation and its removal. Any thread. */
+#ifndef STORE_JOURNAL_FILE_H
+#define STORE_JOURNAL_FILE_H
+
+#include "base/uuid.h"
+#include "store/fs.h"
+
+enum {
+    /* Commits are aligned to it, so that a torn one cannot damage the one before. */
+    JOURNAL_BLOCK = 4096,
+    JOURNAL_COMMIT_HEADER = 44,
+    JOURNAL_ENTRY_HEADER = 18, /* without the name */
+    /* Bounds the buffer, and the time for which one commit holds up the next. */
+    JOURNAL_COMMIT_BYTES_MAX = 4 << 20,
+};
+
+/* The first block of the file. */
+struct journal_header {
+    struct uuid id; /* random, so that the payload of a record cannot pass for a commit */
+    uint32_t half_bytes;
+};
+
+struct journal_commit {
+    uint64_t generation;     /* from 1; its lowest bit selects the half */
+    uint32_t position;       /* in the half */
+    uint32_t previous_bytes; /* the length of the generation before; 0: it is retired */
+    uint32_t body_bytes;
+    uint32_t body_crc;
+};
+
+/* Followed by `length` bytes that belong at `position` of <name>/<segment_base>.log. */
+struct journal_entry {
+    struct slice name;
+    int64_t segment_base;
+    uint32_t position;
+    uint32_t length;
+};
+
+/* What a commit with such a body takes in the file. */
+static inline uint32_t journal_commit_bytes(size_t body_bytes)
+{
+    return (uint32_t)((JOURNAL_COMMIT_HEADER + body_bytes + JOURNAL_BLOCK - 1) / JOURNAL_BLOCK *
+                      JOURNAL_BLOCK);
+}
+
+static inline uint64_t journal_file_bytes(const struct journal_header *header)
+{
+    return JOURNAL_BLOCK + 2 * (uint64_t)header->half_bytes;
+}
+
+static inline uint64_t journal_file_offset(const struct journal_header *header, uint64_t generation,
+                                           uint32_t position)
+{
+    return JOURNAL_BLOCK + generation % 2 * header->half_bytes + position;
+}
+
+/* Errors: ERR_CORRUPT; ERR_UNSUPPORTED for a later version of the format. */
+enum err journal_header_decode(struct slice block, struct journal_header *out) MUST_USE;
+
+void journal_commit_encode(const struct journal_header *header, const struct journal_commit *commit,
+                           uint8_t out[JOURNAL_COMMIT_HEADER]);
+
+/* False: no commit of this journal begins at that offset of the file. The body is not checked. */
+bool journal_commit_decode(const struct journal_header *header, uint64_t file_offset,
+                           const uint8_t bytes[JOURNAL_COMMIT_HEADER], struct journal_commit *out);
+
+/* Appends the entry; returns where the caller puts its bytes. */
+uint8_t *journal_entry_encode(const struct journal_entry *entry, struct buf *out);
+
+/* False: it is malformed, or does not name a partition. */
+bool journal_entry_decode(struct reader *reader, struct journal_entry *out, struct slice *bytes);
+
+/* "<root>/.journal"; the caller frees it. */
+char *journal_file_path(const char *root);
+
+/* Writes the whole file, so that a commit allocates nothing and its sync writes no file system
+ * metadata, and marks meta.properties. The caller closes `*fd`. */
+enum err journal_file_create(const struct store_fs *fs, const char *root, uint64_t bytes,
+                             struct journal_header *header, int *fd) MUST_USE;
+
+/* Removes the file and the mark, whichever are there. Its entries must be durable in their
+ * segments. */
+enum err journal_file_remove(const struct store_fs *fs, const char *root) MUST_USE;
+
+/* Is the mark in meta.properties? */
+enum err journal_file_is_marked(const struct store_fs *fs, const char *root, bool *marked,
+                                struct store_error *why) MUST_USE;
+
+#endif
