@@ -35,14 +35,31 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@install -m 644 docs/*.md $(DESTDIR)$(DOCDIR)/docs
 	@echo "installed below $(DESTDIR)$(PREFIX)"
 
+# The partition tests are a package of their own: a node does not need Python or librdkafka.
+JEPSENDIR := $(PREFIX)/lib/craft-jepsen
+NEEDS_SOURCE_TREE := mutants.py beside.py drivers/kafka.py
+JEPSEN_FILES := $(filter-out $(NEEDS_SOURCE_TREE),$(patsubst jepsen/%,%,\
+                    $(wildcard jepsen/*.py jepsen/*/*.py jepsen/schedules/*/*.json)))
+
+install-jepsen: ## install the partition tests as craft-jepsen below PREFIX; they need `make install`
+	@$(MAKE) --no-print-directory V=opt jepsen-programs
+	@for file in $(JEPSEN_FILES); do \
+	    install -D -m 644 jepsen/$$file $(DESTDIR)$(JEPSENDIR)/$$file || exit 1; done
+	@install -m 755 jepsen/run $(DESTDIR)$(JEPSENDIR)
+	@install -D -m 755 -t $(DESTDIR)$(JEPSENDIR)/programs \
+	    $(addprefix build/opt/jepsen/,jepsen-client jepsen-check faults.so)
+	@install -d $(DESTDIR)$(BINDIR)
+	@ln -sfn ../lib/craft-jepsen/run $(DESTDIR)$(BINDIR)/craft-jepsen
+
 uninstall: ## remove what install has put below PREFIX; settings and data stay
 	@rm -f $(INSTALLED:%=$(DESTDIR)$(BINDIR)/%) $(UNITS:%=$(DESTDIR)$(UNITDIR)/%) \
 	    $(DESTDIR)$(BASH_COMPLETION) $(DESTDIR)$(ZSH_COMPLETION) \
 	    $(DESTDIR)$(PREFIX)/share/man/man1/craft.1 $(DESTDIR)$(PREFIX)/share/man/man1/craft-*.1 \
 	    $(DESTDIR)$(PREFIX)/share/man/man8/craft-*.8
-	@rm -rf $(DESTDIR)$(PREFIX)/lib/craft $(DESTDIR)$(DOCDIR)
+	@rm -rf $(DESTDIR)$(PREFIX)/lib/craft $(DESTDIR)$(DOCDIR) $(DESTDIR)$(JEPSENDIR) \
+	    $(DESTDIR)$(BINDIR)/craft-jepsen
 
-deb: ## make the Debian package build/deb/craft_….deb
+deb: ## make the Debian packages build/deb/craft_….deb and craft-jepsen_….deb
 	@scripts/deps.sh package
 	@rm -rf build/deb; mkdir -p build/deb/source
 	@cp -r packaging/debian build/deb/source/
@@ -55,6 +72,11 @@ test-package: ## install, run, upgrade and purge the package in an empty Debian
 	@$(MAKE) --no-print-directory deb
 	@tests/package.py
 
+test-jepsen-package: ## run craft-jepsen from its package: without root, on a running cluster, over SSH
+	@scripts/deps.sh jepsen
+	@$(MAKE) --no-print-directory deb
+	@$(PYTHON) tests/jepsen_package.py
+
 image: ## make the container image build/image/craft_….tar of the package
 	@$(MAKE) --no-print-directory deb
 	@rm -rf build/image; packaging/image/make.py build/deb/craft_*.deb build/image
@@ -64,4 +86,4 @@ test-image: ## start the clusters of the compose file and the Kubernetes manifes
 	@$(MAKE) --no-print-directory image
 	@tests/image.py
 
-.PHONY: manual install uninstall deb test-package image test-image
+.PHONY: manual install install-jepsen uninstall deb test-package test-jepsen-package image test-image

@@ -30,7 +30,7 @@ check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8
 # The network and the disks of partition tests, and their clients.
 jepsen=(nftables iproute2 e2fsprogs util-linux librdkafka-dev)
 # The package, the empty Debian of its test, the certificates in the container image.
-package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates)
+package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
 image=(podman docker-compose python3-yaml nftables iproute2 util-linux)
 browser=(chromium)

@@ -1,9 +1,9 @@
 # The partition tests.
 
 # Partition tests: what drives a cluster and what judges it (jepsen/).
-JEPSEN_PROGRAMS := $(O)/jepsen/jepsen-client $(O)/jepsen/jepsen-check
+JEPSEN_PROGRAMS := $(O)/jepsen/jepsen-client $(O)/jepsen/jepsen-check $(O)/jepsen/faults.so
 LIBS_jepsen/client := -lrdkafka
-$(O)/obj/jepsen/%.o: | build/.deps-test
+$(O)/obj/jepsen/%.o: | build/.deps-jepsen
 $(O)/jepsen/jepsen-%: $(O)/obj/jepsen/%/main.o
 	$(call link,$(LIBS_jepsen/$*))
 $(foreach p,client check,$(eval $(O)/jepsen/jepsen-$(p): $(call libs_for,jepsen/$(p))))
@@ -39,6 +39,6 @@ e2e-java-faults: jepsen-ready ## an hour of faults on craft and on Apache Kafka,
 	if [ $$status = 77 ]; then echo "SKIPPED: e2e-java-faults needs Java and Maven"; else exit $$status; fi
 jepsen-ready:
 	@scripts/deps.sh jepsen
-	@$(MAKE) --no-print-directory V=opt all jepsen-programs build/opt/jepsen/faults.so
+	@$(MAKE) --no-print-directory V=opt all jepsen-programs
 
 .PHONY: jepsen-programs

@@ -1,0 +1,161 @@
+"""Where the partition tests run (jepsen/sites), as far as that needs no cluster. The tests with
+clusters and SSH are in tests/jepsen_package.py."""
+import itertools
+import os
+import select
+import socket
+import subprocess
+import sys
+from collections.abc import Callable
+
+from lib import BIN, DIR, ROOT, case, main, wait_for
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from sites import nodes_file, proxy  # noqa: E402
+from sites.nodes_file import Entry  # noqa: E402
+from sites.site import Unusable  # noqa: E402
+
+PROGRAMS = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen")
+STORES = os.path.join(ROOT, "tests/unit/security/stores")
+
+
+def saved(name: str, data: bytes) -> str:
+    path = os.path.join(DIR, name)
+    with open(path, "wb") as file:
+        file.write(data)
+    return path
+
+
+def refusal(call: Callable[[], object]) -> str:
+    try:
+        call()
+    except Unusable as error:
+        return str(error)
+    raise AssertionError("it was accepted")
+
+
+@case
+def a_nodes_file_is_read_however_it_was_saved() -> None:
+    text = "# lab\r\n\r\nController, Broker\tme@a.example  # first\r\n broker b dir = /x " \
+        "Address=10.0.0.2"
+    for encoding in "utf-8", "utf-8-sig", "utf-16":
+        assert nodes_file.read(saved("nodes", text.encode(encoding))) == [
+            Entry(["controller", "broker"], "me@a.example"),
+            Entry(["broker"], "b", "10.0.0.2", "/x")]
+
+
+@case
+def a_wrong_nodes_file_is_refused_with_its_line() -> None:
+    for line, said in (("worker b", ":2: expected controller"), ("broker", ":2: expected"),
+                       ("broker -v", ":2: -v: expected HOST"), ("broker b:22", "SSH's config"),
+                       ("broker me@A", ":2: a is named twice"), ("broker b dir=x", "/ABSOLUTE"),
+                       ("broker b address=b", ":2: Expected 4 octets"), ("", "no host is a broker"),
+                       ("broker \xe4", "not text in UTF-8"), ("#" * 70000, "larger than")):
+        path = saved("nodes", f"controller a\n{line}".encode("latin-1"))
+        assert said in refusal(lambda: nodes_file.read(path)), line
+
+
+def refused(*words: str, says: str = "") -> str:
+    """What jepsen/run prints when it ends before any test. Its ssh is a stand-in."""
+    os.chmod(saved("ssh", b'#!/bin/sh\ntouch "$0.called"\n'), 0o755)
+    run = subprocess.run([os.path.join(ROOT, "jepsen/run"), "--out", DIR, *words], input=says,
+                         text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         env={**os.environ, "PATH": f"{DIR}:{os.environ['PATH']}"})
+    assert run.returncode == 2 and not os.path.exists(f"{DIR}/ssh.called"), run
+    return run.stdout
+
+
+@case
+def no_host_is_contacted_without_a_yes() -> None:
+    nodes = saved("nodes", b"controller,broker one.invalid")
+    for says in "", "no\n":
+        said = refused("--nodes", nodes, "--nemesis", "all", says=says)
+        assert "one.invalid" in said and "CLOCK" in said and "not confirmed" in said, said
+    saved("options.json", b'{"nodes": "%s", "yes": true}' % nodes.encode())
+    assert "not confirmed" in refused("--replay", DIR)
+
+
+@case
+def options_without_effect_are_refused() -> None:
+    for words, said in (("--bootstrap one.invalid:1 --nemesis kill", "kill: not possible"),
+                        ("--bootstrap one.invalid:1 --durable", "--durable has no effect"),
+                        ("--bootstrap one.invalid:1 --prefix a*", "--prefix a*: up to"),
+                        ("--proxy --nemesis kill,power", "power: not possible"),
+                        ("--proxy --command-config x", "--command-config has no effect"),
+                        ("--nodes x --brokers 5", "--brokers has no effect")):
+        assert said in refused(*words.split()), words
+
+
+@case
+def client_properties_are_used_or_refused() -> None:
+    jaas = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required " \
+        'username="u" password="p"'
+    stores = f"security.protocol=SSL\nssl.truststore.location={STORES}/trust.jks\n" \
+        f"ssl.keystore.location={STORES}/node.jks\nssl.key.password=KEYPW\n" \
+        "ssl.keystore.password="
+    scram = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n"
+    for text, said in ((stores + "STOREPW", ""), (f"{scram}{jaas};", ""), ("acks=0", ""),
+                       (stores + "wrong", "the password is wrong"),
+                       (f"{scram}{jaas} tokenauth=true;", "delegation tokens"),
+                       (scram, "sasl.jaas.config"),
+                       ("security.protocol=SASL_SSL", "sasl.mechanism=GSSAPI"),
+                       ("security.protocol=TLS", "expected PLAINTEXT"),
+                       ("security.protocol=SSL\nssl.enabled.protocols=TLSv1.3", "remove ssl."),
+                       ("security.protocol=SSL\nssl.cipher.suites=X", "remove ssl.")):
+        run = subprocess.run([f"{PROGRAMS}/jepsen-client", "--check-config", "--command-config",
+                              saved("client", text.encode())], capture_output=True, text=True)
+        assert run.returncode == bool(said) and said in run.stderr, (text, run)
+
+
+# Connects to an address, and copies between it and standard input and output.
+RELAY = """
+import os, select, socket, sys
+peer = socket.create_connection((sys.argv[1], int(sys.argv[2])))
+while True:
+    ready = select.select([0, peer], [], [])[0][0]
+    data = os.read(0, 1) if ready == 0 else peer.recv(1)
+    if not data:
+        break
+    peer.send(data) if ready == 0 else os.write(1, data)
+"""
+
+
+@case
+def the_proxy_cuts_exactly_the_directions_that_it_is_told() -> None:
+    proxy.LIBRARY = f"{PROGRAMS}/faults.so"
+    network = proxy.ProxyNetwork()
+    addresses = {name: network.add(name) for name in "abc"}
+    port = network.port(9092)
+    listeners = {name: socket.create_server((address, port)) for name, address in addresses.items()}
+    # By direction, for the connections that either end has opened: where to write, where to read.
+    pipes: dict[tuple[str, str], list[tuple[int, int]]] = {}
+    ends = []
+    for a, b in itertools.permutations("abc", 2):
+        caller = subprocess.Popen([*network.inside(a), sys.executable, "-c", RELAY, addresses[b],
+                                   str(port)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        listeners[b].settimeout(30)
+        callee, (source, _) = listeners[b].accept()
+        assert source == addresses[a] and caller.stdin and caller.stdout
+        pipes.setdefault((a, b), []).append((caller.stdin.fileno(), callee.fileno()))
+        pipes.setdefault((b, a), []).append((callee.fileno(), caller.stdout.fileno()))
+        ends.append((caller, callee))
+
+    def arrives(at: int, wait_s: float) -> bool:
+        return bool(select.select([at], [], [], wait_s)[0]) and os.read(at, 1) == b"x"
+    for cut in pipes:
+        network.disturb("cut", "test", [cut])
+        for pair in cut, *(pair for pair in pipes if pair != cut):
+            for into, out in pipes[pair]:
+                os.write(into, b"x")
+                assert pair == cut or arrives(out, 30), (cut, pair)
+        wait_for(lambda: cut in network.held, 30, "the proxy has the bytes")
+        assert not any(arrives(out, 0) for _, out in pipes[cut]), cut
+        network.restore("cut", "test")
+        assert all(arrives(out, 30) for _, out in pipes[cut]), cut
+    for caller, callee in ends:
+        callee.close()
+        assert caller.wait(30) == 0
+
+
+if __name__ == "__main__":
+    main(own_clusters=True)
