@@ -8,10 +8,11 @@ INSTALLED = os.path.isdir(os.path.join(HERE, "programs"))  # in PREFIX/lib/craft
 if INSTALLED:
     COMMAND = "craft-jepsen"
     BIN = os.path.join(os.path.dirname(ROOT), "bin")
+    KAFKA_NAMES = os.path.join(ROOT, "craft/bin")
     PROGRAMS = os.path.join(HERE, "programs")
     RESULTS = "jepsen-results"
 else:
     COMMAND = "jepsen/run"
-    BIN = os.path.join(ROOT, "build/opt/bin")
+    BIN = KAFKA_NAMES = os.path.join(ROOT, "build/opt/bin")
     PROGRAMS = os.path.join(ROOT, "build/opt/jepsen")
     RESULTS = os.path.join(ROOT, "build/jepsen")

@@ -37,7 +37,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 
 # The partition tests are a package of their own: a node does not need Python or librdkafka.
 JEPSENDIR := $(PREFIX)/lib/craft-jepsen
-NEEDS_SOURCE_TREE := mutants.py beside.py drivers/kafka.py
+NEEDS_SOURCE_TREE := mutants.py beside.py
 JEPSEN_FILES := $(filter-out $(NEEDS_SOURCE_TREE),$(patsubst jepsen/%,%,\
                     $(wildcard jepsen/*.py jepsen/*/*.py jepsen/schedules/*/*.json)))
 

@@ -27,8 +27,9 @@ test=(libzookeeper-mt-dev
       libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount)
 # The second compiler, the formatter, the linters. Tests are compiled, too: check.
 check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck)
-# The network and the disks of partition tests, and their clients.
-jepsen=(nftables iproute2 e2fsprogs util-linux librdkafka-dev)
+# The clients of partition tests; their network and disks, which only root can make.
+jepsen=(librdkafka-dev)
+[ "$(id -u)" -ne 0 ] || jepsen+=(nftables iproute2 e2fsprogs util-linux)
 # The package, the empty Debian of its test, the certificates in the container image.
 package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.

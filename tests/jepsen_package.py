@@ -30,6 +30,7 @@ NO_SOURCE = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 QUICK = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"]
 CONTROLLERS = [f"controller-{i}" for i in (1, 2, 3)]
+FAULTS = ["kill", "partition", "pause", "restart", "term", "clock"]
 HOSTS: dict[str, Machine] = {}
 
 
@@ -110,17 +111,18 @@ def leftovers() -> list[str]:
 
 @case
 def local_with_root_all_parts_are_in_the_package() -> None:
-    run = Run(*in_turn(25, "kill,clock"), as_root=True)
+    run = Run(*in_turn(25, "kill,clock,log-dirs"), as_root=True)
     run.expect(0, "valid    replicas")
     assert "proxy" not in run.output and run.results("index.html")
+    Run("--driver", "kafka").expect(2, "only in craft's source tree")
 
 
 @case
 def local_without_root_has_kills_pauses_restarts_and_partitions() -> None:
-    run = Run(*in_turn(55, "kill,partition,pause,restart,term,clock,power"), "--if-possible")
+    run = Run(*in_turn(55, ",".join([*FAULTS, "power"])), "--if-possible")
     run.expect(0, "made by a proxy", "SKIPPED: power", "valid    replicas")
     struck = {fault["family"] for fault in json.loads(read(run.results("faults.json")[0]))}
-    assert struck == {"kill", "partition", "pause", "restart", "term", "clock"}, struck
+    assert struck == set(FAULTS), struck
     assert not leftovers()
 
 
@@ -245,6 +247,20 @@ def bootstrap_during_a_kill_touches_only_its_own_names() -> None:
         assert cluster.admin("consume", *foreign, "--from-beginning", "--until-end") == "mine\n" * 4
 
 
+@case
+def bootstrap_finds_a_loss_and_does_not_mistake_a_lasting_fault_for_one() -> None:
+    with UsersCluster() as cluster:
+        run = cluster.test("--time-limit", "15")
+        run.wait_until("client-1.edn", ":ok :f :send :value [[:send 9 ")
+        cluster.admin("records", "delete", *cluster.names("topic"), "--all")
+        run.expect(1, "INVALID  retained", "kept as evidence")
+        assert cluster.names("topic")
+        run = cluster.test("--time-limit", "10", "--final-time-limit", "10")
+        run.wait_until("client-1.edn", ":ok :f :send")
+        cluster.control("kill")
+        run.expect(2, "unknown  recovery", "LEFT in the cluster")
+
+
 # ---- --nodes ----
 
 def on_hosts(*words: str, lines: str = "", says: str = "yes\n") -> Run:
@@ -268,11 +284,11 @@ def changes_on_hosts() -> list[str]:
 
 @case
 def nodes_run_all_faults_and_leave_nothing() -> None:
-    run = on_hosts(*in_turn(55, "all"), "--workload", "txn")
+    run = on_hosts(*in_turn(100, "all"), "--workload", "txn")
     run.expect(0, "SETS THE SYSTEM CLOCK", "valid    firewall", "valid    replicas",
                "the same on 6 nodes")
     struck = {fault["family"] for fault in json.loads(read(run.results("faults.json")[0]))}
-    assert struck == {"kill", "partition", "pause", "restart", "term", "clock"}, struck
+    assert struck == {*FAULTS, "away", "freeze"}, struck
     assert all(read(log) for log in run.results("broker-?.log"))
     assert not changes_on_hosts() and not leftovers(), changes_on_hosts() + leftovers()
     assert "Accepted" not in read(HOSTS["other"].log) and "port" not in \
@@ -294,11 +310,11 @@ def unreachable() -> set[tuple[str, str]]:
     nodes = [(f"{role}-{i}", HOSTS[host], port)
              for role, port in (("broker", "19092"), ("controller", "19093"))
              for i, host in enumerate(("one", "two", "three"), 1)]
+    pairs = itertools.product(enumerate(nodes), nodes)
     probes = {(a, b): subprocess.Popen(
         [*source.inside, "setpriv", f"--regid={65000 + number}", "--clear-groups",
          "/usr/bin/python3", "-c", CONNECT, target.address, port], stderr=subprocess.DEVNULL)
-        for (number, (a, source, _)), (b, target, port) in itertools.product(enumerate(nodes), nodes)
-        if a != b}
+        for (number, (a, source, _)), (b, target, port) in pairs if a != b}
     return {pair for pair, probe in probes.items() if probe.wait() != 0}
 
 

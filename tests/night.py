@@ -41,6 +41,7 @@ class Search:
     command: list[str]
     seeds: int = 0  # of a step
     env: dict[str, str] = field(default_factory=dict)
+    needs_root: bool = False
 
 
 SEARCHES = [
@@ -61,6 +62,8 @@ SEARCHES = [
     Search("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Search("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Search("planted-cluster", ["tests/sim/mutants.py"]),
+    Search("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
+    Search("jepsen-mutants", ["jepsen/mutants.py"], needs_root=True),
     Search("busy-cores", ["make", "bench-burn"]),
     Search("full-speed", ["/usr/bin/python3", "tests/e2e/test_full_speed.py"],
            env={"CRAFT_FULL_SPEED_S": "3600", "CRAFT_BIN": "build/opt/bin"}),
@@ -181,6 +184,9 @@ def main() -> None:
     night = Night()
     searches = [search for search in SEARCHES
                 if not options.words or any(word in search.name for word in options.words)]
+    for skipped in [one for one in searches if one.needs_root and os.geteuid() != 0]:
+        print(f"skip  {skipped.name}: it needs root")
+        searches.remove(skipped)
     deadline = time.monotonic() + options.hours * 3600
     before = sum(len(done.found) for done in night.done.values())
     try:

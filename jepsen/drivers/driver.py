@@ -17,7 +17,7 @@ from typing import Any
 from disk import Disk
 from isolate import must, scratch
 from network import Network
-from paths import BIN, ROOT  # noqa: F401 (drivers import ROOT from here)
+from paths import BIN, KAFKA_NAMES, ROOT  # noqa: F401 (drivers import ROOT from here)
 
 CRAFT = os.path.join(BIN, "craft")
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
@@ -368,8 +368,8 @@ class Driver(ABC):
 
     def move_between_dirs(self, partitions: list[dict[str, Any]], timeout_s: int) -> None:
         """Starts the moves of a plan that has "log_dirs"."""
-        command = [os.path.join(BIN, "kafka-reassign-partitions"), "--execute", "--additional",
-                   "--reassignment-json-file", write_plan(partitions),
+        command = [os.path.join(KAFKA_NAMES, "kafka-reassign-partitions"), "--execute",
+                   "--additional", "--reassignment-json-file", write_plan(partitions),
                    "--bootstrap-server", self.bootstrap, *self.access]
         try:
             run = subprocess.run(command, capture_output=True, text=True, timeout=timeout_s)

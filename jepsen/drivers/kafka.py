@@ -3,10 +3,12 @@ which release). Heaps are small, as a test has few records."""
 import os
 import shutil
 import subprocess
+import sys
 
 from drivers.craft import Cluster as CraftCluster
 from drivers.driver import ROOT, Node
 from isolate import must
+from paths import COMMAND, INSTALLED
 
 TOOL = os.path.join(ROOT, "scripts/kafka-tool.sh")
 JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xss256k",
@@ -16,6 +18,10 @@ JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Xss2
 
 def fetch() -> str:
     """Where the jars are. It needs a network, so it is called before the test has its own."""
+    if INSTALLED:
+        print(f"{COMMAND}: Apache Kafka's servers and Java client are fetched only in craft's "
+              "source tree; --bootstrap tests a running Kafka cluster", file=sys.stderr)
+        sys.exit(2)
     run = subprocess.run([TOOL, "--where"], capture_output=True, text=True)
     if run.returncode != 0:
         raise SystemExit(run.stderr.strip())

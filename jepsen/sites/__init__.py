@@ -6,6 +6,7 @@
     remote.py     --nodes: on other machines, over SSH
 """
 import argparse
+import signal
 import sys
 
 import isolate
@@ -78,3 +79,5 @@ def choose(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> Si
         return kind(arguments)
     except Unusable as error:
         parser.exit(2, f"{parser.prog}: {error}\n")
+    except KeyboardInterrupt:  # at the question of --nodes
+        parser.exit(128 + signal.SIGINT, "\n")

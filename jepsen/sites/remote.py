@@ -12,6 +12,7 @@ import ipaddress
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 from typing import Any, cast
 
@@ -55,6 +56,7 @@ class Cluster(craft.Cluster):
         with self.lock:
             if node.process is None:
                 node.process = cast(Any, Process(place.host, node.name, place.gid, command))
+                node.started_s = time.monotonic()
 
     def fetch(self, node: Node) -> None:
         """Copies the directory of a stopped node to node.disk."""
@@ -77,7 +79,7 @@ POSSIBLE = {
     # The tester's machine gets no rules, so clients are not cut off.
     "partition": dataclasses.replace(PARTITION, draws={
         kind: draw for kind, draw in PARTITION.draws.items() if not kind.startswith("clients")}),
-    **{name: FAMILIES[name] for name in ("kill", "term", "pause", "restart")},
+    **{name: FAMILIES[name] for name in ("kill", "term", "pause", "restart", "away", "freeze")},
     "clock": dataclasses.replace(
         CLOCK, draws={"jump": CLOCK.draws["jump"]}, missing=lambda: None,
         begin=lambda scene, value: set_clocks(scene, value, value["offset_ms"]),
@@ -96,7 +98,8 @@ class RemoteTrial(Trial):
         return self.firewall
 
     def make_driver(self) -> Driver:
-        return build(self.options, self.network, real=False)
+        """Without faults, since these would have the local shim loaded into the nodes."""
+        return build(dataclasses.replace(self.options, nemesis=[]), self.network, real=False)
 
     def check_nodes(self, nemesis: Nemesis) -> None:
         super().check_nodes(nemesis)

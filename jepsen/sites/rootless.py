@@ -13,8 +13,8 @@ from sites.site import Site, Unusable
 from trial import Options, Trial, build
 from verdict import UNKNOWN, VALID
 
-POSSIBLE = {name: FAMILIES[name]
-            for name in ("partition", "kill", "term", "pause", "restart", "clock", "membership")}
+POSSIBLE = {name: FAMILIES[name] for name in (
+    "partition", "kill", "term", "pause", "restart", "clock", "membership", "away", "freeze")}
 
 
 class RootlessTrial(Trial):

@@ -21,6 +21,7 @@ night: ## search for HOURS with more seeds, inputs and planted mistakes; goes on
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
+	@$(MAKE) --no-print-directory jepsen-ready
 	@$(PYTHON) tests/night.py --hours $(HOURS) $(ONLY)
 
 e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs their registries)

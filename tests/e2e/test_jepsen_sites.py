@@ -10,10 +10,12 @@ from collections.abc import Callable
 
 from lib import BIN, DIR, ROOT, case, main, wait_for
 
-sys.path.append(os.path.join(ROOT, "jepsen"))
+sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests")]
+import night_jepsen  # noqa: E402
 from sites import nodes_file, proxy  # noqa: E402
 from sites.nodes_file import Entry  # noqa: E402
 from sites.site import Unusable  # noqa: E402
+from workloads import WORKLOADS  # noqa: E402
 
 PROGRAMS = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen")
 STORES = os.path.join(ROOT, "tests/unit/security/stores")
@@ -91,10 +93,10 @@ def client_properties_are_used_or_refused() -> None:
     jaas = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required " \
         'username="u" password="p"'
     stores = f"security.protocol=SSL\nssl.truststore.location={STORES}/trust.jks\n" \
-        f"ssl.keystore.location={STORES}/node.jks\nssl.key.password=KEYPW\n" \
+        f"ssl.keystore.location={STORES}/node.jks\nssl.key.password=keypass1\n" \
         "ssl.keystore.password="
     scram = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\n"
-    for text, said in ((stores + "STOREPW", ""), (f"{scram}{jaas};", ""), ("acks=0", ""),
+    for text, said in ((stores + "secret1", ""), (f"{scram}{jaas};", ""), ("acks=0", ""),
                        (stores + "wrong", "the password is wrong"),
                        (f"{scram}{jaas} tokenauth=true;", "delegation tokens"),
                        (scram, "sasl.jaas.config"),
@@ -155,6 +157,14 @@ def the_proxy_cuts_exactly_the_directions_that_it_is_told() -> None:
     for caller, callee in ends:
         callee.close()
         assert caller.wait(30) == 0
+
+
+@case
+def the_night_tries_each_combination_of_the_switches() -> None:
+    tried = [set(night_jepsen.options(seed)) for seed in range(len(night_jepsen.matrix()))]
+    switches = set(night_jepsen.SWITCHES)
+    assert len({frozenset(words & switches) for words in tried if "append" in words}) == 16
+    assert {*WORKLOADS, "--proxy", "storm"} <= set().union(*tried)
 
 
 if __name__ == "__main__":

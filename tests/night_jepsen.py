@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""One step of the night: a partition test with the next row of a matrix of jepsen/run's switches.
+
+    tests/night_jepsen.py SEED [OPTION…]     the options are added to those of jepsen/run
+
+Consecutive seeds go through all rows. The fault profile, the site and the drawn features change
+with the seed, too. A valid result is deleted; "unknown" counts as a finding, as nothing was shown.
+"""
+import itertools
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+from random import Random
+
+from programs import ROOT
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from features import ALL, GROUPS, RECORDS, TRANSACTIONS
+
+# The workloads on which a switch has an effect. Those of eos always subscribe.
+SWITCHES = {"--subscribe": GROUPS - {"eos"}, "--no-idempotent": RECORDS - TRANSACTIONS,
+            "--crash-clients": ALL, "--durable": ALL}
+PROFILES = ("jepsen", "storm", "brief")
+PROXY_EVERY = 7
+TIME_LIMIT_S = 300  # every family of faults has its turn
+
+
+def matrix() -> list[list[str]]:
+    """Each workload with each subset of its switches, shuffled so that a short night has a mix."""
+    rows = []
+    for workload in sorted(ALL):
+        switches = [name for name, workloads in SWITCHES.items() if workload in workloads]
+        rows += [["--workload", workload, *chosen] for count in range(len(switches) + 1)
+                 for chosen in itertools.combinations(switches, count)]
+    Random(0).shuffle(rows)
+    return rows
+
+
+def options(seed: int) -> list[str]:
+    rows = matrix()
+    return [*rows[seed % len(rows)], "--profile", PROFILES[seed % len(PROFILES)],
+            *["--proxy"] * (seed % PROXY_EVERY == 0), "--nemesis", "all", "--if-possible", "--draw",
+            "--seed", str(seed), "--time-limit", str(TIME_LIMIT_S)]
+
+
+def main() -> int:
+    if len(sys.argv) < 2 or not sys.argv[1].isdecimal():
+        sys.exit(__doc__)
+    out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/jepsen"), sys.argv[1])
+    command = ["jepsen/run", *options(int(sys.argv[1])), "--out", out, *sys.argv[2:]]
+    print(shlex.join(command), flush=True)
+    status = subprocess.run(command, cwd=ROOT).returncode
+    if status == 0:
+        shutil.rmtree(out)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
