@@ -29,7 +29,7 @@ class Drawing:
 
     def __init__(self, height: int, length_s: float) -> None:
         self.height = height
-        self.length_s = length_s
+        self.length_s = length_s or 1  # a history may be empty
         self.parts: list[str] = []
 
     def x(self, time_s: float) -> float:

@@ -157,7 +157,7 @@ class UsersCluster:
         return self
 
     def __exit__(self, *_: Any) -> None:
-        self.control("kill")
+        self.control("stop")
 
     def control(self, *words: str) -> None:
         must("craft", "cluster", *words, "--dir", self.directory)
@@ -205,10 +205,10 @@ def bootstrap_needs_rights_only_on_its_prefix_and_refuses_wrong_credentials() ->
             cluster.admin("acl", "add", "allow", "User:tester", "all", kind, "team.*")
         store = pkcs12("trust.p12", "-nokeys", "-in", f"{cluster.secure}/ca.pem")
         good = SCRAM.format(password="p=ss w#rd", truststore=store)
-        cluster.test("--prefix", "team.", "--workload", "all", "--time-limit", "10",
+        cluster.test("--prefix", "team.", "--workload", "all", "--time-limit", "8",
                      properties=good).expect(0)
         assert (cluster.names("topic"), cluster.names("group")) == (set(), set())
-        cluster.test(properties=good).expect(2, "AUTHORIZATION_FAILED")
+        cluster.test(properties=good).expect(2, "--prefix chooses other names")
         cluster.test(properties=good.replace("w#rd", "x")).expect(2, "--bootstrap 127.0.0.1:21001")
         cluster.test(properties=good.replace("ssl.truststore", "#")).expect(2, "certificate")
 
@@ -257,8 +257,9 @@ def bootstrap_finds_a_loss_and_does_not_mistake_a_lasting_fault_for_one() -> Non
         assert cluster.names("topic")
         run = cluster.test("--time-limit", "10", "--final-time-limit", "10")
         run.wait_until("client-1.edn", ":ok :f :send")
-        cluster.control("kill")
-        run.expect(2, "unknown  recovery", "LEFT in the cluster")
+        cluster.control("kill", "broker-2")
+        cluster.control("kill", "broker-3")
+        run.expect(2, "unknown  recovery", "unknown  probes", "kept as evidence")
 
 
 # ---- --nodes ----

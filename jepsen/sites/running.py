@@ -24,7 +24,7 @@ from network import Network
 from sites import contain
 from sites.site import Site, Unusable
 from trial import Options, Trial, wait_until_well
-from verdict import INVALID, UNKNOWN, VALID
+from verdict import INVALID, UNKNOWN, VALID, Verdict
 
 ASK_S = 10
 LIST_EVERY_S = 5  # the list of all topics may be long
@@ -82,6 +82,18 @@ class UsersCluster(Driver):
         """The user may have stopped the bootstrap server."""
         return ",".join([self.servers, *(node.address for node in self.nodes)])
 
+    @property
+    def replicas(self) -> int:
+        return min(3, len(self.nodes))
+
+    def try_topic(self) -> None:
+        """Missing rights show at once, and not as a test in which nothing happened."""
+        try:
+            self.tell("topic", "create", self.prefix + "first", "--replication-factor",
+                      str(self.replicas), "-b", self.servers)
+        except Refused as error:
+            raise Unusable(f"{error} (--prefix chooses other names)") from None
+
     def own(self, kind: str, column: str, servers: str, timeout_s: int) -> list[str]:
         """The test's topics or groups."""
         return [row[column] for row in self.ask(kind, "list", "-b", servers, timeout_s=timeout_s)
@@ -122,13 +134,24 @@ class UsersCluster(Driver):
                 print(f"LEFT in the cluster: {kind}s named {self.prefix}*: {error}", flush=True)
 
 
+class Doubtful(Verdict):
+    """Of a cluster that has not recovered. Records that cannot be read, and writes that fail, may
+    be due to a fault that is still on: so anomalies are listed, but prove nothing."""
+
+    has_anomalies = False
+
+    def add(self, check: str, status: int, text: str, detail: Any = None) -> None:
+        self.has_anomalies |= status == INVALID
+        super().add(check, UNKNOWN if status == INVALID else status, text, detail)
+
+
 class RunningTrial(Trial):
     possible: dict[str, Any] = {}
 
     def __init__(self, options: Options, cluster: UsersCluster) -> None:
         self.cluster = cluster
         flags = [*options.load.flags, "--prefix", cluster.prefix, *cluster.access,
-                 "--replication-factor", str(min(3, len(cluster.nodes)))]
+                 "--replication-factor", str(cluster.replicas)]
         super().__init__(dataclasses.replace(options, driver=UsersCluster,
                                              load=dataclasses.replace(options.load, flags=flags)))
 
@@ -136,19 +159,21 @@ class RunningTrial(Trial):
         return self.cluster.network
 
     def make_driver(self) -> Driver:
-        print(f"{len(self.cluster.nodes)} brokers; the test's topics and groups are named "
-              f"{self.cluster.prefix}*\nmake your faults in the next "
-              f"{self.options.load.time_limit_s} s", flush=True)
         return self.cluster
 
     def start_members(self) -> None:
-        pass
+        self.cluster.try_topic()
+        print(f"{len(self.cluster.nodes)} brokers; the test's topics and groups are named "
+              f"{self.cluster.prefix}*\nmake your faults in the next "
+              f"{self.options.load.time_limit_s} s", flush=True)
 
     def recover(self, history: Writer) -> None:
         """Only the user knows whether the faults are over, so no recovery is no anomaly."""
         limit_s = self.options.load.final_time_limit_s
         print(f"end your faults now: waiting up to {limit_s} s for all replicas", flush=True)
         missing = wait_until_well(self.cluster, limit_s)
+        if missing:
+            self.verdict = Doubtful(self.verdict.findings)
         self.verdict.add("recovery", UNKNOWN if missing else VALID,
                          missing or "all replicas of the test's topics are in sync")
 
@@ -166,7 +191,8 @@ class RunningTrial(Trial):
         for program in self.clients.programs:
             program.kill()
             program.wait()
-        if self.verdict.status == INVALID:
+        verdict = self.verdict
+        if verdict.status == INVALID or isinstance(verdict, Doubtful) and verdict.has_anomalies:
             print(f"kept as evidence: the topics and groups named {self.cluster.prefix}*")
         else:
             self.cluster.delete_own()
