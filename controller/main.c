@@ -1,9 +1,13 @@
 /* craft-controller: a voter of the metadata quorum. */
+#include "base/mem.h"
 #include "base/version.h"
 #include "commit.h"
 #include "controller/server.h"
+#include "controller/stored_copy.h"
+#include "controller/waiting.h"
 #include "daemon/daemon.h"
 #include "metadata/metadata.h"
+#include "net/net.h"
 
 /* A process that is both is a broker with a controller beside it. */
 static bool is_broker(const struct settings *settings)
@@ -12,6 +16,97 @@ static bool is_broker(const struct settings *settings)
     bool is = metadata_names_contain(settings_list(settings, "process.roles", &arena), "broker");
     arena_fini(&arena);
     return is;
+}
+
+/* Either it waits for the copy of a migration, or it serves. */
+struct process {
+    struct daemon_context context;
+    struct controller_server_options options;
+    struct controller_waiting *waiting;
+    struct controller_server *server;
+    struct net_timer reset;
+    char *attempt; /* that was rolled back */
+    bool is_stopping;
+};
+
+static void on_failed(void *arg, const char *what)
+{
+    const struct process *p = arg;
+    p->context.failed(p->context.arg, what);
+}
+
+static void on_formatted(void *arg);
+
+static enum err open_stage(struct process *p, struct buf *why)
+{
+    return controller_waiting_is_due(&p->options)
+               ? controller_waiting_new(&p->options, on_formatted, &p->waiting, why)
+               : controller_server_new(&p->options, &p->server, why);
+}
+
+static void close_stage(struct process *p)
+{
+    controller_waiting_free(p->waiting);
+    controller_server_free(p->server);
+    p->waiting = NULL;
+    p->server = NULL;
+}
+
+static void start(void *arg)
+{
+    struct process *p = arg;
+    if (p->server != NULL) {
+        controller_server_start(p->server);
+    }
+    p->context.ready(p->context.arg);
+}
+
+/* `retired` is the attempt whose log is moved away in between, or NULL. */
+static void change_stage(struct process *p, const char *retired)
+{
+    struct arena arena = {0};
+    struct buf why = {0};
+    const char *dir = daemon_metadata_dir(p->options.settings, &arena);
+    close_stage(p);
+    if ((retired == NULL ||
+         controller_copy_retire(p->options.fs, dir, retired, &why) == ERR_NONE) &&
+        open_stage(p, &why) == ERR_NONE) {
+        start(p);
+    } else {
+        on_failed(p, arena_str(&arena, buf_slice(&why)));
+    }
+    buf_fini(&why);
+    arena_fini(&arena);
+}
+
+static void on_formatted(void *arg)
+{
+    change_stage(arg, NULL);
+}
+
+static void on_reset_due(void *arg)
+{
+    struct process *p = arg;
+    if (!p->is_stopping) {
+        change_stage(p, p->attempt);
+    }
+}
+
+static void on_reset(void *arg, struct slice attempt)
+{
+    struct process *p = arg;
+    mem_free(p->attempt);
+    p->attempt = slice_dup_str(attempt);
+    net_timer_set(&p->reset, 0);
+}
+
+static void free_server(void *arg)
+{
+    struct process *p = arg;
+    net_timer_stop(&p->reset);
+    close_stage(p);
+    mem_free(p->attempt);
+    mem_free(p);
 }
 
 static enum err new_server(const struct daemon_context *context, void **server, struct buf *why)
@@ -23,33 +118,35 @@ static enum err new_server(const struct daemon_context *context, void **server, 
                    settings_str(context->settings, "process.roles"));
         return ERR_CONFIG;
     }
-    struct controller_server_options options = {.loop = context->loop,
-                                                .fs = context->fs,
-                                                .settings = context->settings,
-                                                .log = context->log,
-                                                .seed = context->seed,
-                                                .failed = context->failed,
-                                                .ready = context->ready,
-                                                .arg = context->arg};
-    struct controller_server *made = NULL;
-    enum err e = controller_server_new(&options, &made, why);
-    *server = made;
-    return e;
-}
-
-static void start(void *server)
-{
-    controller_server_start(server);
+    struct process *p = MEM_NEW(struct process);
+    p->context = *context;
+    p->options = (struct controller_server_options){.loop = context->loop,
+                                                    .fs = context->fs,
+                                                    .settings = context->settings,
+                                                    .log = context->log,
+                                                    .seed = context->seed,
+                                                    .failed = on_failed,
+                                                    .reset = on_reset,
+                                                    .arg = p};
+    net_timer_init(&p->reset, context->loop, on_reset_due, p);
+    enum err e = open_stage(p, why);
+    if (e != ERR_NONE) {
+        free_server(p);
+        return e;
+    }
+    *server = p;
+    return ERR_NONE;
 }
 
 static void stop(void *server, void (*done)(void *arg), void *arg)
 {
-    controller_server_stop(server, done, arg);
-}
-
-static void free_server(void *server)
-{
-    controller_server_free(server);
+    struct process *p = server;
+    p->is_stopping = true;
+    if (p->server != NULL) {
+        controller_server_stop(p->server, done, arg);
+    } else {
+        done(arg);
+    }
 }
 
 int main(int argc, char **argv)

@@ -2,12 +2,17 @@
 #include "controller/periodic.h"
 
 #include "base/mem.h"
+#include "controller/decide/elect.h"
 #include "controller/decide/leaders.h"
 #include "controller/decide/tokens.h"
+#include "metadata/way_back.h"
 
 enum {
     CAPPED_DELAY_MS = 10,    /* after a run that found more to do than one operation may do */
     FAILED_DELAY_MS = 60000, /* after a run that failed */
+    /* How long partitions wait for their old leaders after a copy: well within the 120 s for which
+     * producers retry. */
+    OLD_LEADERS_MS = 30000,
 };
 
 /* An operation that nobody waits for. */
@@ -63,9 +68,9 @@ static void task_done(struct controller_op *op, enum err e)
         return;
     }
     if (count > 0) {
-        const char *what = task == &p->balance ? "leaders balanced"
-                           : task == &p->unled ? "leaders elected"
-                                               : "expired delegation tokens removed";
+        const char *what = task == &p->balance  ? "leaders balanced"
+                           : task == &p->tokens ? "expired delegation tokens removed"
+                                                : "leaders elected";
         log_info(p->log, "controller", what, "%s=%zu", task == &p->tokens ? "tokens" : "partitions",
                  count);
     }
@@ -187,6 +192,10 @@ void controller_periodic_init(struct periodic *p, const struct settings *setting
                                          settings, "delegation.token.expiry.check.interval.ms"),
                                      .event = METADATA_EVENT_TOKENS_EXPIRED,
                                      .decide = decide_expired_tokens});
+    task_init(p, &p->old_leaders,
+              (struct periodic_task){.interval_ms = OLD_LEADERS_MS,
+                                     .event = METADATA_EVENT_LEADER_MISSING,
+                                     .decide = decide_skip_old_leaders});
     p->idle_interval_ms = settings_int(settings, "metadata.max.idle.interval.ms");
     net_timer_init(&p->idle_timer, p->loop, on_idle_timer, p);
 }
@@ -196,6 +205,9 @@ void controller_periodic_start(struct periodic *p)
     task_start(&p->balance);
     task_start(&p->unled);
     task_start(&p->tokens);
+    if (metadata_migration_stage(controller_latest(p->controller)) != METADATA_STAGE_NONE) {
+        task_start(&p->old_leaders);
+    }
     p->idle_appends = controller_append_count(p->controller);
     if (p->idle_interval_ms > 0) {
         net_timer_set(&p->idle_timer, p->idle_interval_ms);
@@ -207,5 +219,6 @@ void controller_periodic_stop(struct periodic *p)
     net_timer_stop(&p->balance.timer);
     net_timer_stop(&p->unled.timer);
     net_timer_stop(&p->tokens.timer);
+    net_timer_stop(&p->old_leaders.timer);
     net_timer_stop(&p->idle_timer);
 }

@@ -28,7 +28,8 @@ struct periodic {
     /* Private. */
     struct periodic_task balance;
     struct periodic_task unled;
-    struct periodic_task tokens; /* expired ones are removed */
+    struct periodic_task tokens;      /* expired ones are removed */
+    struct periodic_task old_leaders; /* of before a copy are no longer waited for */
     struct net_timer idle_timer;
     int64_t idle_interval_ms;
     uint64_t idle_appends; /* append count when the idle timer was set */

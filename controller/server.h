@@ -37,6 +37,9 @@ struct controller_server_options {
      * May be NULL. */
     void (*failed)(void *arg, const char *what);
     void (*ready)(void *arg); /* it has begun to serve; NULL: nobody asks */
+    /* The migration of that attempt was rolled back: the owner is to free the server, later in the
+     * loop, and to wait for another copy (waiting.h). NULL: that is refused. */
+    void (*reset)(void *arg, struct slice attempt);
     void *arg;
 };
 

@@ -19,3 +19,64 @@ bool metadata_replica_is_migrating(const struct metadata_image *image,
                METADATA_LEVEL_3_7_IV2 &&
            metadata_way_back_is_open(image);
 }
+
+int32_t metadata_leader_before_copy(const struct metadata_image *image,
+                                    const struct metadata_partition *partition)
+{
+    struct metadata_ids known = metadata_last_known_elr(partition);
+    bool counts = partition->leader == METADATA_NO_LEADER && known.count == 1 &&
+                  metadata_ids_contain(metadata_isr(partition), known.items[0]) &&
+                  metadata_replica_is_migrating(image, partition, known.items[0]);
+    return counts ? known.items[0] : METADATA_NO_LEADER;
+}
+
+/* ---- the stage ---- */
+
+#define RESOURCE "zookeeper"
+
+static const char *const stage_names[] = {[METADATA_STAGE_COPIED] = "copied",
+                                          [METADATA_STAGE_ROLLING_BACK] = "rolling back",
+                                          [METADATA_STAGE_FINALIZED] = "finalized"};
+
+static struct slice value_of(const struct metadata_image *image, const char *name)
+{
+    return metadata_config_get(image, METADATA_CONFIG_MIGRATION, slice_str(RESOURCE),
+                               slice_str(name));
+}
+
+static struct metadata_record record_of(const char *name, struct slice value)
+{
+    return (struct metadata_record){.type = METADATA_RECORD_CONFIG,
+                                    .config = {.resource_type = METADATA_CONFIG_MIGRATION,
+                                               .resource_name = slice_str(RESOURCE),
+                                               .name = slice_str(name),
+                                               .value = value}};
+}
+
+enum metadata_stage metadata_migration_stage(const struct metadata_image *image)
+{
+    struct slice name = value_of(image, "stage");
+    for (size_t i = METADATA_STAGE_COPIED; i < ARRAY_LEN(stage_names); i++) {
+        if (slice_eq_str(name, stage_names[i])) {
+            return (enum metadata_stage)i;
+        }
+    }
+    return METADATA_STAGE_NONE;
+}
+
+struct slice metadata_migration_attempt(const struct metadata_image *image)
+{
+    return value_of(image, "attempt");
+}
+
+struct metadata_record metadata_stage_record(enum metadata_stage stage)
+{
+    ASSERT(stage > METADATA_STAGE_NONE);
+    ASSERT(stage < METADATA_STAGE_WAITING);
+    return record_of("stage", slice_str(stage_names[stage]));
+}
+
+struct metadata_record metadata_attempt_record(struct slice attempt)
+{
+    return record_of("attempt", attempt);
+}

@@ -13,4 +13,28 @@ bool metadata_way_back_is_open(const struct metadata_image *image);
 bool metadata_replica_is_migrating(const struct metadata_image *image,
                                    const struct metadata_partition *partition, int32_t broker_id);
 
+/* The broker that led the partition on ZooKeeper, while the partition has had no leader since and
+ * that broker is in the ISR; else METADATA_NO_LEADER. `craft migrate run` stops all brokers at
+ * once, so only that one is sure to have the records that were written with acks=1. */
+int32_t metadata_leader_before_copy(const struct metadata_image *image,
+                                    const struct metadata_partition *partition);
+
+/* ---- the stage of a migration by `craft migrate run` ---- */
+
+/* The numbers are those of the response Migrate. */
+enum metadata_stage {
+    METADATA_STAGE_NONE = 0, /* the log began in another way */
+    METADATA_STAGE_COPIED = 1,
+    METADATA_STAGE_ROLLING_BACK = 2, /* the controllers refuse every change */
+    METADATA_STAGE_FINALIZED = 3,
+    METADATA_STAGE_WAITING = 4, /* of a controller without a log; never stored */
+};
+
+enum metadata_stage metadata_migration_stage(const struct metadata_image *image);
+struct slice metadata_migration_attempt(const struct metadata_image *image); /* null: none */
+
+/* Both are stored as settings of the resource type METADATA_CONFIG_MIGRATION. */
+struct metadata_record metadata_stage_record(enum metadata_stage stage);
+struct metadata_record metadata_attempt_record(struct slice attempt);
+
 #endif

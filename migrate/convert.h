@@ -24,10 +24,10 @@ struct settings_lines migrate_convert_broker(const struct migrate_conversion *co
                                              const struct migrate_broker *broker);
 
 /* From the converted lines of a broker, since controllers need its defaults for new topics and its
- * security. `dir` becomes log.dirs. */
+ * security. `dir` becomes log.dirs. The controller waits for the copy of that cluster. */
 struct settings_lines migrate_convert_controller(const struct settings_lines *of_broker,
                                                  const struct metadata_quorum_address *controller,
-                                                 const char *dir);
+                                                 const char *dir, struct slice cluster_id);
 
 /* Appends them in the syntax of Java's properties. */
 void migrate_print_lines(const struct settings_lines *lines, struct buf *out);

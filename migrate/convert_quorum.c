@@ -173,7 +173,7 @@ static bool is_of_brokers_only(const char *name, const char *own_prefix)
 
 struct settings_lines migrate_convert_controller(const struct settings_lines *of_broker,
                                                  const struct metadata_quorum_address *controller,
-                                                 const char *dir)
+                                                 const char *dir, struct slice cluster_id)
 {
     struct arena *arena = of_broker->arena;
     struct settings_lines lines = {.arena = arena};
@@ -190,5 +190,6 @@ struct settings_lines migrate_convert_controller(const struct settings_lines *of
     convert_set(&lines, "listeners",
                 arena_printf(arena, "%s://%s", name, address_text(arena, &controller->address)));
     convert_set(&lines, "log.dirs", dir);
+    convert_set(&lines, "craft.migration.cluster.id", arena_str(arena, cluster_id));
     return lines;
 }

@@ -1,11 +1,11 @@
 /* The guard; see guard.h. */
 #include "migrate/guard.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "migrate/guard_private.h"
 #include "migrate/tree/check.h"
 
 #define CONTROLLER "/controller"
@@ -35,6 +35,16 @@ void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena)
     }
     items[place] = id;
     *ids = (struct migrate_ids){items, ids->count + 1};
+}
+
+const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena)
+{
+    const char *text = "";
+    for (size_t i = 0; i < ids->count; i++) {
+        const char *between = i == 0 ? "" : i + 1 == ids->count ? " and " : ", ";
+        text = arena_printf(arena, "%s%s%" PRId32, text, between, ids->items[i]);
+    }
+    return text;
 }
 
 void migrate_guard_reinstate(struct migrate_guard *guard, int32_t id)
@@ -68,7 +78,7 @@ static const char *text_of(const json_t *object, const char *name)
     return json_string_value(json_object_get(object, name));
 }
 
-static struct migrate_ids read_ids(const json_t *array, struct arena *arena)
+struct migrate_ids guard_read_ids(const json_t *array, struct arena *arena)
 {
     struct migrate_ids ids = {NULL, 0};
     for (size_t i = 0; i < json_array_size(array); i++) {
@@ -97,6 +107,9 @@ static enum migrate_stage read_stage(const char *name)
     if (name == NULL || strcmp(name, migrate_stage_name(MIGRATE_COPIED)) == 0) {
         return MIGRATE_COPIED;
     }
+    if (strcmp(name, migrate_stage_name(MIGRATE_COPYING)) == 0) {
+        return MIGRATE_COPYING;
+    }
     return strcmp(name, migrate_stage_name(MIGRATE_ROLLING_BACK)) == 0 ? MIGRATE_ROLLING_BACK
                                                                        : MIGRATE_FINALIZED;
 }
@@ -114,8 +127,9 @@ struct migrate_guard migrate_guard_read(const struct migrate_tree *tree, struct 
     guard.controller_id = (int32_t)json_integer_value(json_object_get(root, "brokerid"));
     guard.since_ms = since == NULL ? 0 : strtoll(since, NULL, 10);
     guard.quorum = arena_dup(arena, slice_str(text_of(root, "craftQuorum")));
-    guard.copied = read_ids(json_object_get(root, "craftCopied"), arena);
-    guard.checked = read_ids(json_object_get(root, "craftChecked"), arena);
+    guard.copied = guard_read_ids(json_object_get(root, "craftCopied"), arena);
+    guard.checked = guard_read_ids(json_object_get(root, "craftChecked"), arena);
+    guard.is_run = json_is_true(json_object_get(root, "craftRun"));
     read_retired(json_object_get(root, "craftRetired"), &guard, arena);
     json_decref(root);
     return guard;
@@ -123,7 +137,7 @@ struct migrate_guard migrate_guard_read(const struct migrate_tree *tree, struct 
 
 /* ---- writing ---- */
 
-static json_t *ids_json(const struct migrate_ids *ids)
+json_t *guard_ids_json(const struct migrate_ids *ids)
 {
     json_t *array = json_array();
     for (size_t i = 0; i < ids->count; i++) {
@@ -132,14 +146,13 @@ static json_t *ids_json(const struct migrate_ids *ids)
     return array;
 }
 
-static json_t *text_json(struct slice text)
+json_t *guard_text_json(struct slice text)
 {
     json_t *json = slice_is_null(text) ? NULL : json_stringn((const char *)text.data, text.len);
     return json == NULL ? json_null() : json;
 }
 
-/* The caller frees the text. */
-static char *encode(const struct migrate_guard *guard)
+char *guard_encode(const struct migrate_guard *guard)
 {
     char since[24];
     json_t *retired = json_array();
@@ -152,12 +165,15 @@ static char *encode(const struct migrate_guard *guard)
     }
     json_t *root =
         json_pack("{s:i, s:i, s:s, s:o, s:s}", "version", 1, "brokerid", guard->controller_id,
-                  "timestamp", since, MIGRATE_GUARD_FIELD, text_json(guard->attempt), "craftStage",
-                  migrate_stage_name(guard->stage));
-    json_object_set_new(root, "craftQuorum", text_json(guard->quorum));
-    json_object_set_new(root, "craftCopied", ids_json(&guard->copied));
-    json_object_set_new(root, "craftChecked", ids_json(&guard->checked));
+                  "timestamp", since, MIGRATE_GUARD_FIELD, guard_text_json(guard->attempt),
+                  "craftStage", migrate_stage_name(guard->stage));
+    json_object_set_new(root, "craftQuorum", guard_text_json(guard->quorum));
+    json_object_set_new(root, "craftCopied", guard_ids_json(&guard->copied));
+    json_object_set_new(root, "craftChecked", guard_ids_json(&guard->checked));
     json_object_set_new(root, "craftRetired", retired);
+    if (guard->is_run) {
+        json_object_set_new(root, "craftRun", json_true());
+    }
     char *text = json_dumps(root, JSON_COMPACT);
     json_decref(root);
     return text;
@@ -166,7 +182,7 @@ static char *encode(const struct migrate_guard *guard)
 enum err migrate_guard_put(struct migrate_zookeeper *zookeeper, const struct migrate_guard *guard,
                            struct buf *why)
 {
-    char *text = encode(guard);
+    char *text = guard_encode(guard);
     struct migrate_change change = {MIGRATE_MAKE, slice_str(CONTROLLER), slice_str(text)};
     enum err e = migrate_zookeeper_write(zookeeper, &change, 1, why);
     mem_free(text);
@@ -177,7 +193,7 @@ enum err migrate_guard_update(struct migrate_zookeeper *zookeeper, const struct 
                               const struct migrate_guard *guard, struct buf *why)
 {
     const struct migrate_znode *znode = migrate_tree_at(tree, CONTROLLER);
-    char *text = encode(guard);
+    char *text = guard_encode(guard);
     enum err e = slice_eq_str(znode->data, text)
                      ? ERR_NONE
                      : migrate_zookeeper_replace(zookeeper, znode, slice_str(text), why);

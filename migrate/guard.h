@@ -20,6 +20,7 @@ struct migrate_ids {
 
 bool migrate_ids_have(const struct migrate_ids *ids, int32_t id);
 void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena);
+const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena); /* "1, 2 and 3" */
 
 /* Where the metadata log of a controller ends. */
 struct migrate_log_end {
@@ -31,7 +32,7 @@ struct migrate_log_end {
 
 struct migrate_guard {
     struct slice attempt;     /* null: there is no guard, and the rest is empty */
-    enum migrate_stage stage; /* COPIED, ROLLING_BACK or FINALIZED */
+    enum migrate_stage stage; /* COPIED, ROLLING_BACK or FINALIZED; of `run` also COPYING */
     int32_t controller_id;    /* shown to Apache Kafka as its controller */
     int64_t since_ms;
     /* How the first voters were named. Null in a guard of release cf807b4, whose `copied` is not
@@ -41,6 +42,7 @@ struct migrate_guard {
     struct migrate_ids checked;      /* brokers whose log directories were compared */
     struct migrate_log_end *retired; /* controllers that cannot be started */
     size_t retired_count;
+    bool is_run; /* it was put by `craft migrate run`, and belongs to cutover.h */
 };
 
 /* The guard of that tree, in the arena. A stage of a later release reads as FINALIZED. */

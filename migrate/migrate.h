@@ -10,7 +10,8 @@
  * convert.h makes those of craft's nodes and start_check.h checks them. How far a migration is
  * stands in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine
  * remembers the options (state.h). The way back takes the log that would win an election
- * (retire.h), once no node listens any more (dial.h).
+ * (retire.h), once no node listens any more (dial.h). With `craft migrate run` the machines do all
+ * of this together, and agree on each step by cutover.h.
  *
  * tree/ is pure. `craft migrate` (cli/commands/migrate/) is what people see of all this,
  * docs/migrate.md the way from beginning to end. */
@@ -21,6 +22,7 @@
 #include "migrate/compare.h"
 #include "migrate/convert.h"
 #include "migrate/copy.h"
+#include "migrate/cutover.h"
 #include "migrate/dial.h"
 #include "migrate/guard.h"
 #include "migrate/mixed.h"

@@ -353,7 +353,8 @@ static void queue_request(struct migrate_zookeeper *z, const struct zookeeper_ba
     enum zookeeper_op op = batch->put(batch->arg, at, frame);
     buf_patch_i32(frame, sizeof(int32_t), op);
     zookeeper_link_queue(z->link, buf_slice(frame));
-    if (op == ZOOKEEPER_CREATE || op == ZOOKEEPER_DELETE || op == ZOOKEEPER_SET_DATA) {
+    if (op == ZOOKEEPER_CREATE || op == ZOOKEEPER_DELETE || op == ZOOKEEPER_SET_DATA ||
+        op == ZOOKEEPER_MULTI) {
         zookeeper_link_flush(z->link);
     }
 }

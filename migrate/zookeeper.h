@@ -51,6 +51,12 @@ enum err migrate_zookeeper_read(struct migrate_zookeeper *z, struct migrate_tree
 enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                   struct buf *why) MUST_USE;
 
+#define MIGRATE_CUTOVER_ZNODE "craft_migration"
+
+/* Only that znode, then /controller and its epoch. */
+enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migrate_tree *tree,
+                                        struct buf *why) MUST_USE;
+
 /* ---- writing ---- */
 
 /* Makes the changes: first the removals and the updates, then the creations, each in their order.
@@ -68,5 +74,17 @@ enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migra
  * was set since; by this very call, if the connection was lost. */
 enum err migrate_zookeeper_replace(struct migrate_zookeeper *z, const struct migrate_znode *znode,
                                    struct slice data, struct buf *why) MUST_USE;
+
+/* One operation of a transaction, on a znode at the top. */
+struct migrate_zookeeper_op {
+    struct slice path;
+    struct slice data; /* null: the znode is deleted */
+    int32_t version;   /* that it must have; -1: it is created */
+};
+
+/* All of them or none. Further errors: BUSY, as above. */
+enum err migrate_zookeeper_commit(struct migrate_zookeeper *z,
+                                  const struct migrate_zookeeper_op *ops, size_t count,
+                                  struct buf *why) MUST_USE;
 
 #endif

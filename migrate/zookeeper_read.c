@@ -205,7 +205,7 @@ static enum zookeeper_op put_many(void *arg, size_t at, struct buf *out)
 {
     const struct walk *w = arg;
     for (size_t i = at * MULTI_READ_ZNODES; i < end_of_many(w, at); i++) {
-        zookeeper_put_multi_read(out);
+        zookeeper_put_multi_op(out, ZOOKEEPER_GET_DATA);
         put_query(w, &w->running.items[i], out);
     }
     zookeeper_put_multi_end(out);
@@ -291,4 +291,14 @@ enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tr
     static const struct shape glance[] = {
         {"controller", true, NULL}, {"controller_epoch", true, NULL}, {"brokers", false, ids}, {0}};
     return read_shape(z, glance, tree, why);
+}
+
+enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migrate_tree *tree,
+                                        struct buf *why)
+{
+    static const struct shape cutover[] = {{MIGRATE_CUTOVER_ZNODE, true, NULL},
+                                           {"controller", true, NULL},
+                                           {"controller_epoch", true, NULL},
+                                           {0}};
+    return read_shape(z, cutover, tree, why);
 }

@@ -41,9 +41,9 @@ static void put_multi_header(struct buf *out, int32_t op, bool is_end)
     buf_put_i32(out, -1);
 }
 
-void zookeeper_put_multi_read(struct buf *out)
+void zookeeper_put_multi_op(struct buf *out, enum zookeeper_op op)
 {
-    put_multi_header(out, ZOOKEEPER_GET_DATA, false);
+    put_multi_header(out, op, false);
 }
 
 void zookeeper_put_multi_end(struct buf *out)
@@ -91,6 +91,23 @@ struct zookeeper_data zookeeper_read_data(struct reader *r)
     (void)reader_i32(r); /* numChildren */
     (void)reader_i64(r); /* pzxid */
     return out;
+}
+
+/* If one operation fails, all results are errors: those before it have the code 0. */
+int32_t zookeeper_read_multi_code(struct reader *r)
+{
+    int32_t code = ZOOKEEPER_OK;
+    for (bool is_first = true; code == ZOOKEEPER_OK && !r->bad; is_first = false) {
+        int32_t op = reader_i32(r);
+        bool is_end = reader_u8(r) != 0;
+        (void)reader_i32(r);
+        if (is_end || op != MULTI_ERROR) {
+            r->bad |= is_end || !is_first;
+            break;
+        }
+        code = reader_i32(r);
+    }
+    return code;
 }
 
 struct zookeeper_data zookeeper_read_multi_data(struct reader *r)

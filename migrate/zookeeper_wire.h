@@ -17,6 +17,7 @@ enum zookeeper_op {
     ZOOKEEPER_GET_ACL = 6,
     ZOOKEEPER_GET_CHILDREN = 8,
     ZOOKEEPER_SYNC = 9,
+    ZOOKEEPER_MULTI = 14,
     ZOOKEEPER_MULTI_READ = 22, /* since 3.6 */
     ZOOKEEPER_AUTH = 100,
     ZOOKEEPER_SASL = 102,
@@ -78,8 +79,8 @@ void zookeeper_put_acl(struct buf *out, struct zookeeper_acl acl);
 /* Asks for a new session. A server that has not yet applied `last_zxid` refuses. */
 void zookeeper_put_connect(struct buf *out, int64_t last_zxid);
 
-/* In front of each read of a multiRead, and behind the last one. */
-void zookeeper_put_multi_read(struct buf *out);
+/* In front of each operation of a multi or multiRead, and behind the last one. */
+void zookeeper_put_multi_op(struct buf *out, enum zookeeper_op op);
 void zookeeper_put_multi_end(struct buf *out);
 
 /* ---- responses ---- */
@@ -90,6 +91,7 @@ struct zookeeper_header zookeeper_read_header(struct reader *r);
 struct slice zookeeper_read_bytes(struct reader *r);
 struct zookeeper_data zookeeper_read_data(struct reader *r);
 struct zookeeper_data zookeeper_read_multi_data(struct reader *r); /* the next of a multiRead */
+int32_t zookeeper_read_multi_code(struct reader *r); /* why a multi failed, or ZOOKEEPER_OK */
 
 /* These two copy into the arena. A name that is empty or has a slash or NUL is malformed. */
 struct zookeeper_names zookeeper_read_names(struct reader *r, struct arena *arena);

@@ -257,3 +257,75 @@ enum err migrate_zookeeper_replace(struct migrate_zookeeper *z, const struct mig
         .count = 1, .put = put_replacement, .take = take_replacement, .arg = &r};
     return zookeeper_run(z, &batch, why);
 }
+
+/* ---- transactions ---- */
+
+struct transaction {
+    struct writer writer; /* for the ACL of new znodes */
+    const struct migrate_zookeeper_op *ops;
+    size_t count;
+};
+
+static void put_op(const struct transaction *t, const struct migrate_zookeeper_op *op,
+                   struct buf *out)
+{
+    enum zookeeper_op kind = op->version < 0           ? ZOOKEEPER_CREATE
+                             : slice_is_null(op->data) ? ZOOKEEPER_DELETE
+                                                       : ZOOKEEPER_SET_DATA;
+    zookeeper_put_multi_op(out, kind);
+    zookeeper_put_path(t->writer.z, op->path, out);
+    if (kind != ZOOKEEPER_DELETE) {
+        zookeeper_put_bytes(out, op->data);
+    }
+    if (kind == ZOOKEEPER_CREATE) {
+        zookeeper_put_acl(out, t->writer.sources[0]->acl);
+    }
+    buf_put_i32(out, kind == ZOOKEEPER_CREATE ? 0 /* persistent */ : op->version);
+}
+
+static enum zookeeper_op put_transaction(void *arg, size_t at, struct buf *out)
+{
+    const struct transaction *t = arg;
+    (void)at;
+    for (size_t i = 0; i < t->count; i++) {
+        put_op(t, &t->ops[i], out);
+    }
+    zookeeper_put_multi_end(out);
+    return ZOOKEEPER_MULTI;
+}
+
+static enum err take_transaction(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    const struct transaction *t = arg;
+    (void)at;
+    code = code == ZOOKEEPER_OK ? zookeeper_read_multi_code(body) : code;
+    if (body->bad) {
+        return ERR_MALFORMED;
+    }
+    if (code == ZOOKEEPER_BAD_VERSION || code == ZOOKEEPER_NO_NODE ||
+        code == ZOOKEEPER_NODE_EXISTS) {
+        return ERR_BUSY;
+    }
+    return code == ZOOKEEPER_OK
+               ? ERR_NONE
+               : zookeeper_refuse(t->writer.z, t->ops[0].path, code, t->writer.why);
+}
+
+enum err migrate_zookeeper_commit(struct migrate_zookeeper *z,
+                                  const struct migrate_zookeeper_op *ops, size_t count,
+                                  struct buf *why)
+{
+    struct source source = {.path = acl_parent(ops[0].path)};
+    struct source *sources[] = {&source};
+    struct transaction t = {{.z = z, .why = why, .sources = sources}, ops, count};
+    struct zookeeper_batch acl = {.put = put_get_acl, .take = take_acl, .arg = &t.writer};
+    struct zookeeper_batch batch = {
+        .count = 1, .put = put_transaction, .take = take_transaction, .arg = &t};
+    for (size_t i = 0; i < count; i++) {
+        acl.count |= ops[i].version < 0;
+    }
+    enum err e = zookeeper_run(z, &acl, why);
+    e = e == ERR_NONE ? zookeeper_run(z, &batch, why) : e;
+    arena_fini(&t.writer.arena);
+    return e;
+}

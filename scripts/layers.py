@@ -72,7 +72,8 @@ PUBLIC = {
     "lib/net/os": ["os.h", "socket.h", "http.h"],
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
-    "lib/daemon": "daemon.h jvm_options.h node_login.h providers.h settings_load.h",
+    "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "
+                  "node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
     "tests/sim/net": "sim_net.h",

@@ -18,7 +18,8 @@ struct client_options {
     int64_t timeout_ms;
     const char *client_id; /* as brokers know it; NULL: "craft" */
     struct client_properties
-        properties;        /* of Kafka's clients: security.protocol, ssl.*; {0}: none */
+        properties; /* of Kafka's clients: security.protocol, ssl.*; {0}: none */
+    const struct net_security *security; /* in place of `properties`, or NULL */
     bool tells_of_waiting; /* a first failure is told at once, though it is tried again */
 };
 

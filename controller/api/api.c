@@ -326,6 +326,11 @@ static const struct rpc_api rows[] = {
      .forwarded = true,
      .serve = controller_serve_describe_brokers,
      .reads = true},
+    {.key = WIRE_API_MIGRATE,
+     .min_version = 0,
+     .max_version = 0,
+     .before = controller_before_migrate,
+     .decide = controller_decide_migrate},
 };
 
 const struct rpc_api *controller_api_find(int16_t key)

@@ -2,11 +2,20 @@
 #include "controller/api/dispatch.h"
 
 #include "controller/api/mutations.h"
+#include "controller/api/refuse.h"
 #include "controller/server_struct.h"
+#include "metadata/way_back.h"
 
 static void decide(struct controller_op *op, const struct decide_input *in, struct decision *out)
 {
     struct rpc *rpc = container_of(op, struct rpc, op);
+    /* ZooKeeper gets the metadata as they were at that record, so a later change would be lost. */
+    if (metadata_migration_stage(in->image) == METADATA_STAGE_ROLLING_BACK &&
+        rpc->api->key != WIRE_API_MIGRATE) {
+        out->response = controller_refuse_with(
+            rpc, ERR_POLICY_VIOLATION, slice_str("The cluster is going back to ZooKeeper."));
+        return;
+    }
     if (controller_mutation_refused(rpc, in->image, &out->response)) {
         return;
     }

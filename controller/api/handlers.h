@@ -50,6 +50,11 @@ void controller_decide_delete_acls(struct rpc *rpc, const struct decide_input *i
 void controller_before_alter_configs(struct rpc *rpc);
 void controller_after_alter_configs(struct rpc *rpc, enum err e);
 
+/* migrate.c */
+void controller_before_migrate(struct rpc *rpc);
+void controller_decide_migrate(struct rpc *rpc, const struct decide_input *in,
+                               struct decision *out);
+
 /* describe_brokers.c */
 void controller_serve_describe_brokers(struct rpc *rpc);
 

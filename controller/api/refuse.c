@@ -17,10 +17,15 @@ static struct slice text_of(enum err e)
 
 void *controller_refuse(const struct rpc *rpc, enum err e)
 {
+    return controller_refuse_with(rpc, e, text_of(e));
+}
+
+void *controller_refuse_with(const struct rpc *rpc, enum err e, struct slice text)
+{
     struct acl_request asks = {.api = rpc->header.api_key,
                                .version = rpc->header.api_version,
                                .body = (void *)(uintptr_t)rpc->body,
                                .arena = controller_rpc_arena(rpc)};
-    struct acl_refusal refusal = {.error = e, .text = text_of(e)};
+    struct acl_refusal refusal = {.error = e, .text = text};
     return acl_refuse(&asks, &refusal);
 }

@@ -7,5 +7,6 @@
 #include "controller/api/rpc.h"
 
 void *controller_refuse(const struct rpc *rpc, enum err e);
+void *controller_refuse_with(const struct rpc *rpc, enum err e, struct slice text);
 
 #endif

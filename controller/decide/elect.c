@@ -228,11 +228,23 @@ static bool awaits_first_start(const struct decide_input *in, const struct decid
     return false;
 }
 
+/* The broker for which the first election after a copy waits, or METADATA_NO_LEADER. */
+static int32_t old_leader(const struct decide_input *in, const struct decide_change *change)
+{
+    int32_t id = metadata_leader_before_copy(in->image, change->partition);
+    return change->skips_old_leader || !metadata_ids_contain(change->isr, id) ? METADATA_NO_LEADER
+                                                                              : id;
+}
+
 static struct election elect(const struct decide_input *in, const struct target *t)
 {
     const struct decide_change *change = &t->change;
     struct metadata_ids replicas = change->replicas;
     int32_t leader = change->partition->leader;
+    int32_t old = old_leader(in, change);
+    if (old != METADATA_NO_LEADER) {
+        return (struct election){.leader = is_acceptable(in, change, old) ? old : leader};
+    }
     if (change->election == DECIDE_ELECT_PREFERRED && replicas.count > 0 &&
         can_lead_writes(in, t, replicas.items[0])) {
         return (struct election){.leader = replicas.items[0]};
@@ -425,6 +437,9 @@ static void write_last_known(const struct decide_input *in, const struct target 
     struct metadata_ids isr = record->has_isr ? record->isr : metadata_isr(p);
     int32_t leader = record->leader == METADATA_LEADER_UNCHANGED ? p->leader : record->leader;
     bool enabled = t->change.min_isr > 0;
+    if (leader == METADATA_NO_LEADER && old_leader(in, &t->change) != METADATA_NO_LEADER) {
+        return;
+    }
     if (leader != METADATA_NO_LEADER || (!enabled && isr.count > 0)) {
         record->has_last_known_elr = p->last_known_elr_count > 0;
         return;
@@ -640,5 +655,18 @@ void decide_elect_leaderless(const struct decide_input *in, int32_t joining, siz
         struct decide_change change = begin_by_topic(in, &memo, &it, p);
         change.joining = joining;
         decide_change_build(in, &change, out);
+    }
+}
+
+void decide_skip_old_leaders(const struct decide_input *in, struct decision *out)
+{
+    struct topic_memo memo = {0};
+    struct metadata_partition_iter it = metadata_partition_set(in->image, METADATA_SET_NO_LEADER);
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        if (metadata_leader_before_copy(in->image, p) != METADATA_NO_LEADER) {
+            struct decide_change change = begin_by_topic(in, &memo, &it, p);
+            change.skips_old_leader = true;
+            decide_change_build(in, &change, out);
+        }
     }
 }

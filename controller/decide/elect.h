@@ -48,7 +48,8 @@ struct decide_change {
     struct metadata_ids removing;
     struct metadata_ids adding;
     enum metadata_recovery recovery;
-    bool renewed; /* the partition epoch grows though the ISR stays as it is */
+    bool renewed;          /* the partition epoch grows though the ISR stays as it is */
+    bool skips_old_leader; /* no longer waits for metadata_leader_before_copy() */
 };
 
 /* The change that changes nothing. */
@@ -101,5 +102,8 @@ bool decide_ids_within(struct metadata_ids part, struct metadata_ids whole);
 
 /* The directory a new replica on that broker gets: its only one, or unassigned (KIP-858). */
 struct uuid decide_new_directory(const struct metadata_image *image, int32_t broker_id);
+
+/* Partitions that still wait for their leader of before the copy take another one. */
+void decide_skip_old_leaders(const struct decide_input *in, struct decision *out);
 
 #endif

@@ -362,6 +362,14 @@ static enum err format_all(struct plan *plan)
     return ERR_NONE;
 }
 
+enum err daemon_format_make_dir(const struct store_fs *fs, const char *dir, struct buf *why)
+{
+    struct plan plan = {.fs = fs, .why = why};
+    enum err e = make_dir(&plan, dir);
+    arena_fini(&plan.arena);
+    return e;
+}
+
 enum err daemon_format(const struct daemon_format_options *options, struct buf *why)
 {
     struct plan plan = {

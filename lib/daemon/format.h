@@ -54,4 +54,8 @@ struct daemon_format_options {
  * says what, where and how to mend it. */
 enum err daemon_format(const struct daemon_format_options *options, struct buf *why) MUST_USE;
 
+/* Only creates the directory and those above it, durably. Errors: ERR_IO, ERR_NO_SPACE. */
+enum err daemon_format_make_dir(const struct store_fs *fs, const char *dir,
+                                struct buf *why) MUST_USE;
+
 #endif

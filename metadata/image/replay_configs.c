@@ -73,7 +73,8 @@ static size_t merge(const struct metadata_config_resource *before,
 static bool type_known(int8_t type)
 {
     return type == METADATA_CONFIG_TOPIC || type == METADATA_CONFIG_BROKER ||
-           type == METADATA_CONFIG_CLIENT_METRICS || type == METADATA_CONFIG_GROUP;
+           type == METADATA_CONFIG_CLIENT_METRICS || type == METADATA_CONFIG_GROUP ||
+           type == METADATA_CONFIG_MIGRATION;
 }
 
 enum err metadata_replay_config(struct metadata_delta *d, const struct metadata_config_record *r)

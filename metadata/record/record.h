@@ -76,6 +76,7 @@ enum metadata_config_type {
     METADATA_CONFIG_BROKER_LOGGER = 8, /* never stored */
     METADATA_CONFIG_CLIENT_METRICS = 16,
     METADATA_CONFIG_GROUP = 32,
+    METADATA_CONFIG_MIGRATION = 127, /* ours (way_back.h); no request can name it */
 };
 
 /* Kafka's SecurityProtocol ids. */

@@ -42,6 +42,7 @@ bool metadata_config_is_sensitive(int8_t type, struct slice name)
         row = settings_find(SETTINGS_GROUP, name);
         break;
     case METADATA_CONFIG_CLIENT_METRICS:
+    case METADATA_CONFIG_MIGRATION:
         return false; /* it has none */
     default:
         break;

@@ -131,6 +131,10 @@ const struct setting settings_server_rows[] = {
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics has series for every partition; false: sums per topic, for nodes with many "
          "thousands."),
+    ACTS("craft.migration.cluster.id", STRING, NULL, NULL, READ_ONLY, NULL,
+         "A craft-controller whose directory is not formatted waits for `craft migrate run` to "
+         "send it the metadata of this cluster. Until then it takes no part in the quorum. Needs "
+         "controller.quorum.voters."),
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "Decompress produced batches to validate their records, as Kafka does; false saves CPU "
          "time but may store a batch that no consumer can read."),

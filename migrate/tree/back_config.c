@@ -75,6 +75,9 @@ void writing_settings(void *arg, const struct metadata_config_resource *before,
     if (of_topic && !is_same_topic(w, any->key.name)) {
         return; /* removed or written with its topic */
     }
+    if (any->key.type == METADATA_CONFIG_MIGRATION) {
+        return;
+    }
     if (!of_topic && any->key.type != METADATA_CONFIG_BROKER) {
         migrate_find(w->findings, MIGRATE_LOSS, any->key.name,
                      "settings of groups and of client metrics are not known to ZooKeeper");

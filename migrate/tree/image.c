@@ -2,6 +2,7 @@
 #include "migrate/tree/image.h"
 
 #include "metadata/cluster_id.h"
+#include "metadata/way_back.h"
 #include "migrate/tree/reading.h"
 
 struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *arena,
@@ -44,6 +45,11 @@ struct metadata_image *migrate_image(const struct migrate_tree *tree,
     }
     r.image = metadata_image_new(cluster_id);
     (void)reading_add(&r, slice_str("features"), options->features, options->feature_count);
+    if (!slice_is_null(options->attempt)) {
+        const struct metadata_record stage[] = {metadata_attempt_record(options->attempt),
+                                                metadata_stage_record(METADATA_STAGE_COPIED)};
+        (void)reading_add(&r, slice_str("stage"), stage, ARRAY_LEN(stage));
+    }
     for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
         parts[i](&r);
         arena_reset(&r.arena);

@@ -25,6 +25,8 @@ struct migrate_image_options {
     /* Replicas are not marked as migrating (metadata/way_back.h). All controllers must begin with
      * the same records, and release cf807b4 wrote no marks. */
     bool is_unmarked;
+    /* Of `craft migrate run`, or null. The image then has the stage and names the old leaders. */
+    struct slice attempt;
 };
 
 /* The image, one reference of it the caller's, without whatever the findings refuse. NULL: the tree

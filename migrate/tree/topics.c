@@ -33,6 +33,13 @@ static bool read_state(struct reading *r, const struct migrate_znode *znode,
         out->leader_recovery =
             json_integer_value(recovery) == 0 ? METADATA_RECOVERED : METADATA_RECOVERING;
         out->partition_epoch = znode->version;
+        int32_t *leader = ARENA_NEW(&r->arena, int32_t);
+        const json_t *led_by = json_object_get(doc.root, "leader");
+        *leader = (int32_t)json_integer_value(led_by);
+        if (!slice_is_null(r->options->attempt) && json_is_integer(led_by) &&
+            metadata_ids_contain(out->isr, *leader)) {
+            out->last_known_elr = (struct metadata_ids){leader, 1}; /* metadata/way_back.h */
+        }
     }
     doc_close(&doc);
     return !doc.bad;

@@ -12,11 +12,22 @@ from typing import Any
 
 from cli_lib import craft
 from lib import BIN, ROOT, Cluster
-from zookeeper import ZooKeeper, load, unpack
+from zookeeper import ZooKeeper, committed, load, read_all, unpack
 
 Systemctl = Callable[[str, str], None]
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 OVERRIDES = ("offsets.topic.replication.factor=3", "log.cleaner.enable=false")
+
+
+def blocks_of(name: str) -> list[str]:
+    with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
+        return re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
+
+
+def line_of(verb: str) -> str:
+    """The first line of docs/migrate.md that runs `craft migrate VERB`."""
+    return next(line for block in blocks_of("migrate.md") for line in block.splitlines()
+                if line.startswith(f"craft migrate {verb} "))
 
 
 class Page:
@@ -25,9 +36,9 @@ class Page:
 
     def __init__(self, directory: str, name: str = "migrate.md",
                  systemctl: Systemctl | None = None, **settings: str) -> None:
-        with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
-            example, *self.blocks = re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
-        given = set(re.findall(r"^ *([A-Z_]+)=", example, re.M))
+        self.blocks = blocks_of(name)
+        examples = [block for block in self.blocks if re.match(r" *[A-Z_]+=", block)]
+        given = set(re.findall(r"^ *([A-Z_]+)=", "".join(examples), re.M))
         assert given == set(settings), f"the page sets {given}"
         self.directory = directory
         self.systemctl = systemctl
@@ -88,6 +99,23 @@ class Moved:
     def copy(self, *words: str) -> None:
         craft("migrate", "copy", "--state", f"{self.dir}/craft-migration", "--standalone",
               "--controller", self.controller, *self.brokers, *words)
+
+
+def compare_with_stored(bootstrap: str) -> None:
+    """Every record and offset is what Apache Kafka served. Of the transaction that nobody ended the
+    time is up: it is aborted, and what stood behind it can be read."""
+    wanted = load("expected.json")
+    old = {(topic, int(number)): about for topic, partitions in wanted["topics"].items()
+           for number, about in partitions.items()}
+    for level in ("read_uncommitted", "read_committed"):
+        found = read_all(bootstrap, list(old), level)
+        for at, about in found.items():
+            if at[0] != "ledger" or level == "read_uncommitted":
+                assert about["log_start"] == old[at]["log_start"] and \
+                    {name: about[name] for name in old[at][level]} == old[at][level], \
+                    f"{at} {level}: {about}, not {old[at]}"
+    for group, offsets in wanted["groups"].items():
+        assert committed(bootstrap, group, offsets) == offsets, group
 
 
 def load_id() -> str:

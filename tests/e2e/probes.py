@@ -357,6 +357,7 @@ PROBES = [
             for name in ("metadata.version", "group.version", "transaction.version",
                          "share.version", "streams.version", "craft.metadata.encoding",
                          "eligible.leader.replicas.version")])),
+    Probe("Migrate", "", CLUSTER, lambda n: dict(ClusterId=OTHER_CLUSTER)),
     Probe("BrokerHeartbeat", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("AllocateProducerIds", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("AlterPartition", "", CLUSTER, lambda n: dict(STALE_BROKER, Topics=[

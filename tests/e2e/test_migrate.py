@@ -13,10 +13,10 @@ from collections import Counter
 from typing import Any
 
 from cli_lib import FAILED, craft
-from lib import DIR, Cluster, case, enter_own_network, main
-from migration import Moved, Page, in_state, znodes
+from lib import DIR, case, enter_own_network, main
+from migration import Moved, Page, compare_with_stored, in_state, znodes
 from recorded import serve, take_frame
-from zookeeper import TREE, ZooKeeper, committed, load, read_all
+from zookeeper import TREE, ZooKeeper, load
 
 GET_DATA, MULTI_READ = 4, 22  # kinds of requests to ZooKeeper
 
@@ -40,23 +40,6 @@ def plan(*words: str) -> Any:
 
 
 # ---- the whole way ----
-def compare(cluster: Cluster) -> None:
-    """Every record and offset is what Apache Kafka served. Of the transaction that nobody ended the
-    time is up: it is aborted, and what stood behind it can be read."""
-    wanted = load("expected.json")
-    old = {(topic, int(number)): about for topic, partitions in wanted["topics"].items()
-           for number, about in partitions.items()}
-    for level in ("read_uncommitted", "read_committed"):
-        found = read_all(cluster.bootstrap, list(old), level)
-        for at, about in found.items():
-            if at[0] != "ledger" or level == "read_uncommitted":
-                assert about["log_start"] == old[at]["log_start"] and \
-                    {name: about[name] for name in old[at][level]} == old[at][level], \
-                    f"{at} {level}: {about}, not {old[at]}"
-    for group, offsets in wanted["groups"].items():
-        assert committed(cluster.bootstrap, group, offsets) == offsets, group
-
-
 def forget_ids(moved: Moved, topics: tuple[str, ...]) -> dict[str, Any]:
     """These become topics of a release before 2.8; how their znodes are then."""
     tree, changes = load("tree.json"), {}
@@ -77,7 +60,7 @@ def a_stopped_cluster_goes_on_as_it_was() -> None:
     moved.copy("--tree", stopped_tree("moved", changes))
     moved.cluster.start()
     moved.cluster.wait_until_whole()
-    compare(moved.cluster)
+    compare_with_stored(moved.cluster.bootstrap)
     about = moved.cluster.craft_json("topic", "configs", "orders", "--bootstrap-server",
                                      moved.cluster.bootstrap)
     assert {row["name"]: row["value"] for row in about if row["source"] == "topic"} == {

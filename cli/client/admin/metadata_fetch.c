@@ -203,16 +203,13 @@ static enum err describe(struct copy *c, const char *root)
     return store_meta_write(c->fs, root, &meta, &why);
 }
 
-const char *metadata_fetch(struct cli *cli)
+enum err metadata_fetch_with_client(struct cli *cli)
 {
     const char *tmp = getenv("TMPDIR");
     char *root = arena_printf(&cli->arena, "%s/craft-XXXXXX", tmp == NULL ? "/tmp" : tmp);
-    client_open(
-        cli, &(struct client_options){.servers = cli_text(cli, "bootstrap-controller"),
-                                      .name = "bootstrap-controller",
-                                      .controllers = true,
-                                      .properties = client_read_properties(cli, "command-config"),
-                                      .timeout_ms = 1000 * cli_number(cli, "timeout", TIMEOUT_S)});
+    if (cli->temporary != NULL) {
+        (void)!store_fs_remove_tree(store_fs_posix(), cli->temporary);
+    }
     if (mkdtemp(root) == NULL) {
         cli_fail(cli, "no directory can be made in %s", tmp == NULL ? "/tmp" : tmp);
     }
@@ -234,9 +231,21 @@ const char *metadata_fetch(struct cli *cli)
             client_turn(cli);
         }
     } while (client_retry(cli, e));
+    return e;
+}
+
+const char *metadata_fetch(struct cli *cli)
+{
+    client_open(
+        cli, &(struct client_options){.servers = cli_text(cli, "bootstrap-controller"),
+                                      .name = "bootstrap-controller",
+                                      .controllers = true,
+                                      .properties = client_read_properties(cli, "command-config"),
+                                      .timeout_ms = 1000 * cli_number(cli, "timeout", TIMEOUT_S)});
+    enum err e = metadata_fetch_with_client(cli);
     if (e != ERR_NONE) {
         cli->message = SLICE_NULL;
         ask_fail(cli, NULL, e);
     }
-    return root;
+    return cli->temporary;
 }

@@ -47,4 +47,7 @@ void metadata_put_ids(struct metadata_ids ids, struct buf *out);
  * directory, cli->temporary. */
 const char *metadata_fetch(struct cli *cli);
 
+/* The same from the controllers of cli->client. Errors: those of its calls. */
+enum err metadata_fetch_with_client(struct cli *cli) MUST_USE;
+
 #endif

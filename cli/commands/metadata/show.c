@@ -15,6 +15,8 @@ static const char *config_type_name(int8_t type)
         return "client-metrics";
     case METADATA_CONFIG_GROUP:
         return "group";
+    case METADATA_CONFIG_MIGRATION:
+        return "migration";
     default:
         return "resource";
     }

@@ -49,6 +49,35 @@ static void read_voters(struct cli *cli, struct local_controller *c, const char 
     }
 }
 
+/* Returns the directory of the log. */
+static const char *read_log(struct migration *m, struct local_controller *c,
+                            const struct store_meta *meta)
+{
+    struct cli *cli = m->cli;
+    if (m->image != NULL && !slice_eq_str(metadata_image_cluster_id(m->image), meta->cluster_id)) {
+        cli_fail(cli, "%s is of cluster %s, but ZooKeeper has %.*s", c->dir, meta->cluster_id,
+                 SLICE_ARG(metadata_image_cluster_id(m->image)));
+    }
+    struct history *history = history_open(cli, c->dir);
+    history->cluster_id = arena_dup(&cli->arena, slice_str(meta->cluster_id));
+    c->image = history_image(history, HISTORY_END);
+    c->end = (struct migrate_log_end){.id = meta->node_id,
+                                      .directory_id = meta->directory_id,
+                                      .epoch = metadata_image_epoch(c->image),
+                                      .offset = metadata_image_offset(c->image) + 1};
+    return history->dir;
+}
+
+void controller_read_log(struct migration *m, struct local_controller *c)
+{
+    struct store_meta meta;
+    if (!read_meta(m, c->dir, &meta)) {
+        cli_fail(m->cli, "%s has no " STORE_META_FILE, c->dir);
+    }
+    (void)read_log(m, c, &meta);
+    store_meta_fini(&meta);
+}
+
 static bool read_one(struct migration *m, const char *file, struct local_controller *c)
 {
     struct cli *cli = m->cli;
@@ -62,18 +91,7 @@ static bool read_one(struct migration *m, const char *file, struct local_control
         settings_free(c->settings);
         return false;
     }
-    if (m->image != NULL && !slice_eq_str(metadata_image_cluster_id(m->image), meta.cluster_id)) {
-        cli_fail(cli, "%s is of cluster %s, but ZooKeeper has %.*s", c->dir, meta.cluster_id,
-                 SLICE_ARG(metadata_image_cluster_id(m->image)));
-    }
-    struct history *history = history_open(cli, c->dir);
-    history->cluster_id = arena_dup(&cli->arena, slice_str(meta.cluster_id));
-    c->image = history_image(history, HISTORY_END);
-    c->end = (struct migrate_log_end){.id = meta.node_id,
-                                      .directory_id = meta.directory_id,
-                                      .epoch = metadata_image_epoch(c->image),
-                                      .offset = metadata_image_offset(c->image) + 1};
-    read_voters(cli, c, history->dir);
+    read_voters(cli, c, read_log(m, c, &meta));
     store_meta_fini(&meta);
     return true;
 }
@@ -161,6 +179,10 @@ const char *controllers_served(struct migration *m, const struct local_controlle
     }
     if (is_guarded && m->guard.stage == MIGRATE_ROLLING_BACK) {
         return "this migration is being rolled back: run `craft migrate rollback` to its end";
+    }
+    if (is_guarded && m->guard.is_run) {
+        return "`craft migrate run` has this cluster. See `craft migrate status`; the way back is "
+               "`craft migrate rollback`";
     }
     if (m->guard.retired_count > 0) {
         return "controllers are retired: run `craft migrate rollback` to its end, or with --cancel "

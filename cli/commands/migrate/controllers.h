@@ -28,6 +28,9 @@ struct local_controllers {
 struct local_controllers controllers_read(struct migration *m);
 void controllers_fini(struct local_controllers *all);
 
+/* Fills `image` and `end` from `dir`, for a log that has no settings file. */
+void controller_read_log(struct migration *m, struct local_controller *c);
+
 /* Whether the log is still as `craft migrate copy` wrote it. */
 static inline bool controller_is_unused(const struct migrate_log_end *end)
 {

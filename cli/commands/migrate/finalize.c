@@ -5,12 +5,19 @@
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/remote.h"
 
-static void need_moved(struct migration *m)
+/* Returns the controllers, if this machine can reach them. */
+static struct remote *need_moved(struct migration *m)
 {
     struct moved moved;
     struct buf out = {0};
     struct local_controllers local = controllers_read(m);
+    struct remote *remote = remote_add_log(m, &local);
+    if (m->guard.is_run && (remote == NULL || local.count == 0)) {
+        cli_fail(m->cli, "the cutover must be complete and the controllers must be running; name "
+                         "this machine's settings of craft with --config");
+    }
     moved_take(m, controllers_newest(m, &local)->image, &moved);
     controllers_fini(&local);
     if (moved.serving < moved.count) {
@@ -20,6 +27,7 @@ static void need_moved(struct migration *m)
                  "%.*s",
                  moved.count - moved.serving, moved.count, SLICE_ARG(buf_slice(&out)));
     }
+    return remote;
 }
 
 /* Nobody may be left behind on the old side. */
@@ -63,10 +71,14 @@ static void run_finalize(struct cli *cli)
     migration_read_brokers(&m);
     migration_connect(&m);
     migration_read(&m);
-    need_moved(&m);
+    struct remote *remote = need_moved(&m);
     need_left(&m);
     if (m.zookeeper != NULL && (was_guarded || !slice_is_null(m.guard.attempt))) {
         mark_guard(&m);
+    }
+    if (m.guard.is_run && remote_decide(remote, DAEMON_MIGRATE_FINALIZE) != ERR_NONE) {
+        cli_fail(cli, "ZooKeeper is marked, but the quorum is not: %.*s. Run this again",
+                 SLICE_ARG(buf_slice(&cli->why)));
     }
     migration_enter(&m, MIGRATE_FINALIZED);
     puts("There is no way back any more. Next:\n"
@@ -78,6 +90,7 @@ static void run_finalize(struct cli *cli)
 static const struct args_option options[] = {
     ARGS_FLAG("yes", "do not ask, where --bootstrap-server is given"),
     MIGRATION_CONTROLLER_OPTION,
+    REMOTE_CONFIG_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_STATE_OPTION,
     {0}};

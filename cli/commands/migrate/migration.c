@@ -45,6 +45,11 @@ void migration_begin(struct cli *cli, struct migration *m)
         migration_names_zookeeper(cli);
 }
 
+void migration_join(struct cli *cli, struct migration *m)
+{
+    *m = (struct migration){.cli = cli, .dir = STATE_DIR, .is_joining = true};
+}
+
 static const char *tree_file(struct migration *m)
 {
     return arena_printf(&m->cli->arena, "%s/" MIGRATE_TREE_FILE, m->dir);
@@ -315,33 +320,39 @@ struct metadata_image *migration_image(struct migration *m, const struct migrate
                                        struct migrate_findings *findings)
 {
     struct migrate_levels first = levels(m);
-    struct migrate_image_options options = {.features = first.records,
-                                            .feature_count = first.count,
-                                            .decrypt = decrypt,
-                                            .arg = m,
-                                            .is_unmarked = !slice_is_null(m->guard.attempt) &&
-                                                           slice_is_null(m->guard.quorum)};
+    struct migrate_image_options options = {
+        .features = first.records,
+        .feature_count = first.count,
+        .decrypt = decrypt,
+        .arg = m,
+        .is_unmarked = !slice_is_null(m->guard.attempt) && slice_is_null(m->guard.quorum),
+        .attempt = m->guard.is_run ? m->guard.attempt : SLICE_NULL};
     return migrate_image(tree, &options, findings);
 }
 
-void migration_read(struct migration *m)
+enum err migration_try_read(struct migration *m)
 {
     struct cli *cli = m->cli;
     migrate_tree_fini(&m->tree);
     m->tree = (struct migrate_tree){.znodes = {0}};
     metadata_image_unref(m->image);
     m->image = NULL;
-    enum err e = m->zookeeper == NULL ? read_saved(cli, cli_text(cli, "tree"), &m->tree)
-                                      : migrate_zookeeper_read(m->zookeeper, &m->tree, &cli->why);
-    if (e != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    TRY(m->zookeeper == NULL ? read_saved(cli, cli_text(cli, "tree"), &m->tree)
+                             : migrate_zookeeper_read(m->zookeeper, &m->tree, &cli->why));
     m->guard = migrate_guard_read(&m->tree, &cli->arena);
     if (m->is_joining) {
         m->state.attempt = m->guard.attempt;
     }
     m->image = migration_image(m, &m->tree, &m->findings);
     migrate_check(&m->tree, m->state.attempt, &m->findings);
+    return ERR_NONE;
+}
+
+void migration_read(struct migration *m)
+{
+    if (migration_try_read(m) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
 }
 
 /* ---- what there is to say ---- */
@@ -390,10 +401,5 @@ void migration_need_clear(struct migration *m)
 
 const char *migration_ids(struct migration *m, const int32_t *ids, size_t count)
 {
-    const char *text = "";
-    for (size_t i = 0; i < count; i++) {
-        const char *between = i == 0 ? "" : i + 1 == count ? " and " : ", ";
-        text = arena_printf(&m->cli->arena, "%s%s%" PRId32, text, between, ids[i]);
-    }
-    return text;
+    return migrate_ids_text(&(struct migrate_ids){(int32_t *)ids, count}, &m->cli->arena);
 }

@@ -29,6 +29,8 @@ struct migration {
     struct migrate_findings findings;
 };
 
+#define MIGRATION_USER "craft" /* that the units of the packages run as */
+
 #define MIGRATION_STATE_OPTION \
     ARGS_TEXT("state", "DIR", \
               "where this migration remembers how far it is;\ndefault: craft-migration")
@@ -65,6 +67,9 @@ const char *migration_ignored(struct migration *m);
 /* Reads the state. */
 void migration_begin(struct cli *cli, struct migration *m);
 
+/* In place of that, for a command that keeps no state. */
+void migration_join(struct cli *cli, struct migration *m);
+
 /* The whole path of a file, so that the state is good from anywhere. */
 struct slice migration_path(struct cli *cli, const char *file);
 
@@ -80,6 +85,7 @@ void migration_read_brokers(struct migration *m);
 
 /* Reads the tree, again if need be, and what a cluster of craft begins with. */
 void migration_read(struct migration *m);
+enum err migration_try_read(struct migration *m) MUST_USE; /* errors: a sentence in cli->why */
 
 /* migrate_image() of another tree, with this migration's options. */
 struct metadata_image *migration_image(struct migration *m, const struct migrate_tree *tree,

@@ -1,8 +1,10 @@
 /* See new_settings.h. */
 #include "cli/commands/migrate/new_settings.h"
 
+#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/commands/migrate/access.h"
 #include "daemon/jvm_options.h"
@@ -139,7 +141,21 @@ static void need_own_file(struct cli *cli, const char *path)
     }
 }
 
-/* The files hold passwords, so only their owner can read them. */
+/* The package's /etc/craft belongs to the group of the user that the units run as. */
+static enum err share_with_craft(const char *dir, const char *path)
+{
+    const struct passwd *user = getpwnam(MIGRATION_USER);
+    struct stat status;
+    if (geteuid() != 0 || user == NULL || stat(dir, &status) != 0 ||
+        status.st_gid != user->pw_gid) {
+        return ERR_NONE;
+    }
+    return chown(path, 0, user->pw_gid) == 0 && chmod(path, S_IRUSR | S_IWUSR | S_IRGRP) == 0
+               ? ERR_NONE
+               : ERR_IO;
+}
+
+/* The files hold passwords, so only their owner and craft's user can read them. */
 static struct new_settings write_files(struct cli *cli, const struct node_file *files, size_t count)
 {
     const struct store_fs *fs = store_fs_posix();
@@ -159,6 +175,7 @@ static struct new_settings write_files(struct cli *cli, const struct node_file *
         buf_put_str(&text, HEADER);
         migrate_print_lines(&files[i].lines, &text);
         e = store_fs_write_file(fs, path, buf_slice(&text), true);
+        e = e == ERR_NONE ? share_with_craft(dir, path) : e;
         secret_buf_fini(&text);
     }
     if (e != ERR_NONE) {
@@ -208,7 +225,8 @@ static size_t add_controllers(struct migration *m, const struct migrate_conversi
         const struct metadata_quorum_address *controller = &conversion->controllers[i];
         next[i].name = arena_printf(&cli->arena, "controller-%" PRId32, controller->id);
         next[i].lines = migrate_convert_controller(
-            &files[0].lines, controller, arena_printf(&cli->arena, "%s/%s", base, next[i].name));
+            &files[0].lines, controller, arena_printf(&cli->arena, "%s/%s", base, next[i].name),
+            metadata_image_cluster_id(m->image));
     }
     if (is_checked) {
         check_start(m, path_of(cli, next), &next->lines, true);

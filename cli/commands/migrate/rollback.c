@@ -6,12 +6,13 @@
 #include <stdio.h>
 
 #include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/leave.h"
+#include "cli/commands/migrate/machine.h"
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/stopped.h"
 #include "metadata/way_back.h"
 #include "store/store.h"
-
-#define METADATA_LOG "__cluster_metadata-0"
 
 struct rollback {
     struct migration m;
@@ -118,8 +119,7 @@ static void need_way_back(struct rollback *r)
     for (size_t i = 0; i < r->local.count; i++) {
         const struct local_controller *c = &r->local.items[i];
         if (!metadata_way_back_is_open(c->image)) {
-            cli_fail(cli, "the level of a feature was raised, and Apache Kafka on ZooKeeper cannot "
-                          "read what is written since; there is no way back");
+            cli_fail(cli, GIVE_BACK_RAISED);
         }
         if (!slice_is_null(r->m.guard.attempt) && controller_is_stale(&r->m, c)) {
             cli_fail(cli,
@@ -205,32 +205,6 @@ static void run_cancel(struct rollback *r)
 
 /* ---- ZooKeeper ---- */
 
-static void write_back(struct migration *m, const struct metadata_image *quorum)
-{
-    struct cli *cli = m->cli;
-    struct migrate_changes changes = {.items = NULL};
-    struct migrate_findings lost = {.items = NULL};
-    struct buf out = {0};
-    migrate_back(&m->tree, m->image, quorum, &changes, &lost);
-    if (migrate_zookeeper_write(m->zookeeper, changes.items, changes.count, &cli->why) !=
-        ERR_NONE) {
-        cli_fail(cli, "%.*s. ZooKeeper is partly written: run this again",
-                 SLICE_ARG(buf_slice(&cli->why)));
-    }
-    buf_printf(&out, "wrote %zu znodes\n", changes.count);
-    (void)migration_print(&lost, MIGRATE_LOSS, "To be told to Apache Kafka again", &out);
-    cli_print(cli, &out);
-    migrate_changes_fini(&changes);
-    migrate_findings_fini(&lost);
-    migration_read(m);
-    if (m->image != NULL) {
-        migrate_compare_back(m->image, quorum, &m->findings);
-    }
-    if (migration_print(&m->findings, MIGRATE_STOP, "Differences", &out) > 0) {
-        cli_fail(cli, "ZooKeeper is written, but stays guarded%.*s", SLICE_ARG(buf_slice(&out)));
-    }
-}
-
 /* The metadata to be written back; NULL: ZooKeeper has them already. */
 static const struct metadata_image *choose_log(struct rollback *r,
                                                const struct migrate_guard *guard)
@@ -264,7 +238,7 @@ static void take_back(struct rollback *r)
     } while (!migration_update_guard(m));
     if (quorum != NULL) {
         migration_enter(m, MIGRATE_ROLLING_BACK);
-        write_back(m, quorum);
+        give_back_metadata(m, quorum);
     }
 }
 
@@ -298,43 +272,6 @@ static void maybe_guard_again(struct rollback *r)
 
 /* ---- the brokers' directories ---- */
 
-struct cleaning {
-    struct migration *m;
-    size_t removed;
-    enum err error;
-};
-
-/* Topics without an id in ZooKeeper get one from Apache Kafka, which must not find ours. */
-static void forget_id(void *arg, const char *path, const struct store_dir_name *name)
-{
-    struct cleaning *c = arg;
-    const char *topic = arena_printf(&c->m->cli->arena, "/brokers/topics/%s", name->topic);
-    const struct migrate_znode *znode = migrate_tree_at(&c->m->tree, topic);
-    if (name->kind == STORE_DIR_PARTITION && znode != NULL && !migrate_has_topic_id(znode)) {
-        const char *file = arena_printf(&c->m->cli->arena, "%s/" STORE_PARTITION_META_FILE, path);
-        enum err e = store_fs_unlink(store_fs_posix(), file);
-        c->removed += e == ERR_NONE;
-        c->error = e == ERR_NONE || e == ERR_NOT_FOUND ? c->error : e;
-    }
-}
-
-static void clean_dir(struct migration *m, const char *dir)
-{
-    const struct store_fs *fs = store_fs_posix();
-    struct cleaning c = {m, 0, ERR_NONE};
-    enum err e = store_dir_scan(fs, dir, forget_id, &c);
-    e = e == ERR_NONE ? c.error : e;
-    if (e == ERR_NONE) {
-        e = store_fs_remove_tree(fs, arena_printf(&m->cli->arena, "%s/" METADATA_LOG, dir));
-    }
-    if (e != ERR_NONE) {
-        cli_complain(m->cli, "%s: %s", dir, err_text(e));
-        return;
-    }
-    printf("%s: without the log of craft's controllers%s\n", dir,
-           c.removed > 0 ? ", and without the ids of topics that have none in ZooKeeper" : "");
-}
-
 static void need_own_dirs(struct migration *m)
 {
     struct slice cluster_id = metadata_image_cluster_id(m->image);
@@ -355,6 +292,24 @@ static void need_own_dirs(struct migration *m)
 
 /* ---- the command ---- */
 
+/* The machines of `craft migrate run` go by the cutover, which must end with its guard. */
+static void remove_guard(struct migration *m)
+{
+    struct migrate_cutover cutover = {.phase = MIGRATE_PHASE_NONE};
+    struct buf *why = &m->cli->why;
+    enum err e = m->guard.is_run ? ERR_BUSY : migrate_guard_remove(m->zookeeper, why);
+    while (e == ERR_BUSY && (e = migrate_cutover_read(m->zookeeper, &cutover, why)) == ERR_NONE &&
+           slice_eq(cutover.guard.attempt, m->guard.attempt)) {
+        cutover.phase = MIGRATE_PHASE_ROLLED_BACK;
+        cutover.attempt = m->guard.attempt;
+        e = migrate_cutover_write(m->zookeeper, &cutover, why);
+    }
+    migrate_cutover_fini(&cutover);
+    if (e != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+}
+
 static void give_back(struct rollback *r)
 {
     struct migration *m = &r->m;
@@ -365,13 +320,9 @@ static void give_back(struct rollback *r)
         retire_dirs(r);
         puts("ZooKeeper is not guarded, so it is Apache Kafka's already and is left as it is");
     }
-    for (size_t i = 0; i < m->broker_count; i++) {
-        for (char **dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
-            clean_dir(m, *dir);
-        }
-    }
-    if (is_guarded && migrate_guard_remove(m->zookeeper, &m->cli->why) != ERR_NONE) {
-        cli_fail_why(m->cli);
+    give_back_dirs(m);
+    if (is_guarded) {
+        remove_guard(m);
     }
     migration_enter(m, MIGRATE_ROLLED_BACK);
     puts("Next: run `craft migrate rollback --broker FILE` on the machine of each other broker. "
@@ -395,6 +346,11 @@ static void run_rollback(struct cli *cli)
     migration_read(m);
     migration_need_own(m);
     need_own_dirs(m);
+    if (leave_applies(m)) {
+        leave_run(m);
+        migration_end(m);
+        return;
+    }
     if (!cli_has(cli, "cancel")) {
         stopped_lock_dirs(m);
     }
@@ -421,6 +377,7 @@ static const struct args_option options[] = {
     ARGS_FLAG("cancel", "undo --retire on this machine"),
     MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
+    MACHINE_OPTIONS,
     MIGRATION_TIMEOUT_OPTION,
     MIGRATION_STATE_OPTION,
     {0}};
@@ -429,12 +386,16 @@ const struct cli_verb cli_migrate_rollback = {
     .name = "migrate rollback",
     .about = "Gives the cluster back to Apache Kafka on ZooKeeper, with all that happened since",
     .more =
-        "The brokers and controllers of craft must be stopped. ZooKeeper gets what has changed "
-        "since\nthe copy, from the newest log of a majority of the controllers. If these are on "
-        "several\nmachines, run it with --retire on each of them first; it says where to go "
+        "After `craft migrate run`: run it on each broker's machine with the same options, while "
+        "the\ncluster serves. It stops craft, writes ZooKeeper, and starts Apache Kafka.\n\n"
+        "After `craft migrate copy`, or with --controller: the brokers and controllers of craft "
+        "must be\nstopped. ZooKeeper gets what has changed "
+        "since the copy, from the newest log of a majority of\nthe controllers. If these are on "
+        "several machines, run it with --retire on each of them first;\nit says where to go "
         "on.\n\nAfterwards run it with --broker on the machine of each other broker. The "
         "directories of the\nbrokers keep their records.",
-    .examples = "craft migrate rollback\n"
+    .examples = "craft migrate rollback --broker /etc/kafka/server.properties\n"
+                "craft migrate rollback\n"
                 "craft migrate rollback --retire",
     .options = options,
     .run = run_rollback,

@@ -5,9 +5,13 @@
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/remote.h"
 
 static const char *next_step(struct migration *m, const struct moved *moved)
 {
+    if (m->guard.is_run && m->state.stage == MIGRATE_COPYING) {
+        return "wait for `craft migrate run`, or run it again where it was interrupted";
+    }
     switch (m->state.stage) {
     case MIGRATE_NOT_BEGUN:
         return "craft migrate plan";
@@ -19,7 +23,8 @@ static const char *next_step(struct migration *m, const struct moved *moved)
                    "controllers";
         }
         if (moved->brokers == NULL) {
-            return "run this on the machine of a controller, to see which brokers serve";
+            return "run this with --config, or on the machine of a controller, to see which "
+                   "brokers serve";
         }
         return moved->serving == 0 ? "craft migrate verify, then start the controllers and brokers"
                : moved->serving < moved->count ? "start the brokers that do not serve yet"
@@ -53,7 +58,13 @@ static void ask_zookeeper(struct migration *m)
 static void print_brokers(struct migration *m, struct moved *moved, struct buf *out)
 {
     struct local_controllers local = controllers_read(m);
-    if (local.count > 0) {
+    size_t local_count = local.count;
+    (void)remote_add_log(m, &local);
+    if (local.count > local_count) {
+        moved_take(m, local.items[0].image, moved);
+        buf_put_str(out, "By the active controller:\n");
+        moved_print(moved, out);
+    } else if (local.count > 0) {
         moved_take(m, local.items[0].image, moved);
         buf_printf(out,
                    "By the log of controller %" PRId32 ", which is out of date unless it runs:\n",
@@ -61,6 +72,33 @@ static void print_brokers(struct migration *m, struct moved *moved, struct buf *
         moved_print(moved, out);
     }
     controllers_fini(&local);
+}
+
+static void print_set(const char *name, const struct migrate_ids *ids, struct arena *arena,
+                      struct buf *out)
+{
+    if (ids->count > 0) {
+        buf_printf(out, "  %-10s %s\n", name, migrate_ids_text(ids, arena));
+    }
+}
+
+static void print_cutover(struct migration *m, struct buf *out)
+{
+    struct migrate_cutover c = {.phase = MIGRATE_PHASE_NONE};
+    if (migrate_cutover_read(m->zookeeper, &c, &m->cli->why) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
+    if (c.phase != MIGRATE_PHASE_NONE) {
+        buf_printf(out, "Cutover: %s%s%.*s\n", migrate_phase_name(c.phase),
+                   c.reason.len > 0 ? "; it last failed because " : "", SLICE_ARG(c.reason));
+        print_set("ready", &c.ready, &c.tree.arena, out);
+    }
+    if (c.phase == MIGRATE_PHASE_STOPPING || c.phase == MIGRATE_PHASE_LEAVING) {
+        print_set("brokers", &c.members, &c.tree.arena, out);
+        print_set("stopped", &c.stopped, &c.tree.arena, out);
+        print_set("prepared", &c.prepared, &c.tree.arena, out);
+    }
+    migrate_cutover_fini(&c);
 }
 
 static void run_status(struct cli *cli)
@@ -83,6 +121,9 @@ static void run_status(struct cli *cli)
         buf_printf(&out, "Cluster %.*s, ZooKeeper %.*s\n", SLICE_ARG(m.state.cluster_id),
                    SLICE_ARG(m.state.zookeeper));
     }
+    if (m.zookeeper != NULL) {
+        print_cutover(&m, &out);
+    }
     if (m.state.stage == MIGRATE_COPIED || m.state.stage == MIGRATE_FINALIZED) {
         print_brokers(&m, &moved, &out);
     }
@@ -91,8 +132,11 @@ static void run_status(struct cli *cli)
     migration_end(&m);
 }
 
-static const struct args_option options[] = {
-    MIGRATION_STATE_OPTION, MIGRATION_CONTROLLER_OPTION, MIGRATION_SOURCE_OPTIONS, {0}};
+static const struct args_option options[] = {MIGRATION_STATE_OPTION,
+                                             MIGRATION_CONTROLLER_OPTION,
+                                             REMOTE_CONFIG_OPTION,
+                                             MIGRATION_SOURCE_OPTIONS,
+                                             {0}};
 
 const struct cli_verb cli_migrate_status = {
     .name = "migrate status",

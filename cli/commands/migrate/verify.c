@@ -4,6 +4,7 @@
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/remote.h"
 #include "store/store.h"
 
 static void verify_controller(struct migration *m, const struct local_controller *c)
@@ -112,6 +113,7 @@ static void run_verify(struct cli *cli)
     struct local_controllers local = controllers_read(&m);
     struct migrate_ids unchecked = {NULL, 0};
     check_formatted(&m, &local);
+    (void)remote_add_log(&m, &local);
     for (size_t i = 0; i < local.count && m.image != NULL; i++) {
         verify_controller(&m, &local.items[i]);
     }
@@ -129,18 +131,17 @@ static void run_verify(struct cli *cli)
                !cli->has_failed && unchecked.count > 0
                    ? "`craft migrate verify --broker FILE` on their machines; then "
                    : "",
-               cli->has_failed ? "mend this, then run it again"
-                               : "start the controllers, then the brokers with their settings "
-                                 "for craft; craft migrate status");
+               cli->has_failed  ? "mend this, then run it again"
+               : m.guard.is_run ? "craft migrate status"
+                                : "start the controllers, then the brokers with their settings "
+                                  "for craft; craft migrate status");
     cli_print(cli, &out);
     migration_end(&m);
 }
 
-static const struct args_option options[] = {MIGRATION_SOURCE_OPTIONS,
-                                             MIGRATION_CONTROLLER_OPTION,
-                                             MIGRATION_TIMEOUT_OPTION,
-                                             MIGRATION_STATE_OPTION,
-                                             {0}};
+static const struct args_option options[] = {MIGRATION_SOURCE_OPTIONS, MIGRATION_CONTROLLER_OPTION,
+                                             REMOTE_CONFIG_OPTION,     MIGRATION_TIMEOUT_OPTION,
+                                             MIGRATION_STATE_OPTION,   {0}};
 
 const struct cli_verb cli_migrate_verify = {
     .name = "migrate verify",

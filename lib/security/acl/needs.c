@@ -160,6 +160,7 @@ const struct acl_need acl_needs[] = {
     {API(UPDATE_RAFT_VOTER), MAY(CLUSTER_ACTION, CLUSTER), WHOLE},
     {API(UNREGISTER_CONTROLLER), MAY(ALTER, CLUSTER), WHOLE},
     {API(DESCRIBE_BROKERS), MAY(DESCRIBE, CLUSTER), WHOLE},
+    {API(MIGRATE), MAY(CLUSTER_ACTION, CLUSTER), WHOLE},
 };
 const size_t acl_needs_count = ARRAY_LEN(acl_needs);
 

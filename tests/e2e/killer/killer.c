@@ -12,13 +12,24 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+static long kill_at;
+
+/* The programs that the process starts are left alone. */
+__attribute__((constructor)) static void begin(void)
+{
+    const char *at = getenv("KILL_AT");
+    kill_at = at == NULL ? 0 : strtol(at, NULL, 10);
+    unsetenv("KILL_AT");
+    unsetenv("LD_PRELOAD");
+}
 
 static void step(void)
 {
     static long steps;
-    const char *at = getenv("KILL_AT");
-    if (at != NULL && __atomic_add_fetch(&steps, 1, __ATOMIC_RELAXED) == strtol(at, NULL, 10)) {
+    if (__atomic_add_fetch(&steps, 1, __ATOMIC_RELAXED) == kill_at) {
         kill(getpid(), SIGKILL);
     }
 }
@@ -91,9 +102,17 @@ int rmdir(const char *path)
     return (int)syscall(SYS_unlinkat, AT_FDCWD, path, AT_REMOVEDIR);
 }
 
+/* ---- programs: the process is killed while one runs ---- */
+
+pid_t waitpid(pid_t pid, int *status, int options)
+{
+    step();
+    return (pid_t)syscall(SYS_wait4, pid, status, options, NULL);
+}
+
 /* ---- ZooKeeper ---- */
 
-enum { CREATE = 1, DELETE = 2, SET_DATA = 5 };
+enum { CREATE = 1, DELETE = 2, SET_DATA = 5, MULTI = 14 };
 
 /* A request that writes is sent by itself: its length, its number, its kind, … */
 ssize_t send(int file, const void *data, size_t size, int flags)
@@ -102,7 +121,7 @@ ssize_t send(int file, const void *data, size_t size, int flags)
     if (size > sizeof head) {
         memcpy(head, data, sizeof head);
         uint32_t kind = ntohl(head[2]);
-        if (kind == CREATE || kind == DELETE || kind == SET_DATA) {
+        if (kind == CREATE || kind == DELETE || kind == SET_DATA || kind == MULTI) {
             step();
         }
     }

@@ -1,0 +1,117 @@
+/* See preflight.h. */
+#include "cli/commands/migrate/preflight.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/system.h"
+#include "daemon/jvm_options.h"
+#include "store/store.h"
+
+enum { CONTROLLERS_MS = 5000 }; /* for one that is being started or reset */
+
+static bool have_same_dirs(char *const *a, char *const *b)
+{
+    size_t a_count = 0;
+    size_t b_count = 0;
+    for (; a[a_count] != NULL; a_count++) {
+        if (!metadata_names_contain((char **)b, a[a_count])) {
+            return false;
+        }
+    }
+    while (b[b_count] != NULL) {
+        b_count++;
+    }
+    return a_count == b_count;
+}
+
+static void check_start(struct machine *machine, struct migrate_findings *findings)
+{
+    struct cli *cli = machine->cli;
+    const char *file = machine->remote.file;
+    struct migrate_broker fresh;
+    struct stat status;
+    if (migrate_broker_read(store_fs_posix(), file, &fresh, findings, &cli->why) != ERR_NONE) {
+        migrate_find(findings, MIGRATE_STOP, slice_str(file), "%.*s",
+                     SLICE_ARG(buf_slice(&cli->why)));
+        return;
+    }
+    if (fresh.id != machine->id || !have_same_dirs(machine->dirs, fresh.log_dirs)) {
+        migrate_find(findings, MIGRATE_STOP, slice_str(file),
+                     "its node.id or log.dirs are not those of %s", machine->m->brokers[0].file);
+    }
+    for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
+        if (stat(*dir, &status) != 0) {
+            migrate_find(findings, MIGRATE_STOP, slice_str(*dir), "it cannot be reached: %s",
+                         strerror(errno));
+        }
+    }
+    /* A unit does not have this shell's KAFKA_OPTS. */
+    struct migrate_start_check check = {
+        .lines = &fresh.lines,
+        .about = file,
+        .jvm_options = machine->craft.unit != NULL
+                           ? NULL
+                           : jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
+    migrate_check_start(&check, findings);
+}
+
+/* In a child process, which becomes craft's user. Returns its exit code. */
+static int check_as_user(struct machine *machine)
+{
+    const struct passwd *user = machine->user;
+    struct migrate_findings findings = {.items = NULL};
+    struct buf out = {0};
+    if (user != NULL && geteuid() != user->pw_uid &&
+        (initgroups(user->pw_name, user->pw_gid) != 0 || setgid(user->pw_gid) != 0 ||
+         setuid(user->pw_uid) != 0)) {
+        cli_say(machine->cli, "cannot become the user %s: %s", user->pw_name, strerror(errno));
+        return CLI_FAILED;
+    }
+    check_start(machine, &findings);
+    if (migration_print(&findings, MIGRATE_STOP, "To be mended first", &out) == 0) {
+        return CLI_OK;
+    }
+    cli_say(machine->cli, "craft-broker would not start%s%s%.*s", user == NULL ? "" : " as ",
+            user == NULL ? "" : user->pw_name, SLICE_ARG(buf_slice(&out)));
+    return CLI_FAILED;
+}
+
+void preflight_settings(struct machine *machine)
+{
+    struct cli *cli = machine->cli;
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        _exit(check_as_user(machine));
+    }
+    if (child < 0 || waitpid(child, &status, 0) != child || status != 0) {
+        cli_fail(cli, "nothing was changed");
+    }
+    if (machine->user != NULL &&
+        handover_check_links(cli, machine->dirs, machine->user) != ERR_NONE) {
+        cli_fail_why(cli);
+    }
+}
+
+void preflight_cluster(struct machine *machine)
+{
+    struct migration *m = machine->m;
+    int64_t until_ms = system_now_ms() + CONTROLLERS_MS;
+    (void)migrate_broker_check(store_fs_posix(), &m->brokers[0], m->image, MIGRATE_BEFORE,
+                               &m->findings);
+    migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
+    migration_need_clear(m);
+    enum err e;
+    while ((e = remote_check_waiting(&machine->remote)) != ERR_NONE) {
+        if (err_class(e) != ERR_CLASS_RETRY || system_now_ms() > until_ms) {
+            cli_fail(m->cli, "nothing was changed. All controllers must be running: %.*s",
+                     SLICE_ARG(buf_slice(&m->cli->why)));
+        }
+        machine_pause();
+    }
+}

@@ -1,0 +1,293 @@
+/* See remote.h. */
+#include "cli/commands/migrate/remote.h"
+
+#include <unistd.h>
+
+#include "cli/client/client.h"
+#include "cli/commands/metadata/metadata.h"
+#include "cli/frame/node_settings.h"
+#include "daemon/secure.h"
+
+enum { CALL_MS = 3000, PART_BYTES = 1 << 20, STORE_MS = 30000, BROKER_SERVING = 1 };
+
+/* ---- opening ---- */
+
+const char *remote_config_file(struct migration *m)
+{
+    const char *file = cli_text(m->cli, "config");
+    return file != NULL || m->broker_count == 0
+               ? file
+               : arena_printf(&m->cli->arena, "/etc/craft/broker-%" PRId32 ".properties",
+                              m->brokers[0].id);
+}
+
+static void discard_line(void *arg, enum log_level level, const char *line)
+{
+    (void)arg;
+    (void)level;
+    (void)line;
+}
+
+static const struct net_security *read_security(struct remote *remote)
+{
+    static const struct log log = {.level = LOG_ERROR, .write = discard_line};
+    struct cli *cli = remote->m->cli;
+    const struct net_security *security = NULL;
+    char **names = settings_list(remote->settings, "controller.listener.names", &cli->arena);
+    if (names[0] == NULL) {
+        cli_fail(cli, "%s has no controller.listener.names", remote->file);
+    }
+    remote->loop = net_loop_new(NULL);
+    remote->secure = daemon_secure_new(remote->loop, &log, remote->settings);
+    if (daemon_secure_client(remote->secure, names[0], &security, &cli->why) != ERR_NONE) {
+        cli_fail(cli, "%s: %.*s", remote->file, SLICE_ARG(buf_slice(&cli->why)));
+    }
+    return security;
+}
+
+void remote_open(struct migration *m, const char *file, struct remote *out)
+{
+    struct cli *cli = m->cli;
+    const char *servers = "";
+    const char *voters = "";
+    *out =
+        (struct remote){.m = m,
+                        .file = file,
+                        .settings = settings_new(),
+                        .cluster_id = arena_dup(&cli->arena, metadata_image_cluster_id(m->image)),
+                        .attempt = m->guard.attempt};
+    node_settings_load(cli, file, out->settings);
+    if (metadata_quorum_read(out->settings, &cli->arena, &out->controllers, &out->count,
+                             &cli->why) != ERR_NONE) {
+        cli_fail(cli, "%s: %.*s", file, SLICE_ARG(buf_slice(&cli->why)));
+    }
+    for (int i = 0; i < out->count; i++) {
+        const struct metadata_quorum_address *c = &out->controllers[i];
+        const char *address =
+            client_address(&cli->arena, slice_str(c->address.host), c->address.port);
+        const char *comma = i == 0 ? "" : ",";
+        servers = arena_printf(&cli->arena, "%s%s%s", servers, comma, address);
+        voters = arena_printf(&cli->arena, "%s%s%" PRId32 "@%s", voters, comma, c->id, address);
+    }
+    out->voters = slice_str(out->count > 0 && out->controllers[0].id >= 0 ? voters : "");
+    client_open(cli, &(struct client_options){.servers = servers,
+                                              .name = "config",
+                                              .controllers = true,
+                                              .timeout_ms = CALL_MS,
+                                              .security = read_security(out)});
+    for (int i = 0; i < out->count && out->voters.len > 0; i++) {
+        const struct metadata_quorum_address *c = &out->controllers[i];
+        client_set_node(cli, c->id, slice_str(c->address.host), c->address.port);
+    }
+}
+
+/* ---- calls ---- */
+
+/* The client's loop has not run meanwhile: its clock is old, and connections may have closed. */
+static void begin_call(struct cli *cli)
+{
+    buf_reset(&cli->why);
+    client_pause(cli, 0);
+    client_restart_clock(cli);
+}
+
+static enum err explain(struct remote *remote, int32_t id, const struct wire_migrate_response *r)
+{
+    struct buf *why = &remote->m->cli->why;
+    enum err e = (enum err)r->error_code;
+    if (e == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        buf_printf(why, "controller %" PRId32 " denies access to the principal of %s: %.*s", id,
+                   remote->file,
+                   SLICE_ARG(r->error_message.len > 0 ? r->error_message
+                                                      : slice_str("it lacks ClusterAction")));
+    } else if (e != ERR_NONE) {
+        buf_printf(why, "controller %" PRId32 " refuses: %.*s", id,
+                   SLICE_ARG(r->error_message.len > 0 ? r->error_message : slice_str(err_text(e))));
+    } else if (r->node_id != id) {
+        buf_printf(why, "controller %" PRId32 " is at the address of controller %" PRId32,
+                   r->node_id, id);
+        e = ERR_INVALID_REQUEST;
+    }
+    return e;
+}
+
+static enum err call(struct remote *remote, int32_t id, struct wire_migrate_request request,
+                     const struct wire_migrate_response **out)
+{
+    struct cli *cli = remote->m->cli;
+    struct client_call args = {id, WIRE_API_MIGRATE, 0, &request,
+                               request.action == DAEMON_MIGRATE_STORE ? STORE_MS : 0};
+    const void *response;
+    request.cluster_id = remote->cluster_id;
+    request.attempt = slice_is_null(remote->attempt) ? slice_str("") : remote->attempt;
+    begin_call(cli);
+    enum err e = client_call_once(cli, &args, &response);
+    if (e != ERR_NONE) {
+        buf_printf(&cli->why, "controller %" PRId32 ": %s", id, client_why(cli));
+        return e;
+    }
+    *out = response;
+    return explain(remote, id, response);
+}
+
+static struct wire_migrate_request request_for(enum daemon_migrate_action action)
+{
+    struct wire_migrate_request request;
+    wire_init(&wire_msg_migrate_request, &request);
+    request.action = (int8_t)action;
+    return request;
+}
+
+/* ---- each controller ---- */
+
+static enum err check_waiting(struct remote *remote, int32_t id)
+{
+    struct buf *why = &remote->m->cli->why;
+    const struct wire_migrate_response *response;
+    TRY(call(remote, id, request_for(DAEMON_MIGRATE_DESCRIBE), &response));
+    if (response->stage == METADATA_STAGE_ROLLING_BACK) {
+        remote->attempt = response->attempt;
+        TRY(call(remote, id, request_for(DAEMON_MIGRATE_RESET), &response));
+        buf_printf(why, "controller %" PRId32 " is being reset", id);
+        return ERR_CLOSED;
+    }
+    if (response->stage != METADATA_STAGE_WAITING) {
+        buf_printf(why,
+                   "controller %" PRId32 " does not wait for a copy: it has a metadata log. If "
+                   "that is left from a migration that was rolled back, stop the controller, empty "
+                   "its directory and start it again",
+                   id);
+        return ERR_INVALID_REQUEST;
+    }
+    return ERR_NONE;
+}
+
+enum err remote_check_waiting(struct remote *remote)
+{
+    for (int i = 0; i < remote->count; i++) {
+        TRY(check_waiting(remote, remote->controllers[i].id));
+    }
+    return ERR_NONE;
+}
+
+static enum err store_on(struct remote *remote, int32_t id, struct slice copy)
+{
+    struct wire_migrate_request request = request_for(DAEMON_MIGRATE_STORE);
+    const struct wire_migrate_response *response;
+    request.size = (int64_t)copy.len;
+    for (size_t at = 0; at < copy.len; at += PART_BYTES) {
+        request.position = (int64_t)at;
+        request.data = slice_of(copy.data + at, min_size(copy.len - at, PART_BYTES));
+        TRY(call(remote, id, request, &response));
+    }
+    return ERR_NONE;
+}
+
+enum err remote_store(struct remote *remote, const struct metadata_image *image)
+{
+    struct buf copy = {0};
+    enum err e = ERR_NONE;
+    daemon_copy_encode(image, &copy);
+    for (int i = 0; i < remote->count && e == ERR_NONE; i++) {
+        e = store_on(remote, remote->controllers[i].id, buf_slice(&copy));
+    }
+    buf_fini(&copy);
+    return e;
+}
+
+void remote_start(struct remote *remote, size_t first, struct migrate_ids *started)
+{
+    for (size_t i = 0; i < (size_t)remote->count; i++) {
+        int32_t id = remote->controllers[(first + i) % (size_t)remote->count].id;
+        const struct wire_migrate_response *response;
+        if (!migrate_ids_have(started, id) &&
+            call(remote, id, request_for(DAEMON_MIGRATE_START), &response) == ERR_NONE) {
+            migrate_ids_add(started, id, &remote->m->cli->arena);
+        }
+    }
+    buf_reset(&remote->m->cli->why);
+}
+
+void remote_reset(struct remote *remote)
+{
+    for (int i = 0; i < remote->count; i++) {
+        const struct wire_migrate_response *response;
+        (void)!call(remote, remote->controllers[i].id, request_for(DAEMON_MIGRATE_RESET),
+                    &response);
+    }
+    buf_reset(&remote->m->cli->why);
+}
+
+/* ---- the active controller ---- */
+
+enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
+{
+    enum err e = ERR_NOT_CONTROLLER;
+    for (int i = 0; i < remote->count && e != ERR_NONE && e != ERR_INVALID_REQUEST; i++) {
+        const struct wire_migrate_response *response;
+        e = call(remote, remote->controllers[i].id, request_for(action), &response);
+    }
+    return e;
+}
+
+bool remote_serves(struct remote *remote, int32_t broker_id)
+{
+    struct cli *cli = remote->m->cli;
+    struct wire_describe_brokers_request request;
+    const void *body;
+    wire_init(&wire_msg_describe_brokers_request, &request);
+    request.broker_ids = &broker_id;
+    request.broker_ids_count = 1;
+    begin_call(cli);
+    if (client_call_once(cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_BROKERS, 0, &request), &body) !=
+        ERR_NONE) {
+        return false;
+    }
+    const struct wire_describe_brokers_response *response = body;
+    if (response->error_code != 0) {
+        client_turn(cli);
+    }
+    return response->brokers_count == 1 && response->brokers[0].state == BROKER_SERVING;
+}
+
+enum err remote_fetch(struct remote *remote, struct local_controller *out)
+{
+    struct cli *cli = remote->m->cli;
+    begin_call(cli);
+    enum err e = metadata_fetch_with_client(cli);
+    if (e != ERR_NONE) {
+        buf_printf(&cli->why, "the metadata cannot be read from the controllers: %s",
+                   client_why(cli)[0] == '\0' ? err_text(e) : client_why(cli));
+        return e;
+    }
+    *out = (struct local_controller){.file = "the quorum", .dir = cli->temporary};
+    controller_read_log(remote->m, out);
+    return ERR_NONE;
+}
+
+struct remote *remote_add_log(struct migration *m, struct local_controllers *all)
+{
+    struct cli *cli = m->cli;
+    const char *file = remote_config_file(m);
+    struct local_controller fetched;
+    if (!cli_has(cli, "config") && (file == NULL || access(file, F_OK) != 0)) {
+        file = m->guard.is_run && all->count > 0 ? all->items[0].file : NULL;
+    }
+    if (file == NULL || m->image == NULL || slice_is_null(m->guard.attempt) ||
+        m->guard.stage == MIGRATE_COPYING) {
+        return NULL;
+    }
+    struct remote *remote = ARENA_NEW(&cli->arena, struct remote);
+    remote_open(m, file, remote);
+    if (remote_fetch(remote, &fetched) != ERR_NONE) {
+        cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+        buf_reset(&cli->why);
+        return remote;
+    }
+    struct local_controller *items =
+        ARENA_ARRAY(&cli->arena, all->count + 1, struct local_controller);
+    items[0] = fetched;
+    memcpy(items + 1, all->items, all->count * sizeof *items);
+    *all = (struct local_controllers){items, all->count + 1};
+    return remote;
+}

@@ -1,0 +1,285 @@
+/* See waiting.h. */
+#include "controller/waiting.h"
+
+#include "base/mem.h"
+#include "controller/api/api.h"
+#include "controller/config.h"
+#include "controller/stored_copy.h"
+#include "daemon/daemon.h"
+#include "daemon/format_state.h"
+#include "daemon/limits.h"
+#include "daemon/logins.h"
+#include "daemon/migration.h"
+#include "daemon/pages.h"
+#include "daemon/secure.h"
+#include "security/acl/authorizer.h"
+
+#define CLUSTER_SETTING "craft.migration.cluster.id"
+
+enum { CHECK_MS = 1000 }; /* `craft migrate copy` formats the directory from outside */
+
+struct controller_waiting {
+    struct controller_server_options options;
+    void (*formatted)(void *arg);
+    struct controller_config config;
+    struct stored_copy copy;
+    int lock;
+    struct daemon_secure *secure;
+    struct daemon_logins *logins;
+    struct acl_authorizer *authorizer; /* NULL: everybody may */
+    struct daemon_pages *pages;
+    struct net_server *net;
+    struct net_listener **listeners;
+    struct net_timer check;
+};
+
+static bool is_formatted(const struct controller_waiting *w)
+{
+    struct arena arena = {0};
+    bool is_found =
+        store_fs_exists(w->options.fs, arena_printf(&arena, "%s/" STORE_META_FILE, w->config.dir));
+    arena_fini(&arena);
+    return is_found;
+}
+
+static void on_check(void *arg)
+{
+    struct controller_waiting *w = arg;
+    if (is_formatted(w)) {
+        w->formatted(w->options.arg);
+    } else {
+        net_timer_set(&w->check, CHECK_MS);
+    }
+}
+
+/* ---- requests ---- */
+
+static enum err act(struct controller_waiting *w, const struct wire_migrate_request *request,
+                    struct buf *why)
+{
+    if (!slice_eq(request->cluster_id, w->copy.cluster_id)) {
+        buf_printf(why, "it waits for cluster %.*s (" CLUSTER_SETTING ")",
+                   SLICE_ARG(w->copy.cluster_id));
+        return ERR_INCONSISTENT_CLUSTER_ID;
+    }
+    switch (request->action) {
+    case DAEMON_MIGRATE_DESCRIBE:
+    case DAEMON_MIGRATE_RESET:
+        return ERR_NONE;
+    case DAEMON_MIGRATE_STORE:
+        return controller_copy_store(&w->copy, request, why);
+    case DAEMON_MIGRATE_START:
+        TRY(is_formatted(w) ? ERR_NONE : controller_copy_format(&w->copy, request->attempt, why));
+        net_timer_set(&w->check, 0);
+        return ERR_NONE;
+    default:
+        return ERR_NOT_CONTROLLER;
+    }
+}
+
+static enum err authorize(const struct controller_waiting *w, const struct net_request *req,
+                          struct buf *why)
+{
+    struct acl_client client = {slice_str(net_conn_principal(req->conn)),
+                                slice_str(net_conn_peer_host(req->conn))};
+    struct acl_question question = {METADATA_OPERATION_CLUSTER_ACTION, METADATA_RESOURCE_CLUSTER,
+                                    slice_str(METADATA_CLUSTER_NAME)};
+    if (w->authorizer == NULL || acl_may(w->authorizer, NULL, &client, &question)) {
+        return ERR_NONE;
+    }
+    buf_printf(why, "%s is not in super.users", net_conn_principal(req->conn));
+    return ERR_CLUSTER_AUTHORIZATION_FAILED;
+}
+
+static void serve_migrate(struct controller_waiting *w, struct net_request *req)
+{
+    const struct wire_migrate_request *request = req->body;
+    struct wire_migrate_response response;
+    struct buf why = {0};
+    enum err e = authorize(w, req, &why);
+    e = e == ERR_NONE ? act(w, request, &why) : e;
+    if (why.len > 0) {
+        log_warn(w->options.log, "controller", "migration request refused",
+                 "action=%d reason=\"%.*s\"", request->action, SLICE_ARG(buf_slice(&why)));
+    }
+    wire_init(&wire_msg_migrate_response, &response);
+    response.error_code = err_wire(e);
+    response.error_message = why.len > 0 ? buf_slice(&why) : SLICE_NULL;
+    response.node_id = w->config.node_id;
+    response.stage = METADATA_STAGE_WAITING;
+    net_reply(req, &response);
+    buf_fini(&why);
+}
+
+static void handle(void *arg, struct net_request *req)
+{
+    struct wire_api_versions_response versions;
+    if (req->header.api_key == WIRE_API_MIGRATE) {
+        serve_migrate(arg, req);
+    } else if (req->header.api_key == WIRE_API_API_VERSIONS) {
+        net_request_api_versions(req, ERR_NONE, &versions);
+        net_reply(req, &versions);
+    } else {
+        net_request_close(req); /* to peers and brokers it is down */
+    }
+}
+
+/* ---- setting up ---- */
+
+static const struct metadata_image *no_image(void *arg)
+{
+    (void)arg;
+    return NULL;
+}
+
+static enum err listen_on(struct controller_waiting *w, const struct metadata_listener *l,
+                          struct net_listener **out, struct buf *why)
+{
+    struct net_error problem = {{0}};
+    struct net_listener_options options = {
+        .name = l->name,
+        .host = l->bind.host,
+        .port = l->bind.port,
+        .server = w->net,
+        .limits = daemon_limits_of_listener(w->options.settings, l->name),
+        .idle_ms = settings_long(w->options.settings, "connections.max.idle.ms")};
+    TRY(daemon_secure_listener(w->secure, l->name, &options.tls, why));
+    TRY(daemon_logins_listener(w->logins, l->name, &options.login, why));
+    enum err e = net_listen(w->options.loop, &options, out, &problem);
+    if (e != ERR_NONE) {
+        buf_printf(why, "listeners: %s", problem.text);
+    }
+    return e;
+}
+
+/* It advertises all APIs, because peers tell craft from Apache Kafka by them. */
+static enum err open_listeners(struct controller_waiting *w, struct buf *why)
+{
+    const struct settings *settings = w->options.settings;
+    int count = controller_api_count();
+    struct net_api *apis = ARENA_ARRAY(&w->config.arena, (size_t)count, struct net_api);
+    controller_api_fill(apis);
+    for (int i = 0; i < count; i++) {
+        apis[i].handle = handle;
+    }
+    TRY(acl_authorizer_new(settings, &w->authorizer, why));
+    w->net = net_server_new(&(struct net_server_options){
+        .log = w->options.log,
+        .apis = apis,
+        .api_count = count,
+        .arg = w,
+        .request_bytes_max = settings_int(settings, "socket.request.max.bytes")});
+    TRY(daemon_limits_apply(w->net, settings, why));
+    w->listeners =
+        ARENA_ARRAY(&w->config.arena, (size_t)w->config.listener_count, struct net_listener *);
+    for (int i = 0; i < w->config.listener_count; i++) {
+        TRY(listen_on(w, &w->config.listeners[i], &w->listeners[i], why));
+    }
+    return ERR_NONE;
+}
+
+static void no_metrics(void *arg, struct metrics_page *page)
+{
+    (void)arg;
+    (void)page;
+}
+
+static const char *unready(void *arg)
+{
+    (void)arg;
+    return "waiting for the copy";
+}
+
+static enum err open_pages(struct controller_waiting *w, struct buf *why)
+{
+    struct daemon_pages_options options = {.loop = w->options.loop,
+                                           .log = w->options.log,
+                                           .settings = w->options.settings,
+                                           .secure = w->secure,
+                                           .gather = no_metrics,
+                                           .unready = unready};
+    return daemon_pages_wanted(options.settings) ? daemon_pages_new(&options, &w->pages, why)
+                                                 : ERR_NONE;
+}
+
+static enum err open_all(struct controller_waiting *w, struct buf *why)
+{
+    const struct controller_server_options *options = &w->options;
+    struct store_error problem = {""};
+    TRY(controller_config_read(&w->config, options->settings, why));
+    if (w->config.voter_count == 0 || w->config.voters[0].id < 0) {
+        buf_put_str(why, CLUSTER_SETTING " needs controller.quorum.voters");
+        return ERR_CONFIG;
+    }
+    w->copy = (struct stored_copy){.fs = options->fs,
+                                   .settings = options->settings,
+                                   .supported = &w->config.supported,
+                                   .dir = w->config.dir,
+                                   .cluster_id =
+                                       slice_str(settings_str(options->settings, CLUSTER_SETTING))};
+    TRY(daemon_format_make_dir(options->fs, w->config.dir, why));
+    enum err e = store_lock(options->fs, w->config.dir, &w->lock, &problem);
+    buf_put_str(why, problem.text);
+    TRY(e);
+    TRY(open_listeners(w, why));
+    return open_pages(w, why);
+}
+
+bool controller_waiting_is_due(const struct controller_server_options *options)
+{
+    struct arena arena = {0};
+    const char *dir = daemon_metadata_dir(options->settings, &arena);
+    const char *cluster_id = settings_str(options->settings, CLUSTER_SETTING);
+    bool is_due = cluster_id != NULL && cluster_id[0] != '\0' && dir != NULL &&
+                  format_state_is_unused(options->fs, dir);
+    arena_fini(&arena);
+    return is_due;
+}
+
+enum err controller_waiting_new(const struct controller_server_options *options,
+                                void (*formatted)(void *arg), struct controller_waiting **out,
+                                struct buf *why)
+{
+    struct controller_waiting *w = MEM_NEW(struct controller_waiting);
+    w->options = *options;
+    w->formatted = formatted;
+    w->lock = -1;
+    w->secure = daemon_secure_new(options->loop, options->log, options->settings);
+    w->logins = daemon_logins_new(&(struct daemon_logins_options){.loop = options->loop,
+                                                                  .log = options->log,
+                                                                  .settings = options->settings,
+                                                                  .image = no_image});
+    net_timer_init(&w->check, options->loop, on_check, w);
+    enum err e = open_all(w, why);
+    if (e != ERR_NONE) {
+        controller_waiting_free(w);
+        return e;
+    }
+    log_info(options->log, "controller", "waiting for the copy", "cluster=%.*s port=%d",
+             SLICE_ARG(w->copy.cluster_id), net_listener_port(w->listeners[0]));
+    net_timer_set(&w->check, CHECK_MS);
+    *out = w;
+    return ERR_NONE;
+}
+
+void controller_waiting_free(struct controller_waiting *waiting)
+{
+    if (waiting == NULL) {
+        return;
+    }
+    net_timer_stop(&waiting->check);
+    daemon_pages_free(waiting->pages);
+    for (int i = 0; waiting->listeners != NULL && i < waiting->config.listener_count; i++) {
+        net_listener_free(waiting->listeners[i]);
+    }
+    net_server_free(waiting->net);
+    acl_authorizer_free(waiting->authorizer);
+    daemon_logins_free(waiting->logins);
+    daemon_secure_free(waiting->secure);
+    if (waiting->lock >= 0) {
+        store_fs_close(waiting->options.fs, waiting->lock);
+    }
+    controller_copy_fini(&waiting->copy);
+    controller_config_fini(&waiting->config);
+    mem_free(waiting);
+}

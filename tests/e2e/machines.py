@@ -1,0 +1,323 @@
+"""The machines of a stored cluster, for `craft migrate run`, with stand-ins for systemd and for
+Apache Kafka.
+
+`systemctl` is a script that sends its arguments to this process, which starts and stops craft's
+nodes. Apache Kafka is what the command can see of it: the lock on its log directories, and its
+ephemeral znodes.
+"""
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import glob
+import json
+import os
+import shutil
+import socket
+import socketserver
+import subprocess
+import threading
+from collections.abc import Iterator, Sequence
+from typing import IO, Any
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import NodeExistsError
+
+from lib import BIN, DIR, FATAL_LINES, wait_for
+from old_site import write
+from zookeeper import ZooKeeper, load, unpack
+
+KILLER = os.path.join(os.path.dirname(BIN), "tests/e2e/killer.so")
+SYSTEMCTL = """#!/bin/bash
+exec 3<>/dev/tcp/127.0.0.1/$UNITS_PORT
+echo "$MACHINE $1 ${@: -1}" >&3
+read -r status <&3
+exit "$status"
+"""
+NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
+
+
+class Command:
+    """A shell line that runs in the background."""
+
+    def __init__(self, line: str, directory: str, environment: dict[str, str], log: str) -> None:
+        self.log = log
+        with open(log, "w", encoding="utf-8") as file:
+            self.process = subprocess.Popen(["bash", "-c", f"exec env {line}"], cwd=directory,
+                                            env=environment, stdin=subprocess.DEVNULL, stdout=file,
+                                            stderr=file)
+
+    def text(self) -> str:
+        with open(self.log, encoding="utf-8") as file:
+            return file.read()
+
+    def wait_for(self, text: str) -> None:
+        wait_for(lambda: text in self.text() or self.process.poll() is not None, 120,
+                 f"{text!r} in {self.log}")
+        assert text in self.text(), self.text()
+
+    def end(self, status: int = 0) -> str:
+        assert self.process.wait(120) == status, f"exit {self.process.returncode}: {self.text()}"
+        return self.text()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait(60)
+
+
+class Machines:
+    """`network` tells the loopback addresses of several of them apart. `lines` are added to each
+    server.properties. `owner` is the user and group id of craft's processes."""
+
+    def __init__(self, server: ZooKeeper, network: int, stored: str = OLD, lines: str = "",
+                 owner: int | None = None) -> None:
+        self.dir = os.path.join(DIR, f"site-{network}")
+        self.root, self.host, self.owner = f"/site-{network}", f"127.0.{network}.1", owner
+        self.settings_dir = f"{self.dir}/new"
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.commands: list[Command] = []
+        self.locks: dict[int, list[IO[bytes]]] = {}
+        self.enabled: set[tuple[int, str]] = set()
+        self.failing: set[tuple[int, str, str]] = set()  # machine, verb, unit
+        self.held: dict[tuple[int, str, str], threading.Event] = {}  # they wait for the event
+        self.faults: list[str] = []
+        self.mutex = threading.Lock()
+        self.stack = contextlib.ExitStack()
+        shutil.rmtree(self.dir, ignore_errors=True)
+        self.brokers = (1, 2, 3) if stored == NEW else (1, 2)
+        unpack(self.dir, *(f"broker-{n}" for n in self.brokers if stored == NEW), stored=stored)
+        self.client: KazooClient = self.stack.enter_context(server.client())
+        self.load_tree(load("tree.json") if stored == NEW else self.json("tree.json"))
+        for n in self.brokers:
+            write(self.server(n), f"broker.id={n}\nlog.dirs={','.join(self.log_dirs(n))}\n"
+                  f"zookeeper.connect={server.address}{self.root}\nlog.retention.ms=-1\n"
+                  f"log.cleaner.enable=false\nlisteners=PLAINTEXT://{self.address(n)}\n{lines}")
+            self.enabled.add((n, "kafka"))
+            self.start_kafka(n)
+        os.chmod(write(f"{self.dir}/bin/systemctl", SYSTEMCTL), 0o755)
+        self.units = self.serve_units()
+
+    def __enter__(self) -> Machines:
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        for command in self.commands:
+            command.kill()
+        for event in self.held.values():
+            event.set()
+        self.units.shutdown()
+        self.units.server_close()
+        for process in self.processes.values():
+            process.kill()
+            process.wait(60)
+        self.stack.close()
+        assert failure is not None or not self.faults, self.faults
+        for path in glob.glob(f"{self.dir}/craft-*.log"):
+            with open(path, encoding="utf-8", errors="replace") as file:
+                assert not FATAL_LINES.search(file.read()), f"see {path}"
+
+    def json(self, name: str) -> Any:
+        with open(f"{self.dir}/{name}", encoding="utf-8") as file:
+            return json.load(file)
+
+    def server(self, n: int) -> str:
+        return f"{self.dir}/server-{n}.properties"
+
+    def address(self, n: int) -> str:
+        return f"{self.host}:{9190 + n}"
+
+    def log_dirs(self, n: int) -> list[str]:
+        return sorted(glob.glob(f"{self.dir}/broker-{n}*"))
+
+    # ---- ZooKeeper ----
+    def load_tree(self, tree: dict[str, Any]) -> None:
+        self.client.create(self.root)
+        paths = {path for path, znode in tree.items() if not znode["ephemeral_owner"]}
+        for path in list(paths):
+            while (path := os.path.dirname(path)) != "/":
+                paths.add(path)
+        for result in [self.client.create_async(
+                self.root + path, (tree.get(path, {}).get("data") or "").encode())
+                for path in sorted(paths | {"/brokers/ids"})]:
+            result.get()
+
+    def znode(self, path: str) -> Any:
+        """Its JSON; None if it does not exist."""
+        path = self.root + path
+        return json.loads(self.client.get(path)[0]) if self.client.exists(path) else None
+
+    def is_guarded(self) -> bool:
+        return "craftMigration" in (self.znode("/controller") or {})
+
+    # ---- Apache Kafka ----
+    def start_kafka(self, n: int) -> None:
+        if n in self.locks:
+            return
+        if self.is_guarded() or self.runs(f"craft-broker@{n}") or self.craft_serves():
+            self.faults.append(f"Apache Kafka was started on {n} while the cluster was craft's")
+        if any(os.path.exists(f"{path}/__cluster_metadata-0") for path in self.log_dirs(n)):
+            self.faults.append(f"Apache Kafka on {n} finds a metadata log")
+        self.locks[n] = [self.stack.enter_context(open(f"{path}/.lock", "ab"))
+                         for path in self.log_dirs(n)]
+        for file in self.locks[n]:
+            fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        self.client.create(f"{self.root}/brokers/ids/{n}", b"{}", ephemeral=True)
+        with contextlib.suppress(NodeExistsError):
+            self.client.create(f"{self.root}/controller", b'{"version":1,"brokerid":%d}' % n,
+                               ephemeral=True)
+
+    def stop_kafka(self, n: int) -> None:
+        if n in self.locks:
+            self.client.delete(f"{self.root}/brokers/ids/{n}")
+            for file in self.locks.pop(n):
+                file.close()
+
+    # ---- craft ----
+    def runs(self, unit: str) -> bool:
+        return unit in self.processes and self.processes[unit].poll() is None
+
+    def craft_serves(self) -> bool:
+        """A broker of craft opens its listener only when it serves."""
+        for n in self.brokers:
+            with socket.socket() as probe:
+                if probe.connect_ex((self.host, 9190 + n)) == 0:
+                    return True
+        return False
+
+    def start(self, unit: str) -> None:
+        if self.runs(unit):
+            return
+        program, node = unit.split("@")
+        settings = f"{self.settings_dir}/{program.removeprefix('craft-')}-{node}.properties"
+        with open(f"{self.dir}/{unit}.log", "ab") as log:
+            self.processes[unit] = subprocess.Popen(
+                [f"{BIN}/{program}", "--config", settings], stdin=subprocess.DEVNULL, stdout=log,
+                stderr=log, user=self.owner, group=self.owner)
+
+    def stop(self, unit: str) -> None:
+        if self.runs(unit):
+            self.processes[unit].terminate()
+            self.processes[unit].wait(120)
+
+    def log_text(self, unit: str) -> str:
+        with open(f"{self.dir}/{unit}.log", encoding="utf-8", errors="replace") as file:
+            return file.read()
+
+    # ---- systemd ----
+    def systemctl(self, n: int, verb: str, unit: str) -> int:
+        if (n, verb, unit) in self.held:
+            self.held[n, verb, unit].wait(120)
+        if (n, verb, unit) in self.failing or unit not in ("kafka", f"craft-broker@{n}"):
+            return 1
+        with self.mutex:
+            if verb == "enable":
+                self.enabled.add((n, unit))
+            elif verb == "disable":
+                self.enabled.discard((n, unit))
+            elif verb == "start" and unit == "kafka":
+                self.start_kafka(n)
+            elif verb == "stop" and unit == "kafka":
+                self.stop_kafka(n)
+            elif verb == "start":
+                self.start(unit)
+            if {(n, "kafka"), (n, f"craft-broker@{n}")} <= self.enabled:
+                self.faults.append(f"both units are enabled on {n}")
+        if verb == "stop" and unit != "kafka":
+            self.stop(unit)
+        return 0
+
+    def serve_units(self) -> socketserver.ThreadingTCPServer:
+        machines = self
+
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self) -> None:
+                machine, verb, unit = self.rfile.readline().decode().split()
+                self.wfile.write(b"%d\n" % machines.systemctl(int(machine), verb, unit))
+        units = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=units.serve_forever, args=(0.02,), daemon=True).start()
+        return units
+
+    # ---- commands ----
+    def shell(self, n: int, line: str) -> Command:
+        """On the machine of that broker, where SERVER names its old settings."""
+        environment = {**os.environ, "PATH": f"{self.dir}/bin:{BIN}:{os.environ['PATH']}",
+                       "SERVER": self.server(n), "MACHINE": str(n),
+                       "UNITS_PORT": str(self.units.server_address[1])}
+        log = f"{self.dir}/command-{len(self.commands)}-on-{n}.txt"
+        self.commands.append(Command(line, self.dir, environment, log))
+        return self.commands[-1]
+
+    def migrate(self, n: int, verb: str, words: str = "", kill_at: int = 0) -> Command:
+        """For a cluster that `prepare` has set up."""
+        killer = (f"LD_PRELOAD={KILLER} KILL_AT={kill_at} "
+                  "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0") if kill_at else ""
+        user = "--user $(id -un)" if verb in ("run", "rollback") else ""
+        return self.shell(n, f"{killer} craft migrate {verb} --broker $SERVER {user} "
+                             f"--config {self.settings_dir}/broker-{n}.properties {words}")
+
+    def everywhere(self, verb: str, words: str = "", status: int = 0) -> list[str]:
+        commands = [self.migrate(n, verb, words) for n in self.brokers]
+        return [command.end(status) for command in commands]
+
+    def prepare(self, controllers: int = 1) -> None:
+        """Writes the settings, and starts the controllers."""
+        addresses = ",".join(f"{self.host}:{9300 + i}" for i in range(controllers))
+        for command in [self.shell(n, f"craft migrate plan --broker $SERVER --write {self.dir}/{n} "
+                                      f"--controllers {addresses} --controller-dir {self.dir}")
+                        for n in self.brokers]:
+            command.end()
+        for n in self.brokers:
+            shutil.copytree(f"{self.dir}/{n}", self.settings_dir, dirs_exist_ok=True)
+        self.start_controllers(range(3001, 3001 + controllers))
+
+    def start_controllers(self, nodes: Sequence[int]) -> None:
+        for node in nodes:
+            write(f"{self.dir}/craft-controller@{node}.log", "")
+            self.start(f"craft-controller@{node}")
+        wait_for(lambda: all("waiting for the copy" in self.log_text(f"craft-controller@{node}")
+                             for node in nodes), 60, "the controllers to wait")
+
+    # ---- outcomes ----
+    def assert_kafka(self) -> None:
+        assert not self.faults, self.faults
+        assert set(self.locks) == set(self.brokers) and not self.is_guarded(), self.locks
+        assert self.enabled == {(n, "kafka") for n in self.brokers}, self.enabled
+        assert not any(self.runs(f"craft-broker@{n}") for n in self.brokers)
+        assert not glob.glob(f"{self.dir}/broker-*/.craft-migration")
+
+    def assert_craft(self) -> None:
+        assert not self.faults and not self.locks and self.is_guarded(), (self.faults, self.locks)
+        assert self.enabled == {(n, f"craft-broker@{n}") for n in self.brokers}, self.enabled
+        assert all(self.runs(f"craft-broker@{n}") for n in self.brokers)
+
+
+@contextlib.contextmanager
+def cable(to: str) -> Iterator[tuple[str, threading.Event]]:
+    """A proxy and its switch. While that is cleared, it closes every connection that has data."""
+    is_up = threading.Event()
+    is_up.set()
+    host, port = to.split(":")
+
+    def pump(source: socket.socket, target: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while (data := source.recv(65536)) and is_up.is_set():
+                target.sendall(data)
+        for end in (source, target):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            with socket.create_connection((host, int(port))) as other:
+                back = threading.Thread(target=pump, args=(other, self.request))
+                back.start()
+                pump(self.request, other)
+                back.join()
+    proxy = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
+    proxy.daemon_threads = True
+    threading.Thread(target=proxy.serve_forever, args=(0.02,), daemon=True).start()
+    try:
+        yield f"127.0.0.1:{proxy.server_address[1]}", is_up
+    finally:
+        proxy.shutdown()
+        proxy.server_close()

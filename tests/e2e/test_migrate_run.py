@@ -1,0 +1,357 @@
+#!/usr/bin/python3
+"""craft migrate run and its rollback on stored clusters: the lines of docs/migrate.md, failures
+before the decision, and a kill at each step."""
+from __future__ import annotations
+
+import atexit
+import functools
+import glob
+import json
+import os
+import shlex
+import signal
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from cli_lib import FAILED, craft
+from lib import BIN, DIR, Skip, case, enter_own_network, main, wait_for
+from machines import NEW, Machines, cable
+from migration import AUTHORIZER, compare_with_stored, line_of
+from old_site import write
+from wire import Connection
+from zookeeper import ZooKeeper
+
+KAFKA_ID, CRAFT_ID = 64001, 64002
+INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, CLUSTER_AUTHORIZATION_FAILED = 42, 104, 31
+DESCRIBE, STORE, START, FINALIZE, ROLL_BACK, RESET = range(6)
+COPIED, FINALIZED, WAITING = 1, 3, 4
+ATTEMPT = "AAAAAAAAAAAAAAAAAAAAZA"
+BACK = "went back to Apache Kafka"
+
+
+@functools.cache
+def server() -> ZooKeeper:
+    started = ZooKeeper(os.path.join(DIR, "zookeeper"), data=False)
+    atexit.register(started.stop)
+    return started
+
+
+def migrate_request(site: Machines, host: str, port: int, action: int,
+                    **fields: object) -> tuple[int, int]:
+    """The error and the stage."""
+    with Connection(host, port) as connection:
+        response = connection.call("Migrate", 0, Action=action, **{
+            "ClusterId": site.znode("/cluster/id")["id"], "Attempt": ATTEMPT, **fields})
+    return response["ErrorCode"], response["Stage"]
+
+
+# ---- the manual ----
+def install_package() -> bool:
+    """As the package and the site would, in this process's own mounts. Returns whether there can
+    be several users."""
+    scratch = os.path.join(DIR, "overlay")
+    os.makedirs(scratch, exist_ok=True)
+    script = (f"mount -t tmpfs none {scratch}; cd {scratch}; mkdir upper work\n"
+              "mount -t overlay none -o lowerdir=/etc,upperdir=upper,workdir=work /etc\n"
+              "mount -t tmpfs none /var/lib; mkdir -p /etc/craft /var/lib/craft")
+    if "CRAFT_OWN_MOUNTS" not in os.environ or subprocess.run(["sh", "-ec", script]).returncode:
+        raise Skip("the paths of the package need a mount namespace with overlayfs")
+    has_users = subprocess.run(["setpriv", f"--reuid={CRAFT_ID}", "test", "-x", f"{BIN}/craft",
+                                "-a", "-x", DIR], capture_output=True).returncode == 0
+    owner = CRAFT_ID if has_users else 0
+    for name, text in (("passwd", f"root:x:0:0::/:/bin/sh\ncraft:x:{owner}:{owner}::/:/bin/sh\n"),
+                       ("hosts", "".join(f"127.0.1.{10 + n} kafka-{n}\n" for n in (1, 2, 3)))):
+        os.rename(write(f"/etc/{name}.new", text), f"/etc/{name}")
+    os.chown("/etc/craft", 0, owner)
+    os.chmod("/etc/craft", 0o750)
+    os.chown("/var/lib/craft", owner, owner)
+    return has_users
+
+
+def owners(site: Machines) -> set[int]:
+    return {os.lstat(os.path.join(directory, name)).st_uid
+            for n in site.brokers for directory, _, names in os.walk(site.log_dirs(n)[0])
+            for name in [".", *names] if name != ".craft-migration"}
+
+
+def leaders(site: Machines, topic: str) -> list[int]:
+    with Connection(site.host, 9191) as connection:
+        found, = connection.call("Metadata", 7, Topics=[{"Name": topic}])["Topics"]
+    return [p["LeaderId"] for p in sorted(found["Partitions"], key=lambda p: p["PartitionIndex"])]
+
+
+def typed(site: Machines, verb: str) -> list[str]:
+    """The manual's line, on every machine."""
+    return [command.end() for command in [site.shell(n, line_of(verb)) for n in site.brokers]]
+
+
+def old_leaders_lead_again(site: Machines) -> None:
+    """The first partition is led by another replica than the preferred one."""
+    path = "/brokers/topics/orders/partitions/{}/state"
+    state = site.znode(path.format(0))
+    state["leader"] = site.znode("/brokers/topics/orders")["partitions"]["0"][-1]
+    site.client.set(site.root + path.format(0), json.dumps(state).encode())
+    epoch = site.znode("/controller_epoch")
+    for said in typed(site, "run"):
+        assert "serves with craft" in said, said
+    assert site.znode("/controller_epoch") == epoch + 1
+    found = wait_for(lambda: -1 not in (now := leaders(site, "orders")) and now, 60, "leaders")
+    assert found == [site.znode(path.format(i))["leader"] for i in range(len(found))], found
+
+
+@case
+def the_lines_of_the_manual() -> None:
+    server()
+    has_users = install_package()
+    lines = f"authorizer.class.name={AUTHORIZER}\nsuper.users=User:ANONYMOUS\n"
+    with Machines(server(), 1, NEW, lines, owner=CRAFT_ID if has_users else None) as site:
+        site.settings_dir = "/etc/craft"
+        kafka_id = KAFKA_ID if has_users else 0
+        subprocess.run(["chown", "-R", str(kafka_id), *glob.glob(f"{site.dir}/broker-?")],
+                       check=True)
+        for n in site.brokers:
+            site.shell(n, line_of("plan")).end()
+        site.start_controllers((3001, 3002, 3003))
+        old_leaders_lead_again(site)
+        site.assert_craft()
+        assert owners(site) == {CRAFT_ID if has_users else 0}
+        compare_with_stored(site.address(1))
+        assert site.shell(2, line_of("status")).end().count(" serves\n") == 3
+        assert "the quorum: " in site.shell(3, line_of("verify")).end()
+        craft("topic", "create", "new", "--bootstrap-server", site.address(1))
+
+        typed(site, "rollback")
+        site.assert_kafka()
+        assert owners(site) == {kafka_id} and site.znode("/brokers/topics/new") is not None
+
+        typed(site, "run")
+        site.shell(2, line_of("finalize")).end()
+        assert "finalized" in site.shell(1, line_of("rollback")).end(FAILED)
+        attempt = site.znode("/controller")["craftMigration"]
+        assert (INVALID_REQUEST, FINALIZED) in [
+            migrate_request(site, f"kafka-{n}", 9093, ROLL_BACK, Attempt=attempt)
+            for n in (1, 2, 3)]
+        site.assert_craft()
+
+
+# ---- waiting controllers ----
+def waiting_is_harmless(site: Machines) -> None:
+    request = functools.partial(migrate_request, site, site.host, 9300)
+    assert request(DESCRIBE) == (0, WAITING)
+    assert request(DESCRIBE, ClusterId="another")[0] == INCONSISTENT_CLUSTER_ID
+    assert request(START)[0] == INVALID_REQUEST
+    for part in (dict(Size=3, Data=b"abc"), dict(Size=1, Data=b"abc"),
+                 dict(Size=2 ** 31, Data=b"a"), dict(Size=9, Position=5, Data=b"a"),
+                 dict(Size=1, Data=b"a", Attempt="../x")):
+        assert request(STORE, **part)[0] == INVALID_REQUEST, part
+    craft("ready", "--bootstrap-controller", f"{site.host}:9300", "--timeout", "1", status=FAILED)
+    assert os.listdir(f"{site.dir}/controller-3001") == [".lock"]
+
+
+def add_line(site: Machines, node: str, line: str) -> None:
+    with open(f"{site.settings_dir}/{node}.properties", "a", encoding="utf-8") as file:
+        file.write(line + "\n")
+
+
+@case
+def only_a_super_user_may_send_the_copy() -> None:
+    lines = f"authorizer.class.name={AUTHORIZER}\nallow.everyone.if.no.acl.found=true\n"
+    with Machines(server(), 2, lines=lines) as site:
+        site.prepare()
+        for action in range(6):
+            assert migrate_request(site, site.host, 9300, action)[0] == CLUSTER_AUTHORIZATION_FAILED
+        said = site.migrate(1, "run").end(FAILED)
+        assert "nothing was changed" in said and "super.users" in said, said
+        site.assert_kafka()
+        site.stop("craft-controller@3001")
+        add_line(site, "controller-3001", "super.users=User:ANONYMOUS")
+        site.start_controllers([3001])
+        waiting_is_harmless(site)
+
+
+@case
+def a_broker_that_may_not_ask_for_the_cluster_id_says_so() -> None:
+    with Machines(server(), 3, lines=f"authorizer.class.name={AUTHORIZER}\n") as site:
+        site.prepare()
+        for n in site.brokers:
+            site.stop_kafka(n)
+        site.client.delete(f"{site.root}/controller")
+        # The waiting controller notices that `copy` has formatted its directory.
+        site.shell(1, "craft migrate copy --broker $SERVER --controller "
+                      f"{site.settings_dir}/controller-3001.properties").end()
+        site.start("craft-broker@1")
+        assert site.processes["craft-broker@1"].wait(60) != 0
+        assert "may not ask the controllers" in site.log_text("craft-broker@1")
+
+
+# ---- failures ----
+def mistakes_cost_no_pause(site: Machines) -> None:
+    for words, cause in (("--kafka-unit other", "systemctl cat other"),
+                         (f"--config {site.settings_dir}/broker-2.properties", "its node.id"),
+                         ("--absent 2", "that broker is running")):
+        assert cause in site.migrate(1, "run", words).end(FAILED)
+    waiting = site.migrate(1, "run")
+    waiting.wait_for("waiting for the same command on broker 2")
+    assert "another `craft migrate`" in site.migrate(1, "run").end(FAILED)
+    waiting.kill()
+    waiting = site.migrate(2, "run")  # the command that was killed does not count
+    waiting.wait_for("waiting for the same command on broker 1")
+    waiting.kill()
+    site.assert_kafka()
+
+
+def all_go_back(site: Machines, cause: str, words: str = "") -> None:
+    for said in site.everywhere("run", words, FAILED):
+        assert BACK in said and cause in said, said
+    site.assert_kafka()
+    assert not os.path.exists(f"{site.dir}/controller-3001/meta.properties")
+
+
+def a_command_fails(site: Machines) -> None:
+    for verb, unit in (("stop", "kafka"), ("start", "craft-broker@2")):
+        site.failing = {(2, verb, unit)}
+        all_go_back(site, f"systemctl {verb} {unit}")
+    site.failing = set()
+    first = site.migrate(1, "run")
+    second = site.migrate(2, "run", "--start-craft true --stop-craft false --give-up-after 1")
+    assert BACK in first.end(FAILED) and "machine of broker 2" in second.end(FAILED)
+    site.assert_kafka()
+
+
+def hold_stop(site: Machines) -> threading.Event:
+    site.held[2, "stop", "kafka"] = threading.Event()
+    return site.held[2, "stop", "kafka"]
+
+
+def a_controller_dies(site: Machines) -> None:
+    release = hold_stop(site)
+    commands = [site.migrate(n, "run") for n in site.brokers]
+    commands[1].wait_for("stop: ")
+    site.processes["craft-controller@3001"].kill()
+    site.processes["craft-controller@3001"].wait(60)
+    release.set()
+    for command in commands:
+        assert "controller 3001" in command.end(FAILED)
+    site.assert_kafka()
+    site.start_controllers([3001])
+
+
+def a_machine_is_cut_off(site: Machines) -> None:
+    """It starts nothing until it knows the decision."""
+    with cable(server().address) as (address, is_up):
+        release = hold_stop(site)
+        first = site.migrate(1, "run")
+        second = site.migrate(2, "run", f"--zookeeper {address}{site.root} --timeout 1")
+        second.wait_for("stop: ")
+        first.wait_for("waiting for broker 2 to stop")
+        is_up.clear()
+        release.set()
+        first.process.send_signal(signal.SIGINT)
+        assert "interrupted" in first.end(FAILED)
+        second.wait_for("waiting for ZooKeeper")
+        assert set(site.locks) == {1} and not site.runs("craft-broker@2")
+        is_up.set()
+        assert BACK in second.end(FAILED)
+    site.assert_kafka()
+
+
+def a_machine_dies(site: Machines) -> None:
+    release = hold_stop(site)
+    first, second = site.migrate(1, "run", "--give-up-after 1"), site.migrate(2, "run")
+    second.wait_for("stop: ")
+    second.kill()
+    release.set()
+    assert "waited too long" in first.end(FAILED)
+    assert BACK in site.migrate(2, "run").end(FAILED)
+    site.assert_kafka()
+
+
+@case
+def a_failure_before_the_decision_takes_all_back() -> None:
+    with Machines(server(), 4) as site:
+        site.prepare()
+        for check in (mistakes_cost_no_pause, a_command_fails, a_controller_dies,
+                      a_machine_is_cut_off, a_machine_dies):
+            check(site)
+        own = [f"--{verb}-kafka {shlex.quote(f'systemctl {verb} kafka')}"
+               for verb in ("start", "stop")]
+        site.enabled.clear()  # commands stand for the unit
+        site.everywhere("run", " ".join(own))
+        assert not site.locks and site.craft_serves()
+
+
+@case
+def a_machine_that_is_down_is_left_out() -> None:
+    with Machines(server(), 5) as site:
+        site.prepare()
+        site.stop_kafka(1)
+        site.migrate(2, "run", "--absent 1").end()
+        site.migrate(1, "run").end()
+        site.assert_craft()
+        assert "is running" in site.migrate(2, "rollback", "--absent 1").end(FAILED)
+        site.stop("craft-broker@1")
+        site.migrate(2, "rollback", "--absent 1").end()
+        site.migrate(1, "rollback").end()
+        site.assert_kafka()
+
+        # With the quorum lost, the controllers' logs are used where they are.
+        site.everywhere("run")
+        for unit in ("craft-broker@1", "craft-broker@2", "craft-controller@3001"):
+            site.stop(unit)
+        site.shell(1, "craft migrate rollback --zookeeper-config $SERVER --controller "
+                      f"{site.settings_dir}/controller-3001.properties").end()
+        site.everywhere("rollback")
+        site.assert_kafka()
+
+
+# ---- kills ----
+def killed_and_continued(site: Machines, verb: str, step: int) -> bool:
+    """Both machines are killed before their step of that number. False: neither had so many."""
+    def on(n: int) -> bool:
+        command = site.migrate(n, verb, kill_at=step)
+        was_killed = command.process.wait(120) == -signal.SIGKILL
+        (site.migrate(n, verb) if was_killed else command).end()
+        return was_killed
+    with ThreadPoolExecutor() as pool:
+        return any(list(pool.map(on, site.brokers)))
+
+
+def kill_at(network: int, steps: range) -> int:
+    """Returns the last step at which a command was killed."""
+    with Machines(server(), network) as site:
+        site.prepare()
+        for step in steps:
+            was_killed = killed_and_continued(site, "run", step)
+            site.assert_craft()
+            craft("topic", "create", f"step-{step}", "--bootstrap-server", site.address(1))
+            killed_and_continued(site, "rollback", 3 * step - step % 3)
+            site.assert_kafka()
+            assert site.znode(f"/brokers/topics/step-{step}") is not None
+            if not was_killed:
+                return step - steps.step
+    raise AssertionError("the commands never end")
+
+
+@case
+def a_kill_at_every_step() -> None:
+    server()
+    with ThreadPoolExecutor() as pool:
+        last = max(pool.map(lambda i: kill_at(10 + i, range(1 + i, 100, 4)), range(4)))
+    assert last > 10, last
+
+
+def enter_own_mounts() -> None:
+    """Root stays root, so that owners can be changed."""
+    isolate = ["unshare", "--net", "--mount"]
+    isolate += [] if os.geteuid() == 0 else ["--user", "--map-root-user"]
+    if "CRAFT_OWN_MOUNTS" not in os.environ and \
+            subprocess.run([*isolate, "true"], capture_output=True).returncode == 0:
+        os.environ.update(CRAFT_OWN_MOUNTS="yes", CRAFT_OWN_NETWORK="yes")
+        os.execvp(isolate[0], [*isolate, sys.executable, *sys.argv])
+
+
+enter_own_mounts()
+enter_own_network()
+main(own_clusters=True)
