@@ -155,12 +155,12 @@ static struct decide_unclean_wanted in_epoch(const struct decide_change *change,
         .topic_id = change->topic->id, .index = change->index, .leader_epoch = epoch};
 }
 
-/* Fenced, but with a log as far as is known. */
+/* Fenced or shutting down, but with a log as far as is known. */
 static bool may_come_back(const struct decide_input *in, const struct decide_change *change,
                           int32_t broker_id)
 {
     const struct metadata_broker *broker = metadata_broker(in->image, broker_id);
-    return broker != NULL && broker->fenced &&
+    return broker != NULL && !metadata_broker_is_active(broker) &&
            metadata_broker_dir_online(broker, directory_of(in, change, broker_id));
 }
 

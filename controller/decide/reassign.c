@@ -81,14 +81,14 @@ static enum err leave_out(const struct decide_input *in, struct decide_change *c
 }
 
 /* Adds the record of a change that leave_out() prepared. A leader is given up for another one only:
- * who is eligible but dead may come back without the end of its log. So an unclean election is held
- * at once, without asking the replicas. */
+ * who is eligible but dead may come back without the end of its log. So the unclean election that the
+ * change itself makes necessary is held at once, without asking the replicas. */
 static enum err build(const struct decide_input *in, const struct decide_change *change,
                       struct decision *out, struct slice *why)
 {
     size_t before = out->count;
     struct decide_input now = *in;
-    now.unclean = NULL;
+    now.unclean = change->election == DECIDE_ELECT_UNCLEAN ? NULL : in->unclean;
     const struct metadata_partition_change *record = decide_change_build(&now, change, out);
     bool had_leader = change->partition->leader != METADATA_NO_LEADER;
     bool unled = record != NULL && record->leader == METADATA_NO_LEADER;

@@ -1,6 +1,7 @@
 /* Unclean elections: who is asked, whose answer counts, who is waited for, what is lost. */
 #include "controller/decide/unclean.h"
 #include "controller/decide/leaders.h"
+#include "controller/decide/reassign.h"
 #include "tests/unit/controller/world.h"
 
 enum { WAIT_MS = 9000, FENCED_WAIT_MS = 30000 };
@@ -474,7 +475,47 @@ START_TEST(a_last_leader_that_cannot_be_asked_leads)
 }
 END_TEST
 
-UNIT_MAIN("unclean", a_replica_without_a_log_does_not_win, after_a_power_cut_the_longest_log_leads,
+START_TEST(a_reassignment_does_not_end_a_recovery)
+{
+    struct asking a;
+    int32_t replicas[] = {3, 2, 1};
+    struct wire_alter_partition_reassignments_request_topics_partitions p = {0, replicas, 3};
+    struct wire_alter_partition_reassignments_request_topics topic = {slice_str("t"), &p, 1};
+    struct wire_alter_partition_reassignments_request request = {.topics = &topic,
+                                                                 .topics_count = 1};
+    cut_power(&a);
+    restart_crashed(&a, 1);
+    restart_crashed(&a, 2);
+    struct decision *out = world_begin(&a.w);
+    struct decide_input in = world_input(&a.w);
+    decide_alter_reassignments(&in, &request, out);
+    ck_assert_uint_eq(world_apply(&a.w), 1);
+    ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, METADATA_NO_LEADER);
+    tear_down(&a);
+}
+END_TEST
+
+START_TEST(a_recovery_waits_for_a_replica_in_controlled_shutdown)
+{
+    struct asking a;
+    cut_power(&a);
+    restart_crashed(&a, 1);
+    unfence(&a, 1);
+    world_topic(&a.w, "led", "1"); /* without a leadership it would be fenced at once */
+    world_beat(&a.w, 1, (struct beat){.want_shut_down = true});
+    ck_assert(!metadata_broker(a.w.image, 1)->fenced);
+    restart_crashed(&a, 2);
+    unfence(&a, 2);
+    ck_assert(told(&a, 2, 0, 4, 4));
+    ck_assert(told(&a, 3, 0, 4, 4));
+    ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+    tear_down(&a);
+}
+END_TEST
+
+UNIT_MAIN("unclean", a_reassignment_does_not_end_a_recovery,
+          a_recovery_waits_for_a_replica_in_controlled_shutdown,
+          a_replica_without_a_log_does_not_win, after_a_power_cut_the_longest_log_leads,
           a_recovery_waits_a_limited_time_for_fenced_replicas,
           a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
           a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,
