@@ -261,6 +261,15 @@ static enum err resume(struct replica *r, struct broker_dir *to, const char *pat
     return e;
 }
 
+/* A crash while the copy was made may have left it without its topic id. Then it could be of an
+ * older topic of that name, and would become a log that does not say whose it is. */
+static bool is_copy_of(const struct replica *r, const char *future)
+{
+    struct uuid id;
+    return store_partition_meta_read(r->broker->fs, future, &id, NULL) == ERR_NONE &&
+           uuid_eq(id, r->topic_id);
+}
+
 static struct replica *replica_of(struct broker *broker, const struct metadata_image *image,
                                   const char *path)
 {
@@ -278,7 +287,8 @@ void replica_moves_resume(struct broker *broker, const struct metadata_image *im
         struct replica *r = replica_of(broker, image, path);
         struct broker_dir *to = dir_of(broker, path);
         bool wanted = r != NULL && replica_is_online(r) && r->move == NULL && r->dir != to;
-        if (!wanted || is_cancelled(broker, path) || resume(r, to, path) != ERR_NONE) {
+        if (!wanted || !is_copy_of(r, path) || is_cancelled(broker, path) ||
+            resume(r, to, path) != ERR_NONE) {
             enum err ignored = replicas_set_aside(broker, path); /* logged there */
             (void)ignored;
         }

@@ -443,6 +443,20 @@ static void ignore_wait(struct replica_move_wait *wait)
     (void)wait;
 }
 
+/* The broker was killed while it made the directory of the copy. */
+START_TEST(a_copy_without_a_topic_id_is_not_resumed)
+{
+    static const char path[] = "/second" FUTURE;
+    start(NULL);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, path), ERR_NONE);
+    buf_put(&f.broker.replicas->futures, path, sizeof path);
+    replica_moves_resume(&f.broker, f.broker.image);
+    ck_assert_ptr_null(f.r->move);
+    ck_assert(!exists(path)); /* set aside */
+    stop();
+}
+END_TEST
+
 /* The broker is killed before the disk's thread has deleted the copy. */
 START_TEST(a_cancelled_move_is_not_resumed)
 {
@@ -718,8 +732,9 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
 }
 END_TEST
 
-UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, back_to_where_it_was,
-          on_to_a_third_directory, the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
+UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, a_copy_without_a_topic_id_is_not_resumed,
+          back_to_where_it_was, on_to_a_third_directory,
+          the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
           two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
