@@ -67,7 +67,7 @@ class Simulator:
 
 def split(lines):
     """The head of a scenario, and the lines that may be left out."""
-    names = r"(seed|controllers|voters|brokers|clients|converge)\b"
+    names = r"(seed|controllers|voters|brokers|clients|converge|combined|may-lose|feature)\b"
     head = [line for line in lines if re.match(names, line)]
     body = [line for line in lines if re.match(r"(at|set)\b", line)]
     return head, body

@@ -81,8 +81,8 @@ static enum err leave_out(const struct decide_input *in, struct decide_change *c
 }
 
 /* Adds the record of a change that leave_out() prepared. A leader is given up for another one only:
- * who is eligible but dead may come back without the end of its log. So the unclean election that the
- * change itself makes necessary is held at once, without asking the replicas. */
+ * who is eligible but dead may come back without the end of its log. So the unclean election that
+ * the change itself makes necessary is held at once, without asking the replicas. */
 static enum err build(const struct decide_input *in, const struct decide_change *change,
                       struct decision *out, struct slice *why)
 {

@@ -47,7 +47,7 @@ NEEDS_broker/combined := $(NEEDS_house) broker/combined
 NEEDS_cli/dev := $(NEEDS_house) cli/dev
 NEEDS_tests/sim/net := lib/base lib/net/os tests/sim/net
 NEEDS_tests/sim/fs := $(NEEDS_lib/store) tests/sim/fs
-NEEDS_tests/sim/cluster := $(NEEDS_sim/house) tests/sim/cluster
+NEEDS_tests/sim/cluster := $(NEEDS_sim/house) broker/combined tests/sim/cluster
 NEEDS_jepsen/client := $(NEEDS_lib/daemon) jepsen/client
 NEEDS_jepsen/check := $(NEEDS_metadata) lib/store jepsen/check
 

@@ -1,22 +1,22 @@
 #!/usr/bin/python3
-"""Plants known mistakes into the code and says after how many seeds sim_cluster finds each.
+"""Injects known bugs into the code and says after how many seeds sim_cluster finds each.
 
     tests/sim/mutants.py                  every patch of tests/sim/cluster_plants
     tests/sim/mutants.py fsync 03 isr     those whose names hold one of these words
-    tests/sim/mutants.py --cores …        also those of the pure cores, which plants.sh plants, too
+    tests/sim/mutants.py --cores …        also those of the pure cores, which plants.sh injects too
     tests/sim/mutants.py --seeds 500 …    how many seeds to try (2000)
     tests/sim/mutants.py --table …        prints a table for cluster_plants/README.md at the end
-    tests/sim/mutants.py --fit            says only which patches do not apply any more
+    tests/sim/mutants.py --fit            runs nothing; checks that all patches apply, and that
+                                          labels, excuses and patches agree (excuses.py)
 
 `make sim-mutants` builds what it needs and calls it. A patch is applied to copies of the files that
 it changes, which are compiled and linked in place of the true ones (build/mutants/NAME). First the
 scenarios are run that lines `Scenario: NAME` at the head of the patch name, each with several
-seeds; then drawn seeds from 1 on. A mistake is found if either fails. A patch that no longer
-applies, or a mistake that is not found, is a failure, and so is one of which that is not known,
-because a run was out of time. Of those of the pure cores, which simulators of their own must find,
-it is only told whether a whole cluster shows them.
+seeds; then drawn seeds from 1 on. A bug is found if either fails. A patch that no longer applies,
+or a bug that is not found, is a failure, and so is a run that is out of time. Of the bugs of the
+pure cores, which their own simulators must find, it only tells whether a whole cluster shows them.
 
-With no mistake planted the same seeds and scenarios must pass; that is tried first.
+Without a bug the same seeds and scenarios must pass; that is tried first.
 """
 import argparse
 import glob
@@ -27,6 +27,8 @@ import shutil
 import subprocess
 import sys
 import time
+
+import excuses
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts"))
 from tree import ROOT, make_values  # noqa: E402
@@ -177,13 +179,13 @@ def fit(patches):
              if plant(patch, os.path.join(OUT, "fit")) is None]
     for patch in stale:
         print(f"{patch} does not apply any more; make it anew (docs/testing.md)")
-    print(f"planted mistakes: {len(patches)} patches, {len(stale) or 'all'} "
+    print(f"injected bugs: {len(patches)} patches, {len(stale) or 'all'} "
           f"{'do not' if stale else ''} apply".replace("  ", " "))
     return not stale
 
 
 def print_table(found):
-    print("| mistake | found after | by |\n|---|---|---|")
+    print("| bug | found after | by |\n|---|---|---|")
     for patch, result in found.items():
         if result is not None and result[0]:
             invariant = re.split(r": | \(", result[1])[0]
@@ -204,7 +206,7 @@ def main():
                for patch in sorted(glob.glob(os.path.join(ROOT, folder, "*.patch")))
                if not args.words or any(w in os.path.basename(patch) for w in args.words)]
     if args.fit:
-        sys.exit(0 if fit(patches) else 1)
+        sys.exit(0 if all([fit(patches), excuses.check()]) else 1)
     builder = Builder()
     if not args.no_baseline:
         baseline = os.path.join(OUT, "none")
@@ -213,10 +215,10 @@ def main():
         try:
             found = hunt(builder.build(baseline, []), args.seeds, scenarios)
         except OutOfTime as problem:
-            sys.exit(f"FAIL without a mistake: {problem}")
+            sys.exit(f"FAIL without a bug: {problem}")
         if found is not None:
-            sys.exit(f"FAIL without a mistake: {found[0]}: {found[1]}")
-        print(f"ok   no mistake: {args.seeds} seeds pass", flush=True)
+            sys.exit(f"FAIL without a bug: {found[0]}: {found[1]}")
+        print(f"ok   no bug: {args.seeds} seeds pass", flush=True)
     found = {patch: attempt(builder, patch, args.seeds) for patch in patches}
     good = sum(result is not None for result in found.values())
     if args.table:

@@ -41,7 +41,7 @@ static void drop_all(struct member *m)
 
 static void after_error(struct member *m, enum err e)
 {
-    if (e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_MEMBER_EPOCH) {
+    if (e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_MEMBER_EPOCH || e == ERR_FENCED_INSTANCE_ID) {
         drop_all(m);
         m->common.epoch = 0;
     }
@@ -79,11 +79,7 @@ static void own(struct member *m, int32_t partition)
         m->owned[partition] = true;
         m->fresh[partition] = true;
     }
-    sim_ledger_assigned(m->common.worker.client->world->ledger,
-                        &(struct sim_assignment){.group = m->common.group,
-                                                 .log = log_of(&m->common, partition),
-                                                 .generation = m->common.epoch,
-                                                 .member = m->common.id});
+    sim_member_assigned(&m->common, partition);
 }
 
 static void take_assignment(struct member *m,
@@ -137,11 +133,10 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
         take_assignment(m, r->assignment);
     }
     int64_t delay_ms = sim_load_draw_ms(&m->common.worker, "every", "200ms..1s");
-    sim_member_go_on(&m->common,
-                     has_fresh(m)               ? STEP_OFFSETS
-                     : list_owned(m, owned) > 0 ? STEP_COMMIT
-                                                : STEP_HEARTBEAT,
-                     has_fresh(m) ? 0 : delay_ms);
+    int step = list_owned(m, owned) == 0                              ? STEP_HEARTBEAT
+               : has_fresh(m) || sim_member_wants_offsets(&m->common) ? STEP_OFFSETS
+                                                                      : STEP_COMMIT;
+    sim_member_go_on(&m->common, step, has_fresh(m) ? 0 : delay_ms);
 }
 
 static void heartbeat(struct member *m)
@@ -155,6 +150,7 @@ static void heartbeat(struct member *m)
     request.group_id = slice_str(m->common.group);
     request.member_id = slice_str(m->common.id);
     request.member_epoch = m->common.epoch;
+    request.instance_id = sim_member_instance(&m->common);
     request.rebalance_timeout_ms = REBALANCE_MS;
     request.subscribed_topic_names = &topic;
     request.subscribed_topic_names_count = 1;
@@ -185,7 +181,7 @@ static void on_offsets(void *arg, enum err e, const void *response, struct net_r
             return;
         }
         m->fresh[p->partition_index] = false;
-        sim_member_begin_at(&m->common, p->partition_index, p->committed_offset);
+        sim_member_fetched(&m->common, p->partition_index, p->committed_offset, p->metadata);
     }
     sim_member_go_on(&m->common, STEP_HEARTBEAT, 0);
 }
@@ -202,7 +198,7 @@ static void fetch_offsets(struct member *m)
     topic.name = slice_str(m->common.reader.topic);
     topic.partition_indexes = wanted;
     for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
-        if (m->fresh[i]) {
+        if (m->owned[i]) {
             wanted[topic.partition_indexes_count++] = i;
             sim_member_note_floor(&m->common, i);
         }
@@ -274,16 +270,17 @@ static void start(struct sim_worker *w)
 static bool is_idle(const struct sim_worker *w)
 {
     const struct member *m = (const struct member *)w;
-    return m->common.epoch > 0 &&
-           (m->common.step == STEP_COMMIT || m->common.step == STEP_HEARTBEAT);
+    int32_t owned[SIM_READER_PARTITIONS];
+    return m->common.epoch > 0 && m->common.step != STEP_FIND &&
+           (list_owned(m, owned) == 0 || sim_member_is_done(&m->common));
 }
 
 static void fini(struct sim_worker *w)
 {
-    sim_reader_fini(&((struct member *)w)->common.reader);
+    sim_member_fini(&((struct member *)w)->common);
 }
 
-static const char *const options[] = {"topic", "group", "every", NULL};
+static const char *const options[] = {"topic", "group", "every", "instance", NULL};
 
 const struct sim_load_kind sim_load_cgroup = {
     .name = "cgroup",

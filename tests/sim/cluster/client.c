@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "tests/sim/cluster/check/check.h"
 
 enum { METADATA_VERSION = 12, REFRESH_MS = 3000, SOON_MS = 50, METADATA_CALL_MS = 2000 };
 
@@ -201,6 +202,12 @@ const struct wire_metadata_response_topics *sim_client_topic(const struct sim_cl
         }
     }
     return NULL;
+}
+
+const struct metadata_topic *sim_client_topic_committed(const struct sim_client *c,
+                                                        const char *name)
+{
+    return metadata_topic_by_name(sim_checks_image(c->world->checks), slice_str(name));
 }
 
 bool sim_client_leader(struct sim_client *c, const char *topic, int32_t partition,

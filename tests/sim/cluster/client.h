@@ -64,6 +64,10 @@ void sim_client_refresh(struct sim_client *c);
 const struct wire_metadata_response_topics *sim_client_topic(const struct sim_client *c,
                                                              const char *name);
 
+/* The topic as the controller has committed it, which a real client cannot know; NULL: none. */
+const struct metadata_topic *sim_client_topic_committed(const struct sim_client *c,
+                                                        const char *name);
+
 struct sim_leader {
     int32_t id;
     int32_t epoch;

@@ -9,10 +9,9 @@
  * are small ones of our own over net/client/client.h. The same scenario gives the same trace, byte
  * for byte (report.hash).
  *
- * A run has three parts: what the scenario says; then, at its `heal`, everything is mended, clients
- * finish and the cluster must converge within `converge`: one active controller, every broker
- * unfenced, every replica in its ISR, all logs equal; last, everything is read back. Checks run
- * after every event (check/check.h).
+ * A run first does what the scenario says. At its `heal` all faults end, and within `converge` the
+ * cluster must go through the phases of converge.c: it recovers, takes a write everywhere, and
+ * gives everything back. Checks run after every event (check/check.h).
  *
  * scenario.h reads and writes scenarios, draw.h draws one from a seed. */
 #ifndef TESTS_SIM_CLUSTER_CLUSTER_H
@@ -32,11 +31,11 @@ struct sim_cluster_options {
     bool debug; /* the nodes' logs from DEBUG on */
 };
 
-enum { SIM_FAULTS_MAX = 160, SIM_FAILURE_MAX = 1024 };
+enum { SIM_FAULTS_MAX = 320, SIM_TALLY_NAME_MAX = 48, SIM_FAILURE_MAX = 1024 };
 
 /* How often something struck, by name. */
 struct sim_tally {
-    char name[40];
+    char name[SIM_TALLY_NAME_MAX];
     uint64_t count;
 };
 

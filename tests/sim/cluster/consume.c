@@ -1,6 +1,5 @@
 /* A load: reads all partitions of a topic from the beginning. */
 #include "base/mem.h"
-#include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 #include "tests/sim/cluster/reader.h"
 
@@ -28,6 +27,7 @@ static void start(struct sim_worker *w)
 {
     struct consumer *c = (struct consumer *)w;
     sim_reader_init(&c->reader, w->client, sim_load_str(w->load, "topic", "a"));
+    c->reader.rack = sim_load_str(w->load, "rack", "");
     look(c);
 }
 
@@ -37,11 +37,12 @@ static bool is_idle(const struct sim_worker *w)
     const struct consumer *c = (const struct consumer *)w;
     for (int32_t i = 0; i < c->partitions && i < SIM_READER_PARTITIONS; i++) {
         const struct sim_reader_partition *p = &c->reader.partitions[i];
-        if (p->high_watermark < 0 || p->position < p->high_watermark) {
+        if (p->wanted && (p->high_watermark < 0 || p->position < p->high_watermark)) {
             return false;
         }
     }
-    return c->partitions > 0 || !sim_ledger_has(c->worker.client->world->ledger, c->reader.topic);
+    const struct metadata_topic *topic = sim_client_topic_committed(w->client, c->reader.topic);
+    return topic == NULL || c->partitions >= topic->partition_count;
 }
 
 static void fini(struct sim_worker *w)
@@ -49,7 +50,7 @@ static void fini(struct sim_worker *w)
     sim_reader_fini(&((struct consumer *)w)->reader);
 }
 
-static const char *const options[] = {"topic", NULL};
+static const char *const options[] = {"topic", "rack", NULL};
 
 const struct sim_load_kind sim_load_consume = {
     .name = "consume",

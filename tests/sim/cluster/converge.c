@@ -1,5 +1,7 @@
-/* After the faults: the cluster must become whole again, clients must finish, and all that was
- * acknowledged must be read back. */
+/* After the faults. Within the scenario's `converge` the cluster must recover and clients must
+ * finish (G-RECOVER); then every partition, group and transactional id takes a write (G-WRITABLE);
+ * then everything is read back. Each phase ends when the cluster is whole and all clients are idle.
+ */
 #include <stdio.h>
 
 #include "tests/sim/cluster/check/check.h"
@@ -10,7 +12,7 @@
 static const char *lacks_machines(struct sim_world *world)
 {
     for (int i = 0; i < world->count; i++) {
-        if (!sim_machine_is_up(&world->machines[i])) {
+        if (!sim_machine_is_up(&world->machines[i]) || world->machines[i].stopping) {
             return world->machines[i].name;
         }
     }
@@ -63,6 +65,9 @@ static const char *lacks_replicas(struct sim_world *world)
     while ((topic = metadata_topic_next(&it)) != NULL) {
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct metadata_partition *p = metadata_partition(topic, i);
+            if (sim_check_standing(world->checks, topic->id, i) == CHECK_ABANDONED) {
+                continue;
+            }
             if (p->leader < 0) {
                 return "a partition has no leader";
             }
@@ -104,31 +109,41 @@ static const char *lacks(struct sim_world *world)
     return what != NULL ? what : sim_check_logs_equal(world->checks);
 }
 
-/* A new reader of each topic that producers wrote to. */
-static void read_back(struct sim_world *world)
+static void next_phase(struct sim_world *world)
 {
-    world->reading = true;
-    sim_tally(world->report, "converged", 1);
-    world->report->converged_us_max =
-        max_i64(world->report->converged_us_max, sim_now_us(world) - world->healed_us);
-    sim_net_trace(world->net, "converged after %" PRId64 " ms",
-                  (sim_now_us(world) - world->healed_us) / SIM_MS);
-    sim_ledger_read_all_again(world->ledger);
-    sim_loads_read_back(world);
+    int64_t took_us = sim_now_us(world) - world->healed_us;
+    switch (world->phase) {
+    case SIM_PHASE_RECOVER:
+        sim_net_trace(world->net, "converged after %" PRId64 " ms", took_us / SIM_MS);
+        world->phase = SIM_PHASE_WRITE;
+        sim_loads_write_everywhere(world);
+        break;
+    case SIM_PHASE_WRITE:
+        world->phase = SIM_PHASE_READ;
+        sim_ledger_read_all_again(world->ledger);
+        sim_loads_read_back(world);
+        break;
+    case SIM_PHASE_READ:
+        sim_tally(world->report, "converged", 1);
+        world->report->converged_us_max = max_i64(world->report->converged_us_max, took_us);
+        sim_ledger_check_end(world->ledger);
+        sim_loads_check(world, sim_checks_image(world->checks));
+        sim_check_end(world->checks);
+        world->done = true;
+        break;
+    }
 }
 
 void sim_converge(struct sim_world *world)
 {
+    static const char *const phases[] = {[SIM_PHASE_RECOVER] = "after all faults ended",
+                                         [SIM_PHASE_WRITE] = "writing everywhere",
+                                         [SIM_PHASE_READ] = "reading everything back"};
     const char *what = lacks(world);
-    if (what == NULL && !world->reading) {
-        read_back(world);
-    } else if (what == NULL) {
-        sim_ledger_check_all_read(world->ledger);
-        sim_loads_check(world, sim_checks_image(world->checks));
-        sim_check_end(world->checks);
-        world->done = true;
+    if (what == NULL) {
+        next_phase(world);
     } else if (sim_now_us(world) > world->healed_us + world->scenario->converge_us) {
         sim_fail(world, "Convergence: the cluster does not become whole again", "%s: %s",
-                 world->reading ? "reading everything back" : "after all faults ended", what);
+                 phases[world->phase], what);
     }
 }

@@ -40,10 +40,9 @@ struct member {
 
 static int log_of(const struct sim_member *m, int32_t partition)
 {
-    const struct sim_client *c = m->worker.client;
-    const struct wire_metadata_response_topics *t = sim_client_topic(c, m->reader.topic);
-    return t == NULL ? -1
-                     : sim_ledger_log(c->world->ledger, t->topic_id, m->reader.topic, partition);
+    struct sim_world *world = m->worker.client->world;
+    const struct metadata_topic *t = sim_client_topic_committed(m->worker.client, m->reader.topic);
+    return sim_ledger_log(world->ledger, t == NULL ? UUID_ZERO : t->id, m->reader.topic, partition);
 }
 
 static void forget_members(struct member *m)
@@ -60,7 +59,7 @@ static void rejoin(struct member *m, enum err e)
 {
     sim_reader_drop_all(&m->common.reader);
     m->given_count = 0;
-    if (e == ERR_UNKNOWN_MEMBER_ID) {
+    if (e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_INSTANCE_ID) {
         m->common.id[0] = '\0';
     }
     bool here = e == ERR_UNKNOWN_MEMBER_ID || e == ERR_REBALANCE_IN_PROGRESS ||
@@ -161,6 +160,7 @@ static void join(struct member *m)
     request.session_timeout_ms = SESSION_MS;
     request.rebalance_timeout_ms = REBALANCE_MS;
     request.member_id = slice_str(m->common.id);
+    request.group_instance_id = sim_member_instance(&m->common);
     request.protocol_type = slice_str("consumer");
     request.protocols = &protocol;
     request.protocols_count = 1;
@@ -205,14 +205,7 @@ static void on_synced(void *arg, enum err e, const void *response, struct net_re
         return;
     }
     for (int i = 0; i < m->given_count; i++) {
-        int log = log_of(&m->common, m->given[i]);
-        if (log >= 0) {
-            sim_ledger_assigned(m->common.worker.client->world->ledger,
-                                &(struct sim_assignment){.group = m->common.group,
-                                                         .log = log,
-                                                         .generation = m->common.epoch,
-                                                         .member = m->common.id});
-        }
+        sim_member_assigned(&m->common, m->given[i]);
     }
     sim_member_go_on(&m->common, m->given_count > 0 ? STEP_OFFSETS : STEP_HEARTBEAT, 0);
 }
@@ -229,6 +222,7 @@ static void sync_group(struct member *m)
     request.group_id = slice_str(m->common.group);
     request.generation_id = m->common.epoch;
     request.member_id = slice_str(m->common.id);
+    request.group_instance_id = sim_member_instance(&m->common);
     request.protocol_type = slice_str("consumer");
     request.protocol_name = slice_str("range");
     request.assignments = assignments;
@@ -256,7 +250,7 @@ static void on_offsets(void *arg, enum err e, const void *response, struct net_r
             rejoin(m, (enum err)p->error_code);
             return;
         }
-        sim_member_begin_at(&m->common, p->partition_index, p->committed_offset);
+        sim_member_fetched(&m->common, p->partition_index, p->committed_offset, p->metadata);
     }
     sim_member_go_on(&m->common, STEP_HEARTBEAT, 0);
 }
@@ -311,8 +305,10 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
         rejoin(m, e);
         return;
     }
-    sim_member_go_on(&m->common, m->given_count > 0 ? STEP_COMMIT : STEP_HEARTBEAT,
-                     sim_load_draw_ms(&m->common.worker, "every", "300ms..1s"));
+    int step = m->given_count == 0                    ? STEP_HEARTBEAT
+               : sim_member_wants_offsets(&m->common) ? STEP_OFFSETS
+                                                      : STEP_COMMIT;
+    sim_member_go_on(&m->common, step, sim_load_draw_ms(&m->common.worker, "every", "300ms..1s"));
 }
 
 static void heartbeat(struct member *m)
@@ -322,6 +318,7 @@ static void heartbeat(struct member *m)
     request.group_id = slice_str(m->common.group);
     request.generation_id = m->common.epoch;
     request.member_id = slice_str(m->common.id);
+    request.group_instance_id = sim_member_instance(&m->common);
     ask(m, WIRE_API_HEARTBEAT, HEARTBEAT_VERSION, &request, on_heartbeat);
 }
 
@@ -347,6 +344,7 @@ static void start(struct sim_worker *w)
 {
     struct member *m = (struct member *)w;
     m->common.log_of = log_of;
+    m->common.classic = true;
     sim_member_init(&m->common, "g");
     sim_member_go_on(&m->common, STEP_FIND, 0);
 }
@@ -354,17 +352,18 @@ static void start(struct sim_worker *w)
 static bool is_idle(const struct sim_worker *w)
 {
     const struct member *m = (const struct member *)w;
-    return m->common.step == STEP_COMMIT || m->common.step == STEP_HEARTBEAT;
+    return m->common.step >= STEP_OFFSETS &&
+           (m->given_count == 0 || sim_member_is_done(&m->common));
 }
 
 static void fini(struct sim_worker *w)
 {
     struct member *m = (struct member *)w;
-    sim_reader_fini(&m->common.reader);
+    sim_member_fini(&m->common);
     forget_members(m);
 }
 
-static const char *const options[] = {"topic", "group", "every", NULL};
+static const char *const options[] = {"topic", "group", "every", "instance", NULL};
 
 const struct sim_load_kind sim_load_group = {
     .name = "group",

@@ -31,8 +31,7 @@ bool sim_loads_have_txns(struct sim_world *world, const char *topic)
     LIST_EACH(at, &world->loads)
     {
         const struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
-        if (load->kind->writes == SIM_WRITES_TXNS &&
-            strcmp(sim_load_str(load, "topic", "a"), topic) == 0) {
+        if (load->kind->transactional && strcmp(sim_load_str(load, "topic", "a"), topic) == 0) {
             return true;
         }
     }
@@ -56,7 +55,6 @@ void sim_loads_free(struct sim_world *world)
     {
         struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
         mem_free(load->memory);
-        mem_free(load->own[0]);
         mem_free(load);
     }
 }

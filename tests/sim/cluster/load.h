@@ -5,18 +5,21 @@
  * table in load_kinds.c, with a file of its own:
  *
  *     topic    topic=NAME partitions=N [replicas=N] [CONFIG=VALUE…]   makes sure that it exists
- *     produce  topic=NAME [every=TIMES] [batch=N] [size=N]       idempotent, acks=all, 5 in flight
- *     consume  topic=NAME                                 reads all partitions from their leaders
- *     group    topic=NAME group=NAME [every=TIMES]     a member of a group, commits what it reads
- *     cgroup   topic=NAME group=NAME [every=TIMES]     the same by the new protocol (KIP-848)
- *     txn      topic=NAME [every=TIMES] [protocol=1|2] [late=PERCENT]   transactions over some
- *              partitions; an EndTxn comes again late. Nobody else writes to the topic
- *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
- *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
- *     reassign [every=TIMES]               replicas move; in the end no move may be under way
- *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
- *              makes a replica the leader that nobody has to miss, again and again or N times;
- *              broker ID is asked, not any
+ *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
+ * [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight. large: one record a batch,
+ * of up to N bytes; last: one batch to each partition. In a compacted topic with keys consume
+ * topic=NAME [rack=NAME]   reads all partitions; with a rack, from followers too group topic=NAME
+ * group=NAME [every=TIMES] [instance=NAME]   a member of a classic group, static if it has an
+ * instance; commits what it reads cgroup   the same by the consumer protocol (KIP-848) txn
+ * topic=NAME [every=TIMES] [protocol=1|2] [late=PERCENT] [offsets=PERCENT] [id=NAME] [within=TIME]
+ * transactions over some partitions. late: an EndTxn comes again; offsets: of a group; id: shared
+ * with other loads, which fence each other; within: the time that a Produce may take unless its
+ * broker or coordinator is paused logdirs  [every=TIMES]               replicas move between the
+ * log directories of a broker admin    prefix=NAME [every=TIMES]       topics come, grow, change
+ * their settings and go trim     topic=NAME [every=TIMES]    deletes records from the beginning of
+ * partitions reassign [every=TIMES]               replicas move; in the end no move may be under
+ * way elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID] makes a replica
+ * the leader that nobody has to miss, again and again or N times; broker ID is asked, not any
  *     feature  name=NAME level=N [every=TIMES]   raises the level of a feature, once
  *     retire   broker=NAME [away=TIMES]    its replicas move away, it is unregistered, and a new
  *              one with its id joins
@@ -32,12 +35,9 @@
 struct sim_load;
 struct sim_worker;
 
-/* What it does to the topic that it is given. */
-enum sim_load_writes { SIM_WRITES_NOTHING, SIM_WRITES_RECORDS, SIM_WRITES_TXNS };
-
 struct sim_load_kind {
     const char *name;
-    enum sim_load_writes writes;
+    bool transactional;
     const char *const *options; /* names it takes; NULL ends. A first "*": any */
     size_t size;                /* of its own structure, which begins with struct sim_worker */
     void (*start)(struct sim_worker *w); /* what is not zero; sets the timer */
@@ -69,7 +69,6 @@ struct sim_load {
     char *const *argv;
     int number;   /* unique in the world */
     void *memory; /* of the kind, across processes; freed with mem_free() */
-    char *own[1]; /* words of a load that no order declared */
 };
 
 /* ---- load_kinds.c ---- */
@@ -80,7 +79,10 @@ enum err sim_load_check(const struct sim_order *order, struct buf *why) MUST_USE
 /* Declares it; a client that runs begins at once. */
 void sim_load_begin(struct sim_world *world, const struct sim_order *order);
 
-/* A new reader for each topic that somebody produces to. */
+/* A new producer for each topic, which writes once to every partition. */
+void sim_loads_write_everywhere(struct sim_world *world);
+
+/* A new reader for each topic. */
 void sim_loads_read_back(struct sim_world *world);
 
 /* ---- load.c ---- */
@@ -113,6 +115,7 @@ extern const struct sim_load_kind sim_load_feature;
 extern const struct sim_load_kind sim_load_group;
 extern const struct sim_load_kind sim_load_cgroup;
 extern const struct sim_load_kind sim_load_admin;
+extern const struct sim_load_kind sim_load_logdirs;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;
 extern const struct sim_load_kind sim_load_retire;

@@ -1,11 +1,12 @@
 /* The kinds of load, and how a scenario declares one; see load.h. */
 #include "base/mem.h"
+#include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
 static const struct sim_load_kind *const kinds[] = {
-    &sim_load_topic,  &sim_load_produce,  &sim_load_consume, &sim_load_group, &sim_load_admin,
-    &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,  &sim_load_cgroup,
-    &sim_load_elect,  &sim_load_txn,      &sim_load_feature,
+    &sim_load_topic,  &sim_load_produce,  &sim_load_consume, &sim_load_group,   &sim_load_admin,
+    &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,    &sim_load_cgroup,
+    &sim_load_elect,  &sim_load_txn,      &sim_load_feature, &sim_load_logdirs,
 };
 
 /* Words of an order `load CLIENT KIND KEY=VALUE…`. */
@@ -59,39 +60,31 @@ void sim_load_begin(struct sim_world *world, const struct sim_order *order)
     sim_load_add(world, load);
 }
 
-/* Is the load the first that produces to its topic? */
-static bool is_first(struct sim_world *world, const struct sim_load *load)
+/* A load on the first client for each topic that is not internal. */
+static void add_for_each_topic(struct sim_world *world, const struct sim_load_kind *kind)
 {
-    LIST_EACH(at, &world->loads)
-    {
-        const struct sim_load *other = LIST_ENTRY(at, struct sim_load, link);
-        if (other->kind == load->kind &&
-            strcmp(sim_load_str(other, "topic", "a"), sim_load_str(load, "topic", "a")) == 0) {
-            return other == load;
+    struct sim_machine *client = sim_machine_find(world, "client-1");
+    struct metadata_iter it = metadata_topics(sim_checks_image(world->checks));
+    const struct metadata_topic *topic;
+    while (client != NULL && (topic = metadata_topic_next(&it)) != NULL) {
+        if (sim_is_internal(topic)) {
+            continue;
         }
+        struct sim_load *load = MEM_NEW(struct sim_load);
+        char **words = ARENA_ARRAY(&world->arena, 2, char *);
+        words[0] = arena_printf(&world->arena, "topic=%.*s", SLICE_ARG(topic->name));
+        words[1] = arena_printf(&world->arena, "last=1");
+        *load = (struct sim_load){.kind = kind, .machine = client, .argc = 2, .argv = words};
+        sim_load_add(world, load);
     }
-    return true;
+}
+
+void sim_loads_write_everywhere(struct sim_world *world)
+{
+    add_for_each_topic(world, &sim_load_produce);
 }
 
 void sim_loads_read_back(struct sim_world *world)
 {
-    int count = world->load_count;
-    LIST_EACH(at, &world->loads)
-    {
-        const struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
-        bool writes = load->kind->writes != SIM_WRITES_NOTHING;
-        if (load->number >= count || !writes || !is_first(world, load)) {
-            continue;
-        }
-        struct buf word = {0};
-        struct sim_load *reader = MEM_NEW(struct sim_load);
-        buf_printf(&word, "topic=%s", sim_load_str(load, "topic", "a"));
-        reader->kind = &sim_load_consume;
-        reader->machine = load->machine;
-        reader->own[0] = slice_dup_str(buf_slice(&word));
-        reader->argv = reader->own;
-        reader->argc = 1;
-        sim_load_add(world, reader);
-        buf_fini(&word);
-    }
+    add_for_each_topic(world, &sim_load_consume);
 }

@@ -20,8 +20,24 @@ static void put_voters(const struct sim_world *world, struct buf *out)
             buf_printf(out, "%scontroller-%d:%d", i == 1 ? "" : ",", i, SIM_CONTROLLER_PORT);
             continue;
         }
-        buf_printf(out, "%s%d@controller-%d:%d", i == 1 ? "" : ",", SIM_CONTROLLER_ID_FIRST + i - 1,
-                   i, SIM_CONTROLLER_PORT);
+        buf_printf(out, "%s%d@controller-%d:%d", i == 1 ? "" : ",",
+                   sim_controller_id(world->scenario, i), i, SIM_CONTROLLER_PORT);
+    }
+    buf_put_str(out, "\n");
+}
+
+static void put_roles(const struct sim_machine *m, struct buf *out)
+{
+    buf_printf(out, "node.id=%d\n", m->node_id);
+    if (m->kind == SIM_CONTROLLER) {
+        buf_printf(out, "process.roles=controller\nlisteners=CONTROLLER://%s:%d\n", m->name,
+                   SIM_CONTROLLER_PORT);
+        return;
+    }
+    buf_printf(out, "process.roles=broker%s\nlisteners=PLAINTEXT://%s:%d",
+               m->votes ? ",controller" : "", m->name, SIM_BROKER_PORT);
+    if (m->votes) {
+        buf_printf(out, ",CONTROLLER://controller-%d:%d", m->node_id, SIM_CONTROLLER_PORT);
     }
     buf_put_str(out, "\n");
 }
@@ -30,11 +46,7 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
 {
     const struct sim_scenario *s = m->world->scenario;
     int replicas = s->brokers < 3 ? s->brokers : 3;
-    bool controller = m->kind == SIM_CONTROLLER;
-    buf_printf(out, "node.id=%d\nprocess.roles=%s\n", m->node_id,
-               controller ? "controller" : "broker");
-    buf_printf(out, "listeners=%s://%s:%d\n", controller ? "CONTROLLER" : "PLAINTEXT", m->name,
-               controller ? SIM_CONTROLLER_PORT : SIM_BROKER_PORT);
+    put_roles(m, out);
     buf_printf(out, "log.dirs=/data\ncontroller.listener.names=CONTROLLER\n");
     buf_printf(out, "craft.disk.reserve.bytes=524288\ncraft.journal.bytes=262144\n");
     buf_printf(out, "default.replication.factor=%d\noffsets.topic.replication.factor=%d\n",
@@ -59,7 +71,8 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
 static bool is_meant(const struct sim_machine *m, const char *who)
 {
     return strcmp(who, "all") == 0 || strcmp(who, m->name) == 0 ||
-           strcmp(who, m->kind == SIM_CONTROLLER ? "controllers" : "brokers") == 0;
+           (m->votes && strcmp(who, "controllers") == 0) ||
+           (m->kind == SIM_BROKER && strcmp(who, "brokers") == 0);
 }
 
 static enum err read_settings(struct sim_machine *m, struct buf *why)
@@ -84,7 +97,7 @@ static void put_first_voters(const struct sim_world *world, struct buf *out)
     for (int i = 1; i <= world->scenario->voters; i++) {
         struct uuid directory = {0x51, (uint64_t)i};
         buf_printf(out, "%s%d@controller-%d:%d:%s", i == 1 ? "" : ",",
-                   SIM_CONTROLLER_ID_FIRST + i - 1, i, SIM_CONTROLLER_PORT,
+                   sim_controller_id(world->scenario, i), i, SIM_CONTROLLER_PORT,
                    uuid_text(directory).text);
     }
 }
@@ -104,8 +117,8 @@ enum err sim_machine_format(struct sim_machine *m, struct buf *why)
                                             .cluster_id = slice_str(SIM_CLUSTER_ID),
                                             .features = (const char *const *)s->features,
                                             .feature_count = s->feature_count};
-    if (m->kind == SIM_CONTROLLER && s->voters > 0) {
-        bool is_first = !m->renewed && m->node_id < SIM_CONTROLLER_ID_FIRST + s->voters;
+    if (m->votes && s->voters > 0) {
+        bool is_first = !m->renewed && m->node_id <= sim_controller_id(s, s->voters);
         options.quorum = is_first ? DAEMON_FORMAT_INITIAL : DAEMON_FORMAT_JOIN;
         put_first_voters(m->world, &voters);
         buf_put(&voters, "", 1);
@@ -137,6 +150,11 @@ void sim_machine_init(struct sim_machine *m, struct sim_world *world, enum sim_k
                  : kind == SIM_BROKER   ? number
                                         : -1;
     m->host = sim_host_new(world->net, &(struct sim_host_options){.name = m->name});
+    m->votes = kind == SIM_CONTROLLER;
+    if (kind == SIM_BROKER && world->scenario->combined && number <= world->scenario->controllers) {
+        m->votes = true;
+        sim_net_set_name(world->net, arena_printf(&world->arena, "controller-%d", number), m->host);
+    }
     m->disk = sim_disk_new(world->fs, prng_next(&world->prng));
     m->log = (struct log){world->options->debug ? LOG_DEBUG : LOG_INFO, on_log, m};
     m->restart_us = INT64_MAX;
@@ -151,15 +169,14 @@ void sim_machine_fini(struct sim_machine *m)
 
 /* ---- processes ---- */
 
-/* Has any disk of the world done what disks should not? A power cut is no such thing. */
-static bool had_disk_faults(const struct sim_world *world)
+/* X-DISK-FAILED, X-DAMAGE: only its own disk excuses a process, by damage or by an error in its own
+ * time. A power cut or a full disk does not. */
+static void check_reason_to_end(const struct sim_machine *m, struct slice why)
 {
-    for (int fault = SIM_FAULT_READ_ERROR; fault < SIM_FAULT_SLOW; fault++) {
-        if (sim_fs_fault_count(world->fs, (enum sim_disk_fault)fault) > 0) {
-            return true;
-        }
+    if (!m->unsound && sim_disk_struck(m->disk) == m->disk_errors_at_start) {
+        sim_fail(m->world, "SoundDisksServe: a process gives up, and its disk has not failed",
+                 "%s: %.*s", m->name, SLICE_ARG(why));
     }
-    return false;
 }
 
 static void on_failed(void *arg, const char *what)
@@ -170,10 +187,7 @@ static void on_failed(void *arg, const char *what)
         return;
     }
     m->end = SIM_END_FAILED;
-    if (!had_disk_faults(m->world)) {
-        sim_fail(m->world, "SoundDisksServe: a process gives up, and no disk has failed", "%s: %s",
-                 m->name, what);
-    }
+    check_reason_to_end(m, slice_str(what));
 }
 
 /* In the simulation brokers have one loop for everything unless their settings say otherwise. */
@@ -204,7 +218,7 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
             &m->controller, why);
     }
     if (m->kind == SIM_BROKER) {
-        return broker_server_new(
+        return combined_server_new(
             &(struct broker_server_options){.loop = m->loop,
                                             .socket_loops = m->crew->loops,
                                             .socket_loop_count = m->crew->count,
@@ -215,18 +229,27 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
                                             .seed = seed,
                                             .failed = on_failed,
                                             .arg = m},
-            &m->broker, why);
+            &m->roles, why);
     }
     m->client = sim_client_new(m, seed);
     return ERR_NONE;
 }
 
+void sim_machine_note_roles(struct sim_machine *m)
+{
+    if (m->roles != NULL) {
+        m->broker = combined_server_broker(m->roles);
+        m->controller = combined_server_controller(m->roles);
+    }
+}
+
 static void start_server(struct sim_machine *m)
 {
-    if (m->controller != NULL) {
+    sim_machine_note_roles(m);
+    if (m->roles != NULL) {
+        combined_server_start(m->roles);
+    } else if (m->controller != NULL) {
         controller_server_start(m->controller);
-    } else if (m->broker != NULL) {
-        broker_server_start(m->broker);
     } else {
         sim_client_start(m->client);
         sim_load_workers(m->client);
@@ -234,9 +257,9 @@ static void start_server(struct sim_machine *m)
 }
 
 /* It turns the loops of its sockets; no check may meet it half freed. */
-static void free_broker(void *broker)
+static void free_roles(void *roles)
 {
-    broker_server_free(broker);
+    combined_server_free(roles);
 }
 
 static void free_process(struct sim_machine *m)
@@ -247,13 +270,14 @@ static void free_process(struct sim_machine *m)
         m->epoch = glance.epoch;
     }
     sim_host_enter(m->host);
-    controller_server_free(m->controller);
-    sim_net_at_once(m->world->net, free_broker, m->broker);
+    controller_server_free(m->roles == NULL ? m->controller : NULL);
+    sim_net_at_once(m->world->net, free_roles, m->roles);
     sim_load_workers_free(m->client);
     sim_client_free(m->client);
     net_crew_free(m->crew);
     net_loop_free(m->loop);
     sim_host_leave();
+    m->roles = NULL;
     m->controller = NULL;
     m->broker = NULL;
     m->client = NULL;
@@ -288,6 +312,7 @@ void sim_machine_start(struct sim_machine *m)
     }
     struct buf why = {0};
     m->life++;
+    m->disk_errors_at_start = sim_disk_struck(m->disk);
     m->end = SIM_END_NOT;
     m->held = false;
     sim_checks_begin(m->world->checks, m);
@@ -303,11 +328,14 @@ void sim_machine_start(struct sim_machine *m)
         start_server(m);
     }
     sim_host_leave();
-    m->refused = e == ERR_NONE ? NULL : err_name(e);
+    m->has_reserve |= e == ERR_NONE;
     if (e != ERR_NONE) {
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
+        if (!m->nameless && (e != ERR_NO_SPACE || m->has_reserve)) {
+            check_reason_to_end(m, buf_slice(&why));
+        }
         sim_machine_crash(m, SIM_CRASH_KILL);
         sim_machine_restart_later(m);
     }
@@ -350,10 +378,10 @@ void sim_machine_stop(struct sim_machine *m)
     }
     m->stopping = true;
     sim_host_enter(m->host);
-    if (m->controller != NULL) {
+    if (m->roles != NULL) {
+        combined_server_stop(m->roles, on_stopped, m);
+    } else if (m->controller != NULL) {
         controller_server_stop(m->controller, on_stopped, m);
-    } else if (m->broker != NULL) {
-        broker_server_stop(m->broker, on_stopped, m);
     } else {
         on_stopped(m);
     }
@@ -379,6 +407,7 @@ void sim_machine_settle(struct sim_machine *m)
         break;
     case SIM_END_KILLED:
     case SIM_END_POWER:
+        sim_struck(m, m->end == SIM_END_POWER ? "power cut" : "kill");
         sim_machine_crash(m, m->end == SIM_END_POWER ? SIM_CRASH_POWER : SIM_CRASH_KILL);
         break;
     }

@@ -9,6 +9,7 @@
  *     sim_cluster --scenario FILE --seeds 20      with other seeds than its own
  *
  * Now and then a seed is run a second time and must leave the same trace; --twice does it always.
+ * The first seed that fails ends the search, unless --keep-going is given.
  * Exit status 1 and one command that replays it when a run fails; status 2 for a wrong command. */
 #include <getopt.h>
 #include <signal.h>
@@ -23,17 +24,22 @@
 static int usage(const char *program)
 {
     fprintf(stderr,
-            "usage: %s [--seed FIRST] [--seeds COUNT | --seconds S] [--jobs N] [--twice]\n"
+            "usage: %s [--seed FIRST] [--seeds COUNT | --seconds S] [--jobs N] [--twice] "
+            "[--keep-going]\n"
             "       %s [--scenario FILE] [--seed N] [--print-scenario] [-v[v]]\n",
             program, program);
     return 2;
 }
 
-static const struct option options[] = {
-    {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'n'},
-    {"seconds", required_argument, NULL, 'd'},  {"jobs", required_argument, NULL, 'j'},
-    {"scenario", required_argument, NULL, 'f'}, {"print-scenario", no_argument, NULL, 'p'},
-    {"twice", no_argument, NULL, 't'},          {NULL, 0, NULL, 0}};
+static const struct option options[] = {{"seed", required_argument, NULL, 's'},
+                                        {"seeds", required_argument, NULL, 'n'},
+                                        {"seconds", required_argument, NULL, 'd'},
+                                        {"jobs", required_argument, NULL, 'j'},
+                                        {"scenario", required_argument, NULL, 'f'},
+                                        {"print-scenario", no_argument, NULL, 'p'},
+                                        {"twice", no_argument, NULL, 't'},
+                                        {"keep-going", no_argument, NULL, 'k'},
+                                        {NULL, 0, NULL, 0}};
 
 static bool read_number(const char *text, uint64_t *out)
 {
@@ -63,6 +69,9 @@ static bool take_option(struct command *c, int option, const char *text)
         return true;
     case 't':
         c->twice = true;
+        return true;
+    case 'k':
+        c->keep_going = true;
         return true;
     case 'v':
         c->verbose++;

@@ -1,16 +1,48 @@
 /* Members of groups; see member.h. */
 #include "tests/sim/cluster/member.h"
 
-#include "tests/sim/cluster/check/ledger.h"
-
-enum { FIND_VERSION = 3 };
+enum { FIND_VERSION = 3, CHECK_EVERY = 8 };
 
 void sim_member_init(struct sim_member *m, const char *group)
 {
     const struct sim_load *load = m->worker.load;
     m->group = sim_load_str(load, "group", group);
+    m->instance = sim_load_str(load, "instance", NULL);
     m->coordinator = -1;
+    memset(m->committing, -1, sizeof m->committing);
     sim_reader_init(&m->reader, m->worker.client, sim_load_str(load, "topic", "a"));
+}
+
+static struct sim_commits *commits_of(const struct sim_member *m)
+{
+    return m->worker.client->world->commits;
+}
+
+static void give_up_commit(struct sim_member *m)
+{
+    for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
+        if (m->committing[i] >= 0) {
+            sim_commits_unanswered(commits_of(m), m->committing[i], m->coordinator);
+        }
+        m->committing[i] = -1;
+    }
+}
+
+void sim_member_fini(struct sim_member *m)
+{
+    give_up_commit(m);
+    sim_reader_fini(&m->reader);
+}
+
+struct slice sim_member_instance(const struct sim_member *m)
+{
+    return m->instance == NULL ? SLICE_NULL : slice_str(m->instance);
+}
+
+bool sim_member_is_done(const struct sim_member *m)
+{
+    return m->worker.client->world->phase != SIM_PHASE_WRITE ||
+           (m->fetched_in == SIM_PHASE_WRITE && m->committed_in == SIM_PHASE_WRITE);
 }
 
 void sim_member_go_on(struct sim_member *m, int step, int64_t delay_ms)
@@ -52,35 +84,58 @@ void sim_member_find(struct sim_member *m)
 
 /* ---- offsets ---- */
 
-void sim_member_note_floor(struct sim_member *m, int32_t partition)
+static struct sim_owner owner_of(const struct sim_member *m, int32_t partition)
 {
-    m->floors[partition] = sim_ledger_committed_floor(m->worker.client->world->ledger, m->group,
-                                                      m->log_of(m, partition), m->epoch);
+    return (struct sim_owner){.group = m->group,
+                              .log = m->log_of(m, partition),
+                              .generation = m->epoch,
+                              .member = m->id,
+                              .instance = m->instance,
+                              .classic = m->classic};
 }
 
-void sim_member_begin_at(struct sim_member *m, int32_t partition, int64_t committed)
+void sim_member_assigned(struct sim_member *m, int32_t partition)
 {
-    int64_t floor = m->floors[partition];
-    if (committed < floor && floor > 0 &&
-        !sim_ledger_came_late(m->worker.client->world->ledger, m->group, m->log_of(m, partition),
-                              committed)) {
-        sim_fail(m->worker.client->world, "LostCommit: a committed offset went back",
-                 "group %s %s-%d: %" PRId64 " was committed, %" PRId64 " is there", m->group,
-                 m->reader.topic, partition, floor, committed);
+    struct sim_owner owner = owner_of(m, partition);
+    sim_commits_assigned(commits_of(m), &owner);
+}
+
+bool sim_member_wants_offsets(struct sim_member *m)
+{
+    return m->fetched_in < m->worker.client->world->phase ||
+           prng_chance(&m->worker.client->prng, 1, CHECK_EVERY);
+}
+
+void sim_member_note_floor(struct sim_member *m, int32_t partition)
+{
+    struct sim_owner owner = owner_of(m, partition);
+    m->floors[partition] = sim_commits_floor(commits_of(m), &owner, m->coordinator);
+}
+
+void sim_member_fetched(struct sim_member *m, int32_t partition, int64_t committed,
+                        struct slice metadata)
+{
+    struct sim_owner owner = owner_of(m, partition);
+    sim_commits_fetched(commits_of(m), &owner,
+                        &(struct sim_fetched){m->floors[partition], committed, metadata});
+    m->fetched_in = m->worker.client->world->phase;
+    if (!m->reader.partitions[partition].wanted) {
+        sim_reader_want(&m->reader, partition, max_i64(committed, 0));
     }
-    sim_reader_want(&m->reader, partition, max_i64(committed, 0));
 }
 
 void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int32_t count,
                             struct sim_commit *out)
 {
-    memset(m->committing, -1, sizeof m->committing);
     for (int32_t i = 0; i < count; i++) {
         struct wire_offset_commit_request_topics_partitions *p = &out->partitions[i];
         wire_init(&wire_msg_offset_commit_request_topics_partitions, p);
-        m->committing[partitions[i]] = m->reader.partitions[partitions[i]].position;
+        struct sim_owner owner = owner_of(m, partitions[i]);
         p->partition_index = partitions[i];
-        p->committed_offset = m->committing[partitions[i]];
+        p->committed_offset = m->reader.partitions[partitions[i]].position;
+        struct sim_commit_id id = sim_commits_send(commits_of(m), &owner, p->committed_offset);
+        p->committed_metadata = id.metadata;
+        m->committing[partitions[i]] = id.number;
     }
     out->topic = (struct wire_offset_commit_request_topics){.name = slice_str(m->reader.topic),
                                                             .partitions = out->partitions,
@@ -89,6 +144,7 @@ void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int
     out->request.group_id = slice_str(m->group);
     out->request.generation_id_or_member_epoch = m->epoch;
     out->request.member_id = slice_str(m->id);
+    out->request.group_instance_id = sim_member_instance(m);
     out->request.topics = &out->topic;
     out->request.topics_count = 1;
 }
@@ -96,20 +152,19 @@ void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int
 enum err sim_member_committed(struct sim_member *m, enum err e,
                               const struct wire_offset_commit_response *r)
 {
-    for (int32_t i = 0; e != ERR_NONE && i < SIM_READER_PARTITIONS; i++) {
-        if (m->committing[i] >= 0) {
-            sim_ledger_unanswered(m->worker.client->world->ledger, m->group, m->log_of(m, i),
-                                  m->committing[i]);
-        }
+    if (e != ERR_NONE) {
+        give_up_commit(m);
+        return e;
     }
-    for (int32_t i = 0; e == ERR_NONE && i < r->topics[0].partitions_count; i++) {
+    for (int32_t i = 0; i < r->topics[0].partitions_count; i++) {
         const struct wire_offset_commit_response_topics_partitions *p = &r->topics[0].partitions[i];
-        e = (enum err)p->error_code;
-        if (e == ERR_NONE) {
-            sim_ledger_committed(m->worker.client->world->ledger, m->group,
-                                 m->log_of(m, p->partition_index),
-                                 m->committing[p->partition_index]);
-        }
+        sim_commits_answered(commits_of(m), m->committing[p->partition_index],
+                             (enum err)p->error_code);
+        m->committing[p->partition_index] = -1;
+        e = e == ERR_NONE ? (enum err)p->error_code : e;
+    }
+    if (e == ERR_NONE) {
+        m->committed_in = m->worker.client->world->phase;
     }
     return e;
 }

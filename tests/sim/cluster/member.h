@@ -6,6 +6,7 @@
 #ifndef TESTS_SIM_CLUSTER_MEMBER_H
 #define TESTS_SIM_CLUSTER_MEMBER_H
 
+#include "tests/sim/cluster/check/commits.h"
 #include "tests/sim/cluster/load.h"
 #include "tests/sim/cluster/reader.h"
 
@@ -18,18 +19,31 @@ struct sim_member {
     struct sim_worker worker;
     struct sim_reader reader;
     const char *group;
+    const char *instance; /* NULL: it is not static */
+    bool classic;
     char id[SIM_MEMBER_ID_MAX];
     int32_t epoch; /* the group's generation, or the member's epoch */
     int step;
     int32_t coordinator;
     /* In the ledger; −1: not known. */
     int (*log_of)(const struct sim_member *m, int32_t partition);
-    int64_t floors[SIM_READER_PARTITIONS];     /* by partition: committed when it was asked for */
-    int64_t committing[SIM_READER_PARTITIONS]; /* by partition; −1: not in this commit */
+    int64_t floors[SIM_READER_PARTITIONS]; /* by partition, for the OffsetFetch under way */
+    int64_t
+        committing[SIM_READER_PARTITIONS]; /* by partition, its number; −1: not in this commit */
+    enum sim_phase fetched_in;             /* when offsets were last checked */
+    enum sim_phase committed_in;
 };
 
-/* `group`: if the load does not say which. The caller sets `log_of`. */
+/* `group`: if the load does not say which. The caller sets `log_of` and `classic`. */
 void sim_member_init(struct sim_member *m, const char *group);
+void sim_member_fini(struct sim_member *m);
+
+/* For requests; null if it is not static. */
+struct slice sim_member_instance(const struct sim_member *m);
+
+/* Has a member with partitions checked its offsets and committed after the faults, if that is due?
+ */
+bool sim_member_is_done(const struct sim_member *m);
 
 void sim_member_go_on(struct sim_member *m, int step, int64_t delay_ms);
 
@@ -39,11 +53,18 @@ struct net_client *sim_member_coordinator(struct sim_member *m);
 /* The step SIM_MEMBER_FIND. */
 void sim_member_find(struct sim_member *m);
 
-/* Before offsets are asked for: what is committed of the partition by then. */
+/* The coordinator says that the partition is this member's. */
+void sim_member_assigned(struct sim_member *m, int32_t partition);
+
+/* Should it fetch its offsets before the next commit, only to check them? */
+bool sim_member_wants_offsets(struct sim_member *m);
+
+/* Before the partition's offset is asked for. */
 void sim_member_note_floor(struct sim_member *m, int32_t partition);
 
-/* Reads on from what was said to be committed, which must not have gone back. */
-void sim_member_begin_at(struct sim_member *m, int32_t partition, int64_t committed);
+/* Checks the response, and reads on from there unless it reads the partition already. */
+void sim_member_fetched(struct sim_member *m, int32_t partition, int64_t committed,
+                        struct slice metadata);
 
 /* An OffsetCommit of how far the partitions were read; `request` points into the rest. */
 struct sim_commit {

@@ -91,7 +91,8 @@ static bool add_group(struct sim_world *world, const char *word, const struct si
     for (int i = 0; group < ARRAY_LEN(groups) && i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         bool others = group == 4 && !contains(besides, m);
-        if (others || group == 3 || (group < 3 && m->kind == (enum sim_kind)group)) {
+        bool of_kind = group == SIM_CONTROLLER ? m->votes : m->kind == (enum sim_kind)group;
+        if (others || group == 3 || of_kind) {
             add_machine(out, m);
         }
     }
@@ -181,10 +182,23 @@ static void crash(struct sim_world *world, const struct sim_order *order)
         sim_disk_halt_after(m->disk, (uint32_t)within, on_halted, m);
         return;
     }
+    sim_struck(m, power ? "power cut" : "kill");
     sim_machine_crash(m, power ? SIM_CRASH_POWER : SIM_CRASH_KILL);
-    if (!m->held) {
-        sim_machine_restart_later(m);
+    sim_machine_restart_later(m);
+}
+
+static void blackout(struct sim_world *world, const struct sim_order *order)
+{
+    (void)order;
+    for (int i = 0; i < world->count; i++) {
+        struct sim_machine *m = &world->machines[i];
+        if (m->kind == SIM_BROKER && sim_machine_is_up(m)) {
+            sim_struck(m, "power cut");
+            sim_machine_crash(m, SIM_CRASH_POWER);
+            sim_machine_restart_later(m);
+        }
     }
+    sim_check_blackout(world->checks);
 }
 
 static void hold(struct sim_world *world, const struct sim_order *order)
@@ -207,7 +221,8 @@ static void start(struct sim_world *world, const struct sim_order *order)
 static void stop(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
-    if (m != NULL && !m->paused) {
+    if (m != NULL && sim_machine_is_up(m) && !m->paused) {
+        sim_struck(m, "stop");
         sim_machine_stop(m);
     }
 }
@@ -216,6 +231,7 @@ static void pause_machine(struct sim_world *world, const struct sim_order *order
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
     if (m != NULL && sim_machine_is_up(m) && !m->paused) {
+        sim_struck(m, "pause");
         m->paused = true;
         sim_host_pause(m->host);
     }
@@ -225,6 +241,7 @@ static void resume_machine(struct sim_machine *m)
 {
     if (m->paused) {
         m->paused = false;
+        m->resumed_us = sim_now_us(m->world);
         sim_host_resume(m->host);
     }
 }
@@ -272,8 +289,11 @@ static void clock_order(struct sim_world *world, const struct sim_order *order)
         return;
     }
     if (strcmp(order->argv[2], "jump") == 0) {
+        sim_struck(m, "clock jump");
+        world->jumps_ms += llabs(value);
         sim_host_jump_wall(m->host, value);
     } else {
+        world->drift_ppm = max_i64(world->drift_ppm, llabs(value));
         sim_host_set_drift(m->host, (int32_t)value);
     }
 }
@@ -284,7 +304,8 @@ static void dns(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
     if (m != NULL) {
-        sim_host_set_dns_down(m->host, strcmp(order->argv[2], "down") == 0);
+        m->nameless = strcmp(order->argv[2], "down") == 0;
+        sim_host_set_dns_down(m->host, m->nameless);
     }
 }
 
@@ -330,6 +351,7 @@ void sim_heal(struct sim_world *world)
         m->doomed = false;
         sim_host_set_drift(m->host, 0);
         sim_host_set_turn(m->host, 0);
+        m->nameless = false;
         sim_host_set_dns_down(m->host, false);
         sim_host_fail_accepts(m->host, 0);
         sim_host_set_work(m->host, (struct sim_delay){0});
@@ -343,6 +365,7 @@ void sim_heal(struct sim_world *world)
 
 static const struct sim_order_kind kinds[] = {
     {"crash", 3, 5, crash},
+    {"blackout", 1, 1, blackout},
     {"hold", 2, 2, hold},
     {"start", 2, 2, start},
     {"stop", 2, 2, stop},

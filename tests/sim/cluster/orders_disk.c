@@ -104,7 +104,7 @@ static bool is_checked_in_log(struct sim_machine *m, const struct sim_spot *spot
         if (spot->byte < at + size) {
             uint64_t in = spot->byte - at;
             checked = (in >= EPOCH_TO || (in >= LENGTH_FROM && in < EPOCH_FROM)) &&
-                      (m->kind != SIM_CONTROLLER ||
+                      (!m->votes || strstr(spot->path, "__cluster_metadata") == NULL ||
                        (int64_t)load_u64(bytes.data + at) < noted_end(m, spot->path));
             break;
         }
@@ -115,7 +115,7 @@ static bool is_checked_in_log(struct sim_machine *m, const struct sim_spot *spot
 }
 
 /* Checkpoints of offsets and epochs, and quorum-state, are under no checksum: when bits of those
- * rot nobody can know, here as in Kafka. */
+ * rot nobody can know, here as in Kafka (X-DAMAGE). */
 static bool is_checked(struct sim_machine *m, const struct sim_spot *spot)
 {
     bool checked = !ends_with(spot->path, "-checkpoint") && !ends_with(spot->path, "quorum-state");
@@ -160,6 +160,7 @@ static void damage(struct sim_world *world, struct sim_machine *m, const struct 
     if (done) {
         sim_net_trace(world->net, "%s: %s %s at %" PRIu64, m->name, order->argv[ARG_WHAT],
                       spot.path, spot.byte);
+        sim_struck(m, "disk damage");
         m->unsound = true;
         m->tainted = m->kind == SIM_BROKER;
     }
@@ -178,6 +179,7 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
     if (strcmp(what, "fail") == 0) {
         fail(world, m, order);
     } else if (strcmp(what, "full") == 0) {
+        sim_struck(m, "full disk");
         sim_disk_set_free(m->disk, strtoull(value, NULL, 10));
     } else if (strcmp(what, "slow") == 0 && sim_parse_times(value, &low, &high)) {
         sim_disk_set_speed(m->disk, low, high);

@@ -38,6 +38,9 @@ static void cut(struct sim_world *world, const struct sim_order *order,
                 const struct sim_machine *from, const struct sim_machine *to)
 {
     (void)order;
+    if (!link_of(world, from, to)->cut && sim_machine_is_up(from) && sim_machine_is_up(to)) {
+        sim_struck(from, "link cut");
+    }
     link_of(world, from, to)->cut = true;
 }
 

@@ -17,6 +17,7 @@ enum {
     BATCH_RECORDS_MAX = 64,
     PRODUCE_TIMEOUT_MS = 3000,
     BACKOFF_MS = 100,
+    LARGE_HALVINGS = 4,
     VERSION_MIN = 7,
     VERSION_BY_ID = 13,
 };
@@ -28,8 +29,10 @@ struct batch {
     int64_t first_value;
     int32_t count;
     int32_t sequence;
-    int64_t number;  /* of the batch, in its partition */
-    int64_t time_ms; /* of its records: the same each time that it is sent */
+    int64_t number;   /* of the batch, in its partition */
+    struct buf bytes; /* the same each time that it is sent */
+    bool failed;      /* an attempt has */
+    bool followed;    /* a later batch was sent before this one was acknowledged */
 };
 
 struct partition {
@@ -39,10 +42,14 @@ struct partition {
     struct list batches;
     int queued;
     int in_flight;
-    int32_t first_acked; /* the lowest sequence number that was acknowledged; INT32_MAX: none */
-    bool draining;       /* one failed: no more until nothing is in flight */
+    bool draining; /* one failed: no more until nothing is in flight */
+    bool written;  /* a batch was acknowledged, ever */
+    int16_t epoch;
     int32_t next_sequence;
     int64_t next_number;
+    int64_t last_value;  /* that was sent in this epoch; −1: none */
+    int64_t acked_value; /* the last one of the batches that are done with; −1: none */
+    bool rewound;        /* the leader may have stored an old batch again, and go on from there */
     struct net_timer retry;
 };
 
@@ -52,7 +59,7 @@ struct producer {
     int16_t version;
     struct uuid topic_id;
     int64_t producer_id; /* −1: not known yet */
-    int16_t producer_epoch;
+    bool last;           /* the write after the faults */
     struct partition partitions[PARTITIONS_MAX];
     int partition_count;
 };
@@ -68,6 +75,7 @@ static void start(struct sim_worker *w)
     p->topic = sim_load_str(w->load, "topic", "a");
     p->version = (int16_t)prng_range(&w->client->prng, VERSION_MIN, VERSION_BY_ID);
     p->producer_id = -1;
+    p->last = sim_load_int(w->load, "last", 0) == 1;
     net_timer_set(&w->timer, sim_load_draw_ms(w, "every", "20ms..200ms"));
 }
 
@@ -76,8 +84,26 @@ static void free_batch(struct batch *b)
     if (b->call != NULL) {
         net_call_cancel(b->call);
     }
+    b->partition->queued--;
     list_remove(&b->link);
+    buf_fini(&b->bytes);
     mem_free(b);
+}
+
+static struct sim_ledger *ledger_of(const struct partition *p)
+{
+    return p->producer->worker.client->world->ledger;
+}
+
+/* Nobody will know what became of them (X-UNKNOWN). */
+static void drop_batches(struct partition *p)
+{
+    LIST_EACH(at, &p->batches)
+    {
+        free_batch(LIST_ENTRY(at, struct batch, link));
+    }
+    p->in_flight = 0;
+    p->draining = false;
 }
 
 static void fini(struct sim_worker *w)
@@ -85,10 +111,7 @@ static void fini(struct sim_worker *w)
     struct producer *p = (struct producer *)w;
     for (int i = 0; i < p->partition_count; i++) {
         net_timer_stop(&p->partitions[i].retry);
-        LIST_EACH(at, &p->partitions[i].batches)
-        {
-            free_batch(LIST_ENTRY(at, struct batch, link));
-        }
+        drop_batches(&p->partitions[i]);
     }
 }
 
@@ -96,11 +119,15 @@ static bool is_idle(const struct sim_worker *w)
 {
     const struct producer *p = (const struct producer *)w;
     for (int i = 0; i < p->partition_count; i++) {
-        if (p->partitions[i].queued > 0) {
+        const struct partition *part = &p->partitions[i];
+        bool owes = part->queued > 0 || (p->last && !part->written);
+        if (owes && !sim_ledger_is_lost(ledger_of(part), part->log)) {
             return false;
         }
     }
-    return true;
+    const struct metadata_topic *topic = sim_client_topic_committed(w->client, p->topic);
+    return !p->last || topic == NULL ||
+           p->partition_count >= min_i64(topic->partition_count, PARTITIONS_MAX);
 }
 
 /* ---- who and where ---- */
@@ -113,7 +140,6 @@ static void on_producer_id(void *arg, enum err e, const void *response, struct n
     p->worker.call = NULL;
     if (e == ERR_NONE && r->error_code == 0) {
         p->producer_id = r->producer_id;
-        p->producer_epoch = r->producer_epoch;
         sim_net_trace(p->worker.client->world->net, "producer id %" PRId64, p->producer_id);
     }
 }
@@ -134,7 +160,9 @@ static bool learn_topic(struct producer *p)
 {
     struct sim_client *c = p->worker.client;
     const struct wire_metadata_response_topics *t = sim_client_topic(c, p->topic);
-    if (t == NULL || t->error_code != 0) {
+    const struct metadata_topic *now = sim_client_topic_committed(c, p->topic);
+    if (t == NULL || t->error_code != 0 ||
+        (p->last && (now == NULL || !uuid_eq(now->id, t->topic_id)))) {
         sim_client_refresh(c);
         return p->partition_count > 0;
     }
@@ -147,7 +175,7 @@ static bool learn_topic(struct producer *p)
     while (p->partition_count < t->partitions_count && p->partition_count < PARTITIONS_MAX) {
         struct partition *part = &p->partitions[p->partition_count];
         *part = (struct partition){
-            .producer = p, .index = p->partition_count++, .first_acked = INT32_MAX};
+            .producer = p, .index = p->partition_count++, .last_value = -1, .acked_value = -1};
         part->log = sim_ledger_log(c->world->ledger, p->topic_id, p->topic, part->index);
         list_init(&part->batches);
         net_timer_init(&part->retry, c->loop, retry, part);
@@ -157,102 +185,123 @@ static bool learn_topic(struct producer *p)
 
 /* ---- batches ---- */
 
-static void encode(const struct batch *b, struct buf *out)
+static enum wire_compression draw_codec(struct producer *p)
 {
-    const struct producer *p = b->partition->producer;
-    struct buf value = {0};
-    struct wire_builder builder;
-    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
-    options.producer_id = p->producer_id;
-    options.producer_epoch = p->producer_epoch;
-    options.base_sequence = b->sequence;
-    wire_builder_init(&builder, &options, out);
-    size_t size = (size_t)sim_load_int(p->worker.load, "size", SIM_VALUE_MIN);
-    for (int32_t i = 0; i < b->count; i++) {
-        buf_reset(&value);
-        sim_value_encode(b->first_value + i, size, &value);
-        wire_builder_add(
-            &builder, &(struct wire_record){.timestamp = b->time_ms, .value = buf_slice(&value)});
+    enum wire_compression codec;
+    return wire_compression_parse(slice_str(sim_load_str(p->worker.load, "codec", "none")), &codec)
+               ? codec
+               : (enum wire_compression)prng_range(&p->worker.client->prng, WIRE_COMPRESSION_NONE,
+                                                   WIRE_COMPRESSION_ZSTD);
+}
+
+/* How many records the next batch has, and how large they are. */
+static int32_t draw_shape(struct producer *p, size_t *size)
+{
+    struct prng *prng = &p->worker.client->prng;
+    int64_t large = sim_load_int(p->worker.load, "large", 0);
+    if (large > 0) {
+        int64_t top = large >> prng_below(prng, LARGE_HALVINGS);
+        *size = (size_t)prng_range(prng, top / 2, top);
+        sim_tally(p->worker.client->world->report, "load large records", 1);
+        return 1;
     }
-    wire_builder_finish(&builder);
-    buf_fini(&value);
+    *size = (size_t)sim_load_int(p->worker.load, "size", SIM_VALUE_MIN);
+    int64_t count_max = sim_load_int(p->worker.load, "batch", 4);
+    return (int32_t)prng_range(prng, 1, min_i64(max_i64(count_max, 1), BATCH_RECORDS_MAX));
 }
 
 static void add_batch(struct partition *p)
 {
     struct producer *producer = p->producer;
-    struct sim_client *c = producer->worker.client;
     struct batch *b = MEM_NEW(struct batch);
-    int64_t count_max = sim_load_int(producer->worker.load, "batch", 4);
+    size_t size;
     b->partition = p;
-    b->count = (int32_t)prng_range(&c->prng, 1, min_i64(max_i64(count_max, 1), BATCH_RECORDS_MAX));
+    b->count = draw_shape(producer, &size);
     b->sequence = p->next_sequence;
     p->next_sequence += b->count;
     b->number = p->next_number++;
-    b->time_ms = net_wall_ms(c->loop);
+
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+    options.producer_id = producer->producer_id;
+    options.producer_epoch = p->epoch;
+    options.base_sequence = b->sequence;
+    options.compression = draw_codec(producer);
+    wire_builder_init(&builder, &options, &b->bytes);
+    bool timestamps = sim_load_int(producer->worker.load, "timestamps", 1) == 1;
     for (int32_t i = 0; i < b->count; i++) {
-        int64_t value = sim_ledger_send(c->world->ledger, p->log);
-        b->first_value = i == 0 ? value : b->first_value;
+        struct sim_record record = sim_ledger_send(ledger_of(p), p->log, p->last_value);
+        record.size = size;
+        record.timestamp = timestamps ? net_wall_ms(producer->worker.client->loop) : -1;
+        sim_record_add(&builder, &record);
+        p->last_value = record.value;
     }
+    wire_builder_finish(&builder);
+    b->first_value = p->last_value - b->count + 1;
     list_add_tail(&p->batches, &b->link);
     p->queued++;
 }
 
-static void batch_done(struct batch *b)
+static bool is_first(const struct batch *b)
 {
-    b->partition->queued--;
-    free_batch(b);
+    return b->partition->batches.next == &b->link;
 }
 
 static void batch_acked(struct batch *b, int64_t base_offset)
 {
-    struct sim_ledger *ledger = b->partition->producer->worker.client->world->ledger;
-    int32_t first = b->partition->first_acked;
-    b->partition->first_acked = b->sequence < first ? b->sequence : first;
-    for (int32_t i = 0; i < b->count; i++) {
-        sim_ledger_acked(ledger, b->first_value + i, base_offset < 0 ? -1 : base_offset + i);
+    struct partition *p = b->partition;
+    p->written = true;
+    p->rewound =
+        b->failed && (p->rewound || sim_ledger_may_be_forgotten(ledger_of(p), b->first_value));
+    if (is_first(b)) {
+        p->acked_value = b->first_value + b->count - 1;
     }
-    batch_done(b);
+    for (int32_t i = 0; i < b->count; i++) {
+        sim_ledger_stored(ledger_of(p), b->first_value + i, base_offset < 0 ? -1 : base_offset + i);
+        sim_ledger_settle(ledger_of(p), b->first_value + i, SIM_FATE_ACKED);
+    }
+    free_batch(b);
 }
 
-static void batch_not_written(struct batch *b)
+/* The first batch that is not acknowledged must be the next one for the leader (G-ORDER). It may
+ * not be if it failed before, and the leader, which did not know the producer (X-NEW-PRODUCER) or
+ * had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch. */
+static bool may_be_out_of_order(const struct batch *b)
 {
-    struct sim_ledger *ledger = b->partition->producer->worker.client->world->ledger;
-    for (int32_t i = 0; i < b->count; i++) {
-        sim_ledger_refused(ledger, b->first_value + i);
-    }
-    batch_done(b);
+    const struct partition *p = b->partition;
+    bool unknown = p->acked_value < 0 || sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value);
+    return p->rewound || (b->failed && b->followed && unknown);
 }
 
-/* The first batch that is not acknowledged must always be the next one for the leader: if it says
- * otherwise it has lost what it acknowledged, or taken what it should not.
- *
- * Two cases are Kafka's own. A leader takes any sequence number of a producer that it does not
- * know: when the first batches were refused for a passing reason, a later one may have been taken.
- * And one that began its log anew behind deleted records does not know those: a batch whose answer
- * was lost may be among them. */
+/* As clients do after an error in the sequence (KIP-360). */
+static void bump_epoch(struct partition *p)
+{
+    sim_tally(p->producer->worker.client->world->report, "load producer epochs bumped", 1);
+    drop_batches(p);
+    p->epoch++;
+    p->next_sequence = 0;
+    p->last_value = -1;
+    p->acked_value = -1;
+    p->rewound = false;
+}
+
 static void batch_refused(struct batch *b, enum err e)
 {
-    struct producer *p = b->partition->producer;
-    if (err_class(e) == ERR_CLASS_RETRY || e == ERR_TIMED_OUT) {
-        return;
+    struct partition *p = b->partition;
+    bool out_of_order = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (err_class(e) == ERR_CLASS_RETRY || (out_of_order && !is_first(b))) {
+        b->failed = true;
+        for (int32_t i = 0; i < b->count; i++) {
+            sim_ledger_retried(ledger_of(p), b->first_value + i);
+        }
+    } else if (out_of_order && may_be_out_of_order(b)) {
+        bump_epoch(p);
+    } else if (!sim_ledger_is_lost(ledger_of(p), p->log)) {
+        sim_fail(p->producer->worker.client->world,
+                 "ProducerState: a batch that is due was refused",
+                 "%s-%d producer %" PRId64 " sequence %d: %s", p->producer->topic, p->index,
+                 p->producer->producer_id, b->sequence, err_name(e));
     }
-    bool is_first = b->partition->batches.next == &b->link;
-    if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !is_first) {
-        return;
-    }
-    if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && b->sequence < b->partition->first_acked) {
-        batch_not_written(b);
-        return;
-    }
-    if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-        sim_ledger_trimmed(p->worker.client->world->ledger, b->partition->log) > 0) {
-        batch_done(b); /* nobody knows */
-        return;
-    }
-    sim_fail(p->worker.client->world, "ProducerState: a batch that is due was refused",
-             "%s-%d producer %" PRId64 " sequence %d: %s", p->topic, b->partition->index,
-             p->producer_id, b->sequence, err_name(e));
 }
 
 static void on_produced(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -273,8 +322,8 @@ static void on_produced(void *arg, enum err e, const void *response, struct net_
     log_debug(&p->producer->worker.client->machine->log, "produce", "answered",
               "partition=%s-%d sequence=%d count=%d error=%s offset=%" PRId64, p->producer->topic,
               p->index, b->sequence, b->count, err_name(e), offset);
-    if (e == ERR_NONE || e == ERR_DUPLICATE_SEQUENCE_NUMBER) {
-        batch_acked(b, e == ERR_NONE ? offset : -1);
+    if (e == ERR_NONE) {
+        batch_acked(b, offset);
     } else {
         batch_refused(b, e);
         p->draining = true;
@@ -296,9 +345,7 @@ static void retry(void *arg)
 static void send_batch(struct partition *p, struct batch *b, const struct sim_leader *leader)
 {
     struct producer *producer = p->producer;
-    struct buf records = {0};
-    encode(b, &records);
-    struct wire_produce_request_topic_data_partition_data data = {p->index, buf_slice(&records)};
+    struct wire_produce_request_topic_data_partition_data data = {p->index, buf_slice(&b->bytes)};
     struct wire_produce_request_topic_data topic = {.partition_data = &data,
                                                     .partition_data_count = 1};
     if (producer->version < VERSION_BY_ID) {
@@ -318,12 +365,14 @@ static void send_batch(struct partition *p, struct batch *b, const struct sim_le
               b->count, leader->id);
     b->call = sim_client_ask(leader->net, &(struct sim_ask){WIRE_API_PRODUCE, producer->version,
                                                             &request, on_produced, b});
-    buf_fini(&records);
 }
 
 static void send_more(struct partition *p)
 {
     struct sim_leader leader;
+    if (sim_ledger_is_lost(ledger_of(p), p->log)) {
+        drop_batches(p);
+    }
     if (p->draining || net_timer_is_set(&p->retry) || p->queued == 0) {
         return;
     }
@@ -340,9 +389,20 @@ static void send_more(struct partition *p)
         if (b->number >= first + IN_FLIGHT_MAX) {
             return;
         }
+        if (!is_first(b)) {
+            LIST_ENTRY(at->prev, struct batch, link)->followed = true;
+        }
         if (b->call == NULL) {
             send_batch(p, b, &leader);
         }
+    }
+}
+
+static void produce(struct partition *p)
+{
+    if (p->queued < QUEUE_MAX && !sim_ledger_is_lost(ledger_of(p), p->log)) {
+        add_batch(p);
+        send_more(p);
     }
 }
 
@@ -354,21 +414,23 @@ static void tick(void *arg)
     if (p->producer_id < 0 && p->worker.call == NULL) {
         ask_producer_id(p);
     }
-    if (known && p->partition_count > 0 && p->producer_id >= 0 && !c->world->quiet) {
-        struct partition *part = &p->partitions[prng_below(&c->prng, (uint64_t)p->partition_count)];
-        if (part->queued < QUEUE_MAX) {
-            add_batch(part);
-            send_more(part);
+    bool ready = known && p->partition_count > 0 && p->producer_id >= 0;
+    for (int i = 0; ready && p->last && i < p->partition_count; i++) {
+        if (!p->partitions[i].written && p->partitions[i].queued == 0) {
+            produce(&p->partitions[i]);
         }
+    }
+    if (ready && !c->world->quiet) {
+        produce(&p->partitions[prng_below(&c->prng, (uint64_t)p->partition_count)]);
     }
     net_timer_set(&p->worker.timer, sim_load_draw_ms(&p->worker, "every", "20ms..200ms"));
 }
 
-static const char *const options[] = {"topic", "every", "batch", "size", NULL};
+static const char *const options[] = {"topic", "every",      "batch", "size", "large",
+                                      "codec", "timestamps", "last",  NULL};
 
 const struct sim_load_kind sim_load_produce = {
     .name = "produce",
-    .writes = SIM_WRITES_RECORDS,
     .options = options,
     .size = sizeof(struct producer),
     .start = start,

@@ -13,20 +13,26 @@ enum { DESCRIBE_VERSION = 2, CHANGE_VERSION = 0, CALL_MS = 15000, VOTERS_MIN = 3
 
 struct keeper {
     struct sim_worker worker;
-    const char *change; /* what is being asked for; NULL: the state */
-    bool whole;         /* every controller was a voter, as the last answer said */
+    const char *change;        /* what is being asked for; NULL: the state */
+    struct net_client *broker; /* that was asked last */
+    bool whole;                /* every controller was a voter, as the last answer said */
 };
 
+/* After the faults it stays with one broker. A broker finds that its connection to the controller
+ * is dead only when a forwarded request times out: asking any broker would wait for each in turn.
+ */
 static void ask(struct keeper *k, int16_t api, int16_t version, const void *request,
                 net_call_done *done)
 {
-    k->worker.call =
-        net_call(sim_client_any(k->worker.client), &(struct net_call_args){.api = api,
-                                                                           .version = version,
-                                                                           .request = request,
-                                                                           .timeout_ms = CALL_MS,
-                                                                           .done = done,
-                                                                           .arg = k});
+    if (k->broker == NULL || !k->worker.client->world->quiet) {
+        k->broker = sim_client_any(k->worker.client);
+    }
+    k->worker.call = net_call(k->broker, &(struct net_call_args){.api = api,
+                                                                 .version = version,
+                                                                 .request = request,
+                                                                 .timeout_ms = CALL_MS,
+                                                                 .done = done,
+                                                                 .arg = k});
 }
 
 static void rest(struct keeper *k)
@@ -59,7 +65,8 @@ static void add_voter(struct keeper *k, int32_t id, struct uuid directory)
     struct wire_add_raft_voter_request_listeners listener = {slice_str("CONTROLLER"), SLICE_NULL,
                                                              SIM_CONTROLLER_PORT};
     struct wire_add_raft_voter_request request;
-    snprintf(host, sizeof host, "controller-%d", id - SIM_CONTROLLER_ID_FIRST + 1);
+    snprintf(host, sizeof host, "controller-%d",
+             id - sim_controller_id(k->worker.client->world->scenario, 1) + 1);
     listener.host = slice_str(host);
     wire_init(&wire_msg_add_raft_voter_request, &request);
     request.cluster_id = slice_str(SIM_CLUSTER_ID);
@@ -87,15 +94,23 @@ static void remove_voter(struct keeper *k, int32_t id, struct uuid directory)
 
 /* ---- what to do ---- */
 
+static bool has_lossy_controller(const struct sim_world *world)
+{
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        if (m->votes && (m->unsound || m->replacing || m->renewed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Would the quorum stand another voter less? */
 static bool may_remove(struct keeper *k, int voters)
 {
     struct sim_world *world = k->worker.client->world;
-    for (int i = 0; i < world->count; i++) {
-        const struct sim_machine *m = &world->machines[i];
-        if (m->kind == SIM_CONTROLLER && (m->unsound || m->replacing || m->renewed)) {
-            return false;
-        }
+    if (has_lossy_controller(world)) {
+        return false;
     }
     int64_t percent = sim_load_int(k->worker.load, "churn", 0);
     return voters > VOTERS_MIN - 1 && !world->quiet &&
@@ -131,7 +146,8 @@ static void decide(struct keeper *k,
     k->whole = are_all_voters(k, p);
     for (int32_t i = 0; i < p->observers_count; i++) {
         int32_t id = p->observers[i].replica_id;
-        if (id < SIM_CONTROLLER_ID_FIRST || !is_alive(p, p->observers[i].last_fetch_timestamp)) {
+        if (!sim_machine_of_node(k->worker.client->world, id)->votes ||
+            !is_alive(p, p->observers[i].last_fetch_timestamp)) {
             continue;
         }
         for (int32_t n = 0; n < voters; n++) {
@@ -194,7 +210,7 @@ static void start(struct sim_worker *w)
  * is stalled, for as long as request.timeout.ms. */
 static bool is_idle(const struct sim_worker *w)
 {
-    return ((const struct keeper *)w)->whole;
+    return ((const struct keeper *)w)->whole && !has_lossy_controller(w->client->world);
 }
 
 static const char *const options[] = {"every", "churn", NULL};

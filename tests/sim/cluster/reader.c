@@ -11,6 +11,7 @@ enum {
     TICK_MS = 100,
     WAIT_MS = 500,
     PAUSE_MS = 100,
+    FOLLOWER_MS = 5000,
     BYTES_MAX = 1 << 20,
     VERSION_MIN = 11,
     VERSION_BY_ID = 13,
@@ -31,7 +32,7 @@ static void pump(void *arg);
 
 void sim_reader_init(struct sim_reader *r, struct sim_client *client, const char *topic)
 {
-    *r = (struct sim_reader){.client = client, .topic = topic};
+    *r = (struct sim_reader){.client = client, .topic = topic, .rack = ""};
     r->version = (int16_t)prng_range(&client->prng, VERSION_MIN, VERSION_MAX);
     list_init(&r->fetches);
     net_timer_init(&r->tick, client->loop, pump, r);
@@ -100,21 +101,6 @@ static bool *find_aborted(const struct sim_aborted *aborted, const struct wire_b
     return NULL;
 }
 
-static enum err is_abort(const struct wire_batch *batch, struct arena *arena, bool *out)
-{
-    struct wire_records records;
-    struct wire_record record;
-    int16_t type = -1;
-    bool got;
-    TRY(wire_records_open(&records, batch, BYTES_MAX, arena));
-    TRY(wire_record_next(&records, &record, &got));
-    if (got) {
-        TRY(wire_control_key_decode(record.key, &type));
-    }
-    *out = type == WIRE_CONTROL_ABORT;
-    return ERR_NONE;
-}
-
 /* ---- records ---- */
 
 static void bad(struct sim_reader *r, const char *invariant, int32_t partition, int64_t offset)
@@ -125,15 +111,28 @@ static void bad(struct sim_reader *r, const char *invariant, int32_t partition, 
 
 /* Markers and what was aborted are no records for anybody. */
 static enum err is_hidden(const struct wire_batch *batch, const struct sim_aborted *aborted,
-                          struct arena *arena, bool *out)
+                          bool *out)
 {
     bool *ended =
         wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL) ? find_aborted(aborted, batch) : NULL;
     *out = ended != NULL || wire_batch_has(batch, WIRE_BATCH_CONTROL);
     if (ended != NULL && wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
-        TRY(is_abort(batch, arena, ended));
+        TRY(sim_batch_is_abort(batch, ended));
     }
     return ERR_NONE;
+}
+
+/* Goes on to that offset. Only compaction leaves gaps (X-COMPACTED). */
+static void skip_to(struct sim_reader *r, int32_t partition, int64_t offset)
+{
+    struct sim_reader_partition *p = &r->partitions[partition];
+    const struct check_partition *known = sim_ledger_partition(r->client->world->ledger, p->log);
+    for (; p->position < offset; p->position++) {
+        if (sim_check_need(known, p->position) == CHECK_NEEDED) {
+            bad(r, "PollSkip: offsets are missing", partition, p->position);
+            return;
+        }
+    }
 }
 
 static enum err read_batch(struct sim_reader *r, int32_t partition, const struct wire_batch *batch,
@@ -145,30 +144,29 @@ static enum err read_batch(struct sim_reader *r, int32_t partition, const struct
     bool got;
     bool hidden;
     TRY(wire_batch_check_crc(batch));
-    TRY(is_hidden(batch, aborted, arena, &hidden));
-    TRY(wire_records_open(&records, batch, BYTES_MAX, arena));
+    TRY(is_hidden(batch, aborted, &hidden));
+    TRY(wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, arena));
     for (;;) {
         TRY(wire_record_next(&records, &record, &got));
         if (!got) {
+            skip_to(r, partition, wire_batch_last_offset(batch) + 1);
             return ERR_NONE;
         }
         if (record.offset < p->position) {
             continue; /* a fetch begins with a whole batch */
         }
-        if (record.offset > p->position) {
-            bad(r, "PollSkip: offsets are missing", partition, p->position);
-        }
+        skip_to(r, partition, record.offset);
         if (record.offset >= p->high_watermark) {
             bad(r, "ConsistentRead: a record above the high watermark", partition, record.offset);
         }
         if (!hidden) {
-            sim_ledger_read(r->client->world->ledger, p->log, record.offset, record.value);
+            sim_ledger_read(r->client->world->ledger, p->log, &record);
         }
         p->position = record.offset + 1;
     }
 }
 
-/* Is the broker's disk damaged? It sends what it has, as every broker does. */
+/* X-DAMAGE: a broker sends what its disk has. */
 static bool is_damaged(const struct sim_reader *r, int32_t broker)
 {
     const struct sim_machine *m = sim_machine_of_node(r->client->world, broker);
@@ -178,6 +176,7 @@ static bool is_damaged(const struct sim_reader *r, int32_t broker)
 static void pause_partition(struct sim_reader *r, int32_t partition)
 {
     r->partitions[partition].pause_until_ms = net_now_ms(r->client->loop) + PAUSE_MS;
+    r->partitions[partition].follower_until_ms = 0;
 }
 
 static void read_records(struct sim_reader *r, int32_t leader,
@@ -217,14 +216,23 @@ static void take_partition(struct sim_reader *r, int32_t leader,
     struct sim_reader_partition *p = &r->partitions[i];
     enum err e = (enum err)answer->error_code;
     int64_t trimmed = sim_ledger_trimmed(r->client->world->ledger, p->log);
-    if (e == ERR_OFFSET_OUT_OF_RANGE && p->position < trimmed) {
+    bool from_follower = p->follower_until_ms > 0;
+    if (!p->wanted || sim_ledger_is_lost(r->client->world->ledger, p->log)) {
+        p->wanted = false;
+    } else if (e == ERR_OFFSET_OUT_OF_RANGE && p->position < trimmed) {
         p->position = trimmed; /* the log begins there, or a little before */
-    } else if (e == ERR_OFFSET_OUT_OF_RANGE) {
+    } else if (e == ERR_OFFSET_OUT_OF_RANGE && !from_follower) {
         bad(r, "LostWrite: an offset that was there is out of range", i, p->position);
     } else if (e != ERR_NONE) {
         sim_client_refresh(r->client);
         pause_partition(r, i);
+    } else if (answer->preferred_read_replica >= 0) {
+        p->follower = answer->preferred_read_replica;
+        p->follower_until_ms = net_now_ms(r->client->loop) + FOLLOWER_MS;
     } else {
+        if (from_follower && answer->records.len > 0) {
+            sim_tally(r->client->world->report, "load fetches from followers", 1);
+        }
         p->high_watermark = answer->high_watermark;
         read_records(r, leader, answer);
     }
@@ -298,10 +306,33 @@ static void send_fetch(struct sim_reader *r, const struct sim_leader *leader, st
     request.max_bytes = BYTES_MAX;
     request.session_epoch = -1;
     request.isolation_level = sim_loads_have_txns(r->client->world, r->topic);
+    request.rack_id = slice_str(r->rack);
     request.topics = &topic;
     request.topics_count = 1;
     f->call = sim_client_ask(connection(r, leader), &(struct sim_ask){WIRE_API_FETCH, r->version,
                                                                       &request, on_fetched, f});
+}
+
+/* The broker to fetch the partition from; false: not now. */
+static bool find_source(struct sim_reader *r, int32_t index, struct sim_leader *out)
+{
+    struct sim_reader_partition *p = &r->partitions[index];
+    struct sim_ledger *ledger = r->client->world->ledger;
+    int64_t now_ms = net_now_ms(r->client->loop);
+    if (!p->wanted || p->busy || p->pause_until_ms > now_ms) {
+        return false;
+    }
+    const struct wire_metadata_response_topics *t = sim_client_topic(r->client, r->topic);
+    if (p->log < 0 && t != NULL) {
+        p->log = sim_ledger_log(ledger, t->topic_id, r->topic, index);
+    }
+    p->wanted = p->log < 0 || !sim_ledger_is_lost(ledger, p->log);
+    if (!p->wanted || !sim_client_leader(r->client, r->topic, index, out)) {
+        return false;
+    }
+    p->follower_until_ms = p->follower_until_ms > now_ms ? p->follower_until_ms : 0;
+    out->id = p->follower_until_ms > 0 ? p->follower : out->id;
+    return true;
 }
 
 /* One fetch with all partitions that this leader has for us. */
@@ -309,14 +340,12 @@ static void fetch_from(struct sim_reader *r, const struct sim_leader *leader)
 {
     struct wire_fetch_request_topics_partitions wanted[SIM_READER_PARTITIONS];
     struct sim_fetch *f = MEM_NEW(struct sim_fetch);
-    int64_t now_ms = net_now_ms(r->client->loop);
     f->reader = r;
     f->leader = leader->id;
     for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
         struct sim_reader_partition *p = &r->partitions[i];
         struct sim_leader its;
-        if (!p->wanted || p->busy || p->pause_until_ms > now_ms ||
-            !sim_client_leader(r->client, r->topic, i, &its) || its.id != leader->id) {
+        if (!find_source(r, i, &its) || its.id != leader->id) {
             continue;
         }
         wire_init(&wire_msg_fetch_request_topics_partitions, &wanted[f->count]);
@@ -325,7 +354,6 @@ static void fetch_from(struct sim_reader *r, const struct sim_leader *leader)
         wanted[f->count].fetch_offset = p->position;
         wanted[f->count].partition_max_bytes = BYTES_MAX;
         p->busy = true;
-        p->log = sim_ledger_log(r->client->world->ledger, its.topic_id, r->topic, i);
         f->partitions[f->count++] = i;
     }
     list_add_tail(&r->fetches, &f->link);
@@ -339,12 +367,9 @@ static void fetch_from(struct sim_reader *r, const struct sim_leader *leader)
 static void pump(void *arg)
 {
     struct sim_reader *r = arg;
-    int64_t now_ms = net_now_ms(r->client->loop);
     for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
         struct sim_leader leader;
-        struct sim_reader_partition *p = &r->partitions[i];
-        if (p->wanted && !p->busy && p->pause_until_ms <= now_ms &&
-            sim_client_leader(r->client, r->topic, i, &leader) && !is_asked(r, leader.id)) {
+        if (find_source(r, i, &leader) && !is_asked(r, leader.id)) {
             fetch_from(r, &leader);
         }
     }

@@ -1,4 +1,5 @@
-/* Reads partitions of one topic from their leaders, and tells the ledger what it saw.
+/* Reads partitions of one topic from their leaders, or from the followers that these name
+ * (KIP-392), and tells the ledger what it saw.
  *
  * A part of a worker: a consumer reads everything, a member of a group what it was given. What must
  * not be ends the run: a batch with a wrong CRC, a gap between offsets, an offset that was there
@@ -17,11 +18,14 @@ struct sim_reader_partition {
     int log;                /* in the ledger */
     int64_t high_watermark; /* as last told; −1: never */
     int64_t pause_until_ms;
+    int32_t follower; /* to read from, until then: */
+    int64_t follower_until_ms;
 };
 
 struct sim_reader {
     struct sim_client *client;
     const char *topic;
+    const char *rack; /* empty: none */
     int16_t version;
     struct net_timer tick;
     struct sim_peer leaders[SIM_PEERS_MAX]; /* of its own: a poll would hold others up */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
 enum { ALTER_VERSION = 0, LIST_VERSION = 0, TIMEOUT_MS = 5000, CANCEL_PERCENT = 15 };
@@ -98,6 +99,22 @@ static void move(struct mover *m)
 
 /* ---- the end ---- */
 
+static bool has_moves(struct sim_world *world,
+                      const struct wire_list_partition_reassignments_response *r)
+{
+    for (int32_t t = 0; t < r->topics_count; t++) {
+        const struct metadata_topic *topic =
+            metadata_topic_by_name(sim_checks_image(world->checks), r->topics[t].name);
+        for (int32_t i = 0; topic != NULL && i < r->topics[t].partitions_count; i++) {
+            int32_t index = r->topics[t].partitions[i].partition_index;
+            if (sim_check_standing(world->checks, topic->id, index) != CHECK_ABANDONED) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void on_listed(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
@@ -105,7 +122,7 @@ static void on_listed(void *arg, enum err e, const void *response, struct net_re
     const struct wire_list_partition_reassignments_response *r = response;
     m->worker.call = NULL;
     if (e == ERR_NONE && r->error_code == 0) { /* else a broker cannot ask the controller now */
-        m->none_left = r->topics_count == 0;
+        m->none_left = !has_moves(m->worker.client->world, r);
     }
     rest(m);
 }

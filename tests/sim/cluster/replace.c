@@ -17,18 +17,24 @@ static int find_voters(struct sim_world *world, const struct node_voter **out)
     return active == NULL ? 0 : node_voters(sim_machine_quorum_node(active), out);
 }
 
-bool sim_may_lose(const struct sim_machine *m)
+/* How many other controllers, or other brokers, are. */
+static int doubtful_others(const struct sim_machine *m, bool controllers)
+{
+    int count = 0;
+    for (int i = 0; i < m->world->count; i++) {
+        const struct sim_machine *other = &m->world->machines[i];
+        bool counts = controllers ? other->votes : other->kind == SIM_BROKER;
+        count += counts && other != m && is_doubtful(other) ? 1 : 0;
+    }
+    return count;
+}
+
+/* X-VOTERS-LOSSY */
+static bool quorum_may_lose(const struct sim_machine *m)
 {
     struct sim_world *world = m->world;
     const struct node_voter *all = NULL;
-    int others = 0;
-    for (int i = 0; i < world->count; i++) {
-        const struct sim_machine *other = &world->machines[i];
-        others += other->kind == m->kind && other != m && is_doubtful(other) ? 1 : 0;
-    }
-    if (m->kind != SIM_CONTROLLER) {
-        return others == 0;
-    }
+    int others = doubtful_others(m, true);
     if (world->scenario->voters == 0) {
         return others + 1 <= (world->scenario->controllers - 1) / 2;
     }
@@ -40,12 +46,30 @@ bool sim_may_lose(const struct sim_machine *m)
     return voters > 0 && (!votes || others + 1 <= (voters - world->voter_leaves - 1) / 2);
 }
 
+bool sim_may_lose(const struct sim_machine *m)
+{
+    return (!m->votes || quorum_may_lose(m)) &&
+           (m->kind != SIM_BROKER || doubtful_others(m, false) == 0);
+}
+
+/* Of the broker's partitions, the next one that can still be harmed. */
+static const struct metadata_partition *next_partition(const struct sim_machine *m,
+                                                       struct metadata_partition_iter *it)
+{
+    const struct metadata_partition *p;
+    do {
+        p = metadata_partition_set_next(it);
+    } while (p != NULL &&
+             sim_check_standing(m->world->checks, it->topic->id, it->index) == CHECK_ABANDONED);
+    return p;
+}
+
 bool sim_others_in_sync(struct sim_machine *m, size_t others)
 {
     struct metadata_partition_iter it =
         metadata_partition_set(sim_checks_image(m->world->checks), METADATA_SET_BROKER(m->node_id));
     const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
+    while ((p = next_partition(m, &it)) != NULL) {
         struct metadata_ids isr = metadata_isr(p);
         if (isr.count - (metadata_ids_contain(isr, m->node_id) ? 1 : 0) < others) {
             return false;
@@ -68,7 +92,7 @@ bool sim_others_keep(struct sim_machine *m)
     struct metadata_partition_iter it =
         metadata_partition_set(image, METADATA_SET_BROKER(m->node_id));
     const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
+    while ((p = next_partition(m, &it)) != NULL) {
         struct metadata_ids isr = metadata_isr(p);
         bool kept = isr.count > (metadata_ids_contain(isr, m->node_id) ? 1u : 0u);
         for (size_t i = 0; i < p->elr_count && !kept; i++) {
@@ -95,7 +119,7 @@ static bool is_out_of_all(struct sim_machine *m)
     struct metadata_partition_iter it =
         metadata_partition_set(image, METADATA_SET_BROKER(m->node_id));
     const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
+    while ((p = next_partition(m, &it)) != NULL) {
         if (metadata_isr(p).count == 0 || metadata_ids_contain(metadata_isr(p), m->node_id)) {
             return false;
         }
@@ -121,7 +145,7 @@ static bool others_follow(struct sim_machine *m)
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *other = &world->machines[i];
         struct node_glance glance;
-        if (other->kind != SIM_CONTROLLER || other == m || other->replacing) {
+        if (!other->votes || other == m || other->replacing) {
             continue;
         }
         if (other->controller == NULL) {
@@ -150,10 +174,10 @@ bool sim_may_be_new(struct sim_machine *m, bool hurried)
     /* A new disk has a new directory id: it is another voter. If nobody can tell, the votes of the
      * old one must be of the past. */
     bool is_static = m->world->scenario->voters == 0;
-    return m->kind == SIM_CONTROLLER
-               ? sim_active_controller(m->world) != m && (!is_static || others_follow(m))
-           : hurried ? sim_others_in_sync(m, OTHERS)
-                     : is_out_of_all(m);
+    if (m->votes && (sim_active_controller(m->world) == m || (is_static && !others_follow(m)))) {
+        return false;
+    }
+    return m->kind != SIM_BROKER || (hurried ? sim_others_in_sync(m, OTHERS) : is_out_of_all(m));
 }
 
 /* ---- new disks ---- */
@@ -174,12 +198,16 @@ static struct uuid voter_directory(struct sim_machine *m)
 static void renew(struct sim_machine *m)
 {
     struct buf why = {0};
+    sim_struck(m, "new disk");
     m->old_directory = voter_directory(m);
     sim_disk_heal(m->disk); /* the faults were the old one's */
     sim_disk_wipe(m->disk);
     m->unsound = false;
     m->replacing = false;
     m->renewed = true;
+    m->has_reserve = false;
+    m->disks_replaced++;
+    m->replaced_at_offset = metadata_image_offset(sim_checks_image(m->world->checks));
     m->tainted = m->kind == SIM_BROKER;
     enum err e = sim_machine_format(m, &why);
     if (e != ERR_NONE) {
@@ -235,7 +263,7 @@ static bool has_caught_up(struct sim_machine *m)
 }
 
 /* Does the broker go on without a log directory that has failed? It does not try that again before
- * its next start. */
+ * its next start (X-DISK-FAILED). */
 static bool lacks_a_dir(const struct sim_machine *m)
 {
     const struct metadata_broker *broker =
@@ -267,7 +295,7 @@ void sim_replace_all(struct sim_world *world)
             m->replacing = false;
             sim_machine_start(m);
         }
-        if (m->renewed && (m->kind == SIM_BROKER ? !m->tainted : has_caught_up(m))) {
+        if (m->renewed && !m->tainted && (!m->votes || has_caught_up(m))) {
             m->renewed = false;
         }
     }

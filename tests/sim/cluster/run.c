@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/check/commits.h"
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 
@@ -38,12 +39,7 @@ static void tally_all(struct sim_world *world)
             sim_tally(report, text, point.died);
         }
     }
-    struct sim_ledger_counts counts = sim_ledger_counts(world->ledger);
-    sim_tally(report, "load records sent", (uint64_t)counts.sent);
-    sim_tally(report, "load records acknowledged", (uint64_t)counts.acked);
-    sim_tally(report, "load records read", (uint64_t)counts.reads);
-    sim_tally(report, "load offsets committed", (uint64_t)counts.commits);
-    sim_tally(report, "load partitions assigned", (uint64_t)counts.assignments);
+    sim_ledger_tally(world->ledger);
     sim_tally(report, "refused starts", (uint64_t)world->refused_starts);
 }
 
@@ -99,22 +95,12 @@ static void add_machines(struct sim_world *world, enum sim_kind kind, int count)
     }
 }
 
-static bool has_setting(const struct sim_scenario *s, const char *begin)
-{
-    for (int i = 0; i < s->setting_count; i++) {
-        if (strncmp(s->settings[i].pair, begin, strlen(begin)) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void init_world(struct sim_world *world)
 {
     const struct sim_scenario *s = world->scenario;
     world->healed_us = NOT_HEALED;
-    world->flushed = has_setting(s, "log.flush.interval.messages=1");
-    world->compacts = has_setting(s, "log.cleaner.");
+    world->flushed = sim_scenario_number(s, "log.flush.interval.messages", -1) == 1;
+    world->producer_expiration_ms = sim_scenario_number(s, "producer.id.expiration.ms", -1);
     list_init(&world->loads);
     world->net = sim_net_new(&(struct sim_net_options){
         .seed = s->seed,
@@ -126,8 +112,9 @@ static void init_world(struct sim_world *world)
         sim_fs_new(&(struct sim_fs_options){.wall_ms = wall_ms, .spend = spend, .arg = world});
     world->prng = sim_net_prng(world->net, "cluster");
     world->ledger = sim_ledger_new(world);
+    world->commits = sim_commits_new(world);
     world->checks = sim_checks_new(world);
-    add_machines(world, SIM_CONTROLLER, s->controllers);
+    add_machines(world, SIM_CONTROLLER, s->combined ? 0 : s->controllers);
     add_machines(world, SIM_BROKER, s->brokers);
     add_machines(world, SIM_CLIENT, s->clients);
 }
@@ -139,9 +126,9 @@ static void fini_world(struct sim_world *world)
     }
     sim_loads_free(world);
     sim_checks_free(world->checks);
-    sim_ledger_free(world->ledger);
     sim_net_free(world->net);
     sim_fs_free(world->fs);
+    arena_fini(&world->arena);
 }
 
 /* ---- running ---- */
@@ -201,6 +188,14 @@ static struct planned *plan(struct sim_world *world)
     return planned;
 }
 
+static void note_disk_errors(struct sim_machine *m)
+{
+    if (sim_disk_struck(m->disk) > m->disk_errors) {
+        m->disk_errors = sim_disk_struck(m->disk);
+        sim_struck(m, "disk error");
+    }
+}
+
 static void run(struct sim_world *world)
 {
     for (int i = 0; i < world->count; i++) {
@@ -209,6 +204,8 @@ static void run(struct sim_world *world)
     while (!world->failed && !world->done && sim_net_step(world->net)) {
         struct sim_machine *m = machine_of(world, sim_net_last(world->net));
         if (m != NULL && sim_machine_is_up(m)) {
+            sim_machine_note_roles(m);
+            note_disk_errors(m);
             sim_check_event(world->checks, m);
             sim_machine_settle(m);
         }
@@ -217,6 +214,10 @@ static void run(struct sim_world *world)
 
 static enum err format(struct sim_world *world, struct buf *why)
 {
+    if (world->scenario->combined && world->scenario->controllers > world->scenario->brokers) {
+        buf_printf(why, "combined nodes need as many brokers as controllers");
+        return ERR_CONFIG;
+    }
     for (int i = 0; i < world->count; i++) {
         TRY(sim_machine_format(&world->machines[i], why));
     }

@@ -152,6 +152,20 @@ void sim_scenario_set(struct sim_scenario *s, const char *who, const char *fmt, 
     add_setting(s, who, pair);
 }
 
+int64_t sim_scenario_number(const struct sim_scenario *s, const char *name, int64_t otherwise)
+{
+    size_t len = strlen(name);
+    for (int i = s->setting_count - 1; i >= 0; i--) {
+        const char *pair = s->settings[i].pair;
+        int64_t number;
+        if (strncmp(pair, name, len) == 0 && pair[len] == '=' &&
+            sim_parse_number(pair + len + 1, &number)) {
+            return number;
+        }
+    }
+    return otherwise;
+}
+
 void sim_scenario_at(struct sim_scenario *s, int64_t at_us, const char *fmt, ...)
 {
     char text[LINE_MAX_LEN];
@@ -221,6 +235,14 @@ static bool parse_words(struct sim_scenario *s, struct sim_order *words)
     if (strcmp(first, "clients") == 0) {
         return parse_count(words, CLIENTS_MAX, &s->clients);
     }
+    if (strcmp(first, "combined") == 0) {
+        s->combined = true;
+        return words->argc == 1;
+    }
+    if (strcmp(first, "may-lose") == 0) {
+        s->may_lose = true;
+        return words->argc == 1;
+    }
     if (strcmp(first, "converge") == 0) {
         return words->argc == 2 && sim_parse_time(words->argv[1], &s->converge_us);
     }
@@ -274,7 +296,7 @@ void sim_scenario_print(const struct sim_scenario *s, struct buf *out)
     }
     buf_printf(out, "brokers %d\nclients %d\nconverge ", s->brokers, s->clients);
     sim_print_time(s->converge_us, out);
-    buf_put_str(out, "\n");
+    buf_printf(out, "\n%s%s", s->combined ? "combined\n" : "", s->may_lose ? "may-lose\n" : "");
     for (int i = 0; i < s->feature_count; i++) {
         buf_printf(out, "feature %s\n", s->features[i]);
     }

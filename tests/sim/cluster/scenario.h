@@ -6,6 +6,9 @@
  *                                   are all controllers, for good (controller.quorum.voters)
  *     feature group.version=0       a level that the cluster begins with (craft format --feature)
  *     brokers 3                     broker-1 …, node ids from 1
+ *     combined                      controller-N is broker-N, in one process
+ *     may-lose                      partitions may be given up by an exception of the guarantees;
+ *                                   without this line that fails the run
  *     clients 2                     client-1 …
  *     set broker-1 log.flush.interval.messages=1      also: set brokers, set controllers, set all
  *     converge 60s                  how long the healed cluster may take
@@ -44,6 +47,8 @@ struct sim_scenario {
     char *features[SIM_FEATURES_MAX];
     int feature_count;
     int brokers;
+    bool combined;
+    bool may_lose;
     int clients;
     int64_t converge_us;
     struct sim_setting *settings;
@@ -65,6 +70,9 @@ void sim_scenario_print(const struct sim_scenario *s, struct buf *out);
 
 void sim_scenario_set(struct sim_scenario *s, const char *who, const char *fmt, ...)
     PRINTF_LIKE(3, 4);
+
+/* The value of the last line `set … NAME=NUMBER`. */
+int64_t sim_scenario_number(const struct sim_scenario *s, const char *name, int64_t otherwise);
 
 /* Adds `at AT …` behind the other orders of the same time. */
 void sim_scenario_at(struct sim_scenario *s, int64_t at_us, const char *fmt, ...) PRINTF_LIKE(3, 4);

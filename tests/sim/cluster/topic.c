@@ -66,6 +66,15 @@ static bool is_idle(const struct sim_worker *w)
     return ((const struct maker *)w)->exists;
 }
 
+static void check(const struct sim_load *load, const struct metadata_image *image)
+{
+    const char *name = sim_load_str(load, "topic", "a");
+    if (metadata_topic_by_name(image, slice_str(name)) == NULL) {
+        sim_fail(load->machine->world, "Durability: a topic that was made is not there", "%s",
+                 name);
+    }
+}
+
 static const char *const options[] = {"*", NULL};
 
 const struct sim_load_kind sim_load_topic = {
@@ -75,4 +84,5 @@ const struct sim_load_kind sim_load_topic = {
     .start = start,
     .tick = create,
     .is_idle = is_idle,
+    .check = check,
 };

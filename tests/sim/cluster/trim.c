@@ -60,12 +60,12 @@ static void tick(void *arg)
     int log = sim_ledger_log(c->world->ledger, leader.topic_id, t->topic, index);
     int64_t from = sim_ledger_trimmed(c->world->ledger, log);
     int64_t end = sim_ledger_end(c->world->ledger, log);
-    if (end <= from) {
+    if (end <= from || sim_ledger_is_lost(c->world->ledger, log)) {
         rest(t);
         return;
     }
     int64_t offset = prng_range(&c->prng, from, end);
-    sim_ledger_trim(c->world->ledger, log, offset);
+    sim_check_asked(sim_ledger_partition(c->world->ledger, log), offset);
     delete_before(t, &leader, index, offset);
 }
 

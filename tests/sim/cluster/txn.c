@@ -1,27 +1,17 @@
 /* A load: a transactional producer. Each transaction writes to some partitions and is committed or
- * aborted; readers of committed records must see all of it or nothing.
+ * aborted; readers of committed records must see all of it or nothing (G-ATOMIC).
  *
- * Of an aborted transaction the ledger says that its values were refused: who reads one breaks an
- * invariant. What became of a commit without an answer nobody knows; at the end it must have
- * happened everywhere or nowhere. */
+ * Until a transaction is asked to commit, the ledger has its values as refused: nobody may read
+ * them. A commit without a response must in the end have happened everywhere or nowhere. */
+#include "tests/sim/cluster/txn.h"
+
 #include <stdio.h>
 
+#include "base/grow.h"
 #include "base/mem.h"
-#include "tests/sim/cluster/check/ledger.h"
-#include "tests/sim/cluster/load.h"
-#include "proto/kafka/batch.h"
+#include "broker/group/group.h"
 
-enum {
-    PAUSE_MS = 100,
-    TIMEOUT_MS = 8000, /* of a transaction */
-    WRITES_MAX = 4,
-    PARTITIONS_MAX = 16,
-    FIND_VERSION = 3,
-    INIT_VERSION = 4,
-    KEY_TYPE_TRANSACTION = 1,
-};
-
-enum step { STEP_FIND, STEP_INIT, STEP_REST, STEP_ADD, STEP_WRITE, STEP_END };
+enum { INIT_VERSION = 4, ADD_VERSION = 3, CHECK_OFFSETS_EVERY = 4 };
 
 /* The versions of the two protocols. */
 static const struct {
@@ -29,148 +19,36 @@ static const struct {
     int16_t end;
 } versions[] = {{9, 1}, {12, 5}};
 
-/* A transaction that was asked to commit, for the end of the run. */
-struct past {
-    int64_t values[WRITES_MAX];
-    int count;
-};
-
-struct history {
-    int count;
-    int room;
-    struct past items[];
-};
-
-struct txn_client {
-    struct sim_worker worker;
-    const char *topic;
-    char id[32];
-    bool v2;
-    enum step step;
-    int32_t coordinator;
-    int64_t producer_id;
-    int16_t epoch;
-    int32_t sequences[PARTITIONS_MAX];
-    /* The transaction that is open. */
-    struct past now;
-    int64_t offsets[WRITES_MAX];
-    int32_t partitions[WRITES_MAX];
-    int writes;
-    int64_t time_ms; /* of the record that is being written */
-    bool commit;
-    bool asked;
-    /* An EndTxn that comes again when the next transaction runs. */
-    struct net_timer late;
-    struct net_call *late_call;
-    struct wire_end_txn_request late_request;
-};
-
-static void go_on(struct txn_client *t, enum step step, int64_t delay_ms)
+static bool draw_percent(struct txn_client *t, const char *option, int64_t otherwise)
 {
-    t->step = step;
-    net_timer_set(&t->worker.timer, delay_ms);
+    return prng_chance(&t->worker.client->prng,
+                       (uint64_t)sim_load_int(t->worker.load, option, otherwise), 100);
 }
 
-static struct sim_ledger *ledger_of(const struct txn_client *t)
-{
-    return t->worker.client->world->ledger;
-}
+/* ---- producer ids ---- */
 
-/* ---- the end of a transaction, one way or another ---- */
-
-static void remember(struct txn_client *t)
+/* When the newest producer with this transactional id asked for its epoch. */
+static int64_t newest_init_us(const struct txn_client *t)
 {
-    struct history *h = t->worker.load->memory;
-    if (h == NULL || h->count == h->room) {
-        int count = h == NULL ? 0 : h->count;
-        int room = 2 * count + 64;
-        h = mem_realloc(h, sizeof *h + (size_t)room * sizeof h->items[0]);
-        h->count = count;
-        h->room = room;
-        t->worker.load->memory = h;
+    int64_t newest_us = 0;
+    LIST_EACH(at, &txn_world(t)->loads)
+    {
+        const struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
+        const struct txn_history *h = load->memory;
+        if (load->kind == t->worker.load->kind && h != NULL &&
+            strcmp(sim_load_str(load, "id", ""), t->id) == 0) {
+            newest_us = max_i64(newest_us, h->newest_init_us);
+        }
     }
-    h->items[h->count++] = t->now;
+    return newest_us;
 }
 
-static void refuse_all(struct txn_client *t)
+static void begin_epoch(struct txn_client *t, int64_t producer_id, int16_t epoch)
 {
-    for (int i = 0; i < t->now.count; i++) {
-        sim_ledger_refused(ledger_of(t), t->now.values[i]);
-    }
-}
-
-/* The producer was fenced, or does not know where it is: it begins anew, which aborts what it left
- * open. */
-static void begin_again(struct txn_client *t, enum err why)
-{
-    sim_net_trace(t->worker.client->world->net, "%s begins again: %s", t->id, err_name(why));
-    if (t->step > STEP_REST && !t->asked) {
-        refuse_all(t);
-    }
-    t->now.count = 0;
-    go_on(t, STEP_FIND, PAUSE_MS);
-}
-
-static bool is_passing(enum err e)
-{
-    return e == ERR_CLOSED || e == ERR_TIMED_OUT || err_class(e) == ERR_CLASS_RETRY;
-}
-
-/* True: there is an answer to go on with. */
-static bool is_good(struct txn_client *t, enum err e)
-{
-    t->worker.call = NULL;
-    if (e == ERR_NONE) {
-        return true;
-    }
-    if (is_passing(e)) {
-        sim_net_trace(t->worker.client->world->net, "%s tries again: %s, step %d", t->id,
-                      err_name(e), t->step);
-        sim_client_refresh(t->worker.client);
-        t->coordinator = -1;
-        go_on(t, t->step, PAUSE_MS);
-    } else {
-        begin_again(t, e);
-    }
-    return false;
-}
-
-/* ---- the coordinator ---- */
-
-static void on_found(void *arg, enum err e, const void *response, struct net_response *raw)
-{
-    (void)raw;
-    struct txn_client *t = arg;
-    const struct wire_find_coordinator_response *r = response;
-    t->worker.call = NULL;
-    if (e == ERR_NONE && r->error_code == 0) {
-        t->coordinator = r->node_id;
-    }
-    go_on(t, t->step, e == ERR_NONE && r->error_code == 0 ? 0 : PAUSE_MS);
-}
-
-/* NULL: it is being looked for, and the step is made again. */
-static struct net_client *coordinator(struct txn_client *t)
-{
-    struct net_client *to =
-        t->coordinator < 0 ? NULL : sim_client_node(t->worker.client, t->coordinator);
-    if (to != NULL) {
-        return to;
-    }
-    struct wire_find_coordinator_request request;
-    wire_init(wire_request(WIRE_API_FIND_COORDINATOR), &request);
-    request.key = slice_str(t->id);
-    request.key_type = KEY_TYPE_TRANSACTION;
-    t->worker.call = sim_client_ask(
-        sim_client_any(t->worker.client),
-        &(struct sim_ask){WIRE_API_FIND_COORDINATOR, FIND_VERSION, &request, on_found, t});
-    return NULL;
-}
-
-static void find(struct txn_client *t)
-{
-    t->coordinator = -1;
-    go_on(t, STEP_INIT, 0);
+    t->producer_id = producer_id;
+    t->epoch = epoch;
+    t->unanswered = false;
+    memset(t->sequences, 0, sizeof t->sequences);
 }
 
 static void on_init(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -178,83 +56,101 @@ static void on_init(void *arg, enum err e, const void *response, struct net_resp
     (void)raw;
     struct txn_client *t = arg;
     const struct wire_init_producer_id_response *r = response;
-    if (is_good(t, e == ERR_NONE ? (enum err)r->error_code : e)) {
-        t->producer_id = r->producer_id;
-        t->epoch = r->producer_epoch;
-        memset(t->sequences, 0, sizeof t->sequences);
-        go_on(t, STEP_REST, 0);
+    t->history->inits_unanswered -= e == ERR_NONE;
+    if (!txn_is_good(t, e == ERR_NONE ? (enum err)r->error_code : e)) {
+        return;
     }
+    begin_epoch(t, r->producer_id, r->producer_epoch);
+    t->inited_us = sim_now_us(txn_world(t));
+    t->history->newest_init_us = t->sent_us;
+    if (!t->history->offsets_asked) {
+        txn_settle_offsets(t, false);
+    }
+    txn_go_on(t, t->history->offsets_asked ? TXN_FETCH_OFFSETS : TXN_REST, 0);
 }
 
 static void init(struct txn_client *t)
 {
-    struct net_client *to = coordinator(t);
-    if (to == NULL) {
-        return;
-    }
     struct wire_init_producer_id_request request;
     wire_init(wire_request(WIRE_API_INIT_PRODUCER_ID), &request);
     request.transactional_id = slice_str(t->id);
-    request.transaction_timeout_ms = TIMEOUT_MS;
-    t->worker.call = sim_client_ask(
-        to, &(struct sim_ask){WIRE_API_INIT_PRODUCER_ID, INIT_VERSION, &request, on_init, t});
+    request.transaction_timeout_ms = TXN_TIMEOUT_MS;
+    t->history->inits_unanswered +=
+        txn_ask(t, TXN_OF_TRANSACTION,
+                &(struct sim_ask){WIRE_API_INIT_PRODUCER_ID, INIT_VERSION, &request, on_init, t});
 }
 
-/* ---- writes ---- */
+/* ---- beginning ---- */
 
-static void next_write(struct txn_client *t)
+static bool owes_a_commit(const struct txn_client *t)
 {
-    struct sim_client *c = t->worker.client;
-    const struct wire_metadata_response_topics *topic = sim_client_topic(c, t->topic);
-    if (t->now.count == t->writes || topic == NULL || topic->error_code != 0) {
-        go_on(t, STEP_END, 0);
-        return;
-    }
-    int32_t count = (int32_t)min_i64(topic->partitions_count, PARTITIONS_MAX);
-    int32_t partition = (int32_t)prng_below(&c->prng, (uint64_t)count);
-    int log = sim_ledger_log(ledger_of(t), topic->topic_id, t->topic, partition);
-    t->partitions[t->now.count] = partition;
-    t->time_ms = net_wall_ms(c->loop);
-    t->now.values[t->now.count++] = sim_ledger_send(ledger_of(t), log);
-    go_on(t, t->v2 ? STEP_WRITE : STEP_ADD, 0);
+    return txn_world(t)->phase == SIM_PHASE_WRITE && t->committed_in != SIM_PHASE_WRITE &&
+           !txn_topic_is_lost(t);
 }
 
 static void rest(struct txn_client *t)
 {
     struct sim_client *c = t->worker.client;
     const struct wire_metadata_response_topics *topic = sim_client_topic(c, t->topic);
-    if (c->world->quiet || topic == NULL || topic->error_code != 0) {
-        go_on(t, STEP_REST, PAUSE_MS);
+    if ((c->world->quiet && !owes_a_commit(t)) || topic == NULL || topic->error_code != 0 ||
+        txn_topic_is_lost(t)) {
+        txn_go_on(t, TXN_REST, TXN_PAUSE_MS);
         return;
     }
-    t->now.count = 0;
-    t->writes = (int)prng_range(&c->prng, 1, WRITES_MAX);
-    t->commit = !prng_chance(&c->prng, 1, 4);
+    t->write_count = (int)prng_range(&c->prng, 1, TXN_WRITES_MAX);
+    for (int i = 0; i < t->write_count; i++) {
+        int64_t count = min_i64(topic->partitions_count, TXN_PARTITIONS_MAX);
+        int32_t partition = (int32_t)prng_below(&c->prng, (uint64_t)count);
+        int log = sim_ledger_log(c->world->ledger, topic->topic_id, t->topic, partition);
+        t->writes[i] = (struct txn_write){.record = sim_ledger_send(c->world->ledger, log, -1),
+                                          .partition = partition};
+        t->writes[i].record.timestamp = net_wall_ms(c->loop);
+        sim_ledger_settle(c->world->ledger, t->writes[i].record.value, SIM_FATE_REFUSED);
+    }
+    t->begun_us = sim_now_us(c->world);
+    t->commit = c->world->quiet || !prng_chance(&c->prng, 1, 4);
+    t->has_offsets = draw_percent(t, "offsets", 0);
     t->asked = false;
-    next_write(t);
+    txn_go_on(t, t->v2 ? TXN_WRITE : TXN_ADD, 0);
+}
+
+/* Is it the first write to its partition that is still to be made? */
+static bool is_due(const struct txn_client *t, int at)
+{
+    for (int i = 0; i < at; i++) {
+        if (!t->writes[i].stored && t->writes[i].partition == t->writes[at].partition) {
+            return false;
+        }
+    }
+    return !t->writes[at].stored;
 }
 
 static void on_added(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
-    struct txn_client *t = arg;
     const struct wire_add_partitions_to_txn_response *r = response;
-    if (is_good(t, e != ERR_NONE ? e
-                                 : (enum err)r->results_by_topic_v3_and_below[0]
-                                       .results_by_partition[0]
-                                       .partition_error_code)) {
-        go_on(t, STEP_WRITE, 0);
+    int32_t count =
+        e == ERR_NONE ? r->results_by_topic_v3_and_below[0].results_by_partition_count : 0;
+    for (int32_t i = 0; i < count && (e == ERR_NONE || e == ERR_OPERATION_NOT_ATTEMPTED); i++) {
+        e = (enum err)r->results_by_topic_v3_and_below[0]
+                .results_by_partition[i]
+                .partition_error_code;
+    }
+    if (txn_is_good(arg, e)) {
+        txn_go_on(arg, TXN_WRITE, 0);
     }
 }
 
 static void add(struct txn_client *t)
 {
-    struct net_client *to = coordinator(t);
-    if (to == NULL) {
-        return;
+    int32_t partitions[TXN_WRITES_MAX];
+    struct wire_add_partitions_to_txn_request_v3_and_below_topics topic = {slice_str(t->topic),
+                                                                           partitions, 0};
+    for (int i = 0; i < t->write_count; i++) {
+        if (is_due(t, i)) {
+            partitions[topic.partitions_count++] = t->writes[i].partition;
+        }
     }
-    struct wire_add_partitions_to_txn_request_v3_and_below_topics topic = {
-        slice_str(t->topic), &t->partitions[t->now.count - 1], 1};
     struct wire_add_partitions_to_txn_request request;
     wire_init(wire_request(WIRE_API_ADD_PARTITIONS_TO_TXN), &request);
     request.v3_and_below_transactional_id = slice_str(t->id);
@@ -262,8 +158,47 @@ static void add(struct txn_client *t)
     request.v3_and_below_producer_epoch = t->epoch;
     request.v3_and_below_topics = &topic;
     request.v3_and_below_topics_count = 1;
-    t->worker.call = sim_client_ask(
-        to, &(struct sim_ask){WIRE_API_ADD_PARTITIONS_TO_TXN, 3, &request, on_added, t});
+    txn_ask(t, TXN_OF_TRANSACTION,
+            &(struct sim_ask){WIRE_API_ADD_PARTITIONS_TO_TXN, ADD_VERSION, &request, on_added, t});
+}
+
+/* ---- writes ---- */
+
+static bool was_paused(const struct txn_client *t, int32_t broker)
+{
+    const struct sim_machine *m = sim_machine_of_node(txn_world(t), broker);
+    return m == NULL || m->paused || m->resumed_us >= t->sent_us;
+}
+
+/* G-INDEPENDENT, where a scenario has one replica of this topic and of the coordinators' logs. */
+static void check_time(const struct txn_client *t)
+{
+    struct sim_world *world = txn_world(t);
+    int64_t within_us;
+    int64_t took_us = sim_now_us(world) - t->sent_us;
+    if (!sim_parse_time(sim_load_str(t->worker.load, "within", ""), &within_us) ||
+        took_us <= within_us) {
+        return;
+    }
+    const struct metadata_topic *states =
+        metadata_topic_by_name(sim_checks_image(world->checks), slice_str("__transaction_state"));
+    int32_t index = group_partition_for(slice_str(t->id), states->partition_count);
+    if (!was_paused(t, t->leader) && !was_paused(t, metadata_partition(states, index)->leader)) {
+        sim_fail(world, "Independence: a write waits for a broker that it does not need",
+                 "%s at broker %d: %" PRId64 " ms", t->id, t->leader, took_us / SIM_MS);
+    }
+}
+
+static void note_stored(struct txn_client *t, int32_t partition, int64_t offset)
+{
+    for (int i = 0; i < t->write_count; i++) {
+        if (t->writes[i].partition == partition && !t->writes[i].stored) {
+            t->writes[i].stored = true;
+            t->sequences[partition]++;
+            sim_ledger_stored(txn_world(t)->ledger, t->writes[i].record.value, offset);
+            return;
+        }
+    }
 }
 
 static void on_written(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -271,47 +206,52 @@ static void on_written(void *arg, enum err e, const void *response, struct net_r
     (void)raw;
     struct txn_client *t = arg;
     const struct wire_produce_response *r = response;
-    int last = t->now.count - 1;
-    const struct wire_produce_response_responses_partition_responses *answer =
-        e == ERR_NONE ? &r->responses[0].partition_responses[0] : NULL;
-    if (is_good(t, e == ERR_NONE ? (enum err)answer->error_code : e)) {
-        t->offsets[last] = answer->base_offset;
-        t->sequences[t->partitions[last]]++;
-        next_write(t);
+    int32_t count = e == ERR_NONE ? r->responses[0].partition_responses_count : 0;
+    check_time(t);
+    for (int32_t i = 0; i < count; i++) {
+        const struct wire_produce_response_responses_partition_responses *p =
+            &r->responses[0].partition_responses[i];
+        if (p->error_code == 0) {
+            note_stored(t, p->index, p->base_offset);
+        } else if (e == ERR_NONE || err_class(e) == ERR_CLASS_RETRY) {
+            e = (enum err)p->error_code;
+        }
+    }
+    if (txn_is_good(t, e)) {
+        txn_go_on(t, TXN_WRITE, 0);
     }
 }
 
-static void encode(const struct txn_client *t, struct buf *out)
+static struct slice encode(const struct txn_client *t, const struct txn_write *w, struct buf *out)
 {
-    int last = t->now.count - 1;
-    struct buf value = {0};
     struct wire_builder builder;
     struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
                                            .attributes = WIRE_BATCH_TRANSACTIONAL};
     options.producer_id = t->producer_id;
     options.producer_epoch = t->epoch;
-    options.base_sequence = t->sequences[t->partitions[last]];
+    options.base_sequence = t->sequences[w->partition];
     wire_builder_init(&builder, &options, out);
-    sim_value_encode(t->now.values[last], SIM_VALUE_MIN, &value);
-    wire_builder_add(&builder,
-                     &(struct wire_record){.timestamp = t->time_ms, .value = buf_slice(&value)});
-    wire_builder_finish(&builder);
-    buf_fini(&value);
+    sim_record_add(&builder, &w->record);
+    return wire_builder_finish(&builder);
 }
 
-static void write_record(struct txn_client *t)
+/* One request with all that is due at this broker. */
+static void write_to(struct txn_client *t, const struct sim_leader *leader)
 {
-    struct sim_leader leader;
-    int32_t partition = t->partitions[t->now.count - 1];
-    if (!sim_client_leader(t->worker.client, t->topic, partition, &leader)) {
-        go_on(t, STEP_WRITE, PAUSE_MS);
-        return;
+    struct buf batches[TXN_WRITES_MAX] = {{0}};
+    struct wire_produce_request_topic_data_partition_data data[TXN_WRITES_MAX];
+    struct wire_produce_request_topic_data topic = {.name = slice_str(t->topic),
+                                                    .partition_data = data};
+    for (int i = 0; i < t->write_count; i++) {
+        const struct txn_write *w = &t->writes[i];
+        struct sim_leader its;
+        if (is_due(t, i) && sim_client_leader(t->worker.client, t->topic, w->partition, &its) &&
+            its.id == leader->id) {
+            data[topic.partition_data_count++] =
+                (struct wire_produce_request_topic_data_partition_data){w->partition,
+                                                                        encode(t, w, &batches[i])};
+        }
     }
-    struct buf records = {0};
-    encode(t, &records);
-    struct wire_produce_request_topic_data_partition_data data = {partition, buf_slice(&records)};
-    struct wire_produce_request_topic_data topic = {
-        .name = slice_str(t->topic), .partition_data = &data, .partition_data_count = 1};
     struct wire_produce_request request;
     wire_init(wire_request(WIRE_API_PRODUCE), &request);
     request.transactional_id = slice_str(t->id);
@@ -319,10 +259,32 @@ static void write_record(struct txn_client *t)
     request.timeout_ms = SIM_CALL_MS / 2;
     request.topic_data = &topic;
     request.topic_data_count = 1;
+    t->leader = leader->id;
+    t->sent_us = sim_now_us(txn_world(t));
     t->worker.call =
-        sim_client_ask(leader.net, &(struct sim_ask){WIRE_API_PRODUCE, versions[t->v2].produce,
-                                                     &request, on_written, t});
-    buf_fini(&records);
+        sim_client_ask(leader->net, &(struct sim_ask){WIRE_API_PRODUCE, versions[t->v2].produce,
+                                                      &request, on_written, t});
+    for (int i = 0; i < t->write_count; i++) {
+        buf_fini(&batches[i]);
+    }
+}
+
+static void write_records(struct txn_client *t)
+{
+    struct sim_leader leader;
+    int next = 0;
+    while (next < t->write_count && t->writes[next].stored) {
+        next++;
+    }
+    if (txn_topic_is_lost(t)) {
+        txn_go_on(t, TXN_INIT, 0);
+    } else if (next == t->write_count) {
+        txn_go_on(t, !t->has_offsets ? TXN_END : t->v2 ? TXN_COMMIT_OFFSETS : TXN_ADD_OFFSETS, 0);
+    } else if (sim_client_leader(t->worker.client, t->topic, t->writes[next].partition, &leader)) {
+        write_to(t, &leader);
+    } else {
+        txn_go_on(t, TXN_WRITE, TXN_PAUSE_MS);
+    }
 }
 
 /* ---- the end ---- */
@@ -338,10 +300,10 @@ static void on_late(void *arg, enum err e, const void *response, struct net_resp
 static void send_late(void *arg)
 {
     struct txn_client *t = arg;
-    struct net_client *to =
-        t->coordinator < 0 ? NULL : sim_client_node(t->worker.client, t->coordinator);
+    int32_t coordinator = t->coordinators[TXN_OF_TRANSACTION];
+    struct net_client *to = coordinator < 0 ? NULL : sim_client_node(t->worker.client, coordinator);
     if (to != NULL && t->late_call == NULL) {
-        sim_tally(t->worker.client->world->report, "load txn ended again late", 1);
+        sim_tally(txn_world(t)->report, "load txn ended again late", 1);
         t->late_call = sim_client_ask(
             to, &(struct sim_ask){WIRE_API_END_TXN, versions[1].end, &t->late_request, on_late, t});
     }
@@ -351,48 +313,67 @@ static void on_ended(void *arg, enum err e, const void *response, struct net_res
 {
     (void)raw;
     struct txn_client *t = arg;
+    struct sim_world *world = txn_world(t);
     const struct wire_end_txn_response *r = response;
-    if (!is_good(t, e == ERR_NONE ? (enum err)r->error_code : e)) {
+    if (!txn_is_good(t, e == ERR_NONE ? (enum err)r->error_code : e)) {
         return;
     }
-    for (int i = 0; t->commit && i < t->now.count; i++) {
-        sim_ledger_acked(ledger_of(t), t->now.values[i], t->offsets[i]);
+    if (t->commit && t->fenced) {
+        sim_fail(world, "ZombieCommit: a fenced producer has committed", "%s epoch %d", t->id,
+                 t->epoch);
     }
-    sim_tally(t->worker.client->world->report,
-              t->commit ? "load txn committed" : "load txn aborted", 1);
-    t->now.count = 0;
+    for (int i = 0; t->commit && i < t->write_count; i++) {
+        sim_ledger_settle(world->ledger, t->writes[i].record.value, SIM_FATE_ACKED);
+    }
+    txn_settle_offsets(t, t->commit);
+    t->committed_in = t->commit ? world->phase : t->committed_in;
+    sim_tally(world->report, t->commit ? "load txn committed" : "load txn aborted", 1);
     if (t->v2) {
-        t->producer_id = r->producer_id;
-        t->epoch = r->producer_epoch;
-        memset(t->sequences, 0, sizeof t->sequences);
+        begin_epoch(t, r->producer_id, r->producer_epoch);
     }
-    go_on(t, STEP_REST, sim_load_draw_ms(&t->worker, "every", "20ms..500ms"));
+    bool checks = t->has_offsets &&
+                  (world->quiet || prng_chance(&t->worker.client->prng, 1, CHECK_OFFSETS_EVERY));
+    /* X-TXN-V1: only a new epoch keeps a delayed request away from the next transaction. */
+    txn_go_on(t,
+              t->unanswered ? TXN_INIT
+              : checks      ? TXN_FETCH_OFFSETS
+                            : TXN_REST,
+              sim_load_draw_ms(&t->worker, "every", "20ms..500ms"));
+}
+
+static void note_commit_asked(struct txn_client *t)
+{
+    struct txn_history *h = t->history;
+    h->asked = GROW(&txn_world(t)->arena, h->asked, h->count);
+    struct txn_values *values = &h->asked[h->count++];
+    values->count = t->write_count;
+    for (int i = 0; i < t->write_count; i++) {
+        values->at[i] = t->writes[i].record.value;
+        sim_ledger_settle(txn_world(t)->ledger, values->at[i], SIM_FATE_UNKNOWN);
+    }
+    h->offsets_asked = t->has_offsets;
+    t->fenced = newest_init_us(t) > t->inited_us; /* G-TXN-FENCE */
 }
 
 static void end(struct txn_client *t)
 {
-    struct net_client *to = coordinator(t);
-    if (to == NULL) {
-        return;
-    }
     struct wire_end_txn_request request = {.transactional_id = slice_str(t->id),
                                            .producer_id = t->producer_id,
                                            .producer_epoch = t->epoch,
                                            .committed = t->commit};
+    if (!txn_ask(t, TXN_OF_TRANSACTION,
+                 &(struct sim_ask){WIRE_API_END_TXN, versions[t->v2].end, &request, on_ended, t})) {
+        return;
+    }
     if (!t->asked && t->commit) {
-        remember(t);
-    } else if (!t->asked) {
-        refuse_all(t);
+        note_commit_asked(t);
     }
     t->asked = true;
-    if (t->v2 && !net_timer_is_set(&t->late) &&
-        prng_chance(&t->worker.client->prng, (uint64_t)sim_load_int(t->worker.load, "late", 10),
-                    100)) {
+    if (t->v2 && !txn_world(t)->quiet && !net_timer_is_set(&t->late) &&
+        draw_percent(t, "late", 10)) {
         t->late_request = request;
         net_timer_set(&t->late, prng_range(&t->worker.client->prng, 10, 10000));
     }
-    t->worker.call = sim_client_ask(
-        to, &(struct sim_ask){WIRE_API_END_TXN, versions[t->v2].end, &request, on_ended, t});
 }
 
 /* ---- life ---- */
@@ -400,8 +381,14 @@ static void end(struct txn_client *t)
 static void run_step(void *arg)
 {
     static void (*const steps[])(struct txn_client *) = {
-        [STEP_FIND] = find, [STEP_INIT] = init,          [STEP_REST] = rest,
-        [STEP_ADD] = add,   [STEP_WRITE] = write_record, [STEP_END] = end,
+        [TXN_INIT] = init,
+        [TXN_FETCH_OFFSETS] = txn_fetch_offsets,
+        [TXN_REST] = rest,
+        [TXN_ADD] = add,
+        [TXN_WRITE] = write_records,
+        [TXN_ADD_OFFSETS] = txn_add_offsets,
+        [TXN_COMMIT_OFFSETS] = txn_commit_offsets,
+        [TXN_END] = end,
     };
     struct txn_client *t = arg;
     steps[t->step](t);
@@ -410,17 +397,30 @@ static void run_step(void *arg)
 static void start(struct sim_worker *w)
 {
     struct txn_client *t = (struct txn_client *)w;
+    const char *id = sim_load_str(w->load, "id", NULL);
+    if (w->load->memory == NULL) {
+        t->history = MEM_NEW(struct txn_history);
+        t->history->offsets = -1;
+        w->load->memory = t->history;
+    }
+    t->history = w->load->memory;
     t->topic = sim_load_str(w->load, "topic", "a");
     t->v2 = sim_load_int(w->load, "protocol", prng_range(&w->client->prng, 1, 2)) == 2;
-    snprintf(t->id, sizeof t->id, "txn-%d", w->load->number);
+    if (id != NULL) {
+        snprintf(t->id, sizeof t->id, "%s", id);
+    } else {
+        snprintf(t->id, sizeof t->id, "txn-%d", w->load->number);
+    }
+    t->coordinators[TXN_OF_GROUP] = -1;
+    t->coordinators[TXN_OF_TRANSACTION] = -1;
     net_timer_init(&t->late, w->client->loop, send_late, t);
-    go_on(t, STEP_FIND, 0);
+    txn_go_on(t, TXN_INIT, 0);
 }
 
 static bool is_idle(const struct sim_worker *w)
 {
     const struct txn_client *t = (const struct txn_client *)w;
-    return t->step == STEP_REST && !net_timer_is_set(&t->late);
+    return t->step == TXN_REST && !owes_a_commit(t);
 }
 
 static void fini(struct sim_worker *w)
@@ -435,25 +435,27 @@ static void fini(struct sim_worker *w)
 static void check(const struct sim_load *load, const struct metadata_image *image)
 {
     (void)image;
-    const struct history *h = load->memory;
-    const struct sim_world *world = load->machine->world;
+    const struct txn_history *h = load->memory;
+    struct sim_world *world = load->machine->world;
     for (int i = 0; h != NULL && i < h->count; i++) {
-        int read = 0;
-        for (int k = 0; k < h->items[i].count; k++) {
-            read += sim_ledger_was_read(world->ledger, h->items[i].values[k]);
+        int counts[SIM_REMOVED + 1] = {0};
+        for (int k = 0; k < h->asked[i].count; k++) {
+            counts[sim_ledger_presence(world->ledger, h->asked[i].at[k])]++;
         }
-        if (read != 0 && read != h->items[i].count) {
-            sim_fail(load->machine->world, "Atomicity: a part of a transaction is there",
-                     "value %" PRId64 ": %d of %d", h->items[i].values[0], read, h->items[i].count);
+        if (counts[SIM_PRESENT] > 0 && counts[SIM_ABSENT] > 0) {
+            sim_fail(world, "Atomicity: a part of a transaction is there",
+                     "value %" PRId64 ": %d of %d", h->asked[i].at[0], counts[SIM_PRESENT],
+                     h->asked[i].count);
         }
     }
 }
 
-static const char *const options[] = {"topic", "every", "protocol", "late", NULL};
+static const char *const options[] = {"topic",   "every", "protocol", "late",
+                                      "offsets", "id",    "within",   NULL};
 
 const struct sim_load_kind sim_load_txn = {
     .name = "txn",
-    .writes = SIM_WRITES_TXNS,
+    .transactional = true,
     .options = options,
     .size = sizeof(struct txn_client),
     .start = start,

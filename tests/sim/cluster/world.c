@@ -11,6 +11,17 @@ int64_t sim_now_us(const struct sim_world *world)
     return sim_net_now_us(world->net);
 }
 
+int64_t sim_age_ms(const struct sim_world *world, int64_t since_us)
+{
+    int64_t ahead_us = 0;
+    for (int i = 0; i < world->count; i++) {
+        ahead_us = max_i64(ahead_us, sim_host_ahead_us(world->machines[i].host));
+    }
+    int64_t now_us = sim_now_us(world) + ahead_us;
+    int64_t drift_us = now_us / SIM_MS * world->drift_ppm / SIM_MS;
+    return (now_us - since_us + drift_us) / SIM_MS + 1 + world->jumps_ms;
+}
+
 void sim_fail(struct sim_world *world, const char *invariant, const char *fmt, ...)
 {
     char text[SIM_FAILURE_MAX / 2];
@@ -35,9 +46,7 @@ void sim_tally(struct sim_cluster_report *report, const char *name, uint64_t cou
     while (i < report->tally_count && strcmp(report->tallies[i].name, name) != 0) {
         i++;
     }
-    if (i == SIM_FAULTS_MAX) {
-        return;
-    }
+    ASSERT(i < SIM_FAULTS_MAX);
     if (i == report->tally_count) {
         report->tally_count++;
         snprintf(report->tallies[i].name, sizeof report->tallies[i].name, "%s", name);
@@ -55,10 +64,27 @@ uint64_t sim_tallied(const struct sim_cluster_report *report, const char *name)
     return 0;
 }
 
+bool sim_is_internal(const struct metadata_topic *topic)
+{
+    return topic->name.len > 2 && memcmp(topic->name.data, "__", 2) == 0;
+}
+
 /* ---- machines ---- */
+
+int32_t sim_controller_id(const struct sim_scenario *scenario, int number)
+{
+    return scenario->combined ? number : SIM_CONTROLLER_ID_FIRST + number - 1;
+}
 
 struct sim_machine *sim_machine_find(struct sim_world *world, const char *name)
 {
+    static const char controller[] = "controller-";
+    int64_t number;
+    if (strncmp(name, controller, strlen(controller)) == 0 &&
+        sim_parse_number(name + strlen(controller), &number) &&
+        number <= world->scenario->controllers) {
+        return sim_machine_of_node(world, sim_controller_id(world->scenario, (int)number));
+    }
     for (int i = 0; i < world->count; i++) {
         if (strcmp(world->machines[i].name, name) == 0) {
             return &world->machines[i];

@@ -1,16 +1,15 @@
 /* A simulated cluster: real controllers, real brokers and clients on simulated machines.
  *
- * Private to tests/sim/cluster/; the manual is cluster.h. Files: scenario.c what happens; draw.c
- * draws it from a seed; run.c lets it happen; machine.c lives and deaths of processes; orders*.c
- * carry out the lines of a scenario; client.c and what stands on it is the load; ledger.c remembers
- * what clients were told; check_*.c look for what must not be; converge.c waits until all is well.
- */
+ * Private to tests/sim/cluster/; the manual is cluster.h. scenario.c says what happens; draw*.c
+ * draw that from a seed; run.c runs it; machine.c starts and ends processes; orders*.c carry out
+ * the lines of a scenario; client.c and load.h are the clients; check/ has the invariants;
+ * converge.c waits for recovery. */
 #ifndef TESTS_SIM_CLUSTER_WORLD_H
 #define TESTS_SIM_CLUSTER_WORLD_H
 
 #include "base/list.h"
 #include "base/prng.h"
-#include "broker/server.h"
+#include "broker/combined/server.h"
 #include "controller/server.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
@@ -21,6 +20,7 @@
 
 struct sim_client;
 struct sim_checks;
+struct sim_commits;
 struct sim_ledger;
 
 enum {
@@ -51,7 +51,8 @@ struct sim_machine {
     struct sim_world *world;
     char name[SIM_NAME_MAX];
     enum sim_kind kind;
-    int index; /* in world->machines */
+    bool votes; /* it runs a controller, maybe beside a broker */
+    int index;  /* in world->machines */
     int32_t node_id;
     struct sim_host *host;
     struct sim_disk *disk;
@@ -61,13 +62,16 @@ struct sim_machine {
 
     /* The process; `loop` NULL: there is none. */
     struct net_loop *loop;
-    struct net_crew *crew; /* a broker's, for its sockets */
+    struct net_crew *crew;         /* a broker's, for its sockets */
+    struct combined_server *roles; /* of a broker; it owns the next two */
     struct controller_server *controller;
     struct broker_server *broker;
     struct sim_client *client;
     enum sim_end end;
     enum sim_crash halt_how; /* what a halt within a change of the disk will be */
+    bool nameless;           /* no name resolves there, not even that of its listener */
     bool paused;
+    int64_t resumed_us;
     bool stopping;
 
     int32_t epoch; /* of the quorum, when its last process ended */
@@ -80,9 +84,16 @@ struct sim_machine {
     bool unsound;   /* bits of it have rotted, or cannot be read: it may refuse to start */
     bool replacing; /* it stays down until it may be given a new disk */
     struct uuid old_directory; /* a voter: that of its disk before; zero: it was none */
-    bool renewed;        /* its disk is new, and it has not got everything from the others yet */
-    const char *refused; /* why the last start failed, NULL: it did not */
+    bool renewed;     /* its disk is new, and it has not got everything from the others yet */
+    bool has_reserve; /* a process has started on this disk, and set space aside for a full one */
+    uint32_t disks_replaced;
+    int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
+    uint64_t disk_errors;          /* sim_disk_struck() when they were last counted */
+    uint64_t disk_errors_at_start; /* the same, when its process started */
 };
+
+/* After the faults: converge.c. */
+enum sim_phase { SIM_PHASE_RECOVER, SIM_PHASE_WRITE, SIM_PHASE_READ };
 
 struct sim_world {
     const struct sim_scenario *scenario;
@@ -94,15 +105,19 @@ struct sim_world {
     int count;
     struct list loads; /* struct sim_load */
     int load_count;
-    bool flushed;  /* every append is synced: power cuts of all machines are survived */
-    bool compacts; /* logs of coordinators are compacted all the time */
+    bool flushed; /* every append is synced: power cuts of all machines are survived */
+    int64_t producer_expiration_ms; /* −1: longer than any run */
+    int64_t jumps_ms;               /* of all clocks, forth or back */
+    int64_t drift_ppm;              /* the largest that a clock has had */
+    struct arena arena;             /* for what lives as long as the world */
 
     struct sim_ledger *ledger;
+    struct sim_commits *commits;
     struct sim_checks *checks;
     int64_t healed_us; /* when all faults ended; −1: they have not */
     bool voter_leaves; /* its removal is asked for, and not answered yet */
     bool quiet;        /* clients finish what they have begun */
-    bool reading;      /* it has converged; everything is being read back */
+    enum sim_phase phase;
     bool done;
     int64_t refused_starts;
 
@@ -115,6 +130,15 @@ void sim_fail(struct sim_world *world, const char *invariant, const char *fmt, .
     PRINTF_LIKE(3, 4);
 
 int64_t sim_now_us(const struct sim_world *world);
+
+/* The most that the clock of any node can have counted since then. */
+int64_t sim_age_ms(const struct sim_world *world, int64_t since_us);
+
+/* Is it the log of a coordinator? */
+bool sim_is_internal(const struct metadata_topic *topic);
+
+/* The node id of controller-NUMBER. */
+int32_t sim_controller_id(const struct sim_scenario *scenario, int number);
 
 /* NULL: no such machine. */
 struct sim_machine *sim_machine_find(struct sim_world *world, const char *name);
@@ -152,6 +176,9 @@ void sim_machine_stop(struct sim_machine *m);
 /* Its supervisor starts it again in a while, unless it is held. */
 void sim_machine_restart_later(struct sim_machine *m);
 
+/* After an event of its, before the checks: the broker of a combined node may have left. */
+void sim_machine_note_roles(struct sim_machine *m);
+
 /* After an event of its: a process that has to go goes. */
 void sim_machine_settle(struct sim_machine *m);
 
@@ -188,6 +215,9 @@ void sim_machine_replace(struct sim_machine *m);
 void sim_replace_all(struct sim_world *world);
 
 /* ---- the rest ---- */
+
+/* Counts a fault that has struck the machine, under each role that it has now (struck.c). */
+void sim_struck(const struct sim_machine *m, const char *fault);
 
 /* Checks all lines before the first is carried out. ERR_CONFIG: `why`. */
 enum err sim_orders_check(struct sim_world *world, struct buf *why) MUST_USE;

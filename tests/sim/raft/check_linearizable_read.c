@@ -1,5 +1,6 @@
 /* LinearizableRead: a read that is confirmed sees all that anybody had committed when it began, so
- * that a leader that was deposed never answers with what was true before. */
+ * that a leader that was deposed never answers with what was true before
+ * (G-CONTROLLER-READ). */
 #include "tests/sim/raft/check.h"
 
 int64_t check_committed_end(const struct sim_world *world)

@@ -8,7 +8,7 @@ struct sim_checks *sim_checks_new(struct sim_world *world)
 {
     struct sim_checks *checks = MEM_NEW(struct sim_checks);
     checks->world = world;
-    list_init(&checks->retaining);
+    list_init(&checks->watched);
     check_metadata_init(checks);
     return checks;
 }
@@ -48,9 +48,9 @@ void sim_check_event(struct sim_checks *checks, struct sim_machine *m)
     } else {
         checks->world->report->checks++;
         check_raft_event(checks, m);
-        if (m->broker != NULL) {
-            check_retention_event(checks, m);
-        }
+    }
+    if (m->broker != NULL) {
+        check_partition_event(checks, m);
     }
 }
 

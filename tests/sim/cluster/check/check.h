@@ -1,40 +1,35 @@
-/* What must always be so in a simulated cluster, whoever fails.
+/* The invariants of a simulated cluster. They check docs/guarantees.md, whose labels they cite.
  *
- * After every event the machine it happened on is looked at; what is dear waits for the next sweep,
- * ten times a second; all logs are read whole at the end. Names are those of the published
+ * After every event the machine on which it happened is checked. Costly checks wait for the next
+ * sweep, ten times a second; all logs are read whole at the end. Names are those of the published
  * specifications where there is one (KIP-595 and KIP-966 in TLA+, Kafka's Raft simulation, Jepsen).
  *
- * raft.c: MonotonicEpoch, NeverTwoLeadersInSameEpoch (an epoch is led by one process, once),
- * VoteOnce (by quorum-state, across restarts), ElectedByMajority, StatesMatchRoles,
- * LeaderCompleteness, LeaderHasAllAckedValues (what is committed is on the disks of a majority),
- * AckedValueNotLost (what was synced outlives a power cut), MonotonicHighWatermark,
- * HighWatermarkWithinLog, EpochsWithinLog, SnapshotAtLogStart, SnapshotIsCommitted, LogMatching
- * (what is committed is the same on all, byte for byte).
+ * raft.c (G-QUORUM, G-METADATA): MonotonicEpoch, NeverTwoLeadersInSameEpoch, VoteOnce,
+ * ElectedByMajority, StatesMatchRoles, LeaderCompleteness, LeaderHasAllAckedValues (what is
+ * committed is on the disks of a majority), AckedValueNotLost (what was synced survives a power
+ * cut), MonotonicHighWatermark, HighWatermarkWithinLog, EpochsWithinLog, SnapshotAtLogStart,
+ * SnapshotIsCommitted, LogMatching.
  *
- * metadata.c: ImageIsReplay, EncodingIsOfItsLevel, MonotonicPartitionEpoch,
+ * metadata.c (G-METADATA): ImageIsReplay, EncodingIsOfItsLevel, MonotonicPartitionEpoch,
  * OneLeaderPerLeaderEpoch, IsrWithinReplicas, LeaderInIsr, FencedNeverLeads, FencedNeverInIsr.
  *
- * partition.c: LogMatching below the high watermark, HighWatermarkWithinLog,
+ * partition.c (G-DURABLE, G-SYNCED, G-OFFSET, G-ELECTION): LogMatching, HighWatermarkWithinLog,
  * MonotonicHighWatermark, CommittedNotTruncated, LeadersAreElected, LeaderCompleteness,
- * LeaderCandidateCompleteness (whoever is in the ISR has what is below the high watermark, and what
- * was acknowledged), ReplicationQuorumSuperset (a leader counts on all whom the controller lets
- * lead after it), EpochsWithinLog, EpochsAreTrue (below the high watermark all replicas know the
- * same leader epochs, those of the batches), DirectoryIsOfItsTopic.
+ * LeaderCandidateCompleteness (ISR and ELR have what is committed or acknowledged),
+ * ReplicationQuorumSuperset (a leader waits for all that may lead after it), EpochsWithinLog,
+ * EpochsAreTrue, DirectoryIsOfItsTopic.
  *
- * unclean.c: UncleanLeaderHasMost (of all that are alive). The run ends there.
+ * election.c (G-ELECTION, G-LONGEST): EligibleStays, UncleanLeaderHasMost.
  *
- * retention.c: LogStartWithinHighWatermark, RetentionKeeps (only what is too old or too much
- * is deleted, but for what clients ask for).
+ * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps.
  *
- * check.c: LoopNeverWaits (no turn of the loop of a broker or controller takes the time of a sync,
- * but for one that stops and serves nobody any more).
+ * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, against a model of each partition.
  *
- * machine.c: SoundDisksServe (no process gives up before a disk has failed: power cuts are no
- * reason).
+ * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
- * ledger.c: what clients were told.
+ * ledger.h and commits.h check what clients are told.
  *
- * Looking changes nothing: reads bypass the faults of disks. Private to tests/sim/cluster/. */
+ * Checks change nothing: their reads bypass the faults of disks. Private to tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_CHECK_H
 #define TESTS_SIM_CLUSTER_CHECK_CHECK_H
 
@@ -50,29 +45,60 @@ void sim_checks_begin(struct sim_checks *checks, struct sim_machine *m);
 /* After an event on the machine. */
 void sim_check_event(struct sim_checks *checks, struct sim_machine *m);
 
-/* Within a turn of the machine's loop a sync of its disk takes so long. */
+/* Within an iteration of the machine's loop a sync of its disk takes so long. */
 void sim_check_loop_syncs(const struct sim_machine *m, int64_t us);
 
 void sim_check_sweep(struct sim_checks *checks);
 
-/* When all is well: reads everything. */
+/* All brokers have just lost their power. */
+void sim_check_blackout(struct sim_checks *checks);
+
+/* When the cluster has converged: reads everything. */
 void sim_check_end(struct sim_checks *checks);
-
-/* A client was told that its record is at this offset of the partition. */
-void sim_check_acked(struct sim_checks *checks, struct uuid topic_id, int32_t index,
-                     int64_t offset);
-
-/* A client asks to delete what lies below the offset. */
-void sim_check_asked(struct sim_checks *checks, struct uuid topic_id, int32_t index,
-                     int64_t offset);
-
-/* Below it records of the partition were deleted, by whomever: nobody has to keep them. */
-int64_t sim_check_deleted_to(struct sim_checks *checks, struct uuid topic_id, int32_t index);
 
 /* NULL: all replicas of all topics but internal ones have the same log, all of it committed. */
 const char *sim_check_logs_equal(struct sim_checks *checks);
 
 /* The metadata as of what is known to be committed; borrowed until the next event. */
 const struct metadata_image *sim_checks_image(const struct sim_checks *checks);
+
+/* ---- partitions, for clients and the ledger ---- */
+
+/* What the checks know of a partition. It lives as long as they do. */
+struct check_partition;
+struct check_partition *check_partition_find(struct sim_checks *checks, struct uuid topic_id,
+                                             int32_t index);
+
+enum check_standing {
+    CHECK_KEPT,      /* all guarantees hold */
+    CHECK_LOST,      /* it may have lost records, but must recover; clients leave it alone */
+    CHECK_ABANDONED, /* it is deleted, or may wait for an operator */
+};
+
+enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid topic_id,
+                                       int32_t index);
+
+bool sim_check_is_lost(const struct check_partition *p); /* it is not CHECK_KEPT */
+
+/* A client was told that its record is at this offset. */
+void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset);
+
+/* A client asks to delete what lies below the offset. */
+void sim_check_asked(struct check_partition *p, int64_t offset);
+
+/* Records below it may be gone (X-DELETED). */
+int64_t sim_check_deleted_to(const struct check_partition *p);
+
+/* Do its records need keys? */
+bool sim_check_is_compacted(const struct check_partition *p);
+
+/* What compaction may do with an offset. */
+enum check_need {
+    CHECK_NEEDED,
+    CHECK_OBSOLETE, /* a committed record that may be gone (X-COMPACTED) */
+    CHECK_HIDDEN,   /* an aborted record or a marker */
+};
+
+enum check_need sim_check_need(const struct check_partition *p, int64_t offset);
 
 #endif

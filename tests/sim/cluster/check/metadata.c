@@ -1,6 +1,4 @@
 /* Invariants of the metadata: the checks replay what is committed, as every node does. */
-#include <stdio.h>
-
 #include "base/mem.h"
 #include "metadata/record/format.h"
 #include "metadata/kafka/kafka.h"
@@ -23,6 +21,7 @@ void check_metadata_fini(struct sim_checks *checks)
 
 struct change {
     struct sim_checks *checks;
+    const struct metadata_image *before;
     const struct metadata_image *after;
 };
 
@@ -56,28 +55,6 @@ static void check_isr_of_fenced(const struct change *c, const struct metadata_pa
     }
 }
 
-/* When damaged or new disks are all that is left of an ISR, acknowledged records may be lost, as in
- * Kafka: the run is given up, and counted. An empty ISR waits for its eligible replicas, so these
- * stand for it. */
-static void look_at_isr(struct sim_world *world, const char *partition, struct metadata_ids isr)
-{
-    if (isr.count == 0) {
-        return; /* who comes next is seen when it leads */
-    }
-    for (size_t i = 0; i < isr.count; i++) {
-        const struct sim_machine *m = sim_machine_of_node(world, isr.items[i]);
-        if (m == NULL || !(m->unsound || m->renewed)) {
-            return;
-        }
-    }
-    sim_net_trace(world->net, "given up: all that is left of the ISR of %s is on a bad disk",
-                  partition);
-    if (!world->done) {
-        sim_tally(world->report, "given up: an ISR on bad disks", 1);
-    }
-    world->done = true;
-}
-
 static void on_partition(void *arg, const struct metadata_partition_diff *d)
 {
     const struct change *c = arg;
@@ -86,11 +63,6 @@ static void on_partition(void *arg, const struct metadata_partition_diff *d)
     if (after == NULL) {
         return;
     }
-    char topic[64];
-    snprintf(topic, sizeof topic, "%.*s-%d", SLICE_ARG(d->topic->name), d->index);
-    look_at_isr(c->checks->world, topic,
-                metadata_isr(after).count > 0 ? metadata_isr(after) : metadata_elr(after));
-    check_unclean(c->checks, d);
     if (!within(metadata_isr(after), metadata_replicas(after))) {
         bad(c, "IsrWithinReplicas", d);
     }
@@ -103,6 +75,7 @@ static void on_partition(void *arg, const struct metadata_partition_diff *d)
     }
     check_isr_of_fenced(c, d);
     check_partition_commit(c->checks, d);
+    check_election(c->checks, c->before, d);
     if (before == NULL) {
         return;
     }
@@ -154,7 +127,11 @@ static void on_topic(void *arg, const struct metadata_topic *before,
 {
     const struct change *c = arg;
     if (after != NULL && (before == NULL || before->partition_count != after->partition_count)) {
-        check_retention_learn(c->checks, after);
+        check_topic_learn(c->checks, after);
+    }
+    /* X-DELETED; the loads that make topics check that only the right ones go. */
+    for (int32_t i = 0; after == NULL && i < before->partition_count; i++) {
+        check_partition_find(c->checks, before->id, i)->standing = CHECK_ABANDONED;
     }
 }
 
@@ -166,7 +143,7 @@ static void on_config(void *arg, const struct metadata_config_resource *before,
     const struct metadata_topic *topic =
         key->type == METADATA_CONFIG_TOPIC ? metadata_topic_by_name(c->after, key->name) : NULL;
     if (topic != NULL) {
-        check_retention_learn(c->checks, topic);
+        check_topic_learn(c->checks, topic);
     }
 }
 
@@ -261,7 +238,7 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
                  "offset %" PRId64 ": %s %.*s", batch->base_offset, err_name(e),
                  SLICE_ARG(buf_slice(&why)));
     } else {
-        struct change change = {checks, checks->image};
+        struct change change = {checks, before, checks->image};
         metadata_diff(before, checks->image,
                       &(struct metadata_visitor){.arg = &change,
                                                  .broker = on_broker,
@@ -381,11 +358,10 @@ static void diff_quotas(void *arg, const struct metadata_quotas *before,
     differs(arg, "quotas");
 }
 
-void check_metadata_node(struct sim_checks *checks, struct sim_machine *m)
+static void check_image(struct sim_checks *checks, const struct sim_machine *m,
+                        const struct metadata_image *its)
 {
-    const struct metadata_image *its = m->controller != NULL
-                                           ? controller_server_image(m->controller)
-                                           : broker_server_image(m->broker);
+    /* X-STALE-METADATA: it may be old, but must be what the log said then. */
     const struct metadata_image *ours =
         its == NULL ? NULL : image_at(checks, metadata_image_offset(its));
     if (ours == NULL) {
@@ -409,5 +385,15 @@ void check_metadata_node(struct sim_checks *checks, struct sim_machine *m)
     if (found.first != NULL) {
         sim_fail(checks->world, "ImageIsReplay: a node's metadata is not what its log says",
                  "%s at offset %" PRId64 ": %s", m->name, metadata_image_offset(its), found.first);
+    }
+}
+
+void check_metadata_node(struct sim_checks *checks, struct sim_machine *m)
+{
+    if (m->controller != NULL) {
+        check_image(checks, m, controller_server_image(m->controller));
+    }
+    if (m->broker != NULL) {
+        check_image(checks, m, broker_server_image(m->broker));
     }
 }

@@ -19,10 +19,10 @@ void check_partition_fini(struct sim_checks *checks)
 void check_partition_begin(struct sim_checks *checks, struct sim_machine *m)
 {
     for (int i = 0; i < checks->partition_count; i++) {
-        struct check_partition *p = checks->partitions[i];
-        p->leader_epoch[m->index] = -1;
-        p->high_watermark[m->index] = 0;
-        p->checked_to[m->index] = m->tainted ? 0 : p->checked_to[m->index];
+        struct check_replica *replica = &checks->partitions[i]->replicas[m->index];
+        replica->leader_epoch = -1;
+        replica->high_watermark = 0;
+        replica->checked_to = m->tainted ? 0 : replica->checked_to;
     }
 }
 
@@ -32,7 +32,7 @@ void check_partition_moved(struct sim_checks *checks, const struct metadata_part
     for (size_t i = 0; i < before.count; i++) {
         const struct sim_machine *m = sim_machine_of_node(checks->world, before.items[i]);
         if (m != NULL && !metadata_ids_contain(metadata_replicas(d->after), m->node_id)) {
-            check_partition_find(checks, d->topic->id, d->index)->left[m->index] = true;
+            check_partition_find(checks, d->topic->id, d->index)->replicas[m->index].left = true;
         }
     }
 }
@@ -44,10 +44,18 @@ struct reading {
     struct sim_machine *m;
     const struct broker_server_partition *view;
     struct check_partition *partition;
-    int64_t to;
+    struct check_replica *replica;
     bool whole; /* CRCs too */
     struct buf bytes;
 };
+
+static struct reading reading_of(struct sim_checks *checks, struct sim_machine *m,
+                                 const struct broker_server_partition *view,
+                                 struct check_partition *p)
+{
+    return (struct reading){
+        .checks = checks, .m = m, .view = view, .partition = p, .replica = &p->replicas[m->index]};
+}
 
 static void bad(const struct reading *r, const char *invariant, int64_t offset)
 {
@@ -58,80 +66,134 @@ static void bad(const struct reading *r, const char *invariant, int64_t offset)
              r->view->state->log_end_offset, r->view->state->high_watermark, r->partition->log.end);
 }
 
-static void check_bytes(struct reading *r, const struct store_batch *batch)
+static enum err read_sent_us(const struct wire_batch *batch, int64_t *out)
 {
-    struct wire_batch whole;
-    if (check_read_batch(batch, &r->bytes, &whole) != ERR_NONE) {
-        bad(r, "LogMatching: a committed batch cannot be read", batch->base_offset);
-    }
+    struct arena arena = {0};
+    struct wire_records records;
+    struct wire_record record;
+    struct sim_record found = {0};
+    bool got;
+    enum err e = wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &arena);
+    e = e == ERR_NONE ? wire_record_next(&records, &record, &got) : e;
+    e = e == ERR_NONE && got ? sim_record_decode(&record, &found) : e;
+    *out = found.sent_us;
+    arena_fini(&arena);
+    return e;
 }
 
-/* Nobody looked at the batch there before it was deleted from the first log. */
-static bool is_unknown(const struct check_partition *p, int64_t offset)
+/* A batch that no replica had below its high watermark before. */
+static enum err add_committed(struct reading *r, const struct store_batch *batch)
 {
-    return offset >= p->unknown_from && offset < p->unknown_to &&
-           check_log_find(&p->log, offset) == NULL;
+    struct check_partition *p = r->partition;
+    struct check_batch b = {.base_offset = batch->base_offset,
+                            .last_offset = batch->last_offset,
+                            .epoch = batch->leader_epoch,
+                            .crc = batch->crc,
+                            .size = batch->size,
+                            .max_timestamp = batch->max_timestamp,
+                            .seen_us = sim_now_us(r->checks->world)};
+    struct wire_batch whole;
+    if (p->model != NULL || b.max_timestamp < 0 || r->m->unsound) {
+        TRY(check_read_batch(batch, &r->bytes, &whole));
+        TRY(p->model == NULL ? ERR_NONE : check_model_add(r->checks->world, p->model, &whole));
+        TRY(b.max_timestamp >= 0 ? ERR_NONE : read_sent_us(&whole, &b.sent_us));
+    }
+    check_log_add(&p->log, &b);
+    return ERR_NONE;
+}
+
+/* Compaction takes records out of a batch (X-COMPACTED), but leaves its place and epoch. */
+static bool matches(const struct check_partition *p, const struct store_batch *batch)
+{
+    const struct check_batch *known = check_log_find(&p->log, batch->last_offset);
+    return known == NULL ||
+           (known->base_offset == batch->base_offset && known->last_offset == batch->last_offset &&
+            known->epoch == batch->leader_epoch && (known->crc == batch->crc || p->compacted));
 }
 
 static bool each_batch(void *arg, const struct store_batch *batch)
 {
     struct reading *r = arg;
     struct check_partition *p = r->partition;
-    struct check_batch b = {batch->base_offset, batch->last_offset, batch->leader_epoch, batch->crc,
-                            batch->max_timestamp};
-    if (b.last_offset >= r->to) {
+    struct wire_batch whole;
+    if (batch->last_offset >= r->view->state->high_watermark) {
         return false;
     }
-    if (b.base_offset > p->log.end && store_log_start_offset(r->view->log) > p->log.end) {
-        /* Deleted before anybody looked. Others may still have it. */
-        p->unknown_from = p->unknown_to == 0 ? p->log.end : p->unknown_from;
-        p->unknown_to = b.base_offset;
-        p->log.end = b.base_offset;
+    bool is_new = batch->base_offset >= p->log.end;
+    /* What was deleted before a check saw it leaves a gap. */
+    bool continues =
+        batch->base_offset == p->log.end || store_log_start_offset(r->view->log) > p->log.end;
+    if (is_new ? !continues : !matches(p, batch)) {
+        bad(r, "LogMatching: logs differ below the high watermark", batch->base_offset);
+        return false;
     }
-    if (b.base_offset == p->log.end) {
-        check_log_add(&p->log, &b);
-    } else if (!is_unknown(p, b.base_offset) && !check_log_has(&p->log, &b)) {
-        bad(r, "LogMatching: logs differ below the high watermark", b.base_offset);
+    enum err e = is_new ? add_committed(r, batch) : ERR_NONE;
+    e = e == ERR_NONE && r->whole ? check_read_batch(batch, &r->bytes, &whole) : e;
+    if (e != ERR_NONE && !r->m->unsound) {
+        bad(r, "LogMatching: a committed batch cannot be read", batch->base_offset);
     }
-    if (r->whole) {
-        check_bytes(r, batch);
-    }
-    p->checked_to[r->m->index] = b.last_offset + 1;
-    return !r->checks->world->failed;
+    return e == ERR_NONE;
 }
 
-/* Every replica compacts on its own, so that their batches differ. What is left of them the
- * coordinators prove, who load them. */
-static bool is_compacted(const struct reading *r)
+/* Compares the committed batches from that offset on with what is known, and learns the rest. */
+static void check_log(struct reading *r, int64_t from)
 {
-    return r->checks->world->compacts && strncmp(r->view->topic, "__", 2) == 0;
-}
-
-static void check_log(struct reading *r)
-{
-    int64_t *checked_to = &r->partition->checked_to[r->m->index];
-    *checked_to = max_i64(*checked_to, store_log_start_offset(r->view->log));
-    if (*checked_to >= r->to || r->m->unsound || is_compacted(r)) {
+    from = max_i64(from, store_log_start_offset(r->view->log));
+    if (from >= r->view->state->high_watermark) {
         return;
     }
     check_look(r->m);
-    enum err e = store_log_scan(r->view->log, *checked_to, each_batch, r);
+    enum err e = store_log_scan(r->view->log, from, each_batch, r);
     check_look_done(r->m);
-    if (e != ERR_NONE && !store_log_is_offline(r->view->log)) {
-        bad(r, "LogMatching: committed records cannot be read", *checked_to);
+    buf_fini(&r->bytes);
+    if (e != ERR_NONE && !store_log_is_offline(r->view->log) && !r->m->unsound) {
+        bad(r, "LogMatching: committed records cannot be read", from);
+    }
+}
+
+/* X-STALE-COPY: a lossy replica restarts with a part of a compacted log, and others may have
+ * removed tombstones or markers from the part that it lacks. */
+static bool is_stale_copy(const struct reading *r)
+{
+    const struct check_partition *p = r->partition;
+    int64_t end = store_log_end_offset(r->view->log);
+    const struct check_batch *next = check_log_find(&p->log, end);
+    return p->compacted && r->m->tainted && end > store_log_start_offset(r->view->log) &&
+           end < r->replica->held && next != NULL &&
+           sim_age_ms(r->checks->world, next->seen_us) >= p->delete_retention_ms;
+}
+
+static void check_ends(struct reading *r)
+{
+    if (r->replica->life != r->m->life && is_stale_copy(r)) {
+        check_give_up(r->checks, r->partition, CHECK_ABANDONED, "X-STALE-COPY");
+        return;
+    }
+    check_log_start(r->checks, r->m, r->partition, r->view);
+    r->replica->life = r->m->life;
+    r->replica->held = max_i64(r->replica->held, store_log_end_offset(r->view->log));
+}
+
+void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
+{
+    LIST_EACH(at, &checks->watched)
+    {
+        struct check_partition *p = LIST_ENTRY(at, struct check_partition, watched_link);
+        struct broker_server_partition view;
+        if (p->standing != CHECK_KEPT ||
+            !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
+            view.log == NULL) {
+            continue;
+        }
+        struct reading r = reading_of(checks, m, &view, p);
+        if (m->end == SIM_END_NOT) { /* else its disk is halted */
+            check_log(&r, p->log.end);
+        }
+        check_ends(&r);
     }
 }
 
 /* ---- roles ---- */
-
-/* The newest committed state of the partition; NULL: the topic is gone. */
-static const struct metadata_partition *committed_state(const struct reading *r)
-{
-    const struct metadata_topic *topic = metadata_topic_by_id(r->checks->image, r->view->topic_id);
-    return topic == NULL || r->view->index >= topic->partition_count
-               ? NULL
-               : metadata_partition(topic, r->view->index);
-}
 
 /* Whoever this leader's high watermark relies on has what is below it. */
 static void check_isr(const struct reading *r, const struct metadata_partition *p)
@@ -140,8 +202,7 @@ static void check_isr(const struct reading *r, const struct metadata_partition *
     if (p->partition_epoch != state->state.partition_epoch) {
         return; /* one of the two has not learned of the last change yet */
     }
-    const struct sim_machine *m = check_who_lacks(r->checks->world, p, r->view->topic_id,
-                                                  r->view->index, state->high_watermark);
+    const struct sim_machine *m = check_who_lacks(r->checks, r->partition, state->high_watermark);
     if (m != NULL) {
         sim_fail(r->checks->world,
                  "LeaderCandidateCompleteness: who may lead next lacks what is committed",
@@ -152,17 +213,15 @@ static void check_isr(const struct reading *r, const struct metadata_partition *
 
 /* Whatever has become of the leader that acknowledged it: who may lead next has the record. A
  * leader of an older epoch cannot know that, and must not acknowledge. */
-void sim_check_acked(struct sim_checks *checks, struct uuid topic_id, int32_t index, int64_t offset)
+void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, topic_id);
-    const struct metadata_partition *p =
-        topic == NULL || index >= topic->partition_count ? NULL : metadata_partition(topic, index);
-    const struct sim_machine *m =
-        p == NULL ? NULL : check_who_lacks(checks->world, p, topic_id, index, offset + 1);
+    const struct sim_machine *m = check_who_lacks(checks, p, offset + 1);
     if (m != NULL) {
+        const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
         sim_fail(checks->world,
                  "LeaderCandidateCompleteness: who may lead next lacks what is acknowledged",
-                 "%.*s-%d offset %" PRId64 ": %s", SLICE_ARG(topic->name), index, offset, m->name);
+                 "%.*s-%d offset %" PRId64 ": %s", SLICE_ARG(topic->name), p->index, offset,
+                 m->name);
     }
 }
 
@@ -202,23 +261,22 @@ void check_partition_commit(struct sim_checks *checks, const struct metadata_par
 static void check_leader(const struct reading *r)
 {
     const struct partition *state = r->view->state;
-    const struct metadata_partition *p = committed_state(r);
-    struct check_partition *known = r->partition;
+    const struct metadata_partition *p = check_state_of(r->checks, r->partition);
+    struct check_replica *known = r->replica;
     int32_t epoch = state->state.leader_epoch;
-    int i = r->m->index;
     if (p != NULL &&
         (epoch > p->leader_epoch || (epoch == p->leader_epoch && p->leader != r->m->node_id))) {
         bad(r, "LeadersAreElected: a broker leads an epoch that is not its own", epoch);
     }
-    if (known->leader_epoch[i] == epoch && state->high_watermark < known->high_watermark[i]) {
-        bad(r, "MonotonicHighWatermark", known->high_watermark[i]);
+    if (known->leader_epoch == epoch && state->high_watermark < known->high_watermark) {
+        bad(r, "MonotonicHighWatermark", known->high_watermark);
     }
-    if (known->leader_epoch[i] != epoch && p != NULL && epoch == p->leader_epoch &&
-        state->log_end_offset < known->log.end) {
+    if (known->leader_epoch != epoch && p != NULL && epoch == p->leader_epoch &&
+        state->log_end_offset < r->partition->log.end) {
         bad(r, "LeaderCompleteness: a new leader lacks committed records", state->log_end_offset);
     }
-    known->leader_epoch[i] = epoch;
-    known->high_watermark[i] = state->high_watermark;
+    known->leader_epoch = epoch;
+    known->high_watermark = state->high_watermark;
     if (p != NULL && p->leader_epoch == epoch) {
         check_isr(r, p);
     }
@@ -227,7 +285,7 @@ static void check_leader(const struct reading *r)
 /* Once a process: the directory is of this topic, not of an older one of the same name. */
 static void check_dir(const struct reading *r)
 {
-    uint32_t *life = &r->partition->known_life[r->m->index];
+    uint32_t *life = &r->replica->dir_life;
     struct store_error why;
     struct uuid found = UUID_ZERO;
     if (*life == r->m->life || r->m->unsound || store_log_is_offline(r->view->log)) {
@@ -243,42 +301,50 @@ static void check_dir(const struct reading *r)
     }
 }
 
-static void check_replica(struct sim_checks *checks, struct sim_machine *m,
-                          const struct broker_server_partition *view)
+/* May the replica have less than it was seen to have? */
+static bool may_be_shorter(const struct reading *r)
 {
-    const struct partition *state = view->state;
-    struct reading r = {.checks = checks,
-                        .m = m,
-                        .view = view,
-                        .partition = check_partition_find(checks, view->topic_id, view->index),
-                        .to = state->high_watermark};
-    int64_t *checked_to = &r.partition->checked_to[m->index];
-    check_log_start(checks, m, r.partition, view);
+    const struct metadata_partition *state = check_state_of(r->checks, r->partition);
+    bool counts = state != NULL && check_is_candidate(state, r->m->node_id);
+    /* A follower behind the leader's log start truncates fully, and may die in between; the copy of
+     * a compacted log starts again with another leader. */
+    return r->replica->left || r->replica->checked_to <= r->partition->deleted_to ||
+           (r->partition->compacted && !counts);
+}
+
+static void check_replica(struct reading *r)
+{
+    const struct partition *state = r->view->state;
+    struct store_log *log = r->view->log;
+    struct check_replica *replica = r->replica;
     if (state->high_watermark > state->log_end_offset ||
-        state->log_end_offset > store_log_end_offset(view->log)) {
-        bad(&r, "HighWatermarkWithinLog", state->high_watermark);
+        state->log_end_offset > store_log_end_offset(log)) {
+        bad(r, "HighWatermarkWithinLog", state->high_watermark);
     }
-    /* A follower that begins anew behind what was deleted may die when its old log is gone and the
-     * new one is not there yet. */
-    if (state->log_end_offset < *checked_to && r.partition->left[m->index]) {
-        r.partition->left[m->index] = false;
-    } else if (state->log_end_offset<*checked_to && * checked_to> r.partition->deleted_to &&
-               !m->tainted) {
-        bad(&r, "CommittedNotTruncated: a replica cut what was committed", *checked_to);
+    if (state->log_end_offset < replica->checked_to) {
+        if (!may_be_shorter(r) && !r->m->unsound) {
+            bad(r, "CommittedNotTruncated: a replica cut what was committed", replica->checked_to);
+        }
+        replica->left = false;
+        replica->checked_to = state->log_end_offset;
     }
-    *checked_to = *checked_to < state->log_end_offset ? *checked_to : state->log_end_offset;
     int64_t start;
-    if (!check_epochs_within(view->log, false, &start)) {
-        bad(&r, "EpochsWithinLog", start);
+    if (!check_epochs_within(log, false, &start)) {
+        bad(r, "EpochsWithinLog", start);
     }
-    check_dir(&r);
+    check_dir(r);
     if (state->role == PARTITION_ROLE_LEADER) {
-        check_leader(&r);
+        check_leader(r);
     }
-    check_log(&r);
-    if (!m->unsound && !store_log_is_offline(view->log) &&
-        !check_epochs_true(&r.partition->log, view->log, state->high_watermark, &start)) {
-        bad(&r, "EpochsAreTrue: a replica does not know where a leader epoch began", start);
+    if (r->m->unsound) {
+        return; /* X-DAMAGE */
+    }
+    check_log(r, replica->checked_to);
+    replica->checked_to = max_i64(replica->checked_to, state->high_watermark);
+    /* A copy of a compacted log lacks the first batches of some epochs. */
+    if (!r->partition->compacted && !store_log_is_offline(log) &&
+        !check_epochs_true(&r->partition->log, log, state->high_watermark, &start)) {
+        bad(r, "EpochsAreTrue: a replica does not know where a leader epoch began", start);
     }
 }
 
@@ -287,8 +353,13 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
     struct broker_server_partition view;
     size_t at = 0;
     while (!checks->world->failed && broker_server_partition_next(m->broker, &at, &view)) {
-        if (view.log != NULL) {
-            check_replica(checks, m, &view);
+        struct check_partition *p = check_partition_find(checks, view.topic_id, view.index);
+        struct reading r = reading_of(checks, m, &view, p);
+        if (view.log != NULL && p->standing == CHECK_KEPT) {
+            check_ends(&r);
+        }
+        if (view.log != NULL && p->standing == CHECK_KEPT) {
+            check_replica(&r);
         }
     }
 }
@@ -296,7 +367,7 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
 /* ---- brokers that lost something ---- */
 
 /* Has the broker everything again? It has if its present life is in all its ISRs. */
-static bool is_whole(const struct sim_checks *checks, const struct sim_machine *m)
+static bool is_whole(struct sim_checks *checks, const struct sim_machine *m)
 {
     const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
     if (broker == NULL || broker->fenced || broker->epoch != broker_server_epoch(m->broker)) {
@@ -306,7 +377,8 @@ static bool is_whole(const struct sim_checks *checks, const struct sim_machine *
         metadata_partition_set(checks->image, METADATA_SET_BROKER(m->node_id));
     const struct metadata_partition *p;
     while ((p = metadata_partition_set_next(&it)) != NULL) {
-        if (!metadata_ids_contain(metadata_isr(p), m->node_id)) {
+        if (!metadata_ids_contain(metadata_isr(p), m->node_id) &&
+            sim_check_standing(checks, it.topic->id, it.index) != CHECK_ABANDONED) {
             return false;
         }
     }
@@ -329,7 +401,22 @@ void check_partition_sweep(struct sim_checks *checks)
 
 /* ---- the end ---- */
 
-/* The longest log of a topic's partition must be everybody's. */
+/* Where a converged replica must end: at what is committed, or, if that may be lost, where its
+ * leader does. */
+static int64_t wanted_end(const struct sim_checks *checks, const struct check_partition *p)
+{
+    struct broker_server_partition view;
+    if (p->standing == CHECK_KEPT) {
+        return max_i64(p->log.end, p->deleted_to); /* its last records may have gone unseen */
+    }
+    const struct sim_machine *m =
+        sim_machine_of_node(checks->world, check_state_of(checks, p)->leader);
+    return m != NULL && m->broker != NULL &&
+                   broker_server_partition_find(m->broker, p->topic_id, p->index, &view)
+               ? view.state->log_end_offset
+               : -1;
+}
+
 const char *sim_check_logs_equal(struct sim_checks *checks)
 {
     struct sim_world *world = checks->world;
@@ -338,18 +425,13 @@ const char *sim_check_logs_equal(struct sim_checks *checks)
         size_t at = 0;
         while (world->machines[i].broker != NULL &&
                broker_server_partition_next(world->machines[i].broker, &at, &view)) {
-            const struct metadata_topic *topic = metadata_topic_by_id(checks->image, view.topic_id);
-            if (topic == NULL || strncmp(view.topic, "__", 2) == 0) {
-                continue;
-            }
             const struct check_partition *p =
                 check_partition_find(checks, view.topic_id, view.index);
-            /* The last records may have been deleted before anybody looked. */
-            int64_t known = view.log == NULL
-                                ? p->log.end
-                                : max_i64(p->log.end, store_log_start_offset(view.log));
+            if (p->standing == CHECK_ABANDONED || strncmp(view.topic, "__", 2) == 0) {
+                continue;
+            }
             if (view.log == NULL || view.state->log_end_offset != view.state->high_watermark ||
-                view.state->log_end_offset != known) {
+                view.state->log_end_offset != wanted_end(checks, p)) {
                 snprintf(checks->lack, sizeof checks->lack,
                          "%s %s-%d: log end %" PRId64 ", high watermark %" PRId64
                          ", committed %" PRId64,
@@ -363,25 +445,36 @@ const char *sim_check_logs_equal(struct sim_checks *checks)
 }
 
 /* Every log, from its beginning, with its CRCs. */
-void check_partition_end(struct sim_checks *checks)
+static void check_whole(struct sim_checks *checks, struct check_partition *p)
 {
+    if (p->standing == CHECK_LOST) {
+        /* Whatever is left, the replicas must agree on it. */
+        p->log.count = 0;
+        p->log.end = 0;
+    }
     for (int i = 0; i < checks->world->count; i++) {
         struct sim_machine *m = &checks->world->machines[i];
         struct broker_server_partition view;
-        size_t at = 0;
-        while (m->broker != NULL && broker_server_partition_next(m->broker, &at, &view)) {
-            struct reading r = {.checks = checks,
-                                .m = m,
-                                .view = &view,
-                                .partition =
-                                    check_partition_find(checks, view.topic_id, view.index),
-                                .to = view.state->high_watermark,
-                                .whole = true};
-            if (view.log != NULL) {
-                r.partition->checked_to[i] = 0;
-                check_log(&r);
-            }
-            buf_fini(&r.bytes);
+        if (m->broker == NULL ||
+            !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
+            view.log == NULL) {
+            continue;
+        }
+        struct reading r = reading_of(checks, m, &view, p);
+        r.whole = true;
+        check_log(&r, 0);
+        if (p->model != NULL) {
+            check_model_compare(m, p, &view);
+        }
+    }
+}
+
+void check_partition_end(struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        struct check_partition *p = checks->partitions[i];
+        if (p->standing == CHECK_KEPT || (p->standing == CHECK_LOST && !p->compacted)) {
+            check_whole(checks, p);
         }
     }
 }

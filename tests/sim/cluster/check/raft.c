@@ -15,8 +15,8 @@ void check_raft_begin(struct sim_checks *checks, struct sim_machine *m)
 
 /* ---- roles and epochs ---- */
 
-/* The votes that are in the quorum-state of voters. Who has gone on to another epoch, or has a new
- * disk, may have voted before. */
+/* The votes that are in the quorum-state of voters. One that has gone on to another epoch may have
+ * voted before, and so may one with a new disk (X-VOTERS-LOSSY). */
 static void check_elected(struct sim_checks *checks, const struct sim_machine *m, int32_t epoch)
 {
     const struct node_voter *voters;
@@ -25,7 +25,7 @@ static void check_elected(struct sim_checks *checks, const struct sim_machine *m
     for (int i = 0; i < count; i++) {
         const struct sim_machine *voter = sim_machine_of_node(checks->world, voters[i].id);
         const struct check_node *n = voter == NULL ? NULL : &checks->nodes[voter->index];
-        votes += n != NULL && (n->saved_epoch > epoch || voter->unsound || voter->renewed ||
+        votes += n != NULL && (n->saved_epoch > epoch || voter->renewed ||
                                (n->saved_epoch == epoch && n->saved_vote == m->node_id));
     }
     if (votes < count / 2 + 1) {
@@ -39,7 +39,7 @@ static void check_new_leader(struct sim_checks *checks, const struct sim_machine
                              const struct node_glance *glance)
 {
     check_elected(checks, m, glance->epoch);
-    if (m->kind != SIM_CONTROLLER || glance->leader_id != m->node_id) {
+    if (!m->votes || glance->leader_id != m->node_id) {
         sim_fail(checks->world, "StatesMatchRoles", "%s leads epoch %d and knows %d as the leader",
                  m->name, glance->epoch, glance->leader_id);
     }
@@ -84,7 +84,7 @@ static void check_vote_once(struct sim_checks *checks, const struct sim_machine 
     if (n->saved_epoch == glance->saved_epoch && n->saved_vote == glance->saved_vote) {
         return;
     }
-    bool known = uuid_eq(n->directory_id, glance->directory_id) && !m->unsound;
+    bool known = uuid_eq(n->directory_id, glance->directory_id);
     bool is_older = glance->saved_epoch < n->saved_epoch;
     bool is_another = glance->saved_epoch == n->saved_epoch && n->saved_vote >= 0 &&
                       glance->saved_vote != n->saved_vote;
@@ -98,20 +98,18 @@ static void check_vote_once(struct sim_checks *checks, const struct sim_machine 
     n->saved_vote = glance->saved_vote;
 }
 
-/* What it said to be synced is there after a crash. */
+/* What it said to be synced is there after a crash, except on a lossy voter (X-VOTERS-LOSSY). */
 static void check_first_look(struct sim_checks *checks, const struct sim_machine *m,
                              struct check_node *n, const struct node_glance *glance)
 {
     n->fresh = false;
-    if (m->kind == SIM_CONTROLLER && n->keeps_flushed && !m->unsound && !m->renewed &&
-        glance->log_end_offset < n->flushed) {
+    if (m->votes && !m->unsound && !m->renewed && glance->log_end_offset < n->flushed) {
         sim_fail(checks->world, "AckedValueNotLost",
                  "%s had synced its log up to %" PRId64 " and has it up to %" PRId64
                  " after a restart",
                  m->name, n->flushed, glance->log_end_offset);
     }
     n->flushed = glance->flushed_offset;
-    n->keeps_flushed = true;
 }
 
 /* The records that the leader calls committed are on the disks of a majority. */
@@ -123,9 +121,9 @@ static void check_majority(struct sim_checks *checks, struct sim_machine *m,
     int have = 0;
     for (int i = 0; i < count; i++) {
         const struct sim_machine *voter = sim_machine_of_node(checks->world, voters[i].id);
-        /* What stood on a disk before it was lost has counted. */
-        have += voter != NULL && (voter->renewed || voter->replacing ||
-                                  checks->nodes[voter->index].flushed >= glance->high_watermark);
+        /* X-VOTERS-LOSSY: what was on a disk before it was lost has counted. */
+        have += voter != NULL &&
+                (voter->renewed || checks->nodes[voter->index].flushed >= glance->high_watermark);
     }
     if (have < count / 2 + 1) {
         sim_fail(checks->world, "LeaderHasAllAckedValues: committed without a majority of disks",
@@ -163,8 +161,10 @@ static bool each_batch(void *arg, const struct store_batch *batch)
 {
     struct reading *r = arg;
     struct sim_checks *checks = r->checks;
-    struct check_batch b = {batch->base_offset, batch->last_offset, batch->leader_epoch, batch->crc,
-                            batch->max_timestamp};
+    struct check_batch b = {.base_offset = batch->base_offset,
+                            .last_offset = batch->last_offset,
+                            .epoch = batch->leader_epoch,
+                            .crc = batch->crc};
     if (b.base_offset >= r->to) {
         return false;
     }
@@ -187,7 +187,7 @@ static void check_committed(struct sim_checks *checks, struct sim_machine *m,
     /* What a snapshot took the place of was compared before, on the node that wrote it. */
     n->checked_to = max_i64(n->checked_to, store_log_start_offset(glance->log));
     if (n->checked_to >= r.to || m->unsound) {
-        return;
+        return; /* X-DAMAGE */
     }
     check_look(m);
     enum err e = store_log_scan(glance->log, n->checked_to, each_batch, &r);
@@ -207,7 +207,7 @@ static void check_snapshot(struct sim_checks *checks, const struct sim_machine *
 {
     int64_t end = glance->snapshot_offset;
     if (m->unsound) {
-        return;
+        return; /* X-DAMAGE: it may have set a snapshot aside */
     }
     if (store_log_start_offset(glance->log) > end) {
         sim_fail(checks->world, "SnapshotAtLogStart",

@@ -1,66 +1,60 @@
-/* Invariants of what is deleted from the beginning of logs. A replica deletes what clients asked
- * for and what the topic's retention lets go; a follower also what its leader has deleted. */
-#include <stdlib.h>
-
+/* Invariants of the log start offset. A replica deletes what clients asked for and what the topic's
+ * retention lets go (X-DELETED); a follower also what its leader has deleted. */
 #include "tests/sim/cluster/check/state.h"
 
-static int64_t setting(const struct metadata_image *image, const struct metadata_topic *topic,
-                       const char *name)
+/* The last committed batch below the offset that the checks have seen; NULL: none. */
+static const struct check_batch *batch_before(const struct check_log *log, int64_t offset)
 {
-    struct slice value =
-        metadata_config_get(image, METADATA_CONFIG_TOPIC, topic->name, slice_str(name));
-    if (slice_is_null(value)) {
-        return -1;
+    const struct check_batch *batch = check_log_find(log, offset - 1);
+    for (int64_t i = log->count - 1; batch == NULL && i >= 0; i--) {
+        batch = log->at[i].last_offset < offset ? &log->at[i] : NULL;
     }
-    char text[32] = "";
-    memcpy(text, value.data, min_size(value.len, sizeof text - 1));
-    return strtoll(text, NULL, 10);
+    return batch;
 }
 
-void check_retention_learn(struct sim_checks *checks, const struct metadata_topic *topic)
+static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
+                       bool is_new)
 {
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct check_partition *p = check_partition_find(checks, topic->id, i);
-        p->retention_ms = setting(checks->image, topic, "retention.ms");
-        p->retention_bytes = setting(checks->image, topic, "retention.bytes");
-        list_remove(&p->retaining_link);
-        if (p->retention_ms >= 0 || p->retention_bytes >= 0) {
-            list_add_tail(&checks->retaining, &p->retaining_link);
-        }
+    const struct check_batch *last = batch_before(&p->log, start);
+    if (p->retention_ms < 0 || last == NULL) {
+        return false;
     }
-}
-
-/* Did retention let go what lies below the log start? Asked right after it went: the rest of the
- * log is as large as it has to be, or the last record that is gone was too old. */
-static bool is_let_go(struct sim_machine *m, const struct check_partition *p,
-                      const struct store_log *log)
-{
-    const struct check_batch *last = check_log_find(&p->log, store_log_start_offset(log) - 1);
-    bool by_size = p->retention_bytes >= 0 && store_log_size(log) >= (uint64_t)p->retention_bytes;
+    if (last->max_timestamp < 0) {
+        return sim_age_ms(m->world, last->sent_us) > p->retention_ms;
+    }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
-    /* Nobody may have looked at a batch before it went. */
-    bool by_time =
-        p->retention_ms >= 0 && (last == NULL || now_ms - last->max_timestamp > p->retention_ms);
-    return by_size || by_time;
+    /* The process before may have had a clock that has jumped back since. */
+    return now_ms + (is_new ? m->world->jumps_ms : 0) - last->max_timestamp > p->retention_ms;
+}
+
+/* A new process may have lost the end of the log: then the size counts that the log had, less what
+ * is gone from its beginning. */
+static bool is_too_much(const struct check_partition *p, const struct check_replica *before,
+                        const struct store_log *log, bool is_new)
+{
+    int64_t left = is_new ? before->size : (int64_t)store_log_size(log);
+    for (int64_t i = 0; is_new && i < p->log.count; i++) {
+        const struct check_batch *b = &p->log.at[i];
+        bool gone = b->base_offset >= before->start && b->last_offset < store_log_start_offset(log);
+        left -= gone ? b->size : 0;
+    }
+    return p->retention_bytes >= 0 && left >= p->retention_bytes;
 }
 
 static void judge(struct sim_checks *checks, struct sim_machine *m, const struct check_partition *p,
                   const struct broker_server_partition *view)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    const struct check_replica *before = &p->replicas[m->index];
+    bool is_new = before->life != m->life;
     int64_t start = store_log_start_offset(view->log);
-    if (topic == NULL || p->index >= topic->partition_count) {
-        return;
-    }
-    const struct sim_machine *lacks = check_who_lacks(
-        checks->world, metadata_partition(topic, p->index), p->topic_id, p->index, start);
+    const struct sim_machine *lacks = check_who_lacks(checks, p, start);
     sim_tally(checks->world->report, "logs shortened by retention", 1);
     if (lacks != NULL) {
         sim_fail(checks->world, "LogStartWithinHighWatermark: what is deleted was not committed",
                  "%s %s-%d begins at %" PRId64 ", which %s does not have", m->name, view->topic,
                  view->index, start, lacks->name);
     }
-    if (!is_let_go(m, p, view->log)) {
+    if (!is_too_old(m, p, start, is_new) && !is_too_much(p, before, view->log, is_new)) {
         sim_fail(checks->world, "RetentionKeeps: what is deleted had to stay",
                  "%s %s-%d begins at %" PRId64 " instead of %" PRId64 " and has %" PRIu64 " bytes",
                  m->name, view->topic, view->index, start, p->deleted_to,
@@ -72,40 +66,20 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                      const struct broker_server_partition *view)
 {
     int64_t start = store_log_start_offset(view->log);
-    /* A process may have died in the middle of it: what the next one finds is not judged. */
-    bool is_new = p->start_life[m->index] != m->life;
-    p->start_life[m->index] = m->life;
-    if (start <= p->deleted_to) {
-        return;
-    }
-    if (!is_new && start > p->asked_to && !m->unsound) {
+    if (start > p->deleted_to) {
         judge(checks, m, p, view);
+        p->deleted_to = start;
     }
-    p->deleted_to = start;
+    p->replicas[m->index].start = start;
+    p->replicas[m->index].size = (int64_t)store_log_size(view->log);
 }
 
-void check_retention_event(struct sim_checks *checks, struct sim_machine *m)
+void sim_check_asked(struct check_partition *p, int64_t offset)
 {
-    LIST_EACH(at, &checks->retaining)
-    {
-        struct check_partition *p = LIST_ENTRY(at, struct check_partition, retaining_link);
-        struct broker_server_partition view;
-        if (broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
-            view.log != NULL) {
-            check_log_start(checks, m, p, &view);
-        }
-    }
+    p->deleted_to = max_i64(p->deleted_to, offset);
 }
 
-/* ---- for the history ---- */
-
-void sim_check_asked(struct sim_checks *checks, struct uuid topic_id, int32_t index, int64_t offset)
+int64_t sim_check_deleted_to(const struct check_partition *p)
 {
-    struct check_partition *p = check_partition_find(checks, topic_id, index);
-    p->asked_to = max_i64(p->asked_to, offset);
-}
-
-int64_t sim_check_deleted_to(struct sim_checks *checks, struct uuid topic_id, int32_t index)
-{
-    return check_partition_find(checks, topic_id, index)->deleted_to;
+    return p->deleted_to;
 }

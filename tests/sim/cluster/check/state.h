@@ -1,9 +1,10 @@
-/* What the checks remember. Private to check*.c. */
+/* What the checks remember. Private to this folder. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_STATE_H
 #define TESTS_SIM_CLUSTER_CHECK_STATE_H
 
 #include "broker/partition/partition.h"
 #include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/record.h"
 #include "store/store.h"
 
 enum {
@@ -17,7 +18,11 @@ struct check_batch {
     int64_t last_offset;
     int32_t epoch;
     uint32_t crc;
+    /* Of a partition's log only: */
+    uint32_t size;
     int64_t max_timestamp;
+    int64_t sent_us; /* if it has no timestamp */
+    int64_t seen_us; /* as committed */
 };
 
 /* What is committed of a log, in order. */
@@ -34,7 +39,6 @@ struct check_node {
     int32_t epoch;
     int64_t high_watermark;
     int64_t flushed;    /* as last seen, in this life or the one before */
-    bool keeps_flushed; /* its disk has not failed */
     int64_t checked_to; /* committed records that were compared */
     int64_t log_start;
     int64_t image_us; /* when its image was compared last */
@@ -50,24 +54,34 @@ struct check_leader {
     uint32_t life;
 };
 
+/* What was last seen of a replica. */
+struct check_replica {
+    uint32_t life;     /* of the process that had it open */
+    uint32_t dir_life; /* of the process whose directory was checked */
+    int64_t start;
+    int64_t size;
+    uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
+    int64_t held;            /* the highest log end, on any of the broker's disks */
+    int64_t checked_to;
+    bool left;              /* it was no replica for a while: its log may be another one */
+    int64_t high_watermark; /* as the leader of leader_epoch */
+    int32_t leader_epoch;
+};
+
 /* One partition of one topic. */
 struct check_partition {
     struct uuid topic_id;
     int32_t index;
-    struct check_log log;
-    int64_t checked_to[SIM_MACHINES_MAX];
-    int64_t deleted_to;   /* the highest log start of a replica: nobody has to keep what is below */
-    int64_t asked_to;     /* below it clients have asked to delete */
+    enum check_standing standing;
+    struct check_log log; /* it lacks batches that were deleted before a check saw them */
+    struct check_replica replicas[SIM_MACHINES_MAX];
+    int64_t deleted_to;   /* what clients asked to delete, or retention has */
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
-    struct list retaining_link;            /* in checks->retaining, if there is one of both */
-    uint32_t start_life[SIM_MACHINES_MAX]; /* the process whose log start was looked at last */
-    int64_t unknown_from;                  /* `log` has no batches for some offsets of this range */
-    int64_t unknown_to;
-    bool left[SIM_MACHINES_MAX]; /* was no replica for a while: its log may be another one */
-    int64_t high_watermark[SIM_MACHINES_MAX]; /* as a leader, of leader_epoch */
-    int32_t leader_epoch[SIM_MACHINES_MAX];
-    uint32_t known_life[SIM_MACHINES_MAX]; /* the process whose directory was looked at */
+    bool compacted; /* the batches of its replicas differ */
+    int64_t delete_retention_ms;
+    struct check_model *model; /* of a compacted one that is not internal */
+    struct list watched_link;  /* in checks->watched */
 };
 
 struct check_image {
@@ -89,7 +103,7 @@ struct sim_checks {
     char lack[256]; /* what convergence waits for */
     struct check_partition **partitions;
     int partition_count;
-    struct list retaining; /* of them */
+    struct list watched; /* of them, those with retention or compaction: checked after each event */
 };
 
 /* ---- log.c ---- */
@@ -120,24 +134,54 @@ bool check_epochs_within(const struct store_log *log, bool strict, int64_t *star
 bool check_epochs_true(const struct check_log *committed, const struct store_log *log, int64_t to,
                        int64_t *offset);
 
-/* Makes it when it is asked for first. */
-struct check_partition *check_partition_find(struct sim_checks *checks, struct uuid topic_id,
-                                             int32_t index);
+/* ---- topics.c ---- */
 
-/* A member of the ISR whose log ends before `to`; NULL: there is none. */
-const struct sim_machine *check_who_lacks(struct sim_world *world,
-                                          const struct metadata_partition *p, struct uuid topic_id,
-                                          int32_t index, int64_t to);
+/* The topic's own value; null: it has none. */
+struct slice check_topic_setting(const struct sim_checks *checks,
+                                 const struct metadata_topic *topic, const char *name);
+
+/* The topic's own value, or else the one for all brokers in the metadata. */
+int64_t check_topic_number(const struct sim_checks *checks, const struct metadata_topic *topic,
+                           const char *name, int64_t otherwise);
+
+/* The topic's settings, or the number of its partitions, have changed. */
+void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic);
+
+/* Its newest committed state; NULL: the topic is gone. */
+const struct metadata_partition *check_state_of(const struct sim_checks *checks,
+                                                const struct check_partition *p);
+
+/* The replicas that may lead next: the ISR, then the eligible ones. */
+size_t check_candidate_count(const struct metadata_partition *state);
+int32_t check_candidate(const struct metadata_partition *state, size_t i);
+bool check_is_candidate(const struct metadata_partition *state, int32_t id);
+
+/* One of them whose log ends before `to`; NULL: there is none. */
+const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
+                                          const struct check_partition *p, int64_t to);
+
+/* The partition may lose records, by the exception with that label. */
+void check_give_up(struct sim_checks *checks, struct check_partition *p,
+                   enum check_standing standing, const char *label);
 
 /* ---- retention.c ---- */
 
-/* The topic's settings, or how many partitions it has, have changed. */
-void check_retention_learn(struct sim_checks *checks, const struct metadata_topic *topic);
-
-/* After an event on the machine: has it deleted records? */
-void check_retention_event(struct sim_checks *checks, struct sim_machine *m);
+/* Has the replica deleted records? Before its `life` is noted. */
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view);
+
+/* ---- compaction.c ---- */
+
+/* In the world's arena. */
+struct check_model *check_model_new(struct sim_world *world);
+
+/* The next committed batch. ERR_CORRUPT: it does not continue the log, or is of no client. */
+enum err check_model_add(struct sim_world *world, struct check_model *model,
+                         const struct wire_batch *batch) MUST_USE;
+
+/* Of a replica that has everything. */
+void check_model_compare(struct sim_machine *m, const struct check_partition *p,
+                         const struct broker_server_partition *view);
 
 /* ---- raft.c ---- */
 void check_raft_begin(struct sim_checks *checks, struct sim_machine *m);
@@ -157,10 +201,11 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
 /* Compares the image of a node with the one made here. */
 void check_metadata_node(struct sim_checks *checks, struct sim_machine *m);
 
-/* ---- unclean.c ---- */
+/* ---- election.c ---- */
 
-/* The partition has another state. Ends the run if its leader was elected uncleanly. */
-void check_unclean(struct sim_checks *checks, const struct metadata_partition_diff *d);
+/* A partition is new, or has another state than in the image `before`. */
+void check_election(struct sim_checks *checks, const struct metadata_image *before,
+                    const struct metadata_partition_diff *d);
 
 /* ---- partition.c ---- */
 
@@ -169,6 +214,7 @@ void check_partition_commit(struct sim_checks *checks, const struct metadata_par
 void check_partition_begin(struct sim_checks *checks, struct sim_machine *m);
 /* The committed replicas have changed. */
 void check_partition_moved(struct sim_checks *checks, const struct metadata_partition_diff *d);
+void check_partition_event(struct sim_checks *checks, struct sim_machine *m);
 void check_partition_sweep(struct sim_checks *checks);
 void check_partition_end(struct sim_checks *checks);
 void check_partition_fini(struct sim_checks *checks);

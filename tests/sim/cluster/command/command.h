@@ -13,6 +13,7 @@ struct command {
     const char *file; /* NULL: seeds */
     bool print;
     bool twice;
+    bool keep_going; /* after a seed that fails */
     int verbose;
 };
 

@@ -73,9 +73,8 @@ static void work(const struct command *c, struct shared *shared, struct worker *
         run_seed(c, w->seed, w);
         if (w->sum.failed) {
             w->failed = true;
-            shared->stop = true;
+            shared->stop = !c->keep_going;
             command_tell_failure(c, w->seed, &w->sum);
-            break;
         }
     }
 }

@@ -1,11 +1,12 @@
 /* What many runs came to. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "tests/sim/cluster/command/command.h"
 
 /* From so many runs on, what has not struck at least once in a while is a fault of the simulation:
  * a world in which nothing happens proves nothing. */
-enum { RUNS_TO_JUDGE = 100 };
+enum { RUNS_TO_JUDGE = 100, LEAST_TO_JUDGE = 20 };
 
 /* In a hundred runs, at least so often. */
 struct floor {
@@ -13,8 +14,9 @@ struct floor {
     uint64_t per_100;
 };
 
+/* Each is at most half of what runs have on average; rare ones count from enough runs on. */
 static const struct floor floors[] = {
-    {"converged", 90},
+    {"converged", 85},
     {"quorum leaders", 150},
     {"partition leaders", 100},
     {"ISR changes", 200},
@@ -34,8 +36,8 @@ static const struct floor floors[] = {
     {"load records deleted", 50},
     {"logs shortened by retention", 200},
     {"load reassignments", 150},
-    {"brokers unregistered", 2},
-    {"brokers joined", 2},
+    {"brokers unregistered", 1},
+    {"brokers joined", 1},
     {"voters added", 20},
     {"voters removed", 15},
     {"metadata logs trimmed", 50},
@@ -59,17 +61,54 @@ static const struct floor floors[] = {
     {"point sync died in", 5},
     {"point rename died in", 1},
     {"disk bit rot", 15},
-    {"disk bad sector read", 10},
-    {"disk wiped disk", 50},
+    {"disk bad sector read", 4},
+    {"disk wiped disk", 30},
+    {"load txn committed", 1000},
+    {"load txn aborted", 300},
+    {"load txn with offsets", 100},
+    {"load txn producers fenced", 20},
+    {"load zombie commits refused", 1},
+    {"load static members replaced", 1},
+    {"load fetches from followers", 500},
+    {"load large records", 15},
+    {"load log directory moves", 100},
+    {"tombstones compacted away", 200},
+    {"elections of the longest log", 20},
+    {"fault kill: active controller", 8},
+    {"fault kill: leader", 20},
+    {"fault kill: coordinator", 15},
+    {"fault kill: client", 5},
+    {"fault power cut: active controller", 3},
+    {"fault power cut: leader", 10},
+    {"fault power cut: coordinator", 5},
+    {"fault pause: leader", 5},
+    {"fault pause: client", 3},
+    {"fault link cut: active controller", 50},
+    {"fault link cut: leader", 100},
+    {"fault disk error: leader", 5},
+    {"fault full disk: leader", 3},
 };
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct sim_tally *)a)->name, ((const struct sim_tally *)b)->name);
+}
+
+static void print_tallies(const struct sim_cluster_report *sum)
+{
+    struct sim_tally sorted[SIM_FAULTS_MAX];
+    memcpy(sorted, sum->tallies, sizeof sorted);
+    qsort(sorted, (size_t)sum->tally_count, sizeof sorted[0], by_name);
+    for (int i = 0; i < sum->tally_count; i++) {
+        printf("%-40s %12" PRIu64 "\n", sorted[i].name, sorted[i].count);
+    }
+}
 
 bool command_report(const struct sim_cluster_report *sum, double seconds)
 {
     double simulated_s = (double)sum->simulated_us / 1e6;
     bool enough = true;
-    for (int i = 0; i < sum->tally_count; i++) {
-        printf("%-40s %12" PRIu64 "\n", sum->tallies[i].name, sum->tallies[i].count);
-    }
+    print_tallies(sum);
     printf("%" PRIu64 " runs, %.2f simulated hours, %" PRIu64 " events, %" PRIu64
            " checks, slowest convergence %.1f s\n",
            sum->runs, simulated_s / 3600, sum->events, sum->checks,
@@ -80,7 +119,7 @@ bool command_report(const struct sim_cluster_report *sum, double seconds)
     }
     for (size_t i = 0; i < ARRAY_LEN(floors) && sum->runs >= RUNS_TO_JUDGE; i++) {
         uint64_t least = floors[i].per_100 * sum->runs / 100;
-        if (sim_tallied(sum, floors[i].name) < least) {
+        if (least >= LEAST_TO_JUDGE && sim_tallied(sum, floors[i].name) < least) {
             printf("too little happened to prove anything: %s %" PRIu64 ", at least %" PRIu64
                    " are expected\n",
                    floors[i].name, sim_tallied(sum, floors[i].name), least);

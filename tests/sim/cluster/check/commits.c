@@ -1,0 +1,228 @@
+/* Assignments and committed offsets of groups; see commits.h. */
+#include "tests/sim/cluster/check/commits.h"
+
+#include <stdio.h>
+
+#include "base/grow.h"
+#include "broker/group/group.h"
+#include "broker/partition/partition.h"
+#include "tests/sim/cluster/check/ledger.h"
+
+/* One partition in one group. */
+struct claim {
+    struct sim_owner owner; /* the newest; generation −1: none yet */
+    int64_t floor;          /* when the last commit that took effect was sent */
+};
+
+/* Times are ticks of commits->clock. */
+struct commit {
+    int claim;
+    struct sim_owner owner;
+    int64_t offset;
+    int64_t sent;
+    int64_t over; /* 0: not yet */
+    bool must_fail;
+    bool refused;
+    const struct sim_machine *sent_to; /* if it got no response: that process may still have it */
+    uint32_t life;
+};
+
+struct sim_commits {
+    struct sim_world *world;
+    int64_t clock;
+    struct claim *claims;
+    int claim_count;
+    struct commit *commits;
+    int64_t count;
+};
+
+struct sim_commits *sim_commits_new(struct sim_world *world)
+{
+    struct sim_commits *commits = ARENA_NEW(&world->arena, struct sim_commits);
+    commits->world = world;
+    return commits;
+}
+
+static int find_claim(struct sim_commits *commits, const struct sim_owner *owner)
+{
+    for (int i = 0; i < commits->claim_count; i++) {
+        const struct sim_owner *known = &commits->claims[i].owner;
+        if (known->log == owner->log && strcmp(known->group, owner->group) == 0) {
+            return i;
+        }
+    }
+    commits->claims = GROW(&commits->world->arena, commits->claims, commits->claim_count);
+    commits->claims[commits->claim_count] =
+        (struct claim){.owner = {.group = arena_printf(&commits->world->arena, "%s", owner->group),
+                                 .log = owner->log,
+                                 .generation = -1,
+                                 .member = ""}};
+    return commits->claim_count++;
+}
+
+/* A copy that outlives the client. */
+static struct sim_owner keep(struct sim_commits *commits, const struct claim *claim,
+                             const struct sim_owner *owner)
+{
+    struct sim_owner kept = *owner;
+    kept.group = claim->owner.group;
+    kept.member = strcmp(owner->member, claim->owner.member) == 0
+                      ? claim->owner.member
+                      : arena_printf(&commits->world->arena, "%s", owner->member);
+    return kept;
+}
+
+static void fail(const struct sim_commits *commits, const char *invariant,
+                 const struct sim_owner *owner, int64_t offset)
+{
+    const struct sim_ledger *ledger = commits->world->ledger;
+    if (!sim_ledger_is_lost(ledger, owner->log)) {
+        sim_fail(commits->world, invariant, "group %s %s generation %d member %s offset %" PRId64,
+                 owner->group, sim_ledger_name(ledger, owner->log), owner->generation,
+                 owner->member, offset);
+    }
+}
+
+/* ---- owners ---- */
+
+static bool is_superseded(const struct sim_owner *old, const struct sim_owner *by)
+{
+    bool other = strcmp(old->member, by->member) != 0;
+    return other ? by->generation >= old->generation
+                 : old->classic && by->generation > old->generation;
+}
+
+/* Ends the open commits of the claim that can no longer arrive, or be accepted. */
+static void close_commits(struct sim_commits *commits, int claim)
+{
+    for (int64_t i = 0; i < commits->count; i++) {
+        struct commit *c = &commits->commits[i];
+        if (c->claim == claim && c->over == 0 &&
+            (is_superseded(&c->owner, &commits->claims[claim].owner) ||
+             (c->sent_to != NULL && c->sent_to->life != c->life))) {
+            c->over = ++commits->clock;
+        }
+    }
+}
+
+void sim_commits_assigned(struct sim_commits *commits, const struct sim_owner *owner)
+{
+    int at = find_claim(commits, owner);
+    struct claim *claim = &commits->claims[at];
+    const struct sim_owner *known = &claim->owner;
+    bool same_instance = owner->instance != NULL && known->instance != NULL &&
+                         strcmp(owner->instance, known->instance) == 0;
+    sim_tally(commits->world->report, "load partitions assigned", 1);
+    if (known->generation == owner->generation && strcmp(known->member, owner->member) != 0) {
+        sim_tally(commits->world->report, "load static members replaced", 1);
+        if (!same_instance) {
+            fail(commits, "NoDoubleClientAssignment: a partition has two owners", owner, -1);
+        }
+    }
+    if (owner->generation >= known->generation) {
+        claim->owner = keep(commits, claim, owner);
+    }
+}
+
+/* ---- commits ---- */
+
+struct sim_commit_id sim_commits_send(struct sim_commits *commits, const struct sim_owner *owner,
+                                      int64_t offset)
+{
+    struct arena *arena = &commits->world->arena;
+    int at = find_claim(commits, owner);
+    const struct claim *claim = &commits->claims[at];
+    close_commits(commits, at);
+    commits->commits = GROW(arena, commits->commits, commits->count);
+    commits->commits[commits->count] =
+        (struct commit){.claim = at,
+                        .owner = keep(commits, claim, owner),
+                        .offset = offset,
+                        .sent = ++commits->clock,
+                        .must_fail = is_superseded(owner, &claim->owner)};
+    int64_t number = commits->count++;
+    return (struct sim_commit_id){number, slice_str(arena_printf(arena, "%" PRId64, number))};
+}
+
+static void took_effect(struct sim_commits *commits, const struct commit *c)
+{
+    struct claim *claim = &commits->claims[c->claim];
+    claim->floor = max_i64(claim->floor, c->sent);
+    if (c->must_fail) {
+        fail(commits, "ZombieCommit: a superseded member or generation has committed", &c->owner,
+             c->offset);
+    }
+}
+
+void sim_commits_answered(struct sim_commits *commits, int64_t number, enum err e)
+{
+    struct commit *c = &commits->commits[number];
+    c->over = c->over == 0 ? ++commits->clock : c->over;
+    c->refused = e != ERR_NONE && err_class(e) != ERR_CLASS_RETRY;
+    if (e == ERR_NONE) {
+        sim_tally(commits->world->report, "load offsets committed", 1);
+        took_effect(commits, c);
+    } else if (c->must_fail && c->refused) {
+        sim_tally(commits->world->report, "load zombie commits refused", 1);
+    }
+}
+
+void sim_commits_unanswered(struct sim_commits *commits, int64_t number, int32_t coordinator)
+{
+    struct commit *c = &commits->commits[number];
+    c->sent_to = sim_machine_of_node(commits->world, coordinator);
+    c->life = c->sent_to->life;
+}
+
+/* ---- fetches ---- */
+
+bool sim_commits_is_outdated(const struct sim_commits *commits, const char *group,
+                             int32_t coordinator)
+{
+    const struct sim_machine *m = sim_machine_of_node(commits->world, coordinator);
+    const struct metadata_topic *topic = metadata_topic_by_name(
+        sim_checks_image(commits->world->checks), slice_str("__consumer_offsets"));
+    if (topic == NULL || m == NULL || m->broker == NULL) {
+        return false;
+    }
+    struct broker_server_partition view;
+    int32_t index = group_partition_for(slice_str(group), topic->partition_count);
+    return broker_server_partition_find(m->broker, topic->id, index, &view) &&
+           view.state->state.leader_epoch < metadata_partition(topic, index)->leader_epoch;
+}
+
+int64_t sim_commits_floor(struct sim_commits *commits, const struct sim_owner *owner,
+                          int32_t coordinator)
+{
+    int at = find_claim(commits, owner);
+    return sim_commits_is_outdated(commits, owner->group, coordinator) ? 0
+                                                                       : commits->claims[at].floor;
+}
+
+int64_t sim_commits_fetched(struct sim_commits *commits, const struct sim_owner *owner,
+                            const struct sim_fetched *fetched)
+{
+    char text[24];
+    int64_t number = -1;
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(fetched->metadata));
+    if (fetched->offset < 0) {
+        if (fetched->floor > 0) {
+            fail(commits, "LostCommit: a committed offset is gone", owner, fetched->offset);
+        }
+        return -1;
+    }
+    if (!sim_parse_number(text, &number) || number >= commits->count ||
+        commits->commits[number].claim != find_claim(commits, owner) ||
+        commits->commits[number].offset != fetched->offset) {
+        fail(commits, "Garbage: an offset that nobody committed", owner, fetched->offset);
+        return -1;
+    }
+    const struct commit *c = &commits->commits[number];
+    if (c->refused) {
+        fail(commits, "G1a: an offset whose commit was refused or aborted", &c->owner, c->offset);
+    } else if (c->over != 0 && c->over < fetched->floor) {
+        fail(commits, "LostCommit: an older commit is in force again", &c->owner, c->offset);
+    }
+    took_effect(commits, c);
+    return number;
+}

@@ -1,0 +1,169 @@
+/* Invariants of elections, and the partitions that may lose records. */
+#include "tests/sim/cluster/check/state.h"
+
+/* ---- who may lead next ---- */
+
+/* A replica on a new disk is lossy until it has joined the ISR. */
+static bool has_bad_disk(const struct check_partition *p, const struct sim_machine *m)
+{
+    return m->unsound || p->replicas[m->index].joined_on_disk != m->disks_replaced;
+}
+
+static bool is_lossy(const struct check_partition *p, const struct sim_machine *m)
+{
+    (void)p;
+    return m->tainted;
+}
+
+/* False also if there is none. */
+static bool all_candidates(const struct sim_checks *checks, const struct check_partition *p,
+                           bool (*are)(const struct check_partition *, const struct sim_machine *))
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    size_t count = state == NULL ? 0 : check_candidate_count(state);
+    for (size_t i = 0; i < count; i++) {
+        if (!are(p, sim_machine_of_node(checks->world, check_candidate(state, i)))) {
+            return false;
+        }
+    }
+    return count > 0;
+}
+
+static void note_joiners(const struct sim_checks *checks, struct check_partition *p,
+                         const struct metadata_partition_diff *d)
+{
+    struct metadata_ids isr = metadata_isr(d->after);
+    for (size_t i = 0; i < isr.count; i++) {
+        const struct sim_machine *m = sim_machine_of_node(checks->world, isr.items[i]);
+        const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
+        bool joins = d->before == NULL || !check_is_candidate(d->before, m->node_id);
+        if (joins && broker != NULL && broker->epoch > m->replaced_at_offset) {
+            p->replicas[m->index].joined_on_disk = m->disks_replaced;
+        }
+    }
+}
+
+static bool allows_unclean(const struct sim_checks *checks, const struct metadata_topic *topic)
+{
+    return slice_eq_str(check_topic_setting(checks, topic, "unclean.leader.election.enable"),
+                        "true");
+}
+
+static bool is_unclean(const struct metadata_partition_diff *d)
+{
+    return d->after->leader >= 0 && d->after->recovering &&
+           d->after->leader_epoch > d->before->leader_epoch;
+}
+
+/* Has the controller a reason to doubt the broker's log? */
+static bool may_be_doubted(const struct sim_checks *checks, const struct metadata_image *before,
+                           int32_t id)
+{
+    const struct metadata_broker *was = metadata_broker(before, id);
+    const struct metadata_broker *is = metadata_broker(checks->image, id);
+    const struct sim_machine *m = sim_machine_of_node(checks->world, id);
+    return was == NULL || is == NULL || was->epoch != is->epoch || m->unsound ||
+           sim_disk_struck(m->disk) > 0;
+}
+
+/* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
+ * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
+static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
+                           const struct metadata_partition_diff *d)
+{
+    struct metadata_ids replicas = metadata_replicas(d->after);
+    int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
+    if (metadata_feature_level(checks->image, slice_str(METADATA_ELR_FEATURE)) == 0 ||
+        d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
+        return;
+    }
+    for (size_t i = 0; i < check_candidate_count(d->before); i++) {
+        int32_t id = check_candidate(d->before, i);
+        if (metadata_ids_contain(replicas, id) && !check_is_candidate(d->after, id) &&
+            !may_be_doubted(checks, before, id)) {
+            sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
+                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
+        }
+    }
+}
+
+/* ---- unclean elections ---- */
+
+struct log_end {
+    int32_t epoch;
+    int64_t offset;
+};
+
+/* Is the broker live, as the controller knows it, and has it a log that can be read? */
+static bool find_end(const struct sim_checks *checks, int32_t id,
+                     const struct metadata_partition_diff *d, struct log_end *out)
+{
+    struct broker_server_partition view;
+    const struct sim_machine *m = sim_machine_of_node(checks->world, id);
+    const struct metadata_broker *broker = metadata_broker(checks->image, id);
+    if (m->broker == NULL || m->paused || broker == NULL || !metadata_broker_is_active(broker) ||
+        broker->epoch != broker_server_epoch(m->broker) ||
+        !broker_server_partition_find(m->broker, d->topic->id, d->index, &view) ||
+        view.log == NULL || store_log_is_offline(view.log)) {
+        return false;
+    }
+    *out = (struct log_end){store_log_latest_epoch(view.log), view.state->log_end_offset};
+    return true;
+}
+
+static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
+{
+    struct log_end leader;
+    struct log_end other;
+    struct metadata_ids replicas = metadata_replicas(d->after);
+    sim_tally(checks->world->report, "elections of the longest log", 1);
+    if (!find_end(checks, d->after->leader, d, &leader)) {
+        return;
+    }
+    for (size_t i = 0; i < replicas.count; i++) {
+        if (find_end(checks, replicas.items[i], d, &other) &&
+            (other.epoch > leader.epoch ||
+             (other.epoch == leader.epoch && other.offset > leader.offset))) {
+            sim_fail(checks->world, "UncleanLeaderHasMost",
+                     "%.*s-%d: broker %d (epoch %d, offset %" PRId64
+                     ") leads, broker %d has more (epoch %d, offset %" PRId64 ")",
+                     SLICE_ARG(d->topic->name), d->index, d->after->leader, leader.epoch,
+                     leader.offset, replicas.items[i], other.epoch, other.offset);
+        }
+    }
+}
+
+/* ---- events ---- */
+
+void check_election(struct sim_checks *checks, const struct metadata_image *before,
+                    const struct metadata_partition_diff *d)
+{
+    struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
+    note_joiners(checks, p, d);
+    if (d->before == NULL) {
+        return;
+    }
+    /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
+    bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
+    if (is_unclean(d) && !(dropped && allows_unclean(checks, d->topic))) {
+        check_longest(checks, d);
+    }
+    if (is_unclean(d) && allows_unclean(checks, d->topic)) {
+        check_give_up(checks, p, CHECK_LOST, "X-UNCLEAN");
+    } else {
+        check_eligible(checks, before, d);
+    }
+    /* X-OPERATOR: nobody but an operator may take such a partition further. */
+    if (all_candidates(checks, p, has_bad_disk)) {
+        check_give_up(checks, p, CHECK_ABANDONED, "X-ALL-LOSSY");
+    }
+}
+
+void sim_check_blackout(struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        if (all_candidates(checks, checks->partitions[i], is_lossy)) {
+            check_give_up(checks, checks->partitions[i], CHECK_LOST, "X-ALL-LOSSY");
+        }
+    }
+}

@@ -1,0 +1,168 @@
+/* What the checks know of topics and their partitions: settings, who may lead, what is given up. */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "tests/sim/cluster/check/state.h"
+
+enum { DEFAULT_DELETE_RETENTION_MS = 86400000 };
+
+struct check_partition *check_partition_find(struct sim_checks *checks, struct uuid topic_id,
+                                             int32_t index)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        struct check_partition *p = checks->partitions[i];
+        if (p->index == index && uuid_eq(p->topic_id, topic_id)) {
+            return p;
+        }
+    }
+    size_t size = ((size_t)checks->partition_count + 1) * sizeof(struct check_partition *);
+    checks->partitions = mem_realloc(checks->partitions, size);
+    struct check_partition *p = MEM_NEW(struct check_partition);
+    p->topic_id = topic_id;
+    p->index = index;
+    p->retention_ms = -1;
+    p->retention_bytes = -1;
+    list_init(&p->watched_link);
+    checks->partitions[checks->partition_count++] = p;
+    return p;
+}
+
+/* ---- settings ---- */
+
+struct slice check_topic_setting(const struct sim_checks *checks,
+                                 const struct metadata_topic *topic, const char *name)
+{
+    return metadata_config_get(checks->image, METADATA_CONFIG_TOPIC, topic->name, slice_str(name));
+}
+
+int64_t check_topic_number(const struct sim_checks *checks, const struct metadata_topic *topic,
+                           const char *name, int64_t otherwise)
+{
+    char text[32];
+    int64_t number;
+    struct slice value = check_topic_setting(checks, topic, name);
+    if (slice_is_null(value)) {
+        value = metadata_config_get(checks->image, METADATA_CONFIG_BROKER, slice_str(""),
+                                    slice_str(name));
+    }
+    snprintf(text, sizeof text, "%.*s", SLICE_ARG(value));
+    return sim_parse_number(text, &number) ? number : otherwise;
+}
+
+void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic)
+{
+    struct sim_world *world = checks->world;
+    bool compacts = slice_eq_str(check_topic_setting(checks, topic, "cleanup.policy"), "compact");
+    int64_t delete_retention_ms = sim_scenario_number(
+        world->scenario, "log.cleaner.delete.retention.ms", DEFAULT_DELETE_RETENTION_MS);
+    /* Those of coordinators are too small to be compacted unless their segments roll by time. */
+    bool rolls = sim_scenario_number(world->scenario, "log.roll.ms", -1) > 0;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        struct check_partition *p = check_partition_find(checks, topic->id, i);
+        p->retention_ms = check_topic_number(checks, topic, "retention.ms", -1);
+        p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", -1);
+        p->delete_retention_ms =
+            check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
+        p->compacted = compacts && (rolls || !sim_is_internal(topic));
+        if (compacts && !sim_is_internal(topic) && p->model == NULL) {
+            p->model = check_model_new(world);
+        }
+        list_remove(&p->watched_link);
+        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacted) {
+            list_add_tail(&checks->watched, &p->watched_link);
+        }
+    }
+}
+
+/* ---- who may lead ---- */
+
+const struct metadata_partition *check_state_of(const struct sim_checks *checks,
+                                                const struct check_partition *p)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    return topic == NULL || p->index >= topic->partition_count
+               ? NULL
+               : metadata_partition(topic, p->index);
+}
+
+size_t check_candidate_count(const struct metadata_partition *state)
+{
+    return (size_t)state->isr_count + state->elr_count;
+}
+
+int32_t check_candidate(const struct metadata_partition *state, size_t i)
+{
+    struct metadata_ids isr = metadata_isr(state);
+    return i < isr.count ? isr.items[i] : metadata_elr(state).items[i - isr.count];
+}
+
+bool check_is_candidate(const struct metadata_partition *state, int32_t id)
+{
+    return metadata_ids_contain(metadata_isr(state), id) ||
+           metadata_ids_contain(metadata_elr(state), id);
+}
+
+/* X-ALL-LOSSY tolerates lossy candidates, but the controller must drop one as soon as it can know:
+ * when the broker registers again. Of damage it cannot know. */
+static bool may_lack(const struct sim_checks *checks, const struct sim_machine *m)
+{
+    const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
+    bool registered = broker != NULL && broker->epoch == broker_server_epoch(m->broker);
+    return m->unsound || (m->tainted && !registered);
+}
+
+const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
+                                          const struct check_partition *p, int64_t to)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    if (state == NULL || p->standing != CHECK_KEPT) {
+        return NULL;
+    }
+    for (size_t i = 0; i < check_candidate_count(state); i++) {
+        struct broker_server_partition view;
+        const struct sim_machine *m = sim_machine_of_node(checks->world, check_candidate(state, i));
+        if (m->broker != NULL && !may_lack(checks, m) &&
+            broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+            view.log != NULL && store_log_end_offset(view.log) < to) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+/* ---- what is given up ---- */
+
+void check_give_up(struct sim_checks *checks, struct check_partition *p,
+                   enum check_standing standing, const char *label)
+{
+    struct sim_world *world = checks->world;
+    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    if (p->standing >= standing || world->done) {
+        return;
+    }
+    char name[SIM_TALLY_NAME_MAX];
+    p->standing = standing;
+    snprintf(name, sizeof name, "partitions given up by %s", label);
+    sim_tally(world->report, name, 1);
+    sim_net_trace(world->net, "given up by %s: %.*s-%d", label, SLICE_ARG(topic->name), p->index);
+    if (!world->scenario->may_lose) {
+        sim_fail(world, "Scenario: records may be lost, and no line says may-lose", "%s: %.*s-%d",
+                 label, SLICE_ARG(topic->name), p->index);
+    }
+    /* With the state of a coordinator, the guarantees for groups and transactions are gone. */
+    if (sim_is_internal(topic)) {
+        sim_tally(world->report, "runs given up", 1);
+        world->done = true;
+    }
+}
+
+enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid topic_id,
+                                       int32_t index)
+{
+    return check_partition_find(checks, topic_id, index)->standing;
+}
+
+bool sim_check_is_lost(const struct check_partition *p)
+{
+    return p->standing != CHECK_KEPT;
+}

@@ -1,0 +1,86 @@
+/* What the files that draw a scenario share. Private to draw*.c. */
+#ifndef TESTS_SIM_CLUSTER_DRAW_DICE_H
+#define TESTS_SIM_CLUSTER_DRAW_DICE_H
+
+#include <stdio.h>
+
+#include "base/prng.h"
+#include "tests/sim/cluster/draw.h"
+
+enum { WARM_UP_MS = 6000, NAME_LEN = 40 };
+
+struct draw {
+    struct sim_scenario *s;
+    struct prng p;
+    int64_t now_ms; /* of the fault that is being drawn */
+    int64_t end_ms; /* of all faults */
+    bool flushed;   /* brokers sync every append */
+};
+
+static inline int64_t between(struct draw *d, int64_t low, int64_t high)
+{
+    return prng_range(&d->p, low, high);
+}
+
+static inline bool chance(struct draw *d, int percent)
+{
+    return prng_chance(&d->p, (uint64_t)percent, 100);
+}
+
+/* Small values as likely as large ones, by order of magnitude. */
+static inline int64_t some(struct draw *d, int64_t low, int64_t high)
+{
+    int64_t top = low;
+    while (top < high && chance(d, 65)) {
+        top *= 2;
+    }
+    return between(d, low, top < high ? top : high);
+}
+
+static inline void at(struct draw *d, int64_t after_ms, const char *text)
+{
+    int64_t ms = min_i64(d->now_ms + after_ms, d->end_ms);
+    sim_scenario_at(d->s, ms * 1000, "%s", text);
+}
+
+#define AT(d, after_ms, ...) \
+    do { \
+        char text_[300]; \
+        snprintf(text_, sizeof text_, __VA_ARGS__); \
+        at(d, after_ms, text_); \
+    } while (0)
+
+struct name {
+    char text[NAME_LEN];
+};
+
+static inline struct name broker(struct draw *d)
+{
+    struct name name;
+    snprintf(name.text, sizeof name.text, "broker-%" PRId64, between(d, 1, d->s->brokers));
+    return name;
+}
+
+/* draw_faults.c: from WARM_UP_MS on. Any mix of faults; */
+void draw_faults(struct draw *d);
+
+/* one broker after the other loses its power, while the others are well; */
+void draw_calm(struct draw *d);
+
+/* brokers stop one after the other until min.insync.replicas is missed, the last one loses its
+ * power, and the others come back in any order; */
+void draw_outages(struct draw *d);
+
+/* all brokers lose their power at once; */
+void draw_blackouts(struct draw *d);
+
+/* one broker at a time is paused, too briefly to be fenced. */
+void draw_stalls(struct draw *d);
+
+/* draw_load.c: producers and consumers of the topic `a`; */
+void draw_plain_load(struct draw *d);
+
+/* any mix of the other loads, with the settings that they need. */
+void draw_more_loads(struct draw *d);
+
+#endif

@@ -1,0 +1,94 @@
+/* Requests of a transactional producer: coordinators, retries, and the errors that it may get. */
+#include "tests/sim/cluster/txn.h"
+
+enum { FIND_VERSION = 3 };
+
+struct sim_world *txn_world(const struct txn_client *t)
+{
+    return t->worker.client->world;
+}
+
+void txn_go_on(struct txn_client *t, enum txn_step step, int64_t delay_ms)
+{
+    t->step = step;
+    net_timer_set(&t->worker.timer, delay_ms);
+}
+
+static void on_found(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    struct txn_client *t = arg;
+    const struct wire_find_coordinator_response *r = response;
+    bool found = e == ERR_NONE && r->error_code == 0;
+    t->worker.call = NULL;
+    t->coordinators[t->sought] = found ? r->node_id : -1;
+    txn_go_on(t, t->step, found ? 0 : TXN_PAUSE_MS);
+}
+
+bool txn_ask(struct txn_client *t, enum txn_coordinator to, const struct sim_ask *ask)
+{
+    struct sim_client *c = t->worker.client;
+    struct net_client *node =
+        t->coordinators[to] < 0 ? NULL : sim_client_node(c, t->coordinators[to]);
+    if (node != NULL) {
+        t->sent_us = sim_now_us(c->world);
+        t->worker.call = sim_client_ask(node, ask);
+        return true;
+    }
+    struct wire_find_coordinator_request request;
+    wire_init(wire_request(WIRE_API_FIND_COORDINATOR), &request);
+    request.key = slice_str(t->id);
+    request.key_type = (int8_t)to;
+    t->sought = to;
+    t->worker.call =
+        sim_client_ask(sim_client_any(c), &(struct sim_ask){WIRE_API_FIND_COORDINATOR, FIND_VERSION,
+                                                            &request, on_found, t});
+    return false;
+}
+
+bool txn_topic_is_lost(const struct txn_client *t)
+{
+    struct sim_checks *checks = txn_world(t)->checks;
+    const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
+    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        if (sim_check_standing(checks, topic->id, i) != CHECK_KEPT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* G-TXN-ERROR: another producer has the id, an InitProducerId of its own may have come late
+ * (X-UNKNOWN), or the transaction has had its time, as may its producer (X-FORGOTTEN-PRODUCER). */
+static bool may_be_fenced(const struct txn_client *t)
+{
+    int64_t expiration_ms = txn_world(t)->producer_expiration_ms;
+    int64_t limit_ms = expiration_ms > 0 ? min_i64(expiration_ms, TXN_TIMEOUT_MS) : TXN_TIMEOUT_MS;
+    return sim_load_str(t->worker.load, "id", NULL) != NULL || t->history->inits_unanswered > 0 ||
+           (t->step > TXN_REST && sim_age_ms(txn_world(t), t->begun_us) >= limit_ms);
+}
+
+bool txn_is_good(struct txn_client *t, enum err e)
+{
+    struct sim_world *world = txn_world(t);
+    t->worker.call = NULL;
+    if (e == ERR_NONE) {
+        return true;
+    }
+    sim_net_trace(world->net, "%s: %s in step %d", t->id, err_name(e), t->step);
+    sim_client_refresh(t->worker.client);
+    t->coordinators[TXN_OF_GROUP] = -1;
+    t->coordinators[TXN_OF_TRANSACTION] = -1;
+    t->unanswered |= e == ERR_CLOSED || e == ERR_TIMED_OUT;
+    if (err_class(e) == ERR_CLASS_RETRY) {
+        txn_go_on(t, t->step, TXN_PAUSE_MS);
+        return false;
+    }
+    if (!may_be_fenced(t) && !txn_topic_is_lost(t)) {
+        sim_fail(world, "TxnError: a transaction fails for no reason", "%s: %s in step %d", t->id,
+                 err_name(e), t->step);
+    }
+    sim_tally(world->report, "load txn producers fenced", 1);
+    txn_go_on(t, TXN_INIT, prng_range(&t->worker.client->prng, 1, 3 * TXN_PAUSE_MS));
+    return false;
+}
