@@ -67,8 +67,8 @@ static struct clean_producer *active_producers(const struct producers *ps, size_
     *count = 0;
     for (const struct producer *p = producers_next(ps, &at); p != NULL;
          p = producers_next(ps, &at)) {
-        int64_t last = p->batches_count == 0 ? -1 : p->batches[p->batches_count - 1].last_offset;
-        list[(*count)++] = (struct clean_producer){p->id, last, p->epoch};
+        int64_t retry_from = p->batches_count == 0 ? -1 : p->batches[0].last_offset;
+        list[(*count)++] = (struct clean_producer){p->id, retry_from, p->epoch};
     }
     return list;
 }

@@ -143,17 +143,18 @@ static const struct clean_producer *find_producer(const struct clean_filter *fil
 }
 
 /* An active producer goes on after its last sequence number or epoch, and a replica that copies the
- * log must come to the same end (KAFKA-5490, KAFKA-17076). */
+ * log must come to the same end (KAFKA-5490, KAFKA-17076). It must also recognize a retry of any
+ * batch that the producer may have in flight, or it would refuse that as out of order. */
 static bool stays_empty(const struct clean_filter *filter, const struct wire_batch *batch)
 {
     const struct clean_producer *p =
         batch->producer_id < 0 ? NULL : find_producer(filter, batch->producer_id);
     int64_t last = wire_batch_last_offset(batch);
-    bool is_last_of_producer =
-        p != NULL && (p->last_offset >= 0 ? p->last_offset == last
-                                          : wire_batch_has(batch, WIRE_BATCH_CONTROL) &&
-                                                p->epoch == batch->producer_epoch);
-    return is_last_of_producer || last + 1 == filter->high_watermark;
+    bool is_marker = wire_batch_has(batch, WIRE_BATCH_CONTROL);
+    bool is_producer_state =
+        p != NULL && (p->retry_from >= 0 ? !is_marker && last >= p->retry_from
+                                         : is_marker && p->epoch == batch->producer_epoch);
+    return is_producer_state || last + 1 == filter->high_watermark;
 }
 
 /* ---- writing ---- */

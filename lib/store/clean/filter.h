@@ -14,7 +14,8 @@
 /* A producer whose state must be found again in the log: a sequence number, or its epoch. */
 struct clean_producer {
     int64_t id;
-    int64_t last_offset; /* of its last batch of data; −1: a marker came last */
+    int64_t retry_from; /* the last offset of the oldest batch that it may retry; −1: a marker came
+                           last */
     int16_t epoch;
 };
 

@@ -355,6 +355,21 @@ START_TEST(the_last_batch_of_a_producer_stays_empty)
 }
 END_TEST
 
+START_TEST(so_does_every_batch_that_it_may_retry)
+{
+    struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99};
+    put(&w, (struct batch){0, 9, 0, 0, "a=1"});
+    put(&w, (struct batch){1, 9, 0, 0, "a=2"});
+    put(&w, (struct batch){2, 9, 0, 0, "a=3"});
+    put(&w, (struct batch){3, 9, 0, 0, "a=4"});
+    w.producers[0] = (struct clean_producer){9, 1, 0};
+    w.producers_count = 1;
+    clean(&w, 0, 4);
+    expect(&w, "1-1\n2-2\n3-3 3:a=4\n");
+    finish(&w);
+}
+END_TEST
+
 START_TEST(the_marker_with_a_producers_epoch_stays)
 {
     struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99};
@@ -524,8 +539,8 @@ END_TEST
 
 UNIT_MAIN("clean_filter", the_example_of_apache_kafka, the_bytes_of_apache_kafka,
           records_without_key_go, compressed_batches_stay_compressed,
-          the_last_batch_of_a_producer_stays_empty, the_marker_with_a_producers_epoch_stays,
-          the_end_of_what_is_replicated_stays, one_producer_aborts_and_commits,
-          a_markers_key_is_no_key, a_round_ends_where_the_map_is_full,
-          a_deletion_counts_from_when_what_it_deletes_is_gone, records_that_are_none_are_an_error,
-          the_longest_retention_keeps_tombstones_and_markers)
+          the_last_batch_of_a_producer_stays_empty, so_does_every_batch_that_it_may_retry,
+          the_marker_with_a_producers_epoch_stays, the_end_of_what_is_replicated_stays,
+          one_producer_aborts_and_commits, a_markers_key_is_no_key,
+          a_round_ends_where_the_map_is_full, a_deletion_counts_from_when_what_it_deletes_is_gone,
+          records_that_are_none_are_an_error, the_longest_retention_keeps_tombstones_and_markers)
