@@ -257,6 +257,22 @@ static struct decide_unclean_wanted of_replica(const struct decide_input *in,
     return wanted;
 }
 
+/* A log that retention has emptied has no leader epoch, but everything below its end was committed:
+ * a replica that ends earlier is behind it, whatever its epoch. */
+static int64_t least_end(const struct decide_input *in,
+                         const struct decide_unclean_wanted *partition, struct metadata_ids alive)
+{
+    int64_t end = 0;
+    for (size_t i = 0; i < alive.count; i++) {
+        struct decide_unclean_wanted wanted = of_replica(in, partition, alive.items[i]);
+        const struct asked *asked = find_asked(in->unclean, &wanted);
+        if (asked != NULL && asked->answered && asked->log.last_epoch < 0) {
+            end = max_i64(end, asked->log.end_offset);
+        }
+    }
+    return end;
+}
+
 static bool waits_for_fenced(const struct decide_unclean *u,
                              const struct decide_unclean_wanted *partition)
 {
@@ -281,13 +297,14 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
     if (among->fenced.count > 0 && waits_for_fenced(in->unclean, partition)) {
         return not_yet;
     }
+    int64_t least = least_end(in, partition, among->alive);
     for (size_t i = 0; i < among->alive.count; i++) {
         struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         const struct asked *asked = find_asked(in->unclean, &wanted);
         if (asked != NULL && asked->answered) {
-            bool has_log =
-                asked->log.end_offset >= 0; /* a full disk may have had no space for it */
-            if (has_log && (best.log == NULL || has_more(&asked->log, best.log))) {
+            /* One that a full disk had no space for ends at -1. */
+            if (asked->log.end_offset >= least &&
+                (best.log == NULL || has_more(&asked->log, best.log))) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }
         } else if ((among->recovery || asked == NULL || asked->due_ms != 0) &&

@@ -12,6 +12,7 @@
  * Rules:
  * - The log with the newest leader epoch wins, by its last record; of those the longest; of those
  *   the first in the order of the replicas. What a former leader has counts like everybody's.
+ *   A log that ends before one without an epoch, which retention has emptied, does not count.
  * - Every live replica is waited for, each for `wait_ms` from when it was first asked. One that
  * dies is not live any more; one that comes back meanwhile is asked, too. The last that is missing
  *   holds the election up, whatever the others said.

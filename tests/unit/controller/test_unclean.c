@@ -128,6 +128,21 @@ START_TEST(a_newer_epoch_counts_more_than_a_longer_log)
 }
 END_TEST
 
+START_TEST(a_log_that_retention_has_emptied_beats_one_that_ends_earlier)
+{
+    for (int64_t end = 192; end <= 214; end += 22) {
+        struct asking a;
+        lose_leader(&a);
+        ask(&a);
+        ck_assert(told(&a, 2, 0, end, 190));
+        ck_assert(told(&a, 3, -1, 213, 213));
+        elect_again(&a);
+        ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, end < 213 ? 3 : 2);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 START_TEST(the_first_of_equals_leads)
 {
     struct asking a;
@@ -520,6 +535,7 @@ UNIT_MAIN("unclean", a_reassignment_does_not_end_a_recovery,
           a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
           a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,
           a_newer_epoch_counts_more_than_a_longer_log, the_first_of_equals_leads,
+          a_log_that_retention_has_emptied_beats_one_that_ends_earlier,
           who_is_silent_is_waited_for_until_the_time_is_up,
           if_nobody_answers_the_first_live_one_leads, who_dies_is_not_waited_for,
           old_answers_do_not_count, who_comes_back_meanwhile_is_asked_too,

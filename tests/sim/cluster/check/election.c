@@ -111,6 +111,15 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
     return true;
 }
 
+/* A log without an epoch is empty; all below its end was committed. */
+static bool has_more(struct log_end a, struct log_end b, int64_t least)
+{
+    if ((a.offset < least) != (b.offset < least)) {
+        return b.offset < least;
+    }
+    return a.epoch != b.epoch ? a.epoch > b.epoch : a.offset > b.offset;
+}
+
 static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
 {
     struct log_end leader;
@@ -120,10 +129,14 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
     if (!find_end(checks, d->after->leader, d, &leader)) {
         return;
     }
+    int64_t least = 0;
     for (size_t i = 0; i < replicas.count; i++) {
-        if (find_end(checks, replicas.items[i], d, &other) &&
-            (other.epoch > leader.epoch ||
-             (other.epoch == leader.epoch && other.offset > leader.offset))) {
+        if (find_end(checks, replicas.items[i], d, &other) && other.epoch < 0) {
+            least = max_i64(least, other.offset);
+        }
+    }
+    for (size_t i = 0; i < replicas.count; i++) {
+        if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least)) {
             sim_fail(checks->world, "UncleanLeaderHasMost",
                      "%.*s-%d: broker %d (epoch %d, offset %" PRId64
                      ") leads, broker %d has more (epoch %d, offset %" PRId64 ")",
