@@ -23,7 +23,7 @@ FLOORS = {
     "cli/dev": 5,  # a whole cluster in one process
     "tests/sim/net": 2,
     "tests/sim/fs": 3,  # beside the house: what a simulated cluster stands on
-    "tests/sim/cluster": 5,
+    "tests/sim/cluster": 6,
     "jepsen/client": 4, "jepsen/check": 3,  # beside the house: they know a cluster from outside
     "jepsen/shim": 0,  # loaded into foreign processes: it has nothing of ours
 }
@@ -35,7 +35,7 @@ PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
         "migrate/tree"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
-GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/combined"}}
+GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group"}}
 
 # Rooms of a folder, and files that stand alone in it, by their floors in there. A room includes
 # itself and public headers of lower ones; news for upper ones have a way of their own (enum
