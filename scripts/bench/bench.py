@@ -120,6 +120,8 @@ def data_files(cluster):
 
 
 def many(cluster):
+    """ext4 does not reuse an inode for a minute after its deletion, and skips such inodes one by
+    one: after the removal of a large cluster, creating the next takes twenty times as long."""
     cluster.fresh()
     rss, files = sum(cluster.rss_mib("broker")), data_files(cluster)
     admin, topic = cluster.admin(), f"many-{time.time_ns()}"

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures the table of docs/benchmarks.md: craft beside Apache Kafka, or beside another build.
 
-    table.py                                    everything, beside Apache Kafka: about 13 minutes
+    table.py                                    everything, beside Apache Kafka: about 15 minutes
     table.py --short --peer none                the small-batch load on one build
     table.py --short --peer OLD/build/bin       the same on two builds, in turn
 
@@ -39,6 +39,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
+from math import inf
 
 import fleet
 import measure
@@ -180,17 +181,18 @@ class Bench:
             self.say(f"{name:12} {cluster:6} " + "  ".join(cells))
         save(self.options.json, self.results)
 
-    def warm_up(self, jvm_share: float) -> Callable[[Cluster], float]:
-        """A JVM gets that share of --warm; native code only needs its files to be open."""
-        return lambda cluster: max(jvm_share * self.options.warm * isinstance(cluster, Kafka), 0.5)
+    def warm_up(self, jvm_s: float) -> Callable[[Cluster], float]:
+        """Native code only needs its files to be open."""
+        return lambda cluster: max(min(jvm_s, self.options.warm) * isinstance(cluster, Kafka), 0.5)
 
     def rate(self) -> int:
         if self.options.rate:
             return self.options.rate
-        if "fleet" not in self.results:
+        highest = self.results.get("fleet") or self.results.get("xfs-fleet")
+        if not highest:
             raise RuntimeError("needs the part fleet before it, or --rate")
         return int(min(statistics.median(figures["records/s"] for figures in runs)
-                       for runs in self.results["fleet"].values()) / 2)
+                       for runs in highest.values()) / 2)
 
     # ---- parts ----
 
@@ -210,19 +212,19 @@ class Bench:
         # The load, made when its turn comes; runs; seconds of each; warm-up.
         parts: dict[str, tuple[Callable[[], Load], int, float, Callable[[Cluster], float]]] = {
             "idle": (lambda: idle, 1, 0, cold),
-            "fleet": (lambda: fleet.producers({}), runs, seconds, warm_up(1)),
+            "fleet": (lambda: fleet.producers({}), runs, seconds, warm_up(45 if prefix else inf)),
             "floor": (lambda: floor, runs, seconds / 6, cold),
-            "fleet-sync": (lambda: fleet.producers(fleet.SYNCED), runs, seconds, warm_up(0.05)),
-            "single": (lambda: fleet.light(*fleet.SINGLE), runs, seconds / 3, warm_up(0.1)),
+            "fleet-sync": (lambda: fleet.producers(fleet.SYNCED), runs, seconds, warm_up(3)),
+            "single": (lambda: fleet.light(*fleet.SINGLE), runs, seconds / 3, warm_up(6)),
             "single-sync": (lambda: fleet.producers(fleet.SYNCED, *fleet.SINGLE), runs, seconds / 3,
-                            warm_up(0.02)),
+                            warm_up(1)),
             "quiet": (lambda: fleet.light(*fleet.QUIET), few, seconds * 2 / 3, warm_up(0)),
-            "tail": (lambda: fleet.at_the_end(self.rate()), few, seconds, warm_up(0.25)),
+            "tail": (lambda: fleet.at_the_end(self.rate()), few, seconds, warm_up(15)),
             "disk": (lambda: fleet.beside_disk_reader(self.rate(), seconds), few, seconds,
-                     warm_up(0.03)),
+                     warm_up(2)),
             "retention": (lambda: fleet.beside_retention(self.rate(), few + 1, seconds), few,
                           seconds, lambda _: seconds),
-            "java": (java, few, seconds, lambda _: self.options.warm / 4),
+            "java": (java, few, seconds, lambda _: min(self.options.warm, 15)),
             **{name: (partial(plain, name), few, seconds * 2 / 3, cold)
                for name in ("flood1k", "flood100", "drain100")},
             **{name: (partial(plain, name), 1, 0, cold) for name in ("controller", "leader")},
@@ -272,7 +274,8 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--only", help="parts, with commas between them")
     parser.add_argument("--runs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=3, help="of a run of fleet")
-    parser.add_argument("--warm", type=float, default=60, help="seconds of fleet for cold JVMs")
+    parser.add_argument("--warm", type=float, default=90,
+                        help="seconds of fleet for cold JVMs; no other warm-up is longer")
     parser.add_argument("--rate", type=int, help="records a second, from producer to consumer")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--data", default=BENCH_DIR, help="a directory")
