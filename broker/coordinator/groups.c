@@ -1,69 +1,135 @@
-/* Shards come and go with the leadership of their partitions. */
+/* The group coordinator as a kind of shard (host.h); see groups.h. */
 #include "broker/coordinator/groups.h"
 
 #include "base/mem.h"
-#include "broker/coordinator/groups_private.h"
+#include "broker/coordinator/host.h"
 #include "broker/group/records.h"
+#include "broker/permit.h"
 #include "broker/replica/logdir/dirs.h"
 #include "security/acl/guard.h"
 #include "metadata/settings/unsupported.h"
 
 enum { MS_PER_MINUTE = 60000 };
 
-struct group_host *group_host_of(struct broker_groups *groups, struct slice group_id)
+struct broker_groups {
+    struct shard_hosts hosts;
+    struct group_config config;
+    int64_t acls_offset; /* of the image that shards have */
+};
+
+static struct group_time group_now(const struct broker *broker)
 {
-    const struct metadata_topic *topic =
-        metadata_topic_by_name(groups->broker->image, slice_str(OFFSETS_TOPIC));
-    if (topic == NULL) {
-        return NULL;
-    }
-    int32_t partition = group_partition_for(group_id, topic->partition_count);
-    return map_get(&groups->hosts, MAP_KEY(partition));
+    return (struct group_time){net_now_ms(broker->loop), net_wall_ms(broker->loop)};
 }
 
 struct group_shard *broker_groups_shard(const struct broker_groups *groups, struct slice group_id)
 {
-    const struct group_host *host =
-        group_host_of((struct broker_groups *)(uintptr_t)groups, group_id);
-    return host == NULL ? NULL : host->shard;
+    return shard_of(shard_hosts_find(&groups->hosts, group_id));
 }
 
 struct group_shard *broker_groups_shard_of(const struct broker_groups *groups, int32_t partition)
 {
-    const struct group_host *host = map_get(&groups->hosts, MAP_KEY(partition));
-    return host == NULL ? NULL : host->shard;
+    return shard_of(shard_hosts_get(&groups->hosts, partition));
 }
 
 struct replica *broker_groups_replica(const struct broker_groups *groups, struct slice group_id)
 {
-    const struct group_host *host =
-        group_host_of((struct broker_groups *)(uintptr_t)groups, group_id);
+    const struct shard_host *host = shard_hosts_find(&groups->hosts, group_id);
     return host == NULL ? NULL
-                        : broker_replica(groups->broker, host->log.topic_id, host->partition);
+                        : broker_replica(groups->hosts.broker, host->log.topic_id, host->partition);
 }
 
 struct group_shard *broker_groups_next(const struct broker_groups *groups, size_t *at)
 {
-    const struct group_host *host = map_next(&groups->hosts, at);
-    return host == NULL ? NULL : host->shard;
+    return shard_of(shard_hosts_next(&groups->hosts, at));
 }
 
 size_t broker_groups_count(const struct broker_groups *groups)
 {
-    return groups->hosts.count;
+    return groups->hosts.by_partition.count;
 }
 
-/* ---- coming and going ---- */
+/* ---- requests ---- */
 
-static void on_timer(void *arg)
+static void send_reply(const struct group_reply *reply)
 {
-    struct group_host *host = arg;
-    struct group_effects out = {0};
-    group_shard_tick(host->shard, group_now(host->groups->broker), &out);
-    group_host_obey(host, &out);
+    struct group_token *token = reply->token;
+    ASSERT(reply->api_key == token->req->header.api_key);
+    if (token->reply != NULL) {
+        token->reply(token, reply->body);
+    } else {
+        net_reply(token->req, reply->body);
+    }
 }
 
-static enum err end_transaction(struct group_host *host, const struct wire_batch *batch,
+static void send_replies(struct group_effects *out)
+{
+    for (const struct group_reply *reply = out->replies; reply != NULL; reply = reply->next) {
+        send_reply(reply);
+    }
+    group_effects_clear(out);
+}
+
+/* What an append would be refused with now. */
+static enum err append_error(const struct shard_host *host)
+{
+    const struct replica *r = state_log_replica(&host->log);
+    return r == NULL ? ERR_NOT_COORDINATOR : partition_check_min_isr(&r->part);
+}
+
+static struct group_request request_of(struct group_token *token, const void *body)
+{
+    struct net_request *req = token->req;
+    return (struct group_request){
+        .token = token,
+        .api_key = req->header.api_key,
+        .version = req->header.api_version,
+        .client_id = req->header.client_id,
+        .client_host = slice_str(arena_printf(&req->arena, "/%s", net_conn_peer_host(req->conn))),
+        .body = body};
+}
+
+void broker_groups_refuse(struct group_token *token, const void *body, enum err error)
+{
+    struct group_request request = request_of(token, body);
+    struct group_effects out = {0};
+    group_refuse(&request, error, &out);
+    send_replies(&out);
+}
+
+struct asking {
+    const struct broker *broker;
+    const struct net_request *req;
+};
+
+static bool may_know(void *arg, struct slice topic)
+{
+    const struct asking *asking = arg;
+    return broker_permits_topic(asking->broker, asking->req, METADATA_OPERATION_DESCRIBE, topic,
+                                false);
+}
+
+void broker_groups_submit(struct broker *broker, struct group_token *token, struct slice group_id,
+                          const void *body)
+{
+    struct shard_host *host = shard_hosts_find(&broker->groups->hosts, group_id);
+    if (host == NULL) {
+        broker_groups_refuse(token, body, ERR_NOT_COORDINATOR);
+        return;
+    }
+    struct group_request request = request_of(token, body);
+    struct group_effects out = {0};
+    struct asking asking = {broker, token->req};
+    request.append_error = append_error(host);
+    request.may_know = may_know;
+    request.may_know_arg = &asking;
+    group_shard_request(host->shard, &request, group_now(broker), &out);
+    shard_host_apply(host, &out);
+}
+
+/* ---- the shard's type ---- */
+
+static enum err end_transaction(struct shard_host *host, const struct wire_batch *batch,
                                 const struct wire_record *record)
 {
     int16_t type;
@@ -74,10 +140,9 @@ static enum err end_transaction(struct group_host *host, const struct wire_batch
     return ERR_NONE;
 }
 
-static enum err on_replay(void *arg, const struct wire_batch *batch,
-                          const struct wire_record *record)
+static enum err replay(struct shard_host *host, const struct wire_batch *batch,
+                       const struct wire_record *record)
 {
-    struct group_host *host = arg;
     if (wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         return end_transaction(host, batch, record);
     }
@@ -89,19 +154,61 @@ static enum err on_replay(void *arg, const struct wire_batch *batch,
     return ERR_NONE;
 }
 
-static void on_loaded(void *arg)
+static void step(struct shard_host *host, struct shard_event event, void *out)
 {
-    struct group_host *host = arg;
-    struct group_effects out = {0};
-    group_shard_loaded(host->shard, group_now(host->groups->broker), &out);
-    group_host_obey(host, &out);
+    struct group_time now = group_now(host->hosts->broker);
+    switch (event.kind) {
+    case SHARD_LOADED:
+        group_shard_loaded(host->shard, now, out);
+        break;
+    case SHARD_TICK:
+        group_shard_tick(host->shard, now, out);
+        break;
+    case SHARD_APPEND_DONE:
+        group_shard_append_done(host->shard, event.append_id, event.error, now, out);
+        break;
+    case SHARD_UNLOAD:
+        group_shard_unload(host->shard, out);
+        break;
+    }
 }
 
-static void on_failed(void *arg)
+static int64_t deadline(const struct shard_host *host)
 {
-    struct group_host *host = arg;
-    broker_groups_resigned(host->groups, host->partition);
+    return group_shard_deadline(host->shard);
 }
+
+static const struct shard_append *appends(const void *out)
+{
+    return ((const struct group_effects *)out)->appends;
+}
+
+static void deliver(struct shard_host *host, void *out)
+{
+    (void)host;
+    send_replies(out);
+}
+
+static void free_host(struct shard_host *host)
+{
+    group_shard_free(host->shard);
+    mem_free(host);
+}
+
+static const struct shard_type group_type = {
+    .name = "groups",
+    .topic = OFFSETS_TOPIC,
+    .alone_max = GROUP_OFFSET_TYPE_MAX,
+    .effects_size = sizeof(struct group_effects),
+    .replay = replay,
+    .step = step,
+    .deadline = deadline,
+    .appends = appends,
+    .deliver = deliver,
+    .free = free_host,
+};
+
+/* ---- changes of the metadata ---- */
 
 static bool is_guarded(const struct broker *broker)
 {
@@ -111,39 +218,19 @@ static bool is_guarded(const struct broker *broker)
 void broker_groups_elected(struct broker_groups *groups, struct replica *r)
 {
     broker_groups_resigned(groups, r->index);
-    struct group_host *host = MEM_NEW(struct group_host);
+    struct shard_host *host = MEM_NEW(struct shard_host);
     struct group_config config = groups->config;
-    struct state_log_owner owner = {.replay = on_replay,
-                                    .loaded = on_loaded,
-                                    .failed = on_failed,
-                                    .append_done = group_host_append_done,
-                                    .arg = host,
-                                    .alone_max = GROUP_OFFSET_TYPE_MAX};
     config.seed = uuid_random().lo;
-    config.from_zookeeper = groups->broker->dirs->from_zookeeper;
-    config.guarded = is_guarded(groups->broker);
-    host->groups = groups;
-    host->partition = r->index;
-    host->shard = group_shard_new(&config, groups->broker->log);
-    group_shard_set_image(host->shard, groups->broker->image, true);
-    net_timer_init(&host->timer, groups->broker->loop, on_timer, host);
-    map_put(&groups->hosts, MAP_KEY(host->partition), host);
-    state_log_open(&host->log, r, &owner);
+    config.from_zookeeper = groups->hosts.broker->dirs->from_zookeeper;
+    config.guarded = is_guarded(groups->hosts.broker);
+    host->shard = group_shard_new(&config, groups->hosts.broker->log);
+    group_shard_set_image(host->shard, groups->hosts.broker->image, true);
+    shard_hosts_add(&groups->hosts, host, r);
 }
 
 void broker_groups_resigned(struct broker_groups *groups, int32_t partition)
 {
-    struct group_host *host = map_remove(&groups->hosts, MAP_KEY(partition));
-    if (host == NULL) {
-        return;
-    }
-    struct group_effects out = {0};
-    state_log_close(&host->log);
-    group_shard_unload(host->shard, &out);
-    group_host_obey(host, &out);
-    net_timer_stop(&host->timer);
-    group_shard_free(host->shard);
-    mem_free(host);
+    shard_hosts_remove(&groups->hosts, partition);
 }
 
 void broker_groups_topic_deleted(struct broker_groups *groups, struct slice topic,
@@ -151,23 +238,22 @@ void broker_groups_topic_deleted(struct broker_groups *groups, struct slice topi
 {
     (void)topic_id;
     size_t at = 0;
-    for (struct group_host *host = map_next(&groups->hosts, &at); host != NULL;
-         host = map_next(&groups->hosts, &at)) {
+    for (struct shard_host *host; (host = shard_hosts_next(&groups->hosts, &at)) != NULL;) {
         struct group_effects out = {0};
-        group_shard_topics_deleted(host->shard, &topic, 1, group_now(groups->broker), &out);
-        group_host_obey(host, &out);
+        group_shard_topics_deleted(host->shard, &topic, 1, group_now(groups->hosts.broker), &out);
+        shard_host_apply(host, &out);
     }
 }
 
 void broker_groups_publish(struct broker_groups *groups, bool topics_changed)
 {
     size_t at = 0;
-    int64_t acls_offset = metadata_acls_offset(groups->broker->image);
+    int64_t acls_offset = metadata_acls_offset(groups->hosts.broker->image);
     /* What expressions find depends on both. */
-    topics_changed |= is_guarded(groups->broker) && acls_offset != groups->acls_offset;
+    topics_changed |= is_guarded(groups->hosts.broker) && acls_offset != groups->acls_offset;
     groups->acls_offset = acls_offset;
-    for (struct group_host *host; (host = map_next(&groups->hosts, &at)) != NULL;) {
-        group_shard_set_image(host->shard, groups->broker->image, topics_changed);
+    for (struct shard_host *host; (host = shard_hosts_next(&groups->hosts, &at)) != NULL;) {
+        group_shard_set_image(host->shard, groups->hosts.broker->image, topics_changed);
     }
 }
 
@@ -227,7 +313,7 @@ static struct group_config read_config(const struct settings *s)
 struct broker_groups *broker_groups_new(struct broker *broker)
 {
     struct broker_groups *groups = MEM_NEW(struct broker_groups);
-    groups->broker = broker;
+    groups->hosts = (struct shard_hosts){.type = &group_type, .broker = broker};
     groups->config = read_config(broker->settings);
     return groups;
 }
@@ -237,11 +323,6 @@ void broker_groups_free(struct broker_groups *groups)
     if (groups == NULL) {
         return;
     }
-    size_t at = 0;
-    for (struct group_host *host = map_next(&groups->hosts, &at); host != NULL;
-         host = map_next(&groups->hosts, &at)) {
-        broker_groups_resigned(groups, host->partition);
-    }
-    map_fini(&groups->hosts);
+    shard_hosts_fini(&groups->hosts);
     mem_free(groups);
 }

@@ -18,6 +18,8 @@ enum {
 #define REQUEST_TXN struct wire_add_partitions_to_txn_request_transactions
 #define REQUEST_TOPIC struct wire_add_partitions_to_txn_request_transactions_topics
 #define RESULTS struct wire_add_partitions_to_txn_response_results_by_transaction
+#define TOPIC_RESULTS \
+    struct wire_add_partitions_to_txn_response_results_by_transaction_topic_results
 
 struct txn_coordinator {
     struct broker_txn_asks *asks;
@@ -62,18 +64,6 @@ static void answer_nowhere(void *arg)
 
 /* ---- requests ---- */
 
-/* The coordinator answers by transactional id, so each is in a request once. */
-static bool is_named(const struct list *sent, struct slice id)
-{
-    LIST_EACH(node, sent)
-    {
-        if (slice_eq(LIST_ENTRY(node, struct txn_ask, node)->id, id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void fill_transaction(const struct txn_ask *ask, struct arena *arena, REQUEST_TXN *out)
 {
     out->transactional_id = ask->id;
@@ -101,6 +91,7 @@ static void send_waiting(void *arg)
 {
     struct txn_coordinator *at = arg;
     struct arena arena = {0};
+    struct map named = {0}; /* the response goes by transactional id, so each is named once */
     struct wire_add_partitions_to_txn_request request;
     at->deferred = false;
     if (at->call != NULL || list_empty(&at->waiting)) {
@@ -115,12 +106,14 @@ static void send_waiting(void *arg)
         if (request.transactions_count == ASKS_MAX) {
             break;
         }
-        if (!is_named(&at->sent, ask->id)) {
+        if (map_get(&named, ask->id) == NULL) {
+            map_put(&named, ask->id, ask);
             list_remove(node);
             list_add_tail(&at->sent, node);
             fill_transaction(ask, &arena, &request.transactions[request.transactions_count++]);
         }
     }
+    map_fini(&named);
     struct net_call_args args = {.api = WIRE_API_ADD_PARTITIONS_TO_TXN,
                                  .version = ASK_VERSION,
                                  .request = &request,
@@ -142,22 +135,35 @@ static void want_send(struct txn_coordinator *at)
     }
 }
 
-static void apply_result(struct txn_ask *ask, const RESULTS *result)
+static struct slice key_of(struct arena *arena, struct slice topic, int32_t index)
 {
-    for (size_t i = 0; i < ask->count; i++) {
-        const struct txn_partition *p = &ask->partitions[i];
-        for (int32_t t = 0; t < result->topic_results_count; t++) {
-            for (int32_t k = 0; slice_eq(result->topic_results[t].name, p->topic) &&
-                                k < result->topic_results[t].results_by_partition_count;
-                 k++) {
-                if (result->topic_results[t].results_by_partition[k].partition_index == p->index) {
-                    ask->errors[i] = (enum err)result->topic_results[t]
-                                         .results_by_partition[k]
-                                         .partition_error_code;
-                }
-            }
+    uint8_t *key = arena_alloc(arena, sizeof index + topic.len);
+    memcpy(key, &index, sizeof index);
+    memcpy(key + sizeof index, topic.data, topic.len);
+    return slice_of(key, sizeof index + topic.len);
+}
+
+void txn_ask_apply_result(struct txn_ask *ask, const RESULTS *result)
+{
+    struct arena arena = {0};
+    struct map codes = {0};
+    for (int32_t t = 0; t < result->topic_results_count; t++) {
+        const TOPIC_RESULTS *topic = &result->topic_results[t];
+        for (int32_t k = 0; k < topic->results_by_partition_count; k++) {
+            map_put(&codes,
+                    key_of(&arena, topic->name, topic->results_by_partition[k].partition_index),
+                    &topic->results_by_partition[k].partition_error_code);
         }
     }
+    for (size_t i = 0; i < ask->count; i++) {
+        const struct txn_partition *p = &ask->partitions[i];
+        const int16_t *code = map_get(&codes, key_of(&arena, p->topic, p->index));
+        if (code != NULL) {
+            ask->errors[i] = (enum err)(*code);
+        }
+    }
+    map_fini(&codes);
+    arena_fini(&arena);
 }
 
 /* A transaction that has just ended is not closed everywhere yet: it takes a few milliseconds, and
@@ -198,21 +204,21 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
     if (e == ERR_NONE) {
         e = (enum err)answer->error_code;
     }
+    struct map by_id = {0};
     LIST_EACH(node, &at->sent)
     {
-        fill_errors(LIST_ENTRY(node, struct txn_ask, node),
-                    e == ERR_NONE ? ERR_COORDINATOR_NOT_AVAILABLE : ERR_NETWORK_EXCEPTION);
+        struct txn_ask *ask = LIST_ENTRY(node, struct txn_ask, node);
+        fill_errors(ask, e == ERR_NONE ? ERR_COORDINATOR_NOT_AVAILABLE : ERR_NETWORK_EXCEPTION);
+        map_put(&by_id, ask->id, ask);
     }
     for (int32_t i = 0; e == ERR_NONE && i < answer->results_by_transaction_count; i++) {
         const RESULTS *result = &answer->results_by_transaction[i];
-        LIST_EACH(node, &at->sent)
-        {
-            struct txn_ask *ask = LIST_ENTRY(node, struct txn_ask, node);
-            if (slice_eq(ask->id, result->transactional_id)) {
-                apply_result(ask, result);
-            }
+        struct txn_ask *ask = map_get(&by_id, result->transactional_id);
+        if (ask != NULL) {
+            txn_ask_apply_result(ask, result);
         }
     }
+    map_fini(&by_id);
     while (!list_empty(&at->sent)) {
         settle(LIST_ENTRY(at->sent.next, struct txn_ask, node));
     }

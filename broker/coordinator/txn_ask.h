@@ -35,4 +35,9 @@ void broker_txn_ask(struct broker_txn_asks *asks, struct txn_ask *ask);
 
 void broker_txn_ask_cancel(struct txn_ask *ask);
 
+/* Sets the errors of the partitions that `result` names, in any order, in linear time. */
+void txn_ask_apply_result(
+    struct txn_ask *ask,
+    const struct wire_add_partitions_to_txn_response_results_by_transaction *result);
+
 #endif

@@ -1,7 +1,8 @@
 /* Markers go to the leaders of their partitions, all that wait for one broker in one request, one
  * request at a time, until each has its answer. */
+#include "broker/coordinator/txn_markers.h"
+
 #include "base/mem.h"
-#include "broker/coordinator/txns_private.h"
 #include "broker/link/peers.h"
 #include "proto/kafka/wire.h"
 
@@ -172,12 +173,12 @@ static void try_again(struct txn_markers *markers, struct marker_part *part)
 
 static void marked(struct marker_part *part)
 {
-    struct txn_host *host = part->host;
+    struct shard_host *host = &part->host->host;
     struct txn_effects out = {0};
     uint64_t id = part->marker_id;
-    txn_shard_marked(host->shard, id, &part->partition, txn_now(host->txns->broker), &out);
+    txn_shard_marked(host->shard, id, &part->partition, txn_now(host->hosts->broker), &out);
     part_free(part);
-    txn_host_obey(host, &out);
+    shard_host_apply(host, &out);
 }
 
 static void apply(struct txn_markers *markers, struct marker_part *part, enum err e)
@@ -293,7 +294,8 @@ void txn_markers_publish(struct txn_markers *markers)
     route_homeless(markers);
 }
 
-void txn_markers_send(struct txn_host *host, const struct txn_marker *marker)
+void txn_markers_send(struct txn_markers *markers, struct txn_host *host,
+                      const struct txn_marker *marker)
 {
     struct list parts;
     list_init(&parts);
@@ -312,7 +314,7 @@ void txn_markers_send(struct txn_host *host, const struct txn_marker *marker)
         list_add_tail(&host->markers, &part->in_host);
     }
     while (!list_empty(&parts)) {
-        route(host->txns->markers, LIST_ENTRY(parts.next, struct marker_part, node));
+        route(markers, LIST_ENTRY(parts.next, struct marker_part, node));
     }
 }
 

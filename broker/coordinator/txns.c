@@ -1,45 +1,35 @@
-/* Shards come and go with the leadership of their partitions. */
+/* The transaction coordinator as a kind of shard (host.h); see txns.h. */
 #include "broker/coordinator/txns.h"
 
 #include "base/mem.h"
-#include "broker/coordinator/txns_private.h"
-#include "broker/group/group.h"
+#include "broker/coordinator/txn_markers.h"
 #include "broker/link/producer_ids.h"
 
-struct txn_time txn_now(struct broker *broker)
-{
-    return (struct txn_time){net_now_ms(broker->loop), net_wall_ms(broker->loop)};
-}
+struct broker_txns {
+    struct shard_hosts hosts; /* of struct txn_host */
+    struct txn_markers *markers;
+    struct txn_config config;
+};
 
 int32_t broker_txns_partition(const struct broker *broker, struct slice transactional_id)
 {
-    const struct metadata_topic *topic =
-        metadata_topic_by_name(broker->image, slice_str(TXN_TOPIC));
-    return topic == NULL ? -1 : group_partition_for(transactional_id, topic->partition_count);
-}
-
-static struct txn_host *host_of(struct broker_txns *txns, struct slice transactional_id)
-{
-    int32_t partition = broker_txns_partition(txns->broker, transactional_id);
-    return map_get(&txns->hosts, MAP_KEY(partition));
+    return shard_hosts_partition(&broker->txns->hosts, transactional_id);
 }
 
 struct txn_shard *broker_txns_shard(struct broker_txns *txns, struct slice transactional_id)
 {
-    struct txn_host *host = host_of(txns, transactional_id);
-    return host == NULL ? NULL : host->shard;
+    return shard_of(shard_hosts_find(&txns->hosts, transactional_id));
 }
 
 struct txn_shard *broker_txns_next(struct broker_txns *txns, size_t *at)
 {
-    struct txn_host *host = map_next(&txns->hosts, at);
-    return host == NULL ? NULL : host->shard;
+    return shard_of(shard_hosts_next(&txns->hosts, at));
 }
 
 void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
                         const struct txn_request *request)
 {
-    struct txn_host *host = host_of(txns, request->id);
+    struct shard_host *host = shard_hosts_find(&txns->hosts, request->id);
     if (host == NULL) {
         struct txn_token *token = request->token;
         struct txn_reply refused = {
@@ -48,24 +38,15 @@ void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
         return;
     }
     struct txn_effects out = {0};
-    call(host->shard, request, txn_now(txns->broker), &out);
-    txn_host_obey(host, &out);
+    call(host->shard, request, txn_now(txns->hosts.broker), &out);
+    shard_host_apply(host, &out);
 }
 
-/* ---- coming and going ---- */
+/* ---- the shard's type ---- */
 
-static void on_timer(void *arg)
+static enum err replay(struct shard_host *host, const struct wire_batch *batch,
+                       const struct wire_record *record)
 {
-    struct txn_host *host = arg;
-    struct txn_effects out = {0};
-    txn_shard_tick(host->shard, txn_now(host->txns->broker), &out);
-    txn_host_obey(host, &out);
-}
-
-static enum err on_replay(void *arg, const struct wire_batch *batch,
-                          const struct wire_record *record)
-{
-    struct txn_host *host = arg;
     if (!wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         /* A record that cannot be read is logged by the shard and left out. */
         enum err ignored = txn_shard_replay(host->shard, record->key, record->value);
@@ -74,19 +55,69 @@ static enum err on_replay(void *arg, const struct wire_batch *batch,
     return ERR_NONE;
 }
 
-static void on_loaded(void *arg)
+static void step(struct shard_host *host, struct shard_event event, void *out)
 {
-    struct txn_host *host = arg;
-    struct txn_effects out = {0};
-    txn_shard_loaded(host->shard, txn_now(host->txns->broker), &out);
-    txn_host_obey(host, &out);
+    struct txn_time now = txn_now(host->hosts->broker);
+    switch (event.kind) {
+    case SHARD_LOADED:
+        txn_shard_loaded(host->shard, now, out);
+        break;
+    case SHARD_TICK:
+        txn_shard_tick(host->shard, now, out);
+        break;
+    case SHARD_APPEND_DONE:
+        txn_shard_append_done(host->shard, event.append_id, event.error, now, out);
+        break;
+    case SHARD_UNLOAD:
+        txn_markers_drop(container_of(host, struct txn_host, host));
+        txn_shard_unload(host->shard, out);
+        break;
+    }
 }
 
-static void on_failed(void *arg)
+static int64_t deadline(const struct shard_host *host)
 {
-    struct txn_host *host = arg;
-    broker_txns_resigned(host->txns, host->partition);
+    return txn_shard_deadline(host->shard);
 }
+
+static const struct shard_append *appends(const void *out)
+{
+    return ((const struct txn_effects *)out)->appends;
+}
+
+static void deliver(struct shard_host *host, void *effects)
+{
+    struct broker_txns *txns = container_of(host->hosts, struct broker_txns, hosts);
+    struct txn_effects *out = effects;
+    for (const struct txn_marker *marker = out->markers; marker != NULL; marker = marker->next) {
+        txn_markers_send(txns->markers, container_of(host, struct txn_host, host), marker);
+    }
+    for (const struct txn_reply *reply = out->replies; reply != NULL; reply = reply->next) {
+        struct txn_token *token = reply->token;
+        token->reply(token, reply);
+    }
+    txn_effects_clear(out);
+}
+
+static void free_host(struct shard_host *host)
+{
+    txn_shard_free(host->shard);
+    mem_free(container_of(host, struct txn_host, host));
+}
+
+static const struct shard_type txn_type = {
+    .name = "txns",
+    .topic = TXN_TOPIC,
+    .effects_size = sizeof(struct txn_effects),
+    .replay = replay,
+    .step = step,
+    .deadline = deadline,
+    .appends = appends,
+    .deliver = deliver,
+    .free = free_host,
+};
+
+/* ---- changes of the metadata ---- */
 
 static int16_t level_of(const struct broker *broker)
 {
@@ -97,44 +128,24 @@ void broker_txns_elected(struct broker_txns *txns, struct replica *r)
 {
     broker_txns_resigned(txns, r->index);
     struct txn_host *host = MEM_NEW(struct txn_host);
-    struct state_log_owner owner = {.replay = on_replay,
-                                    .loaded = on_loaded,
-                                    .failed = on_failed,
-                                    .append_done = txn_host_append_done,
-                                    .arg = host};
-    txns->config.level = level_of(txns->broker);
-    host->txns = txns;
-    host->partition = r->index;
+    txns->config.level = level_of(txns->hosts.broker);
     host->epoch = r->part.state.leader_epoch;
-    host->shard = txn_shard_new(&txns->config, txns->broker->log);
+    host->host.shard = txn_shard_new(&txns->config, txns->hosts.broker->log);
     list_init(&host->markers);
-    net_timer_init(&host->timer, txns->broker->loop, on_timer, host);
-    map_put(&txns->hosts, MAP_KEY(host->partition), host);
-    broker_producer_ids_prepare(txns->broker->producer_ids);
-    state_log_open(&host->log, r, &owner);
+    broker_producer_ids_prepare(txns->hosts.broker->producer_ids);
+    shard_hosts_add(&txns->hosts, &host->host, r);
 }
 
 void broker_txns_resigned(struct broker_txns *txns, int32_t partition)
 {
-    struct txn_host *host = map_remove(&txns->hosts, MAP_KEY(partition));
-    if (host == NULL) {
-        return;
-    }
-    struct txn_effects out = {0};
-    state_log_close(&host->log);
-    txn_markers_drop(host);
-    txn_shard_unload(host->shard, &out);
-    txn_host_obey(host, &out);
-    net_timer_stop(&host->timer);
-    txn_shard_free(host->shard);
-    mem_free(host);
+    shard_hosts_remove(&txns->hosts, partition);
 }
 
 void broker_txns_publish(struct broker_txns *txns)
 {
     size_t at = 0;
-    for (struct txn_host *host; (host = map_next(&txns->hosts, &at)) != NULL;) {
-        txn_shard_set_level(host->shard, level_of(txns->broker));
+    for (struct shard_host *host; (host = shard_hosts_next(&txns->hosts, &at)) != NULL;) {
+        txn_shard_set_level(host->shard, level_of(txns->hosts.broker));
     }
     txn_markers_publish(txns->markers);
 }
@@ -150,7 +161,7 @@ struct broker_txns *broker_txns_new(struct broker *broker)
 {
     struct broker_txns *txns = MEM_NEW(struct broker_txns);
     const struct settings *s = broker->settings;
-    txns->broker = broker;
+    txns->hosts = (struct shard_hosts){.type = &txn_type, .broker = broker};
     txns->markers = txn_markers_new(broker);
     txns->config = (struct txn_config){
         .max_timeout_ms = settings_int(s, "transaction.max.timeout.ms"),
@@ -169,11 +180,7 @@ void broker_txns_free(struct broker_txns *txns)
     if (txns == NULL) {
         return;
     }
-    size_t at = 0;
-    for (struct txn_host *host; (host = map_next(&txns->hosts, &at)) != NULL;) {
-        broker_txns_resigned(txns, host->partition);
-    }
-    map_fini(&txns->hosts);
+    shard_hosts_fini(&txns->hosts);
     txn_markers_free(txns->markers);
     mem_free(txns);
 }

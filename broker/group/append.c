@@ -20,12 +20,12 @@ void group_append_free(struct group_pending_append *p)
     mem_free(p);
 }
 
-void group_append_record(struct group_pending_append *p, struct group_record record)
+void group_append_record(struct group_pending_append *p, struct shard_record record)
 {
     if (p->effect.records_count == p->records_cap) {
         p->records_cap = max_size(4, p->records_cap * 2);
         p->effect.records =
-            mem_realloc(p->effect.records, p->records_cap * sizeof(struct group_record));
+            mem_realloc(p->effect.records, p->records_cap * sizeof(struct shard_record));
     }
     p->effect.records[p->effect.records_count++] = record;
 }

@@ -45,6 +45,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
+#include "proto/kafka/shard_append.h"
 
 struct group_shard;
 struct metadata_image;
@@ -97,20 +98,6 @@ struct group_config group_config_defaults(void);
 
 /* ---- effects ---- */
 
-struct group_record {
-    struct slice key;
-    struct slice value; /* null: a tombstone */
-};
-
-struct group_append {
-    struct group_append *next;
-    uint64_t id;            /* for group_shard_append_done() */
-    int64_t producer_id;    /* >= 0: a transactional batch of this producer; else -1 */
-    int16_t producer_epoch; /* -1 without producer */
-    struct group_record *records;
-    size_t records_count; /* at least 1 */
-};
-
 struct group_reply {
     struct group_reply *next;
     void *token;
@@ -122,11 +109,11 @@ struct group_reply {
 /* `struct group_effects out = {0};` … group_effects_clear(&out). Steps only add, so one structure
  * can gather several steps. Everything it points to lives until it is cleared. */
 struct group_effects {
-    struct group_append *appends;
+    struct shard_append *appends;
     struct group_reply *replies;
     struct arena arena;
     /* private */
-    struct group_append *appends_last;
+    struct shard_append *appends_last;
     struct group_reply *replies_last;
     struct group_pending_append *spent;
 };

@@ -205,7 +205,7 @@ struct group_pending_append {
     uint64_t id;
     uint64_t sequence; /* of its first record */
     struct arena arena;
-    struct group_append effect;
+    struct shard_append effect;
     size_t records_cap;
     bool answered;
     struct group_timer timer;
@@ -225,7 +225,7 @@ struct group_pending_append {
 /* append.c */
 struct group_pending_append *group_append_new(struct group_shard *shard);
 /* Adds a record, made by records.h in p->arena. */
-void group_append_record(struct group_pending_append *p, struct group_record record);
+void group_append_record(struct group_pending_append *p, struct shard_record record);
 void group_append_free(struct group_pending_append *p);
 /* What a client is told when its append failed. */
 enum err group_append_client_error(enum err error);
@@ -415,9 +415,9 @@ enum err MUST_USE group_offset_replay(struct group *g, const struct group_key *k
 /* ---- replay.c, txn.c ---- */
 
 enum err MUST_USE group_replay_record(struct group_shard *shard, int64_t producer_id,
-                                      uint64_t sequence, struct group_record record);
+                                      uint64_t sequence, struct shard_record record);
 enum err MUST_USE group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t sequence,
-                                 struct group_record record);
+                                 struct shard_record record);
 void group_txn_free(struct group_txn *t);
 
 /* ---- expire.c ---- */

@@ -110,7 +110,7 @@ enum err group_records_offset_value(struct slice value, struct arena *arena,
     return ERR_NONE;
 }
 
-struct group_record group_records_offset(const struct group_key *key,
+struct shard_record group_records_offset(const struct group_key *key,
                                          const struct group_offset_value *value,
                                          struct arena *arena)
 {
@@ -120,14 +120,14 @@ struct group_record group_records_offset(const struct group_key *key,
                                          .commit_timestamp = value->commit_ms,
                                          .expire_timestamp = value->expire_ms};
     int16_t version = value->expire_ms >= 0 ? VALUE_OFFSET_EXPIRES : VALUE_OFFSET;
-    return (struct group_record){
+    return (struct shard_record){
         encode_offset_key(key, arena),
         group_records_encode(&wire_msg_offset_commit_value, version, &v, arena)};
 }
 
-struct group_record group_records_offset_tombstone(const struct group_key *key, struct arena *arena)
+struct shard_record group_records_offset_tombstone(const struct group_key *key, struct arena *arena)
 {
-    return (struct group_record){encode_offset_key(key, arena), SLICE_NULL};
+    return (struct shard_record){encode_offset_key(key, arena), SLICE_NULL};
 }
 
 /* ---- groups ---- */
@@ -149,7 +149,7 @@ static int16_t group_value_version(const struct group_shard *shard)
                                                         : GROUP_VALUE_INSTANCE_IDS;
 }
 
-struct group_record group_records_group(const struct group *g, struct arena *arena)
+struct shard_record group_records_group(const struct group *g, struct arena *arena)
 {
     int16_t version = group_value_version(g->shard);
     struct wire_group_metadata_value v;
@@ -174,12 +174,12 @@ struct group_record group_records_group(const struct group *g, struct arena *are
             .assignment = slice_is_null(m->assignment) ? slice_str("") : m->assignment,
         };
     }
-    return (struct group_record){
+    return (struct shard_record){
         encode_group_key(g->id, arena),
         group_records_encode(&wire_msg_group_metadata_value, version, &v, arena)};
 }
 
-struct group_record group_records_group_tombstone(struct slice group_id, struct arena *arena)
+struct shard_record group_records_group_tombstone(struct slice group_id, struct arena *arena)
 {
-    return (struct group_record){encode_group_key(group_id, arena), SLICE_NULL};
+    return (struct shard_record){encode_group_key(group_id, arena), SLICE_NULL};
 }

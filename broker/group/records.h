@@ -64,12 +64,12 @@ enum err MUST_USE group_records_decode_key(const struct wire_message *m, struct 
                                            struct arena *arena, void *out);
 
 /* Made in `arena`. */
-struct group_record group_records_offset(const struct group_key *key,
+struct shard_record group_records_offset(const struct group_key *key,
                                          const struct group_offset_value *value,
                                          struct arena *arena);
-struct group_record group_records_offset_tombstone(const struct group_key *key,
+struct shard_record group_records_offset_tombstone(const struct group_key *key,
                                                    struct arena *arena);
-struct group_record group_records_group(const struct group *g, struct arena *arena);
-struct group_record group_records_group_tombstone(struct slice group_id, struct arena *arena);
+struct shard_record group_records_group(const struct group *g, struct arena *arena);
+struct shard_record group_records_group_tombstone(struct slice group_id, struct arena *arena);
 
 #endif

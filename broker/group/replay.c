@@ -72,7 +72,7 @@ static void apply_group_value(struct group *g, const struct wire_group_metadata_
 }
 
 static enum err replay_group(struct group_shard *shard, const struct group_key *key,
-                             struct group_record record)
+                             struct shard_record record)
 {
     if (slice_is_null(record.value)) {
         struct group *g = group_find(shard, key->group);
@@ -100,7 +100,7 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
 }
 
 enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uint64_t sequence,
-                             struct group_record record)
+                             struct shard_record record)
 {
     struct arena arena = {0};
     struct group_key key;
@@ -124,7 +124,7 @@ enum err group_shard_replay(struct group_shard *shard, int64_t producer_id, stru
                             struct slice value)
 {
     ASSERT(shard->phase == GROUP_SHARD_LOADING);
-    struct group_record record = {key, value};
+    struct shard_record record = {key, value};
     enum err error = group_replay_record(shard, producer_id, shard->next_sequence++, record);
     if (error != ERR_NONE) {
         log_error(shard->log, "group", "record is not readable",

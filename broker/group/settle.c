@@ -33,7 +33,7 @@ static void settle(struct step *s, struct group_pending_append *p, enum err erro
 {
     group_append_mark_pending(p, -1);
     for (size_t i = 0; i < p->effect.records_count; i++) {
-        struct group_record record = p->effect.records[i];
+        struct shard_record record = p->effect.records[i];
         struct group_key key;
         enum err read = group_records_key(record.key, &p->arena, &key);
         ASSERT(read == ERR_NONE);

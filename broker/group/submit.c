@@ -22,9 +22,9 @@ void group_append_mark_pending(struct group_pending_append *p, int change)
 static void hand_out(struct step *s, const struct group_pending_append *p)
 {
     struct arena *arena = &s->out->arena;
-    struct group_append *effect = ARENA_NEW(arena, struct group_append);
+    struct shard_append *effect = ARENA_NEW(arena, struct shard_append);
     *effect = p->effect;
-    effect->records = ARENA_ARRAY(arena, p->effect.records_count, struct group_record);
+    effect->records = ARENA_ARRAY(arena, p->effect.records_count, struct shard_record);
     for (size_t i = 0; i < p->effect.records_count; i++) {
         effect->records[i].key = arena_dup(arena, p->effect.records[i].key);
         effect->records[i].value = arena_dup(arena, p->effect.records[i].value);

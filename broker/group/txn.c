@@ -20,7 +20,7 @@ void group_txn_free(struct group_txn *t)
 }
 
 enum err group_txn_hold(struct group_shard *shard, int64_t producer_id, uint64_t sequence,
-                        struct group_record record)
+                        struct shard_record record)
 {
     struct arena arena = {0};
     struct group_key key;

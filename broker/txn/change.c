@@ -64,12 +64,14 @@ static enum err client_error(enum err error)
 
 /* ---- appends ---- */
 
-static void add_append(struct step *s, struct txn_change *c, struct txn_record *records,
+static void add_append(struct step *s, struct txn_change *c, struct shard_record *records,
                        size_t count)
 {
-    struct txn_append *append = ARENA_NEW(&s->out->arena, struct txn_append);
+    struct shard_append *append = ARENA_NEW(&s->out->arena, struct shard_append);
     c->append_id = s->shard->next_append_id++;
     append->id = c->append_id;
+    append->producer_id = -1;
+    append->producer_epoch = -1;
     append->records = records;
     append->records_count = count;
     if (s->out->appends_last == NULL) {
@@ -105,7 +107,7 @@ void txn_change_drop(struct txn_change *c)
 void txn_change_submit(struct step *s, struct txn_change *c, const struct txn_request *rq,
                        enum err error)
 {
-    struct txn_record *record = ARENA_NEW(&s->out->arena, struct txn_record);
+    struct shard_record *record = ARENA_NEW(&s->out->arena, struct shard_record);
     *record = txn_record_encode(c->txn->id, &c->next, s->shard->config.level, &s->out->arena);
     c->txn->change = c;
     c->answers = rq != NULL;
@@ -117,7 +119,7 @@ void txn_change_submit(struct step *s, struct txn_change *c, const struct txn_re
 
 void txn_change_forget(struct step *s, struct txn **txns, size_t count)
 {
-    struct txn_record *records = ARENA_ARRAY(&s->out->arena, count, struct txn_record);
+    struct shard_record *records = ARENA_ARRAY(&s->out->arena, count, struct shard_record);
     struct txn_change *c = MEM_NEW(struct txn_change);
     c->forgotten = mem_zalloc(count, sizeof(struct txn *));
     c->forgotten_count = count;

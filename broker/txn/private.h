@@ -123,9 +123,9 @@ void txn_complete_unfinished(struct step *s);
 /* ---- records.c ---- */
 
 /* Encoded in `arena`; level as in txn_config. */
-struct txn_record txn_record_encode(struct slice id, const struct txn_data *data, int16_t level,
-                                    struct arena *arena);
-struct txn_record txn_record_tombstone(struct slice id, struct arena *arena);
+struct shard_record txn_record_encode(struct slice id, const struct txn_data *data, int16_t level,
+                                      struct arena *arena);
+struct shard_record txn_record_tombstone(struct slice id, struct arena *arena);
 /* `*id` null: a record of a type that is not known. Borrows from `key`. Errors: CORRUPT. */
 enum err txn_record_key(struct slice key, struct arena *arena, struct slice *id) MUST_USE;
 /* Errors: CORRUPT; `out` needs no txn_partitions_fini() then. */

@@ -29,9 +29,9 @@ static struct slice encode_key(struct slice id, struct arena *arena)
     return encode(&wire_msg_transaction_log_key, KEY_VERSION, &key, arena);
 }
 
-struct txn_record txn_record_tombstone(struct slice id, struct arena *arena)
+struct shard_record txn_record_tombstone(struct slice id, struct arena *arena)
 {
-    return (struct txn_record){encode_key(id, arena), SLICE_NULL};
+    return (struct shard_record){encode_key(id, arena), SLICE_NULL};
 }
 
 /* Sorted by topic, so that each has its partitions beside each other. */
@@ -54,8 +54,8 @@ static void fill_partitions(const struct txn_partitions *set, struct arena *aren
     }
 }
 
-struct txn_record txn_record_encode(struct slice id, const struct txn_data *data, int16_t level,
-                                    struct arena *arena)
+struct shard_record txn_record_encode(struct slice id, const struct txn_data *data, int16_t level,
+                                      struct arena *arena)
 {
     struct wire_transaction_log_value value;
     wire_init(&wire_msg_transaction_log_value, &value);
@@ -74,8 +74,8 @@ struct txn_record txn_record_encode(struct slice id, const struct txn_data *data
         value.next_producer_id = data->next_id;
         value.client_transaction_version = data->v2 ? CLIENT_V2 : 0;
     }
-    return (struct txn_record){encode_key(id, arena),
-                               encode(&wire_msg_transaction_log_value,
+    return (struct shard_record){
+        encode_key(id, arena), encode(&wire_msg_transaction_log_value,
                                       level >= 1 ? VALUE_FLEXIBLE : VALUE_CLASSIC, &value, arena)};
 }
 

@@ -42,6 +42,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "broker/txn/partitions.h"
+#include "proto/kafka/shard_append.h"
 
 struct txn_shard;
 
@@ -81,18 +82,6 @@ struct txn_config txn_config_defaults(void);
 
 /* ---- effects ---- */
 
-struct txn_record {
-    struct slice key;
-    struct slice value; /* null: a tombstone */
-};
-
-struct txn_append {
-    struct txn_append *next;
-    uint64_t id; /* for txn_shard_append_done() */
-    struct txn_record *records;
-    size_t records_count; /* at least 1 */
-};
-
 /* A transaction that was decided. */
 struct txn_marker {
     struct txn_marker *next;
@@ -116,12 +105,12 @@ struct txn_reply {
 /* `struct txn_effects out = {0};` … txn_effects_clear(&out). Steps only add. Everything it points
  * to lives until it is cleared. */
 struct txn_effects {
-    struct txn_append *appends;
+    struct shard_append *appends;
     struct txn_marker *markers;
     struct txn_reply *replies;
     struct arena arena;
     /* private */
-    struct txn_append *appends_last;
+    struct shard_append *appends_last;
     struct txn_marker *markers_last;
     struct txn_reply *replies_last;
 };

@@ -32,7 +32,7 @@ static void commit(struct replica_fixture *f, int64_t n, int64_t groups)
                             .topic = slice_str("orders")};
     struct group_offset_value value = {
         .offset = n, .leader_epoch = -1, .metadata = slice_str(""), .expire_ms = -1};
-    struct group_record made = group_records_offset(&key, &value, &arena);
+    struct shard_record made = group_records_offset(&key, &value, &arena);
     wire_builder_init(&builder, &options, &bytes);
     wire_builder_add(&builder, &(struct wire_record){.timestamp = net_wall_ms(f->broker.loop),
                                                      .key = made.key,

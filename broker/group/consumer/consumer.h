@@ -248,19 +248,19 @@ bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid 
 
 /* ---- records (records.c): written in `arena`, applied at load ---- */
 
-struct group_record consumer_record_group(const struct consumer_group *cg, struct arena *arena);
-struct group_record consumer_record_member(const struct consumer_member *m, struct arena *arena);
-struct group_record consumer_record_target_epoch(const struct consumer_group *cg,
+struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena);
+struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena);
+struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
                                                  struct arena *arena);
-struct group_record consumer_record_target(const struct consumer_member *m, struct arena *arena);
-struct group_record consumer_record_current(const struct consumer_member *m, struct arena *arena);
+struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena);
+struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena);
 /* Tombstones of the member's three records, of the group's two. */
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p);
 void consumer_tombstones_group(struct slice group_id, struct group_pending_append *p);
 void consumer_record_all(const struct consumer_group *cg, struct group_pending_append *p);
 /* replay.c. `type` is the version of the key. Errors: CORRUPT. */
 enum err MUST_USE consumer_replay(struct group_shard *shard, int16_t type,
-                                  struct group_record record);
+                                  struct shard_record record);
 
 /* ---- requests ---- */
 

@@ -179,7 +179,7 @@ static bool update_member(struct consumer_change *c, const struct group_request 
                           struct consumer_member *m)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
-    struct group_record before = consumer_record_member(m, &c->append->arena);
+    struct shard_record before = consumer_record_member(m, &c->append->arena);
     bool joins = body->member_epoch == CONSUMER_EPOCH_JOIN;
     bool changed = m->epoch == CONSUMER_EPOCH_JOIN && m->target.count == 0; /* it is new */
     consumer_member_set_text(&m->client_id,
@@ -206,7 +206,7 @@ static bool update_member(struct consumer_change *c, const struct group_request 
     }
     mem_free(m->classic_protocols);
     m->classic_protocols = NULL;
-    struct group_record after = consumer_record_member(m, &c->append->arena);
+    struct shard_record after = consumer_record_member(m, &c->append->arena);
     if (changed || !slice_eq(before.value, after.value)) {
         group_append_record(c->append, after);
     }

@@ -56,10 +56,10 @@ static struct TOPICS *topics_of(const struct consumer_set *set, struct arena *ar
     return topics;
 }
 
-struct group_record consumer_record_group(const struct consumer_group *cg, struct arena *arena)
+struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena)
 {
     struct wire_consumer_group_metadata_value v = {cg->epoch, cg->metadata_hash};
-    return (struct group_record){
+    return (struct shard_record){
         group_key(&wire_msg_consumer_group_metadata_key, KEY_GROUP, cg->group->id, arena),
         group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
 }
@@ -83,7 +83,7 @@ static void fill_classic(const struct consumer_member *m,
     v->classic_member_metadata = classic;
 }
 
-struct group_record consumer_record_member(const struct consumer_member *m, struct arena *arena)
+struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_member_metadata_value v = {
         .instance_id = m->instance_id,
@@ -99,28 +99,28 @@ struct group_record consumer_record_member(const struct consumer_member *m, stru
     if (m->classic_protocols != NULL) {
         fill_classic(m, &v, arena);
     }
-    return (struct group_record){
+    return (struct shard_record){
         member_key(&wire_msg_consumer_group_member_metadata_key, KEY_MEMBER, m, arena),
         group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
 }
 
-struct group_record consumer_record_target_epoch(const struct consumer_group *cg,
+struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
                                                  struct arena *arena)
 {
     struct wire_consumer_group_target_assignment_metadata_value v = {.assignment_epoch =
                                                                          cg->target_epoch};
-    return (struct group_record){
+    return (struct shard_record){
         group_key(&wire_msg_consumer_group_target_assignment_metadata_key, KEY_TARGET_EPOCH,
                   cg->group->id, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value, VALUE, &v,
                              arena)};
 }
 
-struct group_record consumer_record_target(const struct consumer_member *m, struct arena *arena)
+struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_target_assignment_member_value v = {0};
     v.topic_partitions = topics_of(&m->target, arena, &v.topic_partitions_count);
-    return (struct group_record){
+    return (struct shard_record){
         member_key(&wire_msg_consumer_group_target_assignment_member_key, KEY_TARGET, m, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_member_value, VALUE, &v,
                              arena)};
@@ -145,7 +145,7 @@ static struct HELD *held_of(const struct consumer_member *m, const struct consum
     return held;
 }
 
-struct group_record consumer_record_current(const struct consumer_member *m, struct arena *arena)
+struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_current_member_assignment_value v = {
         .member_epoch = m->epoch,
@@ -155,7 +155,7 @@ struct group_record consumer_record_current(const struct consumer_member *m, str
     v.assigned_partitions = held_of(m, &m->assigned, arena, &v.assigned_partitions_count);
     v.partitions_pending_revocation =
         (void *)held_of(m, &m->revoking, arena, &v.partitions_pending_revocation_count);
-    return (struct group_record){
+    return (struct shard_record){
         member_key(&wire_msg_consumer_group_current_member_assignment_key, KEY_CURRENT, m, arena),
         group_records_encode(&wire_msg_consumer_group_current_member_assignment_value, VALUE, &v,
                              arena)};
@@ -170,7 +170,7 @@ void consumer_tombstones_member(const struct consumer_member *m, struct group_pe
         member_key(&wire_msg_consumer_group_member_metadata_key, KEY_MEMBER, m, arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct group_record){keys[i], SLICE_NULL});
+        group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
     }
 }
 
@@ -182,7 +182,7 @@ void consumer_tombstones_group(struct slice group_id, struct group_pending_appen
         group_key(&wire_msg_consumer_group_metadata_key, KEY_GROUP, group_id, &p->arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-        group_append_record(p, (struct group_record){keys[i], SLICE_NULL});
+        group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
     }
 }
 

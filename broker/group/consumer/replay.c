@@ -266,7 +266,7 @@ static const struct {
 
 /* Other types (4: what topics looked like, 16: what expressions meant) say nothing that is not
  * found out anew. */
-enum err consumer_replay(struct group_shard *shard, int16_t type, struct group_record record)
+enum err consumer_replay(struct group_shard *shard, int16_t type, struct shard_record record)
 {
     for (size_t i = 0; i < ARRAY_LEN(KINDS); i++) {
         if (KINDS[i].type != type) {

@@ -76,7 +76,7 @@ static inline void fix_take_reply(struct fix *f, const struct group_reply *reply
     buf_fini(&bytes);
 }
 
-static inline void fix_take_append(struct fix *f, const struct group_append *append)
+static inline void fix_take_append(struct fix *f, const struct shard_append *append)
 {
     ck_assert_uint_lt(f->appends_count, FIX_MAX);
     ck_assert_uint_gt(append->records_count, 0);
@@ -93,7 +93,7 @@ static inline void fix_take_append(struct fix *f, const struct group_append *app
 /* Obeys the effects as a driver would. */
 static inline void fix_absorb(struct fix *f)
 {
-    struct group_append *append = f->out.appends;
+    struct shard_append *append = f->out.appends;
     struct group_reply *reply = f->out.replies;
     for (; append != NULL; append = append->next) {
         fix_take_append(f, append);

@@ -127,7 +127,7 @@ START_TEST(fate_may_be_known_inside_the_loop)
         struct slice gone = slice_str("t");
         group_shard_topics_deleted(f->shard, &gone, 1, f->now, &f->out);
         size_t records = 0;
-        for (const struct group_append *a = f->out.appends; a != NULL; a = a->next) {
+        for (const struct shard_append *a = f->out.appends; a != NULL; a = a->next) {
             struct group_effects inner = {0};
             group_shard_append_done(f->shard, a->id, ERR_NONE, f->now, same ? &f->out : &inner);
             ck_assert_ptr_null(inner.appends);

@@ -53,7 +53,7 @@ struct open_append {
     uint64_t id;
     int64_t due_ms;
     size_t count;
-    struct group_record *records; /* owned, with their bytes */
+    struct shard_record *records; /* owned, with their bytes */
 };
 
 struct logged {
@@ -125,7 +125,7 @@ static void promise(struct world *w, const char *key, const char *text)
 
 static void absorb(struct world *w);
 
-static void log_record(struct world *w, struct group_record r)
+static void log_record(struct world *w, struct shard_record r)
 {
     if (w->log_count == w->log_cap) {
         w->log_cap = max_size(1024, w->log_cap * 2);
@@ -171,7 +171,7 @@ static struct slice own(struct slice s)
     return slice_of(slice_dup_str(s), s.len);
 }
 
-static void take_append(struct world *w, const struct group_append *from)
+static void take_append(struct world *w, const struct shard_append *from)
 {
     struct open_append *a = MEM_NEW(struct open_append);
     a->id = from->id;
@@ -180,7 +180,7 @@ static void take_append(struct world *w, const struct group_append *from)
     a->records = mem_zalloc(a->count, sizeof *a->records);
     for (size_t i = 0; i < a->count; i++) {
         a->records[i] =
-            (struct group_record){own(from->records[i].key), own(from->records[i].value)};
+            (struct shard_record){own(from->records[i].key), own(from->records[i].value)};
     }
     list_add_tail(&w->appends, &a->node);
 }
@@ -469,7 +469,7 @@ static void absorb(struct world *w)
 {
     struct group_effects out = w->out;
     w->out = (struct group_effects){0};
-    for (const struct group_append *a = out.appends; a != NULL; a = a->next) {
+    for (const struct shard_append *a = out.appends; a != NULL; a = a->next) {
         take_append(w, a);
     }
     bool refuse = out.appends != NULL && chance(w, 30);

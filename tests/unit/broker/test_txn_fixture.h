@@ -34,7 +34,7 @@ struct txf {
     struct arena arena;
     int64_t next_id; /* of producers; −1: none at hand */
     bool hold;       /* appends stay open until txf_decide() */
-    struct txn_record log[TXF_MAX];
+    struct shard_record log[TXF_MAX];
     bool lost[TXF_MAX]; /* the record did not get into the log */
     size_t log_count;
     struct txf_append appends[TXF_MAX];
@@ -66,7 +66,7 @@ static inline void txf_settle(struct txf *f, struct txf_append *a, enum err erro
     txf_absorb(f);
 }
 
-static inline void txf_take_append(struct txf *f, const struct txn_append *append)
+static inline void txf_take_append(struct txf *f, const struct shard_append *append)
 {
     ck_assert_uint_lt(f->appends_count, TXF_MAX);
     ck_assert_uint_gt(append->records_count, 0);
@@ -75,8 +75,8 @@ static inline void txf_take_append(struct txf *f, const struct txn_append *appen
     for (size_t i = 0; i < append->records_count; i++) {
         ck_assert_uint_lt(f->log_count, TXF_MAX);
         f->log[f->log_count++] =
-            (struct txn_record){arena_dup(&f->arena, append->records[i].key),
-                                arena_dup(&f->arena, append->records[i].value)};
+            (struct shard_record){arena_dup(&f->arena, append->records[i].key),
+                                  arena_dup(&f->arena, append->records[i].value)};
     }
 }
 
@@ -93,7 +93,7 @@ static inline void txf_take_marker(struct txf *f, const struct txn_marker *marke
 /* Obeys the effects as a driver would. */
 static inline void txf_absorb(struct txf *f)
 {
-    for (const struct txn_append *a = f->out.appends; a != NULL; a = a->next) {
+    for (const struct shard_append *a = f->out.appends; a != NULL; a = a->next) {
         txf_take_append(f, a);
     }
     for (const struct txn_marker *m = f->out.markers; m != NULL; m = m->next) {

@@ -40,7 +40,7 @@ START_TEST(reads_what_kafka_wrote)
 {
     struct txf *f = txf_new(2);
     f->log[0] =
-        (struct txn_record){from_hex(&f->arena, "000000027478"), from_hex(&f->arena, ONGOING)};
+        (struct shard_record){from_hex(&f->arena, "000000027478"), from_hex(&f->arena, ONGOING)};
     f->log_count = 1;
     f->now.wall_ms = INT64_C(0x1a28c101ef7);
     txf_failover(f);

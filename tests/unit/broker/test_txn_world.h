@@ -30,7 +30,7 @@ struct open_append {
     struct list node;
     uint64_t id;
     int64_t due_ms;
-    struct txn_record record; /* in the world's arena */
+    struct shard_record record; /* in the world's arena */
 };
 
 struct open_marker {
@@ -97,7 +97,7 @@ struct world {
     int64_t next_id;
     struct list appends; /* struct open_append */
     struct list markers; /* struct open_marker */
-    struct txn_record *log;
+    struct shard_record *log;
     size_t log_count;
     struct partition partitions[PARTITIONS];
     struct producer producers[PRODUCERS];
@@ -133,13 +133,13 @@ static void take_append(struct world *w, struct open_append *a, bool survives)
 
 static void absorb(struct world *w)
 {
-    for (const struct txn_append *a = w->out.appends; a != NULL; a = a->next) {
+    for (const struct shard_append *a = w->out.appends; a != NULL; a = a->next) {
         struct open_append *open = MEM_NEW(struct open_append);
         ck_assert_uint_eq(a->records_count, 1);
         open->id = a->id;
         open->due_ms = w->now.mono_ms + (int64_t)prng_below(&w->prng, w->wild ? 400 : 60);
-        open->record = (struct txn_record){arena_dup(&w->arena, a->records[0].key),
-                                           arena_dup(&w->arena, a->records[0].value)};
+        open->record = (struct shard_record){arena_dup(&w->arena, a->records[0].key),
+                                             arena_dup(&w->arena, a->records[0].value)};
         list_add_tail(&w->appends, &open->node);
     }
     for (const struct txn_marker *m = w->out.markers; m != NULL; m = m->next) {
