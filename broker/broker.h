@@ -121,8 +121,8 @@ struct broker {
     struct node *node; /* observer of the metadata log */
     struct net_budget *budget;
     struct net_budget *follower_budget;
-    struct net_bulk *bulk;   /* may be NULL */
-    struct acl_guard *guard; /* who may do what; permit.h */
+    struct net_offload *offload; /* may be NULL */
+    struct acl_guard *guard;     /* who may do what; permit.h */
     struct daemon_door *door;
     struct daemon_alterer *alterer; /* tries changes of settings */
     struct net_server *server;

@@ -9,29 +9,29 @@
 #include "net/net.h"
 
 struct node {
-    struct net_crew *crew; /* for the sockets of clients */
+    struct net_threads *threads;
     struct combined_server *server;
 };
 
-static enum err start_crew(const struct daemon_context *context, struct net_crew **out,
-                           struct buf *why)
+static enum err start_threads(const struct daemon_context *context, struct net_threads **out,
+                              struct buf *why)
 {
     int cores = system_cores();
     int count =
-        settings_int_or(context->settings, "num.network.threads", net_crew_default_count(cores));
-    struct net_crew *crew = net_crew_new(&(struct net_loop_options){.log = context->log}, count);
-    crew->bulk.cores = (int)min_i64(count, cores);
+        settings_int_or(context->settings, "num.network.threads", net_threads_default_count(cores));
+    struct net_threads *threads =
+        net_threads_new(&(struct net_loop_options){.log = context->log}, count);
     log_info(context->log, "net", "network threads", "count=%d cores=%d", count, cores);
-    int refused = net_crew_start(crew);
+    int refused = net_threads_start(threads);
     if (refused != 0) {
         buf_printf(why,
                    "cannot start %d network threads: %s; lower num.network.threads or raise the "
                    "limit of processes (ulimit -u, pids.max)",
                    count, strerror(refused));
-        net_crew_free(crew);
+        net_threads_free(threads);
         return ERR_CONFIG;
     }
-    *out = crew;
+    *out = threads;
     return ERR_NONE;
 }
 
@@ -39,21 +39,21 @@ static void free_server(void *arg)
 {
     struct node *node = arg;
     combined_server_free(node->server);
-    net_crew_free(node->crew);
+    net_threads_free(node->threads);
     mem_free(node);
 }
 
 static enum err new_server(const struct daemon_context *context, void **server, struct buf *why)
 {
-    struct net_crew *crew = NULL;
+    struct net_threads *threads = NULL;
     *server = NULL;
-    TRY(start_crew(context, &crew, why));
+    TRY(start_threads(context, &threads, why));
     struct node *node = MEM_NEW(struct node);
-    node->crew = crew;
+    node->threads = threads;
     struct broker_server_options options = {.loop = context->loop,
-                                            .socket_loops = node->crew->loops,
-                                            .socket_loop_count = node->crew->count,
-                                            .bulk = &node->crew->bulk,
+                                            .socket_loops = node->threads->loops,
+                                            .socket_loop_count = node->threads->count,
+                                            .offload = &node->threads->offload,
                                             .fs = context->fs,
                                             .settings = context->settings,
                                             .log = context->log,

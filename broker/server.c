@@ -199,7 +199,7 @@ static struct net_server *new_net_server(struct broker_server *server)
         .door = &server->door.net,
         .budget = broker->budget,
         .node_budget = broker->follower_budget,
-        .bulk = broker->bulk,
+        .offload = broker->offload,
         .prepare = broker_prepare,
         .loops = server->options.socket_loops,
         .loop_count = server->options.socket_loop_count,
@@ -313,7 +313,7 @@ enum err broker_server_new(const struct broker_server_options *options, struct b
     server->broker.given = options->settings;
     server->broker.settings = options->settings;
     server->broker.loop = options->loop;
-    server->broker.bulk = options->bulk;
+    server->broker.offload = options->offload;
     server->broker.codecs = options->socket_loop_count > 0 ? broker_codecs_new() : NULL;
     server->broker.checks_compressed =
         settings_bool(options->settings, "craft.produce.check.compressed");

@@ -30,7 +30,7 @@ struct broker_server_options {
     struct net_loop *loop;
     struct net_loop **socket_loops; /* for clients' sockets; NULL: `loop` has them, too */
     int socket_loop_count;
-    struct net_bulk *bulk; /* for replication, beside them; may be NULL */
+    struct net_offload *offload; /* for replication, beside them; may be NULL */
     const struct store_fs *fs;
     const struct settings *settings;
     struct log *log;

@@ -240,7 +240,7 @@ static void connect_source(struct fetch_source *source)
                                              .client_id = client_id,
                                              .log = broker->log,
                                              .security = broker->to_brokers,
-                                             .bulk = broker->bulk,
+                                             .offload = broker->offload,
                                              .on_closed = on_closed,
                                              .arg = source};
         source->client = net_client_new(broker->loop, &options);

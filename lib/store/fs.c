@@ -86,6 +86,12 @@ const char *store_fs_nowait_method(const struct store_fs *fs, const char *path)
     return method;
 }
 
+/* A plain buffered write. These were measured and are no better:
+ * - io_uring: buffered writes to ext4 take a detour through a kernel thread, and cost more CPU.
+ * - O_DIRECT on followers: half the CPU time, but acks=all would wait for the disk, and a new
+ *   leader would have nothing in its page cache.
+ * - splice() from the socket: no gain, as the CRC must be checked first.
+ * - Overwriting old segments: gains only while their pages are still cached. */
 enum err store_fs_pwrite_bulk(const struct store_fs *fs, int fd, struct store_bulk data,
                               uint64_t offset)
 {

@@ -104,7 +104,7 @@ void house_node_start(struct house_node *node, bool is_broker)
     enum err e;
     if (is_broker) {
         e = broker_server_new(&(struct broker_server_options){.loop = node->loop,
-                                                              .bulk = &node->bulk,
+                                                              .offload = &node->offload,
                                                               .fs = sim_disk_store(node->disk),
                                                               .settings = node->settings,
                                                               .log = &node->log,

@@ -37,7 +37,7 @@ struct house_node {
     struct sim_disk *disk;
     struct settings *settings;
     struct net_loop *loop;
-    struct net_bulk bulk; /* of a broker with a single loop */
+    struct net_offload offload; /* of a broker with a single loop */
     struct controller_server *controller;
     struct broker_server *broker;
     struct log log;

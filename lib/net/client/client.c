@@ -1,11 +1,12 @@
-/* The life of a client's connection: dialled on demand, greeted, lost, dialled again. */
+/* The life of a client's connection: dialled on demand, set up (handshake.c), lost, dialled again.
+ */
 #include "net/client/client.h"
 
 #include <stdio.h>
 
 #include "base/mem.h"
 #include "net/client/client_struct.h"
-#include "net/client/loan.h"
+#include "net/client/handoff.h"
 #include "net/stream/stream.h"
 #include "net/stream/tls.h"
 
@@ -37,6 +38,7 @@ struct net_client *net_client_new(struct net_loop *loop, const struct net_client
     o->backoff_max_ms = o->backoff_max_ms > 0 ? o->backoff_max_ms : BACKOFF_MAX_MS;
     client->limits = (struct stream_limits){
         .frame_bytes_max = o->response_bytes_max > 0 ? o->response_bytes_max : RESPONSE_BYTES_MAX,
+        .short_reads = o->offload != NULL,
         .idle_ms = o->idle_ms,
         .frame_timeout_ms = FRAME_TIMEOUT_MS,
         .stall_timeout_ms = STALL_TIMEOUT_MS,
@@ -79,6 +81,13 @@ void client_connecting_failed(struct net_client *client, const char *reason)
     calls_fail(&client->waiting, ERR_CLOSED);
 }
 
+void client_break(struct net_client *client, enum stream_end why, const char *reason)
+{
+    if (client->link != NULL) {
+        stream_close(&client->link->stream, why, reason);
+    }
+}
+
 /* ---- the connection's view ---- */
 
 static struct link *link_of(const struct stream *s)
@@ -93,7 +102,7 @@ static void on_frame(struct stream *s, struct slice frame, struct frame_buf *buf
 
 static void on_part(struct stream *s)
 {
-    loan_maybe_begin(link_of(s));
+    handoff_maybe_begin(link_of(s), call_take_response);
 }
 
 static bool may_read(const struct stream *s)
@@ -150,8 +159,8 @@ static void on_closed(struct stream *s, enum stream_end why, const char *reason)
     struct link *link = link_of(s);
     struct net_client *client = link->client;
     loop_defer_duty(s->loop, free_link, link);
-    if (link->loan != NULL) {
-        loan_cancel(link->loan);
+    if (link->handoff != NULL) {
+        handoff_cancel(link->handoff);
     }
     if (client == NULL) {
         return;
@@ -176,20 +185,10 @@ static void on_abandoned(struct stream *s)
     UNREACHABLE(); /* links do not linger */
 }
 
-/* Ready for calls, or for the greeting. */
-static void connected(struct net_client *client)
-{
-    if (client->options.api_versions) {
-        greeting_begin(client);
-    } else {
-        client_greeted(client);
-    }
-}
-
 static void on_secured(struct stream *s)
 {
     if (link_of(s)->client != NULL) {
-        connected(link_of(s)->client);
+        handshake_begin(link_of(s)->client);
     }
 }
 
@@ -240,16 +239,6 @@ void client_want(struct net_client *client)
     net_timer_set(&client->redial, delay_ms);
 }
 
-void client_greeted(struct net_client *client)
-{
-    const struct net_security *security = client->options.security;
-    if (security != NULL && security->login != NULL) {
-        client_login_begin(client);
-    } else {
-        client_become_open(client);
-    }
-}
-
 void client_become_open(struct net_client *client)
 {
     client->state = CLIENT_OPEN;
@@ -279,7 +268,7 @@ static void dialled(void *arg, const struct dial_end *end)
     stream_init(s, client->loop, end->fd, &link_ops, &client->limits);
     const struct net_security *security = client->options.security;
     if (security == NULL || security->tls == NULL) {
-        connected(client);
+        handshake_begin(client);
         return;
     }
     client->state = CLIENT_SECURING;

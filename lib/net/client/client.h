@@ -7,7 +7,7 @@
 #define NET_CLIENT_CLIENT_H
 
 #include "base/arena.h"
-#include "net/server/bulk.h"
+#include "net/threads.h"
 #include "proto/kafka/wire.h"
 
 struct net_client;
@@ -35,7 +35,7 @@ struct net_client_options {
     int send_buffer_bytes;               /* 0: the system's */
     int receive_buffer_bytes;            /* 0: the system's */
     const struct net_security *security; /* outlives the client; NULL: plain */
-    struct net_bulk *bulk;               /* for large responses; outlives it; may be NULL */
+    struct net_offload *offload;         /* for large responses; outlives the client; may be NULL */
     bool api_versions;                   /* ask for the peer's ranges first on every connection */
     /* An established connection is ready for calls (its ranges are known); may be NULL. */
     void (*on_open)(void *arg);
@@ -86,8 +86,8 @@ int16_t net_client_min_version(const struct net_client *client, int16_t api);
  * ERR_UNSUPPORTED (the peer's ranges do not have the version). */
 typedef void net_call_done(void *arg, enum err e, const void *response, struct net_response *raw);
 
-/* Looks at a decoded response that another loop has read (net_client_options.bulk), there: for what
- * takes time and needs nothing but the bytes. */
+/* Looks at a decoded response that another loop has read (net_client_options.offload), there: for
+ * what takes time and needs nothing but the bytes. */
 typedef bool net_call_check(const void *response);
 
 struct net_call_args {

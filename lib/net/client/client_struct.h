@@ -22,7 +22,7 @@ enum client_state {
 struct link {
     struct stream stream;
     struct net_client *client; /* NULL: the client has let go of it */
-    struct loan *loan;         /* NULL: the socket is here */
+    struct handoff *handoff;   /* NULL: the socket is here */
 };
 
 enum { CLIENT_FAILURE_MAX = 128 };
@@ -46,11 +46,11 @@ struct net_client {
     char failure[CLIENT_FAILURE_MAX]; /* of the last attempt; "": it did not fail */
     bool refused;                     /* the last attempt: nobody listens there */
     int64_t next_dial_ms;             /* not before */
-    int16_t greeting_version;
-    bool answered;                /* this connection has brought a response */
-    struct sasl_client *exchange; /* of the login under way, or NULL */
-    struct sasl_login *own_login; /* what it goes by, if that may change or end before it */
-    struct client_step *step;     /* of it, that a thread takes and has it meanwhile; or NULL */
+    int16_t greeting_version;         /* of ApiVersions */
+    bool answered;                    /* this connection has brought a response */
+    struct sasl_client *exchange;     /* of the login under way, or NULL */
+    struct sasl_login *own_login;     /* what it goes by, if that may change or end before it */
+    struct client_step *step;         /* of it, that a thread takes and has it meanwhile; or NULL */
     struct token_wait token;
     bool again;                   /* it is not the first one on this connection */
     struct net_timer login_again; /* before the session ends */
@@ -77,14 +77,10 @@ struct net_call {
 /* Makes a connection if there is none. */
 void client_want(struct net_client *client);
 
-/* Asks for the peer's ranges on the connection just made; then the client becomes open. */
-void greeting_begin(struct net_client *client);
+/* On a new connection (handshake.c); ends with client_become_open(). */
+void handshake_begin(struct net_client *client);
 
-/* The peer's ranges are known, or not wanted: a login is next, if there is one. */
-void client_greeted(struct net_client *client);
-
-/* The login (client_login.c): on a new connection; again, by the timer; and when it is lost. */
-void client_login_begin(struct net_client *client);
+/* Authentication: again, by the timer; and when the connection is lost. */
 void client_login_again(void *client);
 void client_login_lost(struct net_client *client);
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "net/http/http_post.h"
+#include "net/http/http_client.h"
 #include "net/loop/loop_struct.h"
 #include "net/http/url.h"
 #include "security/sasl/bearer_client.h"

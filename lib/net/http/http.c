@@ -7,7 +7,7 @@
 #include "net/server/bind.h"
 #include "net/loop/loop_struct.h"
 #include "net/os/http.h"
-#include "net/server/room.h"
+#include "net/server/evict.h"
 #include "security/security.h"
 #include "security/tls/tls.h"
 
@@ -37,7 +37,7 @@ static struct os_http_request *below(struct net_http_request *req)
 static bool has_room(void *arg)
 {
     const struct net_http *http = arg;
-    return room_is_left(http->fd);
+    return has_free_descriptor(http->fd);
 }
 
 /* libevent reads as much as OpenSSL says that it has, so it must not have more; and it may move

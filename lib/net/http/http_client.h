@@ -1,29 +1,25 @@
-/* What requests by HTTP have in common, whatever they send. Private to net/. */
+/* A blocking HTTP client, on OpenSSL's, for worker threads: it fetches an OAuth issuer's keys and
+ * requests tokens. */
 #ifndef NET_HTTP_HTTP_CLIENT_H
 #define NET_HTTP_HTTP_CLIENT_H
 
-#include <openssl/http.h>
-#include <openssl/ssl.h>
+#include "net/http/url.h"
 
-#include "base/buf.h"
-#include "base/err.h"
+/* net_url_get() for an address that begins with http:// or https://. */
+enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why) MUST_USE;
 
-struct http_target {
-    struct tls *tls; /* NULL: without TLS */
-    const char *host;
+/* A form, posted with basic authentication. */
+struct net_http_form {
+    const char *url;
+    char *const *tls; /* as in struct net_url */
+    const char *user;
+    const char *password;
+    struct slice fields; /* "a=1&b=2" */
+    size_t bytes_max;    /* of the response */
+    int timeout_s;
 };
 
-/* For OpenSSL, with the target as its argument: puts TLS on the connection. */
-BIO *http_secure(BIO *bio, void *target, int connecting, int detail);
-
-/* By `options` (security/sasl/issuer_tls.h); without a truststore it trusts whom this system
- * trusts. Errors: ERR_IO with a sentence in `why`. */
-enum err http_tls_new(char *const *options, struct tls **out, struct buf *why) MUST_USE;
-
-/* Appends what comes, and waits for it. False: it takes longer, or is more. */
-bool http_read(BIO *from, size_t bytes_max, int timeout_s, struct buf *out);
-
-/* Appends why there is no answer. */
-void http_tell(struct buf *why, const char *url);
+/* Errors: ERR_IO with a sentence in `why`. */
+enum err net_http_post(const struct net_http_form *form, struct buf *out, struct buf *why) MUST_USE;
 
 #endif

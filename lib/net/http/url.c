@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "net/http/http_get.h"
+#include "net/http/http_client.h"
 
 bool net_url_is_file(const char *url)
 {

@@ -16,13 +16,6 @@ enum {
     OUT_IOV_MAX = 128              /* pieces of one write */
 };
 
-/* How busy a loop was when one last looked (relief.c). */
-struct loop_strain {
-    int64_t at_ms;
-    int64_t busy_us;
-    bool is_busy;
-};
-
 struct net_loop {
     struct os_poll *poll;
     const struct log *log;
@@ -33,9 +26,8 @@ struct net_loop {
     int64_t turn_us; /* when this iteration found something to do; 0: not yet */
     struct histogram turns;
     _Atomic int64_t busy_us; /* all of them together; any thread */
-    struct loop_strain strain;
     atomic_bool stopped;
-    bool has_thread; /* of its own, by net_crew_new() */
+    bool has_thread; /* of its own, by net_threads_new() */
     bool freeing;
     _Atomic pthread_t owner; /* the thread that runs it */
     bool turning;            /* and is in an iteration; for that thread only */

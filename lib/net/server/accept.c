@@ -5,14 +5,14 @@
 
 #include "base/mem.h"
 #include "net/server/conn_struct.h"
-#include "net/server/room.h"
+#include "net/server/evict.h"
 #include "net/server/server_struct.h"
 
 enum {
     TURNS_MAX = 64, /* connections accepted before others have their turn */
     RETRY_MS = 100, /* after the process ran out of descriptors */
     SAY_AGAIN_MS = 10 * 1000,
-    UNTIL_CALLED = -1 /* a wait that listeners_call_waiting() ends */
+    UNTIL_CALLED = -1 /* a wait that listeners_resume_waiting() ends */
 };
 
 /* ---- to its loop ---- */
@@ -34,12 +34,12 @@ static void adopt(void *arg)
     pthread_mutex_unlock(&listener->lock);
     if (closed || h->branch->loop->freeing) {
         struct address_text host = address_host(&h->peer);
-        struct crowd *crowd = crowd_ref(listener->crowd);
+        struct registry *registry = registry_ref(listener->registry);
         os_close(h->fd);
         listener->server->connections--;
         listener_conn_gone(listener, &host);
-        crowd_tell(crowd, true);
-        crowd_unref(crowd);
+        registry_notify(registry, true);
+        registry_unref(registry);
     } else {
         conn_open(h->branch, h->fd, &h->peer);
     }
@@ -59,7 +59,7 @@ static void hand_to_loop(struct net_listener *listener, int fd, const struct add
         conn_open(branch, fd, peer);
         return;
     }
-    crowd_send_far(listener->crowd);
+    registry_add_remote(listener->registry);
     struct handover *h = MEM_NEW(struct handover);
     h->branch = branch;
     h->fd = fd;
@@ -88,22 +88,23 @@ static void refuse(struct net_listener *listener, const struct address *peer, co
     }
 }
 
-/* Takes a place for a connection from `host`; NULL, or what is in the way. */
-static const char *take_place(struct net_listener *listener, const struct address_text *host)
+/* Counts a connection from `host`; returns NULL, or the limit that it would exceed. */
+static const char *admit(struct net_listener *listener, const struct address_text *host)
 {
-    struct crowd *crowd = listener->crowd;
-    pthread_mutex_lock(&crowd->lock);
-    places_accepted(&listener->places);
-    if (!listener->places.limits.goes_first) {
-        places_accepted(&crowd->places);
+    struct registry *registry = listener->registry;
+    pthread_mutex_lock(&registry->lock);
+    conn_limits_accepted(&listener->conn_limits);
+    if (!listener->conn_limits.config.goes_first) {
+        conn_limits_accepted(&registry->conn_limits);
     }
-    bool own = places_limit_addresses(&listener->places);
-    const char *limit = places_limit_of(own ? &listener->places : &crowd->places, host);
+    bool own = conn_limits_by_address(&listener->conn_limits);
+    const char *limit =
+        conn_limits_exceeded_by(own ? &listener->conn_limits : &registry->conn_limits, host);
     if (limit == NULL) {
-        places_take(&listener->places, host);
-        places_take(&crowd->places, host);
+        conn_limits_add(&listener->conn_limits, host);
+        conn_limits_add(&registry->conn_limits, host);
     }
-    pthread_mutex_unlock(&crowd->lock);
+    pthread_mutex_unlock(&registry->lock);
     return limit;
 }
 
@@ -117,7 +118,7 @@ static void welcome(struct net_listener *listener, int fd, const struct address 
         held_put(&listener->held, listener->loop, fd, hold_ms);
         return;
     }
-    const char *limit = take_place(listener, &host);
+    const char *limit = admit(listener, &host);
     if (limit != NULL) {
         refuse(listener, peer, limit);
         os_close(fd);
@@ -125,8 +126,8 @@ static void welcome(struct net_listener *listener, int fd, const struct address 
     }
     listener_ref(listener);
     hand_to_loop(listener, fd, peer);
-    if (listener->places.limits.goes_first) {
-        room_keep_to_limit(listener);
+    if (listener->conn_limits.config.goes_first) {
+        evict_over_limit(listener);
     }
 }
 
@@ -151,22 +152,22 @@ static void starve(struct net_listener *listener, int error)
 }
 
 /* How long the next connection has to wait. */
-static int64_t turn_ms(struct net_listener *listener)
+static int64_t accept_delay_ms(struct net_listener *listener)
 {
-    struct crowd *crowd = listener->crowd;
+    struct registry *registry = listener->registry;
     int64_t now_ms = net_now_ms(listener->loop);
-    pthread_mutex_lock(&crowd->lock);
-    int64_t wait_ms = places_turn_ms(&listener->places, now_ms);
-    bool full = places_are_taken(&listener->places);
-    if (!listener->places.limits.goes_first) {
-        wait_ms = max_i64(wait_ms, places_turn_ms(&crowd->places, now_ms));
-        full = full || places_are_taken(&crowd->places);
+    pthread_mutex_lock(&registry->lock);
+    int64_t wait_ms = conn_limits_delay_ms(&listener->conn_limits, now_ms);
+    bool full = conn_limits_are_reached(&listener->conn_limits);
+    if (!listener->conn_limits.config.goes_first) {
+        wait_ms = max_i64(wait_ms, conn_limits_delay_ms(&registry->conn_limits, now_ms));
+        full = full || conn_limits_are_reached(&registry->conn_limits);
     }
     if (full) {
         list_remove(&listener->waiting);
-        list_add_tail(&crowd->waiting, &listener->waiting);
+        list_add_tail(&registry->waiting, &listener->waiting);
     }
-    pthread_mutex_unlock(&crowd->lock);
+    pthread_mutex_unlock(&registry->lock);
     if (full && is_news(listener, &listener->limit_say_ms)) {
         log_warn(listener->server->options.log, "net", "connections wait",
                  "listener=%s limit=max.connections", listener->name);
@@ -180,14 +181,14 @@ void accept_again(void *arg)
     os_watch_start(&listener->acceptable, listener->fd, OS_READ);
 }
 
-/* One of the connections makes room for another. False: none on this loop; others may do so. */
-static bool make_room(struct net_listener *listener)
+/* False: no connection of this loop was closed; another loop may close one. */
+static bool free_a_descriptor(struct net_listener *listener)
 {
     if (held_drop(&listener->held)) {
         return true;
     }
     for (int i = 0; i < listener->branch_count; i++) {
-        if (room_make(&listener->branches[i])) {
+        if (evict_for_descriptor(&listener->branches[i])) {
             return true;
         }
     }
@@ -199,16 +200,16 @@ void accept_ready(void *arg)
     struct net_listener *listener = arg;
     loop_entered(listener->loop);
     for (int turn = 0; turn < TURNS_MAX; turn++) {
-        int64_t wait_ms = turn_ms(listener);
+        int64_t wait_ms = accept_delay_ms(listener);
         if (wait_ms != 0) {
             pause_accepting(listener, wait_ms);
             return;
         }
-        if (!room_is_left(listener->fd)) {
+        if (!has_free_descriptor(listener->fd)) {
             if (turn > 0) {
                 return; /* maybe nobody waits any more; who does calls again */
             }
-            if (!make_room(listener)) {
+            if (!free_a_descriptor(listener)) {
                 starve(listener, EMFILE);
                 return;
             }

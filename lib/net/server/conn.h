@@ -44,9 +44,8 @@ void net_conn_finish(struct net_conn *conn);
  * what was read is handled. A longer time replaces a shorter one. */
 void net_conn_mute(struct net_conn *conn, int64_t ms);
 
-/* The request in hand shows that its peer is another node; to be said with each such request. It
- * waits behind no client any more: its socket leaves their loops (bulk.h), its requests their line
- * and their budget. */
+/* A request has shown that the peer is another node. From its response on, the connection waits
+ * behind no client: it leaves their loops (net/threads.h), their queue and their memory pool. */
 void net_conn_is_a_node(struct net_conn *conn);
 
 bool net_conn_is_closed(const struct net_conn *conn);

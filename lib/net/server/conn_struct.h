@@ -1,18 +1,17 @@
-/* What an accepted connection is made of. Private to net/.
+/* An accepted connection. Private to net/.
  *
- * It has two sides. The side of the socket reads, decrypts and decodes, puts answers in order and
- * sends them; it lives on the loop of its branch. The side of the requests knows who the client is
- * and what its requests wait for; it lives on `home`, the loop of the listener, where handlers run.
- * Often they are the same loop. What one side has to say to the other it tells by
- * conn_tell_socket() and conn_tell_home(), in this order, and touches nothing else there.
+ * It has two sides. The socket side reads, decrypts and decodes requests, and sends the responses
+ * in order; it runs on the loop of its branch. The main side has the client's identity and the open
+ * requests; it runs on the main loop, with the listener and the handlers. The two may be the same
+ * loop. A side reaches the other one only by conn_to_socket() and conn_to_main(), which keep order.
  *
- *     home                                          socket
- *                                  <- request       a frame, as a slot
+ *     main side                                     socket side
+ *                                  <- request       a frame becomes a slot
  *     a handler has it
- *     slot_complete()              answer ->        sent in its turn; the slot is freed
+ *     slot_complete()              response ->      sent in order; the slot is freed
  *     net_conn_close()             close ->
  *     hooks run                    <- ended         the socket is closed
- *     nothing is open any more     release ->       the memory is freed */
+ *     no request is open           release ->       the memory is freed */
 #ifndef NET_SERVER_CONN_STRUCT_H
 #define NET_SERVER_CONN_STRUCT_H
 
@@ -24,112 +23,109 @@ struct conn_hook {
     void *arg;
 };
 
-/* A move to another branch (transfer.c). */
-struct transfer {
+/* A move of the socket side to another branch (migration.c). */
+struct migration {
     struct listener_branch *to;
-    bool has_left;         /* the socket's */
-    struct task_list kept; /* what home has to tell it meanwhile */
+    bool detached;              /* set by the old loop */
+    struct task_list postponed; /* what the main side has for the socket meanwhile */
 };
 
 struct net_conn {
-    /* ---- for both; only the branch changes, while no loop has the socket ---- */
+    /* ---- both sides; only the branch changes, while no loop has the socket ---- */
     struct net_server *server;
     struct listener_branch *branch; /* holds a reference to its listener */
-    struct net_loop *home;
+    struct net_loop *main_loop;
     struct address_text peer;
     struct address_text peer_host;
 
-    /* ---- the socket's ---- */
+    /* ---- socket side ---- */
     struct stream stream;
     struct list link;       /* in branch->newcomers or branch->conns */
     struct list slots;      /* open or ready, oldest first */
     struct list sending;    /* in the stream's queue */
     int open_slots;         /* of them SLOT_OPEN */
     size_t queued_bytes;    /* weight of the others */
-    struct net_timer *mute; /* set: stream.muted; NULL: it never was */
-    bool is_known;          /* who it is has been shown: its requests are decoded at once */
-    bool finishing;         /* closes when what was read of it is answered */
-    bool released;          /* by the other side */
-    bool freeing;           /* its end is deferred */
+    struct net_timer *mute; /* set while stream.muted; NULL: it never was */
+    bool authenticated;     /* or need not be: its requests are decoded at once */
+    bool finishing;         /* closes when the requests read so far have their responses */
+    bool released;          /* by the main side */
+    bool freeing;           /* deferred */
 
-    /* ---- the requests' ---- */
-    struct list at_home;       /* in crowd->conns once there is one */
-    struct list leaving;       /* in crowd->leaving */
-    struct list open;          /* slots that handlers have */
-    struct list hooks;         /* conn_hook */
-    struct transfer *transfer; /* NULL: none is under way */
-    size_t answer_bytes;       /* the average of its last answers */
+    /* ---- main side ---- */
+    struct list registered;      /* in registry->conns, from its first request on */
+    struct list leaving;         /* in registry->leaving */
+    struct list open;            /* slots that handlers have */
+    struct list hooks;           /* conn_hook */
+    struct migration *migration; /* NULL: none is under way */
     void *data;
-    char *principal;          /* NULL: nobody in particular */
+    char *principal;          /* NULL: anonymous */
     uint64_t who;             /* net_conn_who() */
-    struct conn_login *login; /* login.h; NULL: the listener asks for none */
-    const char *reason;       /* of the end, when it is ours */
+    struct conn_login *login; /* sasl.h; NULL: the listener has no SASL */
+    const char *reason;       /* why we close it */
     bool by_token;
+    bool is_node;       /* net_conn_is_a_node() */
     bool takes_no_more; /* net_conn_finish() */
-    bool closed;        /* as handlers see it: the socket follows, or has told */
-    bool ended;         /* the socket has told */
+    bool closed;        /* as handlers see it; the socket may still be open */
+    bool ended;         /* the socket is closed, too */
 };
 
-/* Is there a request that is not answered, or an answer that is not sent? */
+/* Is there a request without a response, or a response that is not sent? */
 static inline bool conn_is_busy(const struct net_conn *conn)
 {
     return !list_empty(&conn->slots) || !list_empty(&conn->sending);
 }
 
-/* ---- from one side to the other: fn(arg) is called there, at once when it is the same loop ----
- */
+/* ---- calls fn(arg) on the other side; at once if that is the same loop ---- */
 
-static inline void conn_tell_socket(struct net_conn *conn, net_fn *fn, void *arg)
+static inline void conn_to_socket(struct net_conn *conn, net_fn *fn, void *arg)
 {
-    if (conn->transfer != NULL) {
-        task_list_add(&conn->transfer->kept, (struct task){.fn = fn, .arg = arg});
-    } else if (conn->branch->loop == conn->home) {
+    if (conn->migration != NULL) {
+        task_list_add(&conn->migration->postponed, (struct task){.fn = fn, .arg = arg});
+    } else if (conn->branch->loop == conn->main_loop) {
         fn(arg);
     } else {
         loop_post_duty(conn->branch->loop, fn, arg);
     }
 }
 
-static inline void conn_tell_home(struct net_conn *conn, net_fn *fn, void *arg)
+/* Nodes bypass the queue of clients' requests (loop/task.h). */
+static inline void conn_to_main(struct net_conn *conn, net_fn *fn, void *arg)
 {
-    if (conn->branch->loop == conn->home) {
+    if (conn->branch->loop == conn->main_loop) {
         fn(arg);
     } else if (conn->branch->of_nodes) {
-        loop_post_duty(conn->home, fn, arg);
+        loop_post_duty(conn->main_loop, fn, arg);
     } else {
-        mailbox_line_up(&conn->home->mailbox, (struct task){.fn = fn, .arg = arg, .duty = true});
+        mailbox_line_up(&conn->main_loop->mailbox,
+                        (struct task){.fn = fn, .arg = arg, .duty = true});
     }
 }
 
-/* ---- the socket's side ---- */
+/* ---- socket side ---- */
 
 /* Takes the accepted `fd`; called on the branch's loop. */
 void conn_open(struct listener_branch *branch, int fd, const struct address *peer);
 
-/* Something in its slots has changed: read on or free it if that is due. */
-void conn_settle(struct net_conn *conn);
+/* Its slots have changed: resumes reading, ends the stream or frees the connection, as is due. */
+void conn_update(struct net_conn *conn);
 
-/* ---- the requests' side ---- */
+/* ---- main side ---- */
 
-/* A request has come; the server remembers the connection from the first one on. */
-void conn_arrive(struct net_conn *conn);
+/* A request has arrived; the first one registers the connection. */
+void conn_register(struct net_conn *conn);
 
-/* Closes it for that reason, a text that stays. */
+/* Closes it. `reason` must stay valid. */
 void conn_close_for(struct net_conn *conn, const char *reason);
 
-/* The client has shown who it is. */
-void conn_is_known(struct net_conn *conn);
+void conn_authenticated(struct net_conn *conn);
 
-/* One thing less is open: lets it go if it was the last. */
-void conn_let_go(struct net_conn *conn);
+/* A response of this size is about to go to the socket side (migration.c). */
+void conn_maybe_migrate(struct net_conn *conn, size_t response_bytes);
 
-/* The socket is closed: called with the connection. */
-void conn_has_ended(void *conn);
+/* A request or hook has ended: releases a closed connection if it was the last one. */
+void conn_maybe_release(struct net_conn *conn);
 
-/* Those of the crowd that nobody needs any more are freed. */
-void conns_release(struct crowd *crowd);
-
-/* For the end of a loop that both sides live on: nothing is called any more. */
-void conn_abandon(struct net_conn *conn);
+/* Frees the connections in registry->leaving. */
+void conns_release(struct registry *registry);
 
 #endif

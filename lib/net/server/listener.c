@@ -3,8 +3,7 @@
 #include "net/server/accept.h"
 #include "net/server/bind.h"
 #include "net/server/conn_struct.h"
-#include "net/server/places_lookup.h"
-#include "net/server/room.h"
+#include "net/server/evict.h"
 #include "net/server/server_struct.h"
 #include "net/stream/stream.h"
 
@@ -17,9 +16,9 @@ int net_listener_port(const struct net_listener *listener)
 
 struct net_listener_stats net_listener_stats(struct net_listener *listener)
 {
-    pthread_mutex_lock(&listener->crowd->lock);
-    struct net_listener_stats stats = {listener->places.open, listener->places.opened};
-    pthread_mutex_unlock(&listener->crowd->lock);
+    pthread_mutex_lock(&listener->registry->lock);
+    struct net_listener_stats stats = {listener->conn_limits.open, listener->conn_limits.opened};
+    pthread_mutex_unlock(&listener->registry->lock);
     return stats;
 }
 
@@ -29,14 +28,14 @@ static void fill_branches(struct net_listener *listener)
 {
     const struct net_server_options *o = &listener->server->options;
     int clients = listener->client_branches = o->loop_count == 0 ? 1 : o->loop_count;
-    listener->branch_count = clients + 1 + server_bulk_count(listener->server);
+    listener->branch_count = clients + 1 + server_offload_count(listener->server);
     listener->branches = mem_zalloc((size_t)listener->branch_count, sizeof(struct listener_branch));
     for (int i = 0; i < listener->branch_count; i++) {
         struct listener_branch *branch = &listener->branches[i];
         branch->listener = listener;
         branch->loop = i < o->loop_count ? o->loops[i]
                        : i <= clients    ? listener->loop
-                                         : o->bulk->loops[i - clients - 1];
+                                         : o->offload->loops[i - clients - 1];
         branch->of_nodes = i >= clients;
         branch->limits = branch->of_nodes ? &listener->node_limits : &listener->limits;
         list_init(&branch->newcomers);
@@ -65,20 +64,20 @@ static void fill_limits(struct net_listener *listener)
 
 static void join_server(struct net_listener *listener)
 {
-    struct crowd *crowd = listener->crowd = crowd_ref(listener->server->crowd);
-    ASSERT(crowd->home == NULL || crowd->home == listener->loop);
-    crowd->home = listener->loop;
-    pthread_mutex_lock(&crowd->lock);
-    list_add_tail(&crowd->listeners, &listener->link);
-    pthread_mutex_unlock(&crowd->lock);
+    struct registry *registry = listener->registry = registry_ref(listener->server->registry);
+    ASSERT(registry->main_loop == NULL || registry->main_loop == listener->loop);
+    registry->main_loop = listener->loop;
+    pthread_mutex_lock(&registry->lock);
+    list_add_tail(&registry->listeners, &listener->link);
+    pthread_mutex_unlock(&registry->lock);
 }
 
 static void leave_server(struct net_listener *listener)
 {
-    pthread_mutex_lock(&listener->crowd->lock);
+    pthread_mutex_lock(&listener->registry->lock);
     list_remove(&listener->link);
     list_remove(&listener->waiting);
-    pthread_mutex_unlock(&listener->crowd->lock);
+    pthread_mutex_unlock(&listener->registry->lock);
 }
 
 enum err net_listen(struct net_loop *loop, const struct net_listener_options *options,
@@ -88,13 +87,13 @@ enum err net_listen(struct net_loop *loop, const struct net_listener_options *op
     const char *host = options->host;
     int port = options->port;
     int fd = -1;
-    struct places places = {0};
-    enum err e = places_set_limits(&places, &options->limits, why);
+    struct conn_limits conn_limits = {0};
+    enum err e = conn_limits_set(&conn_limits, &options->limits, why);
     if (e == ERR_NONE) {
         e = bind_port(host, &port, options->backlog > 0 ? options->backlog : BACKLOG, &fd, why);
     }
     if (e != ERR_NONE) {
-        places_fini(&places);
+        conn_limits_fini(&conn_limits);
         return e;
     }
     struct net_listener *listener = MEM_NEW(struct net_listener);
@@ -102,7 +101,7 @@ enum err net_listen(struct net_loop *loop, const struct net_listener_options *op
     listener->name = mem_strdup(options->name == NULL ? "" : options->name);
     listener->server = options->server;
     listener->options = *options;
-    listener->places = places;
+    listener->conn_limits = conn_limits;
     listener->fd = fd;
     listener->port = port;
     listener->refs = 1;
@@ -118,7 +117,7 @@ enum err net_listen(struct net_loop *loop, const struct net_listener_options *op
     held_init(&listener->held);
     list_init(&listener->waiting);
     join_server(listener);
-    places_maybe_look_up(listener->crowd, listener);
+    registry_maybe_resolve(listener->registry, listener);
     if (!options->paused) {
         net_listener_open(listener);
     }
@@ -135,39 +134,39 @@ void net_listener_open(struct net_listener *listener)
 }
 
 /* Of a listener, or of all. */
-static enum err set_limits(struct crowd *crowd, struct places *places,
+static enum err set_limits(struct registry *registry, struct conn_limits *conn_limits,
                            const struct net_connection_limits *limits, struct net_error *why)
 {
-    pthread_mutex_lock(&crowd->lock);
-    enum err e = places_set_limits(places, limits, why);
-    listeners_call_waiting(crowd);
-    pthread_mutex_unlock(&crowd->lock);
+    pthread_mutex_lock(&registry->lock);
+    enum err e = conn_limits_set(conn_limits, limits, why);
+    listeners_resume_waiting(registry);
+    pthread_mutex_unlock(&registry->lock);
     return e;
 }
 
 enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits, struct net_error *why)
 {
-    enum err e = set_limits(listener->crowd, &listener->places, limits, why);
-    places_maybe_look_up(listener->crowd, listener);
-    room_keep_to_limit(listener);
+    enum err e = set_limits(listener->registry, &listener->conn_limits, limits, why);
+    registry_maybe_resolve(listener->registry, listener);
+    evict_over_limit(listener);
     return e;
 }
 
 /* Before the first listener there is no loop to hold up. */
-static enum err set_first_limits(struct places *places, const struct net_connection_limits *limits,
-                                 struct net_error *why)
+static enum err set_first_limits(struct conn_limits *conn_limits,
+                                 const struct net_connection_limits *limits, struct net_error *why)
 {
     const char *text = limits->per_ip_overrides == NULL ? "" : limits->per_ip_overrides;
-    struct places_overrides found = places_look_up(text);
+    struct conn_limits_overrides found = conn_limits_look_up(text);
     if (found.lacks_names && why != NULL) {
         *why = found.why;
     }
-    enum err e = found.lacks_names ? ERR_CONFIG : places_set_limits(places, limits, why);
+    enum err e = found.lacks_names ? ERR_CONFIG : conn_limits_set(conn_limits, limits, why);
     if (e == ERR_NONE) {
-        places_looked_up(places, text, &found);
+        conn_limits_looked_up(conn_limits, text, &found);
     } else {
-        places_overrides_fini(&found);
+        conn_limits_overrides_fini(&found);
     }
     return e;
 }
@@ -175,12 +174,12 @@ static enum err set_first_limits(struct places *places, const struct net_connect
 enum err net_server_set_limits(struct net_server *server,
                                const struct net_connection_limits *limits, struct net_error *why)
 {
-    struct crowd *crowd = server->crowd;
-    if (crowd->home == NULL) {
-        return set_first_limits(&crowd->places, limits, why);
+    struct registry *registry = server->registry;
+    if (registry->main_loop == NULL) {
+        return set_first_limits(&registry->conn_limits, limits, why);
     }
-    enum err e = set_limits(crowd, &crowd->places, limits, why);
-    places_maybe_look_up(crowd, NULL);
+    enum err e = set_limits(registry, &registry->conn_limits, limits, why);
+    registry_maybe_resolve(registry, NULL);
     return e;
 }
 
@@ -215,13 +214,13 @@ static void close_branch(void *arg)
 }
 
 /* Sockets on other loops follow, but nothing of them reaches a handler any more. */
-static void close_at_home(struct net_listener *listener)
+static void close_main_sides(struct net_listener *listener)
 {
-    LIST_EACH(node, &listener->crowd->conns)
+    LIST_EACH(node, &listener->registry->conns)
     {
-        struct net_conn *conn = LIST_ENTRY(node, struct net_conn, at_home);
-        bool is_far = conn->branch->loop != listener->loop || conn->transfer != NULL;
-        if (conn->branch->listener == listener && is_far) {
+        struct net_conn *conn = LIST_ENTRY(node, struct net_conn, registered);
+        bool is_remote = conn->branch->loop != listener->loop || conn->migration != NULL;
+        if (conn->branch->listener == listener && is_remote) {
             net_conn_close(conn);
         }
     }
@@ -233,7 +232,7 @@ void net_listener_free(struct net_listener *listener)
         return;
     }
     stop_accepting(listener);
-    close_at_home(listener);
+    close_main_sides(listener);
     pthread_mutex_lock(&listener->lock);
     listener->closed = true;
     pthread_mutex_unlock(&listener->lock);

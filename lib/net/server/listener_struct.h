@@ -4,8 +4,8 @@
 
 #include <pthread.h>
 
-#include "net/server/crowd.h"
 #include "net/server/held.h"
+#include "net/server/registry.h"
 #include "net/stream/stream_struct.h"
 
 /* The connections of a listener that live on one loop: the clients', or the nodes'. */
@@ -34,35 +34,20 @@ struct net_listener {
     struct held held;       /* sockets of those who came too soon */
     int64_t starved_say_ms; /* that there are no descriptors, not before that */
     int64_t limit_say_ms;   /* that a limit is reached */
-    /* Those of clients, that of nodes on `loop`, those of nodes on the server's bulk loops. */
+    /* Those of clients, that of nodes on `loop`, those of nodes on the replication threads. */
     struct listener_branch *branches;
     int branch_count;
     int client_branches;
     int next_branch;
 
-    struct crowd *crowd; /* the server's; under its lock: */
-    struct list link;    /* in crowd->listeners */
-    struct list waiting; /* in crowd->waiting */
-    struct places places;
+    struct registry *registry; /* the server's; under its lock: */
+    struct list link;          /* in registry->listeners */
+    struct list waiting;       /* in registry->waiting */
+    struct conn_limits conn_limits;
 
     pthread_mutex_t lock; /* for the connections of all loops; protects what follows */
     int refs;             /* the owner, connections, posted tasks */
     bool closed;
 };
-
-/* Any thread. The last reference frees it. */
-void listener_ref(struct net_listener *listener);
-void listener_unref(struct net_listener *listener);
-
-/* A listener that has stopped accepting tries again. Any thread, with a reference. */
-void listener_call(struct net_listener *listener);
-
-/* Listeners that wait until a connection ends look again: one has, or the limits have changed.
- * Under the lock of the crowd. */
-void listeners_call_waiting(struct crowd *crowd);
-
-/* A connection from `host` has ended: gives back its place and its reference, and calls the
- * listeners that wait for one. Any thread. */
-void listener_conn_gone(struct net_listener *listener, const struct address_text *host);
 
 #endif

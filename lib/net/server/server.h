@@ -10,7 +10,7 @@
 #define NET_SERVER_SERVER_H
 
 #include "base/arena.h"
-#include "net/server/bulk.h"
+#include "net/threads.h"
 #include "net/server/conn.h"
 #include "proto/kafka/wire.h"
 
@@ -102,6 +102,11 @@ struct net_api {
     int16_t max_version;
     void (*handle)(void *arg, struct net_request *req);
     void (*error_response)(struct net_request *req, enum err error);
+    /* Does this request get no response (acks=0)? Its client may close at once, and all that it has
+     * sent is still read. Behind other requests, which may be parked for long, a close is noticed
+     * at once. NULL: every request has a response. */
+    bool (*is_one_way)(int16_t key, const void *body);
+    bool amid_one_way; /* is sent between one-way requests: leaves that as it was */
 };
 
 /* The front door of a server: every request passes it between its decoding and its handler, and
@@ -146,8 +151,8 @@ struct net_server_options {
     struct net_loop **loops; /* connections go round these; they outlive the server. NULL: they
                                 stay on the loop of their listener */
     int loop_count;
-    struct net_bulk *bulk;     /* for nodes, beside `loops`; outlives the server; may be NULL */
-    struct net_budget *budget; /* frames and what they decode to; NULL: unbounded */
+    struct net_offload *offload;    /* for nodes; outlives the server; may be NULL */
+    struct net_budget *budget;      /* frames and what they decode to; NULL: unbounded */
     struct net_budget *node_budget; /* the same for nodes: net_conn_is_a_node() */
     int32_t request_bytes_max;      /* socket.request.max.bytes; default 100 MiB */
     int in_flight_max;              /* requests of one connection being handled; default 8 */

@@ -2,7 +2,7 @@
 #ifndef NET_SERVER_SERVER_STRUCT_H
 #define NET_SERVER_SERVER_STRUCT_H
 
-#include "net/server/crowd.h"
+#include "net/server/registry.h"
 #include "net/stream/stream_struct.h"
 
 /* Shared by the loops, hence the atomics; nothing else changes after net_server_new(). */
@@ -10,7 +10,7 @@ struct net_server {
     struct net_server_options options;             /* defaults filled in */
     const struct net_api *by_slot[WIRE_API_SLOTS]; /* wire_api_slot() */
     struct stream_counters counters;
-    struct crowd *crowd;
+    struct registry *registry;
     _Atomic int64_t connections;
     _Atomic int64_t connections_total;
     _Atomic int64_t requests;
@@ -19,12 +19,9 @@ struct net_server {
     _Atomic int64_t closed_stalled;
 };
 
-static inline int server_bulk_count(const struct net_server *server)
+static inline int server_offload_count(const struct net_server *server)
 {
-    return server->options.bulk == NULL ? 0 : server->options.bulk->count;
+    return server->options.offload == NULL ? 0 : server->options.offload->count;
 }
-
-/* Takes one frame of `conn`: decodes it and calls its handler. */
-void server_dispatch(struct net_conn *conn, struct slice frame, struct frame_buf *buf);
 
 #endif

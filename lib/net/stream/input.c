@@ -194,6 +194,11 @@ static void count_part(struct stream *s, size_t bytes)
     }
 }
 
+static bool reads_little(const struct stream *s)
+{
+    return s->in.large || s->limits->short_reads;
+}
+
 /* Reads on into the frame in progress, and a look at what follows it if that may begin. */
 static enum input_status read_frame(struct stream *s)
 {
@@ -208,7 +213,8 @@ static enum input_status read_frame(struct stream *s)
     struct iovec iov[2] = {{in->buf->data + in->have, room}};
     if (last && !s->muted && budget_has_room(s->limits->budget)) {
         scratch = take_scratch(s->loop);
-        iov[1] = (struct iovec){scratch->data, in->large ? READ_AFTER_LARGE_BYTES : scratch->cap};
+        iov[1] =
+            (struct iovec){scratch->data, reads_little(s) ? READ_AFTER_LARGE_BYTES : scratch->cap};
     }
     ssize_t n = stream_recv(s, iov, scratch == NULL ? 1 : 2);
     if (n > 0) {
@@ -250,7 +256,7 @@ enum input_status input_read(struct stream *s)
     struct frame_buf *scratch = take_scratch(s->loop);
     size_t head_len = in->head_len;
     memcpy(scratch->data, in->head, head_len);
-    size_t room = in->large ? READ_AFTER_LARGE_BYTES : scratch->cap - head_len;
+    size_t room = reads_little(s) ? READ_AFTER_LARGE_BYTES : scratch->cap - head_len;
     struct iovec iov = {scratch->data + head_len, room};
     ssize_t n = stream_recv(s, &iov, 1);
     if (n > 0) {

@@ -26,6 +26,8 @@ struct stream_limits {
                                   between two bytes */
     int64_t stall_timeout_ms;  /* output that does not move */
     struct stream_counters *counters; /* NULL: none */
+    bool
+        short_reads; /* reads little before it knows a frame's size, so ops->part() sees it early */
 };
 
 /* Why a stream closed. */

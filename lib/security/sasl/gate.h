@@ -1,5 +1,5 @@
 /* The gate of a listener with SASL: what a connection may say until it is logged in, and when it
- * has to do so again. Each connection has one. The gate decides; net/server/login.c reads and
+ * has to do so again. Each connection has one. The gate decides; net/server/sasl.c reads and
  * answers.
  *
  * The rules, one a row; tests/unit/security/sasl/test_gate.c goes by them:

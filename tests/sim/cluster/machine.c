@@ -191,16 +191,14 @@ static void on_failed(void *arg, const char *what)
 }
 
 /* In the simulation brokers have one loop for everything unless their settings say otherwise. */
-static struct net_crew *new_crew(const struct sim_machine *m)
+static struct net_threads *new_threads(const struct sim_machine *m)
 {
-    int threads =
-        m->kind == SIM_BROKER ? settings_int_or(m->settings, "num.network.threads", 1) : 1;
-    struct net_crew *crew = net_crew_new(&(struct net_loop_options){.log = &m->log}, threads);
-    /* Simulated messages are small and loops never busy; sockets shall change loops all the same.
-     */
-    crew->bulk.always = true;
-    crew->bulk.from_bytes = (size_t)16 << 2 * (m->life % 3);
-    return crew;
+    int count = m->kind == SIM_BROKER ? settings_int_or(m->settings, "num.network.threads", 1) : 1;
+    struct net_threads *threads =
+        net_threads_new(&(struct net_loop_options){.log = &m->log}, count);
+    /* Simulated responses are small; sockets shall change loops all the same. */
+    threads->offload.from_bytes = (size_t)16 << 2 * (m->life % 3);
+    return threads;
 }
 
 static enum err new_server(struct sim_machine *m, struct buf *why)
@@ -220,9 +218,9 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
     if (m->kind == SIM_BROKER) {
         return combined_server_new(
             &(struct broker_server_options){.loop = m->loop,
-                                            .socket_loops = m->crew->loops,
-                                            .socket_loop_count = m->crew->count,
-                                            .bulk = &m->crew->bulk,
+                                            .socket_loops = m->threads->loops,
+                                            .socket_loop_count = m->threads->count,
+                                            .offload = &m->threads->offload,
                                             .fs = sim_disk_store(m->disk),
                                             .settings = m->settings,
                                             .log = &m->log,
@@ -274,14 +272,14 @@ static void free_process(struct sim_machine *m)
     sim_net_at_once(m->world->net, free_roles, m->roles);
     sim_load_workers_free(m->client);
     sim_client_free(m->client);
-    net_crew_free(m->crew);
+    net_threads_free(m->threads);
     net_loop_free(m->loop);
     sim_host_leave();
     m->roles = NULL;
     m->controller = NULL;
     m->broker = NULL;
     m->client = NULL;
-    m->crew = NULL;
+    m->threads = NULL;
     m->loop = NULL;
     m->stopping = false;
     m->left = false;
@@ -322,7 +320,7 @@ void sim_machine_start(struct sim_machine *m)
     }
     sim_host_enter(m->host);
     m->loop = net_loop_new(&(struct net_loop_options){.log = &m->log});
-    m->crew = new_crew(m);
+    m->threads = new_threads(m);
     enum err e = new_server(m, &why);
     if (e == ERR_NONE) {
         start_server(m);

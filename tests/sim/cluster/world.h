@@ -62,7 +62,7 @@ struct sim_machine {
 
     /* The process; `loop` NULL: there is none. */
     struct net_loop *loop;
-    struct net_crew *crew;         /* a broker's, for its sockets */
+    struct net_threads *threads;   /* a broker's, for its sockets */
     struct combined_server *roles; /* of a broker; it owns the next two */
     struct controller_server *controller;
     struct broker_server *broker;

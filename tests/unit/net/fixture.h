@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "net/address.h"
 #include "net/net.h"
+#include "proto/kafka/one_way.h"
 #include "net/os/os.h"
 
 enum {
@@ -29,7 +30,7 @@ enum {
 
 struct fix {
     struct net_loop *loop;
-    struct net_crew *crew;
+    struct net_threads *threads;
     struct net_server *server;
     struct net_listener *listener;
     struct net_request *parked[FIX_PARKED_MAX];
@@ -169,13 +170,14 @@ static inline void fix_produce(void *arg, struct net_request *req)
 }
 
 static const struct net_api fix_apis[] = {
-    {WIRE_API_API_VERSIONS, 0, 2, fix_versions, NULL},
-    {WIRE_API_FIND_COORDINATOR, FIX_FIND_MIN, FIX_FIND_MAX, fix_find, fix_find_error},
-    {WIRE_API_HEARTBEAT, 0, 3, fix_park, NULL},
-    {WIRE_API_FETCH, 4, 12, fix_fetch, NULL},
-    {WIRE_API_PRODUCE, 3, 9, fix_produce, NULL},
-    {WIRE_API_SASL_HANDSHAKE, 0, 1, fix_sasl, NULL},
-    {WIRE_API_SASL_AUTHENTICATE, 0, 2, fix_sasl, NULL},
+    {WIRE_API_API_VERSIONS, 0, 2, .handle = fix_versions},
+    {WIRE_API_FIND_COORDINATOR, FIX_FIND_MIN, FIX_FIND_MAX, .handle = fix_find,
+     .error_response = fix_find_error},
+    {WIRE_API_HEARTBEAT, 0, 3, .handle = fix_park},
+    {WIRE_API_FETCH, 4, 12, .handle = fix_fetch},
+    {WIRE_API_PRODUCE, 3, 9, .handle = fix_produce, .is_one_way = wire_is_one_way},
+    {WIRE_API_SASL_HANDSHAKE, 0, 1, .handle = fix_sasl},
+    {WIRE_API_SASL_AUTHENTICATE, 0, 2, .handle = fix_sasl},
 };
 
 /* `so` and `lo` may be NULL; table, argument and server are filled in. */
@@ -186,16 +188,16 @@ static inline void fix_init(struct fix *f, const struct net_server_options *so,
     static struct log log;
     log = (struct log){LOG_WARN, fix_log, f};
     f->loop = net_loop_new(NULL);
-    f->crew = net_crew_new(NULL, getenv("CRAFT_LOOPS") == NULL ? 0 : 2);
-    net_crew_start(f->crew);
+    f->threads = net_threads_new(NULL, getenv("CRAFT_LOOPS") == NULL ? 0 : 2);
+    net_threads_start(f->threads);
     struct net_server_options server = so == NULL ? (struct net_server_options){0} : *so;
     server.apis = fix_apis;
     server.api_count = ARRAY_LEN(fix_apis);
     server.arg = f;
     server.log = &log;
-    server.loops = f->crew->loops;
-    server.loop_count = f->crew->count;
-    server.bulk = &f->crew->bulk;
+    server.loops = f->threads->loops;
+    server.loop_count = f->threads->count;
+    server.offload = &f->threads->offload;
     f->server = net_server_new(&server);
     struct net_listener_options listener = lo == NULL ? (struct net_listener_options){0} : *lo;
     listener.name = "TEST";
@@ -209,14 +211,14 @@ static inline void fix_init(struct fix *f, const struct net_server_options *so,
 static inline void fix_fini(struct fix *f)
 {
     net_listener_free(f->listener);
-    if (f->crew->count > 0) {
+    if (f->threads->count > 0) {
         net_server_free(f->server);
-        net_crew_free(f->crew);
+        net_threads_free(f->threads);
         net_loop_free(f->loop);
     } else {
         net_loop_free(f->loop);
         net_server_free(f->server);
-        net_crew_free(f->crew);
+        net_threads_free(f->threads);
     }
     if (f->file_fd >= 0) {
         close(f->file_fd);

@@ -101,7 +101,7 @@ START_TEST(unfinished_frames_do_not_wait_for_one_another)
         os_close(peers[i].fd);
     }
     /* The rest waited: at most the budget, and the one that had the pass. */
-    int loops = f.crew->count;
+    int loops = f.threads->count;
     ck_assert(loops > 0 || most >= BUDGET / 2); /* other loops may be too quick to be seen */
     /* There a single read may find a whole frame. */
     ck_assert_int_le(most, BUDGET + (loops > 0 ? 2 * loops * LARGE : LARGE + READ_MAX));

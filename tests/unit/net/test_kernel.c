@@ -207,10 +207,10 @@ END_TEST
 
 START_TEST(network_threads_that_cannot_start_are_an_error)
 {
-    struct net_crew *crew = net_crew_new(NULL, 2);
+    struct net_threads *threads = net_threads_new(NULL, 2);
     kernel.refuses_threads = true;
-    ck_assert_int_eq(net_crew_start(crew), EAGAIN);
-    net_crew_free(crew);
+    ck_assert_int_eq(net_threads_start(threads), EAGAIN);
+    net_threads_free(threads);
 }
 END_TEST
 

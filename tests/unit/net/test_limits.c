@@ -124,7 +124,7 @@ START_TEST(spent_budget_pauses_reading_and_recovers)
     fix_settle(&f);
     /* 3 × 100 kB are over the bound with their headers. Each loop may pass it by a frame. */
     ck_assert_int_ge(f.parked_count, 3);
-    ck_assert_int_le(f.parked_count, f.crew->count == 0 ? 3 : 2 + f.crew->count);
+    ck_assert_int_le(f.parked_count, f.threads->count == 0 ? 3 : 2 + f.threads->count);
     ck_assert_int_le(net_budget_used(budget), f.parked_count * (128 << 10));
     for (int i = 0; i < PEERS; i++) {
         FIX_UNTIL(&f, f.parked_count > i);

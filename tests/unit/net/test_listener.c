@@ -171,7 +171,7 @@ static void versions_on_some_loop(void *arg, struct net_request *req)
 }
 
 static const struct net_api shared_apis[] = {
-    {WIRE_API_API_VERSIONS, 0, 3, versions_on_some_loop, NULL},
+    {WIRE_API_API_VERSIONS, 0, 3, .handle = versions_on_some_loop},
 };
 
 enum { LOOPS = 3, PEERS = 30, CALLS = 50 };
@@ -214,13 +214,13 @@ static void call_again(struct peer *peer)
 START_TEST(connections_go_round_the_loops)
 {
     struct net_loop *main_loop = net_loop_new(NULL);
-    struct net_crew *crew = net_crew_new(NULL, LOOPS);
-    net_crew_start(crew);
+    struct net_threads *threads = net_threads_new(NULL, LOOPS);
+    net_threads_start(threads);
     struct net_budget *budget = net_budget_new(1 << 20);
     struct net_server *server = net_server_new(&(struct net_server_options){.apis = shared_apis,
                                                                             .api_count = 1,
                                                                             .budget = budget,
-                                                                            .loops = crew->loops,
+                                                                            .loops = threads->loops,
                                                                             .loop_count = LOOPS});
     struct net_listener *listener;
     struct net_listener_options lo = {.name = "L", .host = "127.0.0.1", .server = server};
@@ -242,7 +242,7 @@ START_TEST(connections_go_round_the_loops)
     net_server_free(server);
     ck_assert_int_eq(net_budget_used(budget), 0);
     net_budget_free(budget);
-    net_crew_free(crew);
+    net_threads_free(threads);
     net_loop_free(main_loop);
 }
 END_TEST

@@ -6,7 +6,6 @@
 #include "base/prng.h"
 #include "net/client/client_struct.h"
 #include "net/server/conn_struct.h"
-#include "net/server/relief.h"
 #include "tests/unit/net/client_fixture.h"
 #include "tests/unit/net/tls_fixture.h"
 #include "tests/unit/unit.h"
@@ -22,6 +21,7 @@ struct pair {
     struct net_security security;
     struct net_client *node;
     uint8_t *file;
+    struct net_conn *conn;
     struct net_loop *served_on; /* the node's socket at its last request */
     int handled_before;         /* requests, at its last one */
     bool hangs_up;              /* at the next */
@@ -40,6 +40,7 @@ static void enter(struct net_door *door, const struct net_api *api, void *arg,
     if (api->key == WIRE_API_FETCH) {
         const struct wire_fetch_request *request = req->body;
         p->f.files[0] = (struct net_file){.fd = p->f.file_fd, .len = (size_t)request->max_bytes};
+        p->conn = req->conn;
         p->served_on = req->conn->branch->loop;
         p->handled_before = p->f.handled;
         net_conn_is_a_node(req->conn);
@@ -71,7 +72,6 @@ static void pair_init(struct pair *p, bool secure)
     setenv("CRAFT_LOOPS", "yes", 1);
     fix_init(&p->f, &(struct net_server_options){.door = &p->door, .budget = p->budget},
              &(struct net_listener_options){.tls = p->tls});
-    p->f.crew->bulk.always = true;
     p->file = mem_alloc(FILE_BYTES);
     for (size_t i = 0; i < FILE_BYTES; i++) {
         p->file[i] = (uint8_t)(i % 251);
@@ -84,7 +84,7 @@ static void pair_init(struct pair *p, bool secure)
                                                           .port = net_listener_port(p->f.listener),
                                                           .security = &p->security,
                                                           .backoff_ms = 1,
-                                                          .bulk = &p->f.crew->bulk});
+                                                          .offload = &p->f.threads->offload});
 }
 
 static void pair_fini(struct pair *p)
@@ -167,17 +167,17 @@ START_TEST(loops_of_clients_may_stand_still)
         struct pair p;
         pair_init(&p, secure);
         fetch(&p, SMALL, 1);
-        hold(&p, p.f.crew->loops[0]);
-        hold(&p, p.f.crew->loops[1]);
+        hold(&p, p.f.threads->loops[0]);
+        hold(&p, p.f.threads->loops[1]);
         fetch(&p, SMALL, 2);
         ck_assert_ptr_eq(p.served_on, p.f.loop);
         ck_assert_int_eq(p.checked, 0);
         fetch(&p, LARGE, 3);
-        ck_assert_ptr_eq(p.served_on, p.f.crew->bulk.loops[0]);
+        ck_assert_ptr_eq(p.served_on, p.f.threads->offload.loops[0]);
         ck_assert_int_eq(p.checked, 3);
         fetch(&p, FILE_BYTES - 1, 1); /* the check says no */
         ck_assert_int_eq(p.checked, 3);
-        fetch(&p, SMALL, 50);
+        fetch(&p, SMALL, 2);
         ck_assert_ptr_eq(p.served_on, p.f.loop);
         sem_post(&p.go);
         sem_post(&p.go);
@@ -243,7 +243,7 @@ START_TEST(a_response_that_breaks_off_elsewhere_fails_its_call)
     struct pair p;
     pair_init(&p, true);
     ask(&p, 2 * FILE_BYTES); /* the server closes at the end of the file */
-    FIX_UNTIL(&p.f, p.node->link != NULL && p.node->link->loan != NULL);
+    FIX_UNTIL(&p.f, p.node->link != NULL && p.node->link->handoff != NULL);
     FIX_UNTIL(&p.f, p.failed == 1);
     fetch(&p, LARGE, 1);
     pair_fini(&p);
@@ -267,7 +267,7 @@ START_TEST(anything_at_any_time)
             } else if (what == 98) {
                 net_client_disconnect(p.node);
             } else if (what > 85) {
-                p.f.crew->bulk.from_bytes = what % 2 == 0 ? 1 : SIZE_MAX;
+                p.f.threads->offload.from_bytes = what % 2 == 0 ? 1 : SIZE_MAX;
             } else if (what > 80) {
                 FIX_UNTIL(&p.f, p.asked == p.answered + p.failed);
             }
@@ -279,21 +279,21 @@ START_TEST(anything_at_any_time)
 }
 END_TEST
 
-/* Its clock and its work are set by hand. */
-START_TEST(only_a_busy_loop_gives_away)
+/* The size of a response alone says which loop sends it, and which one reads and checks it. */
+START_TEST(a_response_goes_by_its_size)
 {
-    static const struct {
-        int percent;
-        bool is_due;
-    } seconds[] = {{5, false}, {50, false}, {90, true}, {50, true}, {10, false}};
-    struct net_loop loop = {.now_known = true};
-    struct net_bulk bulk = {.count = 1, .from_bytes = LARGE};
-    for (size_t i = 0; i < ARRAY_LEN(seconds); i++) {
-        loop.now_ms += 1000;
-        loop.busy_us += seconds[i].percent * 10000;
-        ck_assert(net_bulk_is_due(&bulk, &loop, LARGE) == seconds[i].is_due);
-        ck_assert(!net_bulk_is_due(&bulk, &loop, SMALL));
+    struct pair p;
+    pair_init(&p, false);
+    int32_t limit = (int32_t)p.f.threads->offload.from_bytes;
+    for (int i = 0; i < 6; i++) {
+        fetch(&p, limit, 1);
+        ck_assert_ptr_eq(p.conn->branch->loop, p.f.threads->offload.loops[0]);
+        ck_assert_int_eq(p.checked, i + 1);
+        fetch(&p, limit - 1000, 1);
+        ck_assert_ptr_eq(p.conn->branch->loop, p.f.loop);
+        ck_assert_int_eq(p.checked, i + 1);
     }
+    pair_fini(&p);
 }
 END_TEST
 
@@ -322,5 +322,5 @@ END_TEST
 
 UNIT_MAIN("nodes", loops_of_clients_may_stand_still, the_line_of_clients_is_passed,
           the_budget_of_clients_may_be_used_up, a_response_that_breaks_off_elsewhere_fails_its_call,
-          anything_at_any_time, only_a_busy_loop_gives_away,
+          anything_at_any_time, a_response_goes_by_its_size,
           a_socket_that_is_always_ready_lets_the_iteration_end)

@@ -68,10 +68,10 @@ static void count(void *arg)
 static void wait_for_loops(struct fix *f)
 {
     _Atomic int through = 0;
-    for (int i = 0; i < f->crew->count; i++) {
-        net_post(f->crew->loops[i], count, &through);
+    for (int i = 0; i < f->threads->count; i++) {
+        net_post(f->threads->loops[i], count, &through);
     }
-    FIX_UNTIL(f, through == f->crew->count);
+    FIX_UNTIL(f, through == f->threads->count);
 }
 
 START_TEST(over_the_limit_they_wait_for_a_place)

@@ -114,9 +114,9 @@ static void answer_some(struct storm *s, bool all)
 }
 
 static const struct net_api apis[] = {
-    {WIRE_API_API_VERSIONS, 0, 4, fix_versions, NULL},
-    {WIRE_API_FIND_COORDINATOR, 0, 3, handle, NULL},
-    {WIRE_API_FETCH, 4, 12, handle, NULL},
+    {WIRE_API_API_VERSIONS, 0, 4, .handle = fix_versions},
+    {WIRE_API_FIND_COORDINATOR, 0, 3, .handle = handle},
+    {WIRE_API_FETCH, 4, 12, .handle = handle},
 };
 
 /* ---- the clients' side ---- */

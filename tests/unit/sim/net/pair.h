@@ -47,7 +47,8 @@ static inline void pair_handle(void *arg, struct net_request *req)
     net_reply(req, &rs);
 }
 
-static const struct net_api pair_apis[] = {{WIRE_API_FIND_COORDINATOR, 0, 3, pair_handle, NULL}};
+static const struct net_api pair_apis[] = {
+    {WIRE_API_FIND_COORDINATOR, 0, 3, .handle = pair_handle}};
 
 static inline void pair_opened(void *arg)
 {

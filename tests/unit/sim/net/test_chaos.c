@@ -64,7 +64,7 @@ static void handle(void *arg, struct net_request *req)
     net_reply(req, &rs);
 }
 
-static const struct net_api apis[] = {{WIRE_API_FIND_COORDINATOR, 0, 3, handle, NULL}};
+static const struct net_api apis[] = {{WIRE_API_FIND_COORDINATOR, 0, 3, .handle = handle}};
 
 static void on_answer(void *arg, enum err e, const void *response, struct net_response *raw)
 {

@@ -415,7 +415,7 @@ START_TEST(who_dies_in_the_middle_says_no_more)
         pair_hosts(&p, 7);
         p.answer_bytes = (size_t)kill;
         sim_host_enter(p.server_host);
-        static const struct net_api apis[] = {{WIRE_API_FIND_COORDINATOR, 0, 3, die, NULL}};
+        static const struct net_api apis[] = {{WIRE_API_FIND_COORDINATOR, 0, 3, .handle = die}};
         p.server_loop = net_loop_new(NULL);
         p.server =
             net_server_new(&(struct net_server_options){.apis = apis, .api_count = 1, .arg = &p});

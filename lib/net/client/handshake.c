@@ -1,8 +1,8 @@
-/* The login of a client: on a new connection, after the greeting, and again before its session
- * ends. Meanwhile calls wait; those that were sent before are answered first.
+/* What a client does on a new connection before its calls: ApiVersions, then SASL. It authenticates
+ * again before its session ends; meanwhile calls wait, and those sent before get their responses.
  *
- * Who gives tickets (GSSAPI) may be slow or away, so a thread takes those steps: the loop goes on,
- * and so does whoever logs in here, for whom there are other threads. */
+ * A Kerberos KDC may be slow or down, so a thread takes the steps of GSSAPI. These threads are not
+ * the ones that authenticate this process's own clients. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -12,6 +12,7 @@
 #include "security/sasl/secret.h"
 
 enum {
+    API_VERSIONS_VERSION = 3,
     HANDSHAKE_VERSION = 1,
     AUTHENTICATE_VERSION = 1, /* tells how long the session lasts */
     /* In percent of a session: early enough for a slow exchange, and not all clients at once. */
@@ -21,6 +22,8 @@ enum {
     TOKEN_AGAIN_MS = 1000, /* a new login waits for a new token, while the session lasts */
     THREADS = 2
 };
+
+/* ---- SASL ---- */
 
 /* A step on a thread. */
 struct client_step {
@@ -97,8 +100,6 @@ static void logged_in(struct net_client *client, int64_t lifetime_ms)
         client_become_open(client);
     }
 }
-
-/* ---- the exchange ---- */
 
 /* Brokers before 2.2 know version 0 alone. */
 static int16_t version_of(const struct net_client *client)
@@ -278,8 +279,12 @@ static void begin(struct net_client *client)
     }
 }
 
-void client_login_begin(struct net_client *client)
+static void authenticate(struct net_client *client)
 {
+    if (client->options.security == NULL || login_of(client) == NULL) {
+        client_become_open(client);
+        return;
+    }
     client->again = false;
     client->state = CLIENT_LOGGING_IN;
     begin(client);
@@ -291,5 +296,114 @@ void client_login_again(void *arg)
     if (client->state == CLIENT_OPEN) {
         client->again = true;
         begin(client);
+    }
+}
+
+/* ---- ApiVersions ---- */
+
+void client_forget_ranges(struct net_client *client)
+{
+    for (int i = 0; i < WIRE_API_SLOTS; i++) {
+        client->ranges[i] = (struct version_range){.min = -1, .max = -1};
+    }
+}
+
+int16_t net_client_max_version(const struct net_client *client, int16_t api)
+{
+    int slot = wire_api_slot(api);
+    return slot < 0 ? -1 : client->ranges[slot].max;
+}
+
+int16_t net_client_min_version(const struct net_client *client, int16_t api)
+{
+    int slot = wire_api_slot(api);
+    return slot < 0 ? -1 : client->ranges[slot].min;
+}
+
+static void send_api_versions(struct net_client *client, int16_t version);
+
+/* Returns the peer's highest version of ApiVersions itself, or -1. */
+static int16_t learn_ranges(struct net_client *client,
+                            const struct wire_api_versions_response *response)
+{
+    client_forget_ranges(client);
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        const struct wire_api_versions_response_api_keys *item = &response->api_keys[i];
+        int slot = wire_api_slot(item->api_key);
+        if (slot >= 0) {
+            client->ranges[slot] = (struct version_range){item->min_version, item->max_version};
+        }
+    }
+    return net_client_max_version(client, WIRE_API_API_VERSIONS);
+}
+
+/* A peer that does not know our version answers in version 0 (KIP-511). */
+static enum err decode_api_versions(struct slice body, int16_t version, struct arena *arena,
+                                    struct wire_api_versions_response *out)
+{
+    struct reader r = reader_of(body);
+    bool refused = reader_i16(&r) == err_wire(ERR_UNSUPPORTED_VERSION);
+    return wire_decode(&wire_msg_api_versions_response, refused ? 0 : version, body, arena, out);
+}
+
+static void on_api_versions(void *arg, enum err e, const void *none, struct net_response *raw)
+{
+    (void)none;
+    struct net_client *client = arg;
+    if (client->freed) {
+        return;
+    }
+    if (e != ERR_NONE) {
+        /* The connection is gone already, and who called this tells the calls that fail now. */
+        client_connecting_failed(client, err_text(e));
+        return;
+    }
+    struct arena arena = {0};
+    struct wire_api_versions_response response;
+    int16_t version = client->greeting_version;
+    e = decode_api_versions(net_response_body(raw), version, &arena, &response);
+    int16_t error = response.error_code;
+    int16_t theirs = e == ERR_NONE ? learn_ranges(client, &response) : -1;
+    arena_fini(&arena);
+    if (e != ERR_NONE) {
+        client_refuse(client, "malformed ApiVersions response");
+    } else if (error == 0) {
+        authenticate(client);
+    } else if (error == err_wire(ERR_UNSUPPORTED_VERSION) && version > 0) {
+        send_api_versions(client, theirs >= 0 && theirs < version ? theirs : 0);
+    } else {
+        client_refuse(client, err_name(error));
+    }
+}
+
+static void send_api_versions(struct net_client *client, int16_t version)
+{
+    struct wire_api_versions_request request;
+    wire_init(&wire_msg_api_versions_request, &request);
+    request.client_software_name = slice_str("craft");
+    request.client_software_version = slice_str("1");
+    struct buf body = {0};
+    enum err e = wire_encode(&wire_msg_api_versions_request, version, &request, &body);
+    ASSERT(e == ERR_NONE);
+    struct net_call_args args = {
+        .api = WIRE_API_API_VERSIONS,
+        .version = version,
+        .timeout_ms = client->options.connect_timeout_ms,
+        .done = on_api_versions,
+        .arg = client,
+    };
+    client->greeting_version = version;
+    struct slice bytes = buf_slice(&body);
+    call_send(call_new(client, &args, &bytes));
+    buf_fini(&body);
+}
+
+void handshake_begin(struct net_client *client)
+{
+    if (client->options.api_versions) {
+        client->state = CLIENT_GREETING;
+        send_api_versions(client, API_VERSIONS_VERSION);
+    } else {
+        authenticate(client);
     }
 }

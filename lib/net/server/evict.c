@@ -1,5 +1,5 @@
-/* Which connections end so that others find room; see room.h. */
-#include "net/server/room.h"
+/* See evict.h. */
+#include "net/server/evict.h"
 
 #include "base/mem.h"
 #include "net/server/conn_struct.h"
@@ -19,15 +19,15 @@ int net_spared_descriptors(void)
 
 /* Connections have numbers below it. The system gives the lowest free number, so that a higher one
  * says that all below are in use, by whomever. */
-static int room_end(void)
+static int first_spared(void)
 {
     return os_descriptors_max() - net_spared_descriptors();
 }
 
-bool room_is_left(int fd)
+bool has_free_descriptor(int fd)
 {
     int next = os_descriptor_next(fd);
-    return next >= 0 && next < room_end();
+    return next >= 0 && next < first_spared();
 }
 
 /* `conns`: who has been silent longest comes first. */
@@ -39,7 +39,7 @@ static bool close_silent(struct list *conns, int64_t silent_ms)
         if (net_now_ms(s->loop) - s->active_ms < silent_ms) {
             return false;
         }
-        if (!s->ops->is_busy(s) && s->fd < room_end()) {
+        if (!s->ops->is_busy(s) && s->fd < first_spared()) {
             stream_close(s, STREAM_END_IDLE, "silent while others wait for a descriptor");
             return true;
         }
@@ -48,27 +48,27 @@ static bool close_silent(struct list *conns, int64_t silent_ms)
 }
 
 /* On the loop of the branch. */
-static bool make_here(struct listener_branch *branch)
+static bool evict_here(struct listener_branch *branch)
 {
     return close_silent(&branch->newcomers, NEWCOMER_MS) || close_silent(&branch->conns, SILENT_MS);
 }
 
-static void make_there(void *arg)
+static void evict_there(void *arg)
 {
     struct listener_branch *branch = arg;
-    if (make_here(branch)) {
-        listener_call(branch->listener);
+    if (evict_here(branch)) {
+        listener_resume(branch->listener);
     }
     listener_unref(branch->listener);
 }
 
-bool room_make(struct listener_branch *branch)
+bool evict_for_descriptor(struct listener_branch *branch)
 {
     if (branch->loop == branch->listener->loop) {
-        return make_here(branch);
+        return evict_here(branch);
     }
     listener_ref(branch->listener);
-    loop_post_duty(branch->loop, make_there, branch);
+    loop_post_duty(branch->loop, evict_there, branch);
     return false;
 }
 
@@ -85,36 +85,37 @@ static struct net_conn *longer_silent(struct list *conns, struct net_conn *longe
 }
 
 /* NULL: there is none that may be closed. */
-static struct net_conn *longest_silent(struct crowd *crowd, const struct net_loop *loop)
+static struct net_conn *longest_silent(struct registry *registry, const struct net_loop *loop)
 {
     struct net_conn *longest = NULL;
-    pthread_mutex_lock(&crowd->lock);
-    LIST_EACH(node, &crowd->listeners)
+    pthread_mutex_lock(&registry->lock);
+    LIST_EACH(node, &registry->listeners)
     {
         struct net_listener *listener = LIST_ENTRY(node, struct net_listener, link);
-        for (int i = 0; i < listener->client_branches && !listener->places.limits.goes_first; i++) {
+        for (int i = 0; i < listener->client_branches && !listener->conn_limits.config.goes_first;
+             i++) {
             if (listener->branches[i].loop == loop) {
                 longest = longer_silent(&listener->branches[i].newcomers, longest);
                 longest = longer_silent(&listener->branches[i].conns, longest);
             }
         }
     }
-    pthread_mutex_unlock(&crowd->lock);
+    pthread_mutex_unlock(&registry->lock);
     return longest;
 }
 
 static bool has_too_many(const struct net_server *server)
 {
-    pthread_mutex_lock(&server->crowd->lock);
-    int limit = server->crowd->places.limits.connections_max;
-    pthread_mutex_unlock(&server->crowd->lock);
+    pthread_mutex_lock(&server->registry->lock);
+    int limit = server->registry->conn_limits.config.connections_max;
+    pthread_mutex_unlock(&server->registry->lock);
     return limit != 0 && server->connections > max_i64(limit, 0);
 }
 
 /* False: there is none that may be closed. */
 static bool close_longest(struct net_server *server, const struct net_loop *loop)
 {
-    struct net_conn *conn = longest_silent(server->crowd, loop);
+    struct net_conn *conn = longest_silent(server->registry, loop);
     if (conn != NULL) {
         stream_close(&conn->stream, STREAM_END_IDLE,
                      "nodes go first, and max.connections is reached");
@@ -133,7 +134,7 @@ struct search {
 
 static void end_search(struct search *search)
 {
-    crowd_tell(search->listener->crowd, true);
+    registry_notify(search->listener->registry, true);
     listener_unref(search->listener);
     mem_free(search);
 }
@@ -166,7 +167,7 @@ static void search_there(void *arg)
     struct search *search = arg;
     struct net_listener *listener = search->listener;
     const struct net_conn *conn =
-        longest_silent(listener->server->crowd, listener->branches[search->at].loop);
+        longest_silent(listener->server->registry, listener->branches[search->at].loop);
     if (conn != NULL && (search->found < 0 || conn->stream.active_ms < search->since_ms)) {
         search->found = search->at;
         search->since_ms = conn->stream.active_ms;
@@ -180,7 +181,7 @@ static void search_there(void *arg)
     }
 }
 
-void room_keep_to_limit(struct net_listener *listener)
+void evict_over_limit(struct net_listener *listener)
 {
     struct net_server *server = listener->server;
     if (listener->branches[0].loop != listener->loop) {
@@ -188,7 +189,7 @@ void room_keep_to_limit(struct net_listener *listener)
         if (search != NULL) {
             search->listener = listener;
             listener_ref(listener);
-            crowd_send_far(listener->crowd);
+            registry_add_remote(listener->registry);
             begin_search(search);
         }
         return;

@@ -1,17 +1,26 @@
-/* Obeying the gate; see login.h. */
-#include "net/server/login.h"
+/* See sasl.h. */
+#include "net/server/sasl.h"
 
 #include <stdatomic.h>
 
 #include "base/mem.h"
 #include "base/system.h"
 #include "net/server/conn_struct.h"
-#include "net/server/login_struct.h"
+#include "net/server/request.h"
 #include "net/server/server_struct.h"
-#include "net/server/slot.h"
 #include "net/stream/stream.h"
 
 enum { THREADS = 2 }; /* for steps that may wait, which nothing else waits for */
+
+struct conn_login {
+    struct net_conn *conn;
+    const struct net_login *options;
+    struct sasl_gate gate;
+    struct net_request *refused; /* the last request, which is answered late; or NULL */
+    const void *refusal;         /* its answer, in its arena; NULL: none */
+    struct net_timer late;
+    struct login_step *step; /* that a thread takes, or NULL */
+};
 
 static void on_late(void *arg);
 
@@ -21,8 +30,20 @@ void login_begin(struct net_conn *conn)
     if (options == NULL) {
         return;
     }
-    conn->login = login_new(conn->home, options, on_late);
-    conn->login->conn = conn;
+    struct conn_login *login = conn->login = MEM_NEW(struct conn_login);
+    login->conn = conn;
+    login->options = options;
+    sasl_gate_init(&login->gate, options->rules);
+    net_timer_init(&login->late, conn->main_loop, on_late, login);
+}
+
+void login_free(struct conn_login *login)
+{
+    if (login != NULL) {
+        net_timer_stop(&login->late);
+        sasl_gate_fini(&login->gate);
+        mem_free(login);
+    }
 }
 
 /* ---- refusals: late, so that guessing takes time, and the last thing that is said ---- */
@@ -65,7 +86,7 @@ static void refuse(struct conn_login *login, struct net_request *req, const void
 
 static struct sasl_moment moment(const struct conn_login *login)
 {
-    struct net_loop *loop = login->conn->home;
+    struct net_loop *loop = login->conn->main_loop;
     return (struct sasl_moment){.now_ms = net_now_ms(loop), .wall_ms = net_wall_ms(loop)};
 }
 
@@ -80,7 +101,7 @@ static void settle(struct conn_login *login, struct net_request *req,
     if (sasl_gate_is_open(&login->gate)) {
         net_conn_set_principal(conn, login->gate.principal);
         conn->by_token = login->gate.by_token;
-        conn_is_known(conn);
+        conn_authenticated(conn);
         log_debug(conn->server->options.log, "net", "logged in",
                   "listener=%s peer=%s mechanism=%s principal=\"%s\"", net_conn_listener(conn),
                   net_conn_peer(conn), sasl_mechanism_name(login->gate.mechanism),

@@ -1,0 +1,62 @@
+/* The requests of a connection, in the order of their arrival. Private to net/.
+ *
+ * A slot holds one request and then its response. Responses become ready in any order and are sent
+ * in the order of the slots. An open slot belongs to the main side of the connection
+ * (conn_struct.h), except for its position in that order; before and after, to the socket side. */
+#ifndef NET_SERVER_REQUEST_H
+#define NET_SERVER_REQUEST_H
+
+#include "net/stream/stream_struct.h"
+
+enum slot_state {
+    SLOT_OPEN,   /* the handler has it */
+    SLOT_READY,  /* has its response; waits for the slots before it */
+    SLOT_SENDING /* in the stream's queue */
+};
+
+struct slot {
+    struct net_request req;    /* public part */
+    struct list link;          /* in conn->slots or conn->sending; socket side */
+    struct list open_link;     /* in conn->open; main side */
+    const struct net_api *api; /* NULL: the header is not decoded yet, or invalid */
+    const char *problem;       /* why it cannot be handled, or NULL */
+    enum slot_state state;     /* socket side */
+    bool silent;               /* ready, with nothing to send */
+    bool entered;              /* door->enter() was called, so door->leave() must be */
+    struct output out;         /* the response */
+    size_t weight;             /* counted in conn->queued_bytes */
+    struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; socket side */
+    struct net_budget *budget; /* of the connection when the request arrived */
+    size_t charged;            /* to the budget, for the arena */
+    net_fn *on_close;
+    void *on_close_arg;
+};
+
+static inline struct slot *slot_of(struct net_request *req)
+{
+    return container_of(req, struct slot, req);
+}
+
+/* ---- socket side ---- */
+
+/* Makes a slot of a frame, decodes it, and passes it to its handler on the main side. */
+void request_receive(struct net_conn *conn, struct slice frame, struct frame_buf *buf);
+
+/* The connection is closed: drops the responses that wait. */
+void slots_drop_ready(struct net_conn *conn);
+
+/* Frees all slots, open ones too. For the end of the loop. */
+void slots_drop(struct net_conn *conn);
+
+/* ---- main side ---- */
+
+/* Ends the request, with the response in `slot->out` or `silent`ly, and frees its memory. */
+void slot_complete(struct slot *slot, bool silent);
+
+/* The connection is closed: calls the hooks of open slots. */
+void slots_call_hooks(struct net_conn *conn);
+
+/* Completes the open slots without a response, as no handler will. */
+void slots_give_up(struct net_conn *conn);
+
+#endif
