@@ -47,6 +47,7 @@ struct broker_publisher;
 struct broker_replicas;
 struct broker_sessions;
 struct broker_telemetry;
+struct broker_console;
 struct broker_peers;
 struct broker_txn_asks;
 struct broker_txns;
@@ -146,6 +147,7 @@ struct broker {
     struct map clients;       /* of clients/client.h: what is known of some, by connection */
     struct map produce_lines; /* of api/produce_txn.h: who waits for a coordinator, by connection */
     struct broker_telemetry *telemetry; /* of clients; NULL: they are asked for none */
+    struct broker_console *console;     /* NULL: craft.http.listener is not set */
 };
 
 /* __consumer_offsets and __transaction_state: written by coordinators only. */

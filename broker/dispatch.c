@@ -2,6 +2,7 @@
 #include "broker/dispatch.h"
 
 #include "broker/api/api.h"
+#include "broker/console/console.h"
 #include "proto/kafka/one_way.h"
 
 /* From the oldest that librdkafka 1.x, kafka-python 2.0 and Java 2.1 send to those of Kafka 4.4.
@@ -74,6 +75,7 @@ const struct net_api broker_apis[] = {
     {WIRE_API_REMOVE_RAFT_VOTER, 0, 0, .handle = broker_api_forward},
     {WIRE_API_UNREGISTER_CONTROLLER, 0, 0, .handle = broker_api_forward},
     {WIRE_API_DESCRIBE_BROKERS, 0, 0, .handle = broker_api_forward},
+    {WIRE_API_DESCRIBE_BROKER_STATS, 0, 0, .handle = broker_console_describe_stats},
 };
 
 const int broker_apis_count = (int)ARRAY_LEN(broker_apis);

@@ -70,7 +70,6 @@ struct broker_server {
     struct store_files *files; /* answers on other loops hold some, also when the logs are gone */
     struct net_timer farewell;
     struct broker_metrics *metrics; /* NULL: nobody may ask */
-    struct broker_console *console;
     struct daemon_pages *pages;
 };
 
@@ -214,7 +213,7 @@ static enum err open_pages(struct broker_server *server, struct buf *why)
     struct broker *broker = &server->broker;
     server->metrics = broker_metrics_new(broker, server->options.own_controller);
     broker->telemetry = broker_telemetry_new(broker);
-    server->console = broker_console_new(broker, broker_metrics_log_ends(server->metrics));
+    broker->console = broker_console_new(broker, broker_metrics_log_ends(server->metrics));
     struct daemon_pages_options options = {.loop = broker->loop,
                                            .log = broker->log,
                                            .settings = broker->settings,
@@ -222,14 +221,15 @@ static enum err open_pages(struct broker_server *server, struct buf *why)
                                            .gather = broker_metrics_gather,
                                            .unready = broker_metrics_unready,
                                            .arg = server->metrics,
-                                           .more = broker_console_pages(server->console)};
+                                           .more = broker_console_pages(broker->console)};
     return daemon_pages_new(&options, &server->pages, why);
 }
 
 static void close_pages(struct broker_server *server)
 {
     daemon_pages_free(server->pages);
-    broker_console_free(server->console);
+    broker_console_free(server->broker.console);
+    server->broker.console = NULL;
     broker_metrics_free(server->metrics);
     broker_telemetry_free(server->broker.telemetry);
     server->broker.telemetry = NULL;

@@ -34,7 +34,7 @@ jepsen=(librdkafka-dev)
 package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
 image=(podman docker-compose python3-yaml nftables iproute2 util-linux)
-browser=(chromium)
+browser=(chromium chromium-driver python3-selenium)
 
 die() {
     echo "deps.sh: $*" >&2

@@ -68,12 +68,29 @@ bool console_admits(void *arg, struct net_http_request *req)
     };
     if (!is_ours(console->broker, net_http_header(req, "Host"))) {
         console_refuse(req, NET_HTTP_FORBIDDEN,
-                       "Ask for the console by this broker's address, or by the name in its "
+                       "Open the console at this broker's IP address, or at a name in its "
                        "advertised.listeners.");
         return false;
     }
     for (size_t i = 0; i < ARRAY_LEN(headers); i++) {
         net_http_add_header(req, headers[i].name, headers[i].value);
+    }
+    return true;
+}
+
+/* Another site cannot send this content type without a CORS preflight, which fails here. Browsers
+ * that say where a request comes from must also say that it is this origin. */
+bool console_is_own_post(struct net_http_request *req)
+{
+    const char *type = net_http_header(req, "Content-Type");
+    const char *site = net_http_header(req, "Sec-Fetch-Site");
+    if (site != NULL && strcmp(site, "same-origin") != 0) {
+        console_refuse(req, NET_HTTP_FORBIDDEN, "Requests from other sites are not accepted.");
+        return false;
+    }
+    if (type == NULL || strncmp(type, CONSOLE_JSON, strlen(CONSOLE_JSON)) != 0) {
+        console_refuse(req, NET_HTTP_BAD_REQUEST, "JSON is expected.");
+        return false;
     }
     return true;
 }

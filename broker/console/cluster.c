@@ -1,7 +1,10 @@
 /* Brokers and controllers: who serves, since when, and why not. */
 #include "broker/console/private.h"
 #include "metadata/record/cause.h"
+#include "metadata/record/format.h"
 #include "metadata/record/quote.h"
+#include "metadata/settings/settings.h"
+#include "metadata/way_back.h"
 #include "raft/node/node.h"
 
 static void put_text(struct buf *out, const char *name, struct slice text)
@@ -68,6 +71,35 @@ static void put_controllers(struct buf *out, const struct broker *broker)
     }
 }
 
+static void count_replicas(const struct metadata_image *image, int64_t *all, int64_t *migrating)
+{
+    struct metadata_iter it = metadata_topics(image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct metadata_partition *partition = metadata_partition(topic, i);
+            struct metadata_ids replicas = metadata_replicas(partition);
+            for (size_t k = 0; k < replicas.count; k++) {
+                *migrating += metadata_replica_is_migrating(image, partition, replicas.items[k]);
+            }
+            *all += (int64_t)replicas.count;
+        }
+    }
+}
+
+static void put_migration(struct buf *out, const struct metadata_image *image)
+{
+    int64_t replicas = 0;
+    int64_t migrating = 0;
+    if (metadata_way_back_is_open(image)) {
+        count_replicas(image, &replicas, &migrating);
+    }
+    buf_printf(out,
+               ",\"migration\":{\"kafkaEncoding\":%s,\"replicas\":%" PRId64
+               ",\"migratingReplicas\":%" PRId64 "}",
+               metadata_format_encoding(image) == METADATA_ENCODING_OURS ? "false" : "true",
+               replicas, migrating);
+}
+
 void console_say_cluster(void *arg, struct net_http_request *req)
 {
     struct broker_console *console = arg;
@@ -91,7 +123,13 @@ void console_say_cluster(void *arg, struct net_http_request *req)
     if (sees_quorum) {
         put_controllers(&out, broker);
     }
-    buf_put_str(&out, "]");
+    buf_printf(&out, "],\"changes\":%s",
+               settings_bool(broker->settings, "craft.console.changes") && viewer_is_private(req)
+                   ? "true"
+                   : "false");
+    if (sees_quorum) {
+        put_migration(&out, broker->image);
+    }
     if (!slice_eq_str(viewer.client.principal, "User:ANONYMOUS")) {
         put_text(&out, "user", viewer.client.principal);
     }

@@ -6,24 +6,21 @@
 #include "broker/console/private.h"
 #include "broker/link/peers.h"
 
-static const struct net_http_path paths[] = {
-    {"/", console_say_html},
-    {"/console/console.css", console_say_css},
-    {"/console/console.js", console_say_js},
-    {"/console/parts.js", console_say_parts_js},
-    {"/console/messages.js", console_say_messages_js},
-    {"/console/history.js", console_say_history_js},
-    {"/console/rates.js", console_say_rates_js},
-    {"/console/cluster", console_say_cluster},
-    {"/console/topics", console_say_topics},
-    {"/console/groups", console_say_groups},
-    {"/console/messages", console_say_messages},
-    {"/console/message", console_say_message},
-    {"/console/rates", console_say_rates},
-    {"/console/history", console_say_history},
-    {"POST /console/login", console_log_in},
-    {"POST /console/logout", console_log_out},
-};
+#define SCRIPT_PATH(name) {"/console/" #name ".js", console_say_##name##_js},
+
+static const struct net_http_path paths[] = {{"/", console_say_html},
+                                             {"/console/console.css", console_say_css},
+                                             {"/console/cluster", console_say_cluster},
+                                             {"/console/topics", console_say_topics},
+                                             {"/console/groups", console_say_groups},
+                                             {"/console/messages", console_say_messages},
+                                             {"/console/message", console_say_message},
+                                             {"/console/rates", console_say_rates},
+                                             {"/console/history", console_say_history},
+                                             {"POST /console/login", console_log_in},
+                                             {"POST /console/logout", console_log_out},
+                                             {"POST /console/request", console_request},
+                                             CONSOLE_SCRIPTS(SCRIPT_PATH)};
 
 struct broker_console *broker_console_new(const struct broker *broker, struct broker_log_ends *ends)
 {
@@ -35,7 +32,8 @@ struct broker_console *broker_console_new(const struct broker *broker, struct br
     console->work = net_work_queue_new(broker->loop, "console", 2);
     list_init(&console->all_looks);
     list_init(&console->logins);
-    console_rates_start(&console->rates, broker);
+    list_init(&console->calls);
+    console_rates_start(&console->rates, broker, ends);
     viewers_init(&console->viewers, broker);
     return console;
 }
@@ -47,6 +45,7 @@ void broker_console_free(struct broker_console *console)
         console_rates_stop(&console->rates);
         console_end_looks(console);
         console_end_logins(console);
+        console_cancel_requests(console);
         net_work_queue_free(console->work);
         far_groups_free(console->far_groups);
         broker_peers_free(console->peers);

@@ -1,7 +1,8 @@
-/* The room of the console: the cluster as people see it in a browser. It only shows.
+/* The web console. It is read-only unless craft.console.changes is set.
  *
- * The page (page/, compiled in by files.c) asks this broker for JSON, a subject a file; console.c
- * has the paths, and admit.c says who is answered. */
+ * The page (page/, embedded by files.c) gets its data as JSON in two ways: what this broker already
+ * knows has a path and a file of its own, and everything else is a Kafka request (request.c).
+ * console.c has the paths, admit.c the checks against other sites, viewer.h the users. */
 #ifndef BROKER_CONSOLE_H
 #define BROKER_CONSOLE_H
 
@@ -19,5 +20,8 @@ void broker_console_free(struct broker_console *console);
 
 /* For struct daemon_pages_options. */
 struct net_http_table broker_console_pages(struct broker_console *console);
+
+/* The handler of DescribeBrokerStats. It also works for a broker that has no console. */
+void broker_console_describe_stats(void *broker, struct net_request *req);
 
 #endif

@@ -1,7 +1,7 @@
-/* The page, as the assembler reads it from page/. */
+/* The static files of page/, embedded by the assembler. */
 #include "broker/console/private.h"
 
-#define FILE_OF_PAGE(name, file, type) \
+#define EMBED(name, file, type) \
     extern const char console_##name##_begin[]; \
     extern const char console_##name##_end[]; \
     __asm__(".pushsection .rodata\n" \
@@ -16,11 +16,8 @@
                        slice_of(console_##name##_begin, \
                                 (size_t)(console_##name##_end - console_##name##_begin))); \
     }
+#define EMBED_SCRIPT(name) EMBED(name##_js, #name ".js", "text/javascript")
 
-FILE_OF_PAGE(html, "index.html", "text/html")
-FILE_OF_PAGE(css, "console.css", "text/css")
-FILE_OF_PAGE(js, "console.js", "text/javascript")
-FILE_OF_PAGE(parts_js, "parts.js", "text/javascript")
-FILE_OF_PAGE(messages_js, "messages.js", "text/javascript")
-FILE_OF_PAGE(history_js, "history.js", "text/javascript")
-FILE_OF_PAGE(rates_js, "rates.js", "text/javascript")
+EMBED(html, "index.html", "text/html")
+EMBED(css, "console.css", "text/css")
+CONSOLE_SCRIPTS(EMBED_SCRIPT)

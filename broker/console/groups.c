@@ -10,6 +10,8 @@ struct telling {
     const struct viewer *viewer;
     const struct broker_log_ends *ends;
     int32_t broker; /* the coordinator */
+    int64_t now_ms;
+    double lag_s; /* of the group's oldest uncommitted record */
     struct buf out;
     bool in_group;
     bool in_offsets;
@@ -19,8 +21,9 @@ struct telling {
 static void end_group(struct telling *t)
 {
     if (t->in_group) {
-        buf_put_str(&t->out, "]}");
+        buf_printf(&t->out, "],\"lagSeconds\":%.0f}", t->lag_s);
     }
+    t->lag_s = 0;
 }
 
 /* `members` −1: not known. */
@@ -59,6 +62,8 @@ static void put_offset(void *arg, const struct group_committed *committed)
         buf_put_str(&t->out, "null]");
     } else {
         buf_printf(&t->out, "%lld]", (long long)end->samples[end->count - 1].offset);
+        double age_s = log_end_age_s(end, committed->offset, t->now_ms);
+        t->lag_s = age_s > t->lag_s ? age_s : t->lag_s;
     }
     t->in_offsets = true;
 }
@@ -116,7 +121,10 @@ void console_say_groups(void *arg, struct net_http_request *req)
     if (!viewer_of(&console->viewers, req, &viewer)) {
         return;
     }
-    struct telling t = {.viewer = &viewer, .ends = console->ends, .broker = console->broker->id};
+    struct telling t = {.viewer = &viewer,
+                        .ends = console->ends,
+                        .broker = console->broker->id,
+                        .now_ms = net_now_ms(console->broker->loop)};
     buf_put_str(&t.out, "{\"groups\":[");
     put_near(&t, console->broker->groups);
     int waits = 0;

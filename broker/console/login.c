@@ -201,13 +201,6 @@ static bool read_who(struct login *login)
     return login->who.user != NULL && login->who.password != NULL;
 }
 
-/* A page of somebody else's cannot send this type without asking first, which is refused. */
-static bool is_json(const struct net_http_request *req)
-{
-    const char *type = net_http_header(req, "Content-Type");
-    return type != NULL && strncmp(type, CONSOLE_JSON, strlen(CONSOLE_JSON)) == 0;
-}
-
 static void begin(struct login *login)
 {
     if (!read_who(login)) {
@@ -218,8 +211,8 @@ static void begin(struct login *login)
     find_ways(login);
     if (login->way_count == 0) {
         console_refuse(login->req, NET_HTTP_FORBIDDEN,
-                       "This broker has no client listener that takes a password alone, by PLAIN "
-                       "or SCRAM: nobody can log in here without a certificate.");
+                       "This broker has no client listener that accepts a PLAIN or SCRAM password "
+                       "without a certificate.");
         end_login(login);
     } else {
         try_way(login);
@@ -231,17 +224,16 @@ void console_log_in(void *arg, struct net_http_request *req)
     struct broker_console *console = arg;
     if (!viewer_is_private(req)) {
         console_refuse(req, NET_HTTP_FORBIDDEN,
-                       "Passwords are taken from this broker's own machine alone, as this page has "
-                       "no TLS: come through a tunnel (ssh -L), or set craft.http.listener to "
+                       "Without TLS, passwords are accepted only from this broker's own machine. "
+                       "Use a tunnel (ssh -L), or set craft.http.listener to "
                        "https://…");
         return;
     }
-    if (!is_json(req)) {
-        console_refuse(req, NET_HTTP_BAD_REQUEST, "JSON is expected.");
+    if (!console_is_own_post(req)) {
         return;
     }
     if (console->login_count == LOGINS_MAX) {
-        console_refuse(req, NET_HTTP_UNAVAILABLE, "Too many log in at once. Try again.");
+        console_refuse(req, NET_HTTP_UNAVAILABLE, "Too many logins are pending. Try again.");
         return;
     }
     struct login *login = MEM_NEW(struct login);

@@ -68,7 +68,8 @@ static void refuse(struct look *look, int status, const char *why)
 static void refuse_error(struct look *look, enum err e)
 {
     struct buf why = {0};
-    buf_printf(&why, "Broker %d, which leads the partition, says: %s.", look->leader, err_text(e));
+    buf_printf(&why, "The partition's leader, broker %d, returned an error: %s.", look->leader,
+               err_text(e));
     buf_put_u8(&why, '\0');
     refuse(look, NET_HTTP_UNAVAILABLE, (const char *)why.data);
     buf_fini(&why);
@@ -128,7 +129,7 @@ static void ask_leader(struct look *look, int16_t api, int16_t version, const vo
                                                            .done = done,
                                                            .arg = look});
     if (look->call == NULL) {
-        refuse(look, NET_HTTP_UNAVAILABLE, "The broker that leads the partition is not there.");
+        refuse(look, NET_HTTP_UNAVAILABLE, "The partition's leader is not registered.");
     }
 }
 
@@ -291,7 +292,7 @@ static const char *read_wishes(struct look *look, int64_t *time)
         !read_number(look, "newest", &look->newest) ||
         !read_number(look, "until", &look->records.until) ||
         !read_number(look, "uncommitted", &uncommitted) || partition > INT32_MAX) {
-        return "A number is expected there.";
+        return "Expected a number or a time.";
     }
     if (net_http_parameter(look->req, "key", &look->needle) && look->needle.len > 0) {
         look->records.needle = buf_slice(&look->needle);
@@ -312,8 +313,8 @@ static struct look *new_look(struct broker_console *console, struct net_http_req
     }
     if (!viewer_is_private(req)) {
         console_refuse(req, NET_HTTP_FORBIDDEN,
-                       "Messages are shown on this broker's own machine alone, as this page has no "
-                       "TLS: come through a tunnel (ssh -L), or set craft.http.listener to "
+                       "Without TLS, messages are shown only on this broker's own machine. "
+                       "Use a tunnel (ssh -L), or set craft.http.listener to "
                        "https://…");
         return NULL;
     }
@@ -389,7 +390,7 @@ void console_say_message(void *arg, struct net_http_request *req)
     bool is_key = net_http_parameter(req, "part", &part) && slice_eq_str(buf_slice(&part), "key");
     buf_fini(&part);
     if (why != NULL || look->records.next < 0) {
-        refuse(look, NET_HTTP_BAD_REQUEST, why != NULL ? why : "Which offset?");
+        refuse(look, NET_HTTP_BAD_REQUEST, why != NULL ? why : "The offset is missing.");
         return;
     }
     look->uncommitted = true;

@@ -14,12 +14,14 @@ struct console_sample {
     int64_t bytes_in;
     int64_t bytes_out;
     int64_t messages_in;
+    int64_t lag; /* of the groups coordinated here */
 };
 
 enum { CONSOLE_SAMPLES = 360 };
 
 struct console_rates {
     const struct broker *broker;
+    const struct broker_log_ends *ends;
     struct net_timer timer;
     struct console_sample last;                     /* sums, when the newest sample was taken */
     struct console_sample samples[CONSOLE_SAMPLES]; /* a ring */
@@ -38,6 +40,8 @@ struct broker_console {
     int login_count;
     struct list all_looks; /* at messages, under way */
     int looks;
+    struct list calls; /* pending Kafka requests (request.c) */
+    int call_count;
     int pasts;     /* looks at the metadata log, under way */
     bool ends_all; /* nobody waits for an answer */
 };
@@ -47,14 +51,20 @@ struct broker_console {
 /* Refuses the request and is false, or the answer has the headers that keep a browser safe. */
 bool console_admits(void *console, struct net_http_request *req);
 
+/* Is it a POST that only the console's own page can have sent? If not, it is refused. */
+bool console_is_own_post(struct net_http_request *req);
+
 /* The files of page/. */
 void console_say_html(void *console, struct net_http_request *req);
 void console_say_css(void *console, struct net_http_request *req);
-void console_say_js(void *console, struct net_http_request *req);
-void console_say_parts_js(void *console, struct net_http_request *req);
-void console_say_rates_js(void *console, struct net_http_request *req);
-void console_say_history_js(void *console, struct net_http_request *req);
-void console_say_messages_js(void *console, struct net_http_request *req);
+/* clang-format off */
+#define CONSOLE_SCRIPTS(X) \
+    X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(findings) X(groups) X(history) \
+    X(messages) X(operations) X(overview) X(settings) X(table) X(topics)
+/* clang-format on */
+#define CONSOLE_DECLARE_SCRIPT(name) \
+    void console_say_##name##_js(void *console, struct net_http_request *req);
+CONSOLE_SCRIPTS(CONSOLE_DECLARE_SCRIPT)
 
 /* The subjects, one a file. */
 void console_say_cluster(void *console, struct net_http_request *req);
@@ -65,10 +75,12 @@ void console_say_rates(void *console, struct net_http_request *req);
 void console_say_history(void *console, struct net_http_request *req);
 void console_say_message(void *console, struct net_http_request *req);
 
+void console_request(void *console, struct net_http_request *req);
 void console_log_in(void *console, struct net_http_request *req);
 void console_log_out(void *console, struct net_http_request *req);
 
-void console_rates_start(struct console_rates *rates, const struct broker *broker);
+void console_rates_start(struct console_rates *rates, const struct broker *broker,
+                         const struct broker_log_ends *ends);
 void console_rates_stop(struct console_rates *rates);
 
 /* Ends logins that wait to be refused; their requests are gone already. */
@@ -76,5 +88,8 @@ void console_end_logins(struct broker_console *console);
 
 /* Ends what is being asked for messages; its requests are gone already. */
 void console_end_looks(struct broker_console *console);
+
+/* Cancels pending Kafka requests; their HTTP requests are gone already. */
+void console_cancel_requests(struct broker_console *console);
 
 #endif

@@ -5,8 +5,10 @@
  *      "topics": [[name, bytes in, bytes out, messages in], …]}
  *
  * Samples are what came in so many seconds each, the oldest first; topics have sums, of which the
- * page makes rates. */
+ * page makes rates. DescribeBrokerStats returns the same to the consoles of other brokers. */
 #include "broker/console/private.h"
+#include "broker/coordinator/groups.h"
+#include "broker/metrics/metrics.h"
 #include "broker/replica/replicas.h"
 #include "metadata/record/quote.h"
 
@@ -23,20 +25,50 @@ static struct traffic_counts all_counts(const struct broker *broker)
     return all;
 }
 
+struct lag_sum {
+    const struct broker_log_ends *ends;
+    int64_t records;
+};
+
+static void add_lag(void *arg, const struct group_committed *committed)
+{
+    struct lag_sum *sum = arg;
+    const struct log_end *end = broker_log_end(sum->ends, committed->topic, committed->partition);
+    if (end != NULL && committed->offset >= 0) {
+        sum->records += max_i64(end->samples[end->count - 1].offset - committed->offset, 0);
+    }
+}
+
+static int64_t total_lag(const struct console_rates *rates)
+{
+    struct lag_sum sum = {.ends = rates->ends};
+    struct group_visitor visitor = {.offset = add_lag, .arg = &sum};
+    size_t at = 0;
+    for (struct group_shard *shard;
+         (shard = broker_groups_next(rates->broker->groups, &at)) != NULL;) {
+        if (group_shard_is_active(shard)) {
+            group_shard_visit(shard, &visitor);
+        }
+    }
+    return sum.records;
+}
+
 static void take_sample(void *arg)
 {
     struct console_rates *rates = arg;
     struct traffic_counts now = all_counts(rates->broker);
     rates->samples[rates->count++ % CONSOLE_SAMPLES] = (struct console_sample){
         now.bytes_in - rates->last.bytes_in, now.bytes_out - rates->last.bytes_out,
-        now.messages_in - rates->last.messages_in};
-    rates->last = (struct console_sample){now.bytes_in, now.bytes_out, now.messages_in};
+        now.messages_in - rates->last.messages_in, total_lag(rates)};
+    rates->last = (struct console_sample){now.bytes_in, now.bytes_out, now.messages_in, 0};
     net_timer_set(&rates->timer, SAMPLE_S * 1000);
 }
 
-void console_rates_start(struct console_rates *rates, const struct broker *broker)
+void console_rates_start(struct console_rates *rates, const struct broker *broker,
+                         const struct broker_log_ends *ends)
 {
     rates->broker = broker;
+    rates->ends = ends;
     net_timer_init(&rates->timer, broker->loop, take_sample, rates);
     net_timer_set(&rates->timer, SAMPLE_S * 1000);
 }
@@ -91,4 +123,47 @@ void console_say_rates(void *arg, struct net_http_request *req)
     buf_put_str(&out, "]}\n");
     net_http_reply(req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&out));
     buf_fini(&out);
+}
+
+static void fill_samples(const struct console_rates *rates, struct arena *arena,
+                         struct wire_describe_broker_stats_response *response)
+{
+    int64_t first = max_i64(rates->count - CONSOLE_SAMPLES, 0);
+    response->samples_count = (int32_t)(rates->count - first);
+    response->samples = wire_new_array(&wire_msg_describe_broker_stats_response_samples, arena,
+                                       response->samples_count);
+    for (int32_t i = 0; i < response->samples_count; i++) {
+        const struct console_sample *sample = &rates->samples[(first + i) % CONSOLE_SAMPLES];
+        response->samples[i] = (struct wire_describe_broker_stats_response_samples){
+            sample->bytes_in, sample->bytes_out, sample->messages_in, sample->lag};
+    }
+}
+
+void broker_console_describe_stats(void *arg, struct net_request *req)
+{
+    const struct broker *broker = arg;
+    const struct traffic *traffic = broker_replicas_traffic(broker);
+    struct wire_describe_broker_stats_response response = {
+        .now_ms = net_wall_ms(broker->loop),
+        .late_transactions = broker_metrics_late_transactions(broker),
+        .topics = wire_new_array(&wire_msg_describe_broker_stats_response_topics, &req->arena,
+                                 (int32_t)traffic->topics.count)};
+    size_t at = 0;
+    for (const struct topic_traffic *topic; (topic = map_next(&traffic->topics, &at)) != NULL;) {
+        const struct traffic_counts *counts = &topic->counts;
+        if (counts->bytes_in + counts->bytes_out > 0) {
+            response.topics[response.topics_count++] =
+                (struct wire_describe_broker_stats_response_topics){
+                    slice_str(topic->topic), counts->bytes_in, counts->bytes_out,
+                    counts->messages_in};
+        }
+    }
+    const struct wire_describe_broker_stats_request *request = req->body;
+    if (broker->console != NULL) {
+        response.sample_ms = SAMPLE_S * 1000;
+    }
+    if (broker->console != NULL && request->include_samples) {
+        fill_samples(&broker->console->rates, &req->arena, &response);
+    }
+    net_reply(req, &response);
 }

@@ -97,12 +97,12 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
 
 /* Who the client has proved to be, as Kafka's brokers tell it. Fails for a name longer than any
  * message holds: an issuer of tokens may let people choose theirs. */
-static enum err put_principal(const struct net_conn *conn, struct buf *out)
+static enum err put_principal(const struct broker_forward_call *call, struct buf *out)
 {
     struct wire_default_principal_data principal;
     wire_init(&wire_msg_default_principal_data, &principal);
-    metadata_principal_split(slice_str(net_conn_principal(conn)), &principal.type, &principal.name);
-    principal.token_authenticated = net_conn_by_token(conn);
+    metadata_principal_split(call->principal, &principal.type, &principal.name);
+    principal.token_authenticated = call->by_token;
     buf_put_i16(out, PRINCIPAL_VERSION);
     return wire_encode(&wire_msg_default_principal_data, PRINCIPAL_VERSION, &principal, out);
 }
@@ -119,33 +119,60 @@ static size_t put_address(const char *host, uint8_t out[16])
     return 4;
 }
 
-/* Sends a request, header included, in the name of the connection's client. `call` brings the
- * timeout and the completion. False: nothing was sent, and the log says why. */
-static bool send_enveloped(struct broker *broker, const struct net_conn *client,
-                           struct slice request, struct broker_channel_call call)
+/* `frame` is the request with its header. False: nothing was sent, and the log says why. */
+static bool send_enveloped(const struct broker *broker, const struct broker_forward_call *call,
+                           struct slice frame)
 {
     struct wire_envelope_request envelope;
     struct buf principal = {0};
     uint8_t address[16];
-    if (put_principal(client, &principal) != ERR_NONE) {
-        log_warn(broker->log, "forward", "the client's name is too long", "client=%s",
-                 net_conn_peer(client));
+    if (put_principal(call, &principal) != ERR_NONE) {
+        log_warn(broker->log, "forward", "the client's name is too long", "client=%s", call->host);
         buf_fini(&principal);
         return false;
     }
     wire_init(wire_request(WIRE_API_ENVELOPE), &envelope);
-    envelope.request_data = request;
+    envelope.request_data = frame;
     envelope.request_principal = buf_slice(&principal);
-    envelope.client_host_address =
-        slice_of(address, put_address(net_conn_peer_host(client), address));
-    call.line = BROKER_CHANNEL_FORWARDED;
-    call.api = WIRE_API_ENVELOPE;
-    call.version = ENVELOPE_VERSION;
-    call.request = &envelope;
-    call.not_controller = not_controller;
-    broker_channel_send(broker->channel, &call);
+    envelope.client_host_address = slice_of(address, put_address(call->host, address));
+    broker_channel_send(broker->channel,
+                        &(struct broker_channel_call){.line = BROKER_CHANNEL_FORWARDED,
+                                                      .api = WIRE_API_ENVELOPE,
+                                                      .version = ENVELOPE_VERSION,
+                                                      .request = &envelope,
+                                                      .timeout_ms = call->timeout_ms,
+                                                      .not_controller = not_controller,
+                                                      .done = call->done,
+                                                      .arg = call->arg});
     buf_fini(&principal);
     return true;
+}
+
+bool broker_forward_call(const struct broker *broker, const struct broker_forward_call *call)
+{
+    const struct wire_header *header = &call->header;
+    struct buf frame = {0};
+    bool sent = wire_header_encode(header, &frame) == ERR_NONE &&
+                wire_encode(wire_request(header->api_key), header->api_version, call->request,
+                            &frame) == ERR_NONE &&
+                send_enveloped(broker, call, buf_slice(&frame));
+    buf_fini(&frame);
+    return sent;
+}
+
+enum err broker_forward_decode(const void *envelope, int16_t api, int16_t version,
+                               struct arena *arena, void *out)
+{
+    struct slice body;
+    TRY(unwrap(envelope, api, version, &body));
+    return wire_decode(wire_response(api), version, body, arena, out);
+}
+
+static struct broker_forward_call call_for(const struct net_conn *client)
+{
+    return (struct broker_forward_call){.principal = slice_str(net_conn_principal(client)),
+                                        .by_token = net_conn_by_token(client),
+                                        .host = net_conn_peer_host(client)};
 }
 
 static void send_frame(const struct forwarded *what, struct slice frame)
@@ -155,11 +182,11 @@ static void send_frame(const struct forwarded *what, struct slice frame)
     struct forwarded *f = MEM_NEW(struct forwarded);
     *f = *what;
     list_add_tail(&forward->requests, &f->node);
-    struct broker_channel_call call = {
-        .timeout_ms = settings_int(forward->broker->settings, "request.timeout.ms"),
-        .done = on_answer,
-        .arg = f};
-    if (!send_enveloped(forward->broker, req->conn, frame, call)) {
+    struct broker_forward_call call = call_for(req->conn);
+    call.timeout_ms = settings_int(forward->broker->settings, "request.timeout.ms");
+    call.done = on_answer;
+    call.arg = f;
+    if (!send_enveloped(forward->broker, &call, frame)) {
         net_request_close(req);
         forwarded_free(f);
     }
@@ -226,13 +253,9 @@ static void on_created_for_client(void *arg, enum err e, const void *response,
 {
     struct arena arena = {0};
     struct wire_create_topics_response answer;
-    struct slice body;
     if (e == ERR_NONE) {
-        e = unwrap(response, WIRE_API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &body);
-    }
-    if (e == ERR_NONE) {
-        e = wire_decode(wire_response(WIRE_API_CREATE_TOPICS), CREATE_TOPICS_VERSION, body, &arena,
-                        &answer);
+        e = broker_forward_decode(response, WIRE_API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &arena,
+                                  &answer);
     }
     on_created(arg, e, &answer, raw);
     arena_fini(&arena);
@@ -323,19 +346,18 @@ static void create_as_client(struct creation *creation,
                              const struct wire_create_topics_request *request,
                              const struct net_request *client)
 {
-    struct wire_header header = {.api_key = WIRE_API_CREATE_TOPICS,
-                                 .api_version = CREATE_TOPICS_VERSION,
-                                 .correlation_id = client->header.correlation_id,
-                                 .client_id = client->header.client_id};
-    struct broker_channel_call call = {
-        .timeout_ms = CREATE_TIMEOUT_MS, .done = on_created_for_client, .arg = creation};
-    struct buf data = {0};
-    if (wire_header_encode(&header, &data) != ERR_NONE ||
-        wire_encode(wire_request(header.api_key), header.api_version, request, &data) != ERR_NONE ||
-        !send_enveloped(creation->forward->broker, client->conn, buf_slice(&data), call)) {
+    struct broker_forward_call call = call_for(client->conn);
+    call.header = (struct wire_header){.api_key = WIRE_API_CREATE_TOPICS,
+                                       .api_version = CREATE_TOPICS_VERSION,
+                                       .correlation_id = client->header.correlation_id,
+                                       .client_id = client->header.client_id};
+    call.request = request;
+    call.timeout_ms = CREATE_TIMEOUT_MS;
+    call.done = on_created_for_client;
+    call.arg = creation;
+    if (!broker_forward_call(creation->forward->broker, &call)) {
         creation_free(creation);
     }
-    buf_fini(&data);
 }
 
 void broker_forward_create_topic(struct broker_forward *forward, struct slice name,

@@ -20,6 +20,25 @@ typedef const void *broker_forward_complete(void *arg, const void *response);
 void broker_forward_part(struct broker_forward *forward, struct net_request *req, const void *part,
                          broker_forward_complete *complete, void *arg);
 
+/* A request that this broker makes on behalf of a client. Everything is borrowed for the call. */
+struct broker_forward_call {
+    struct wire_header header;
+    const void *request;
+    struct slice principal;
+    bool by_token;
+    const char *host;
+    int64_t timeout_ms;
+    net_call_done *done; /* gets the Envelope response; broker_channel_cancel(arg) cancels it */
+    void *arg;
+};
+
+/* False: it cannot be encoded, and `done` will not be called. */
+bool broker_forward_call(const struct broker *broker, const struct broker_forward_call *call);
+
+/* Decodes the response inside an Envelope response, which `out` borrows from. */
+enum err broker_forward_decode(const void *envelope, int16_t api, int16_t version,
+                               struct arena *arena, void *out) MUST_USE;
+
 /* Creates a topic in the name of the sender of `client` (auto.create.topics.enable), so that its
  * ACLs and quotas apply; with NULL in this broker's own name (the coordinators' topics).
  * Requests for a name that is being created already are dropped. Nobody is told the outcome: it

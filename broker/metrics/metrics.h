@@ -23,6 +23,9 @@ void broker_metrics_free(struct broker_metrics *metrics);
 /* Where the logs end that groups read. */
 struct broker_log_ends *broker_metrics_log_ends(const struct broker_metrics *metrics);
 
+/* How many partitions led here have a transaction that should have timed out. */
+int32_t broker_metrics_late_transactions(const struct broker *broker);
+
 /* For struct daemon_pages_options. */
 void broker_metrics_gather(void *metrics, struct metrics_page *page);
 const char *broker_metrics_unready(void *metrics);

@@ -98,9 +98,8 @@ static double metadata_lag(const struct broker *broker)
     return (double)max_i64(quorum.high_watermark - 1 - broker->metadata_offset, 0);
 }
 
-void broker_metrics_replicas(struct broker_metrics *m, struct metrics_page *page)
+static struct sums sum_up(const struct broker *broker)
 {
-    const struct broker *broker = m->broker;
     struct sums sums = {.late_before_ms =
                             net_wall_ms(broker->loop) - LATE_AFTER_MS -
                             settings_int(broker->settings, "transaction.max.timeout.ms")};
@@ -108,6 +107,18 @@ void broker_metrics_replicas(struct broker_metrics *m, struct metrics_page *page
     for (const struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
         add(&sums, r);
     }
+    return sums;
+}
+
+int32_t broker_metrics_late_transactions(const struct broker *broker)
+{
+    return sum_up(broker).late;
+}
+
+void broker_metrics_replicas(struct broker_metrics *m, struct metrics_page *page)
+{
+    const struct broker *broker = m->broker;
+    struct sums sums = sum_up(broker);
     double *row = metrics_row(metrics_sheet(page, metrics, ARRAY_LEN(metrics)));
     row[STATE] = broker_lifecycle_number(broker->lifecycle);
     row[LEADERS] = sums.leaders;

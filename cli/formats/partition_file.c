@@ -58,6 +58,10 @@ static enum err read_replicas(const struct reading *r, const json_t *json, struc
             return refuse(r, "has something in \"log_dirs\" that is no text");
         }
         log_dirs[i] = arena_dup(r->arena, table_text_of(dir));
+        if ((r->needs & PARTITION_FILE_LOG_DIRS) == 0 && !slice_eq_str(log_dirs[i], "any")) {
+            return refuse(r, "names a log directory; only kafka-reassign-partitions moves replicas "
+                             "between directories");
+        }
     }
     part->log_dirs = log_dirs;
     return ERR_NONE;

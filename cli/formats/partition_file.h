@@ -11,7 +11,8 @@
 
 enum partition_file_needs {
     PARTITION_FILE_OFFSET = 1,   /* "offset": 7 */
-    PARTITION_FILE_REPLICAS = 2, /* "replicas": [1, 2]; perhaps "log_dirs": ["any", "/data"] */
+    PARTITION_FILE_REPLICAS = 2, /* "replicas": [1, 2] */
+    PARTITION_FILE_LOG_DIRS = 4, /* perhaps "log_dirs": ["any", "/data"]; without this only "any" */
 };
 
 /* Reads a file. Everything comes from the arena. Errors: INVALID_REQUEST with a sentence in `why`

@@ -15,8 +15,9 @@ const struct wire_list_partition_reassignments_response *reassign_moves(struct c
 void reassign_load(struct cli *cli)
 {
     struct reassign_tool *tool = cli->state = ARENA_NEW(&cli->arena, struct reassign_tool);
-    if (partition_file_load(cli_text(cli, "reassignment-json-file"), PARTITION_FILE_REPLICAS,
-                            &cli->arena, &tool->file, &cli->why) != ERR_NONE) {
+    if (partition_file_load(cli_text(cli, "reassignment-json-file"),
+                            PARTITION_FILE_REPLICAS | PARTITION_FILE_LOG_DIRS, &cli->arena,
+                            &tool->file, &cli->why) != ERR_NONE) {
         tool_fail(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
     }
     parts_sort(&tool->file);

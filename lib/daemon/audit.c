@@ -132,3 +132,13 @@ void daemon_audit_changed(struct daemon_audit *audit, const struct metadata_caus
     write_line(audit, "changed", &line);
     buf_fini(&text);
 }
+
+void daemon_audit_console(const struct daemon_audit *audit, const struct acl_client *client,
+                          int16_t api, struct slice resource, enum err result)
+{
+    struct buf line = {0};
+    put_client(&line, client->principal, client->host, api);
+    put(&line, "resource", resource);
+    put(&line, "result", slice_str(err_name(result)));
+    write_line(audit, "console", &line);
+}

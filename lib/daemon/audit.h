@@ -13,6 +13,7 @@
 
 #include "metadata/record/cause.h"
 
+struct acl_client;
 struct acl_denial;
 struct log;
 struct metadata_record;
@@ -41,5 +42,9 @@ void daemon_audit_denied(void *arg, const struct acl_denial *denial);
  * nothing is said. */
 void daemon_audit_changed(struct daemon_audit *audit, const struct metadata_cause *cause,
                           const struct metadata_record *record);
+
+/* A change that a user of the console requested, with its result. These are never dropped. */
+void daemon_audit_console(const struct daemon_audit *audit, const struct acl_client *client,
+                          int16_t api, struct slice resource, enum err result);
 
 #endif

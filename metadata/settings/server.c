@@ -91,6 +91,9 @@ const struct setting settings_server_rows[] = {
     ACTS("craft.client.telemetry.interval.ms", INT, "0", "0..", READ_ONLY, NULL,
          "With craft.http.listener: the interval at which clients push their metrics (KIP-714) for "
          "/metrics; 0: never."),
+    ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
+         "The console may create, configure and delete topics, produce records, and reset or "
+         "delete groups, within its user's ACLs."),
     ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
          "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
          "disk, so that the node can run and start when the disk is full; 0: none."),

@@ -48,7 +48,7 @@ void wire_field_set(const struct wire_message *m, void *out, const char *name, i
     }
 }
 
-int wire_field_type(const struct wire_message *m, const char *name)
+enum wire_type wire_field_type(const struct wire_message *m, const char *name)
 {
     return find_field(m, name)->type;
 }

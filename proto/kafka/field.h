@@ -6,6 +6,21 @@
 
 #include "proto/kafka/wire.h"
 
+enum wire_type {
+    WIRE_BOOL,
+    WIRE_INT8,
+    WIRE_INT16,
+    WIRE_UINT16,
+    WIRE_INT32,
+    WIRE_INT64,
+    WIRE_FLOAT64,
+    WIRE_UUID,
+    WIRE_STRING,
+    WIRE_BYTES,
+    WIRE_RECORDS,
+    WIRE_STRUCT,
+};
+
 /* Has the message that field in that version? */
 bool wire_field_has(const struct wire_message *m, const char *name, int16_t version);
 
@@ -15,8 +30,8 @@ void *wire_field_at(const struct wire_message *m, const void *in, const char *na
 /* Sets a number or a truth, of whatever size. */
 void wire_field_set(const struct wire_message *m, void *out, const char *name, int64_t number);
 
-/* Its type, of an array that of its elements (enum wire_type), and the size of one. */
-int wire_field_type(const struct wire_message *m, const char *name);
+/* Its type, of an array that of its elements, and the size of one. */
+enum wire_type wire_field_type(const struct wire_message *m, const char *name);
 size_t wire_field_size(const struct wire_message *m, const char *name);
 
 bool wire_field_is_list(const struct wire_message *m, const char *name);

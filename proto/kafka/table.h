@@ -5,22 +5,7 @@
 #ifndef PROTO_KAFKA_TABLE_H
 #define PROTO_KAFKA_TABLE_H
 
-#include "proto/kafka/wire.h"
-
-enum wire_type {
-    WIRE_BOOL,
-    WIRE_INT8,
-    WIRE_INT16,
-    WIRE_UINT16,
-    WIRE_INT32,
-    WIRE_INT64,
-    WIRE_FLOAT64,
-    WIRE_UUID,
-    WIRE_STRING,
-    WIRE_BYTES,
-    WIRE_RECORDS,
-    WIRE_STRUCT,
-};
+#include "proto/kafka/field.h"
 
 enum wire_flag {
     WIRE_ARRAY = 1,      /* a pointer to elements, an int32_t count right behind it */

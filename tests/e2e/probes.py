@@ -334,6 +334,7 @@ PROBES = [
     Probe("DescribeCluster", "", NONE, lambda n: dict(IncludeClusterAuthorizedOperations=True),
           at_controller=CLUSTER),
     Probe("DescribeBrokers", "", CLUSTER, lambda n: {}),
+    Probe("DescribeBrokerStats", "", CLUSTER, lambda n: {}, reveals=True),
     Probe("DescribeQuorum", "", CLUSTER, lambda n: dict(Topics=quorum()["Topics"])),
     Probe("UpdateFeatures", "", CLUSTER, lambda n: dict(
         FeatureUpdates=[dict(Feature="group.version", MaxVersionLevel=1)])),

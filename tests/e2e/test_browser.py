@@ -1,9 +1,7 @@
-"""The console in a real browser. Needs Debian's chromium: `scripts/deps.sh browser`."""
-import html.parser
+"""The console in a real browser, which `scripts/deps.sh browser` installs."""
 import json
 import os
 import re
-import shutil
 import ssl
 import subprocess
 import sys
@@ -16,10 +14,10 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 import txn
-from lib import (BIN, DIR, SKIPPED, Cluster, case, enter_own_network, main, new_topic, produce_all,
-                 unique, wait_for)
+from browser import Browser, is_installed
+from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
+                 produce_all, unique, wait_for)
 
-CHROMIUM = shutil.which("chromium")
 LISTENER = "craft.http.listener=127.0.0.1:0"
 JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates"]
 
@@ -73,34 +71,6 @@ def messages(cluster: Cluster, node: str, topic: str, **wishes: object) -> dict[
     return found
 
 
-class Page(html.parser.HTMLParser):
-    """The tags and the texts of a document."""
-
-    def __init__(self, document: str) -> None:
-        super().__init__()
-        self.tags: set[str] = set()
-        self.texts: list[str] = []
-        self.feed(document)
-
-    def handle_starttag(self, tag: str, attrs: object) -> None:
-        self.tags.add(tag)
-
-    def handle_data(self, data: str) -> None:
-        self.texts += [data.strip()] if data.strip() else []
-
-
-def page(cluster: Cluster, node: str, shown: str = "") -> Page:
-    """What the console is after a second of its script; `shown` stands behind the #."""
-    run = subprocess.run(
-        [str(CHROMIUM), "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-         "--disable-background-networking", "--no-first-run", f"--user-data-dir={DIR}/chromium",
-         "--virtual-time-budget=1000", "--dump-dom", "--ignore-certificate-errors",
-         f"{place(cluster, node)}/#{shown}"],
-        capture_output=True, text=True, timeout=60)
-    assert run.returncode == 0, run.stderr
-    return Page(run.stdout)
-
-
 def commit(cluster: Cluster, group: str, topic: str, offset: int) -> None:
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
     consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
@@ -124,15 +94,21 @@ def topics_and_lag_are_seen_and_names_stay_text(cluster: Cluster) -> None:
     produce_all(cluster, topic, ({"value": b"x", "partition": 0} for _ in range(1234)))
     commit(cluster, group, topic, 34)
     wait_for(lambda: all_tell(cluster, group), 30, "the group and its lag are told everywhere")
-    shown = page(cluster, "broker-2")
-    assert "img" not in shown.tags, "the name of a group became an element"
-    at = shown.texts.index(topic)
-    assert shown.texts[at + 1:at + 3] == ["3 partitions", "in sync"], shown.texts
-    at = shown.texts.index(group)
-    assert re.match(r"Empty, (0 members, )?at broker \d$", shown.texts[at + 1]), shown.texts
-    assert shown.texts[at + 2] == "lag 1,200", shown.texts
-    for wanted in ["broker 1", "broker 3", "controller 3001", "active", "serving"]:
-        assert wanted in shown.texts, (wanted, shown.texts)
+    with Browser(place(cluster, "broker-2")) as browser:
+        browser.open("/", "All is well")
+        assert [row[1] for row in browser.rows("Controllers")].count("leader") == 1
+        wait_for(lambda: "Consumer lag\n1.2 k" in browser.text(), 60, "the lag of all brokers")
+        browser.open("/topics", topic)
+        assert [topic, "in sync", "3", "3"] in [row[:4] for row in browser.rows("Topics")]
+        browser.click(topic)
+        browser.wait_for_text(group)
+        assert browser.rows("Partitions")[0][4:6] == ["0", "1,234"]
+        browser.click(group)
+        browser.wait_for_text(f"{topic}-0")
+        assert browser.rows("Offsets") == [[f"{topic}-0", "34", "1,234", "1,200"]]
+        assert not browser.has("main img"), "the name of a group became an element"
+        browser.click(f"{topic}-0")
+        browser.wait_for_text("CreateTopics")
 
 
 @case
@@ -147,9 +123,10 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
     topics = json.loads(get(cluster, "broker-1", "/console/topics")[1])["topics"]
     [found] = [t["partitions"] for t in topics if t["name"] == topic]
     assert [sorted(isr) for _, _, isr in found] == [[1, 2], [1, 2]], found
-    texts = page(cluster, "broker-1").texts
-    assert any(text.startswith("broker 3 is fenced since") for text in texts), texts
-    assert "2 under-replicated" in texts, texts
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/", "Broker 3 is fenced")
+        browser.open("/topics", "2 under-replicated")
+        browser.open("/brokers/3", "The broker is fenced.")
     cluster.start("broker-3")
     cluster.wait_until_whole()
 
@@ -191,10 +168,10 @@ def messages_are_read_whoever_leads(cluster: Cluster) -> None:
             cluster, node, f"/console/message?topic={topic}&partition=0&offset=14&part=value")
         assert status == 200 and whole.decode() == large
         assert headers["Content-Disposition"] == "attachment"
-    shown = page(cluster, "broker-1", f"topic={topic}&from=oldest")
-    assert not {"img", "b"} & shown.tags, "a value became elements"
-    assert "\\u202eevil <img src=x>" in shown.texts, shown.texts
-    assert "25 messages." in shown.texts, shown.texts
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open(f"topic={topic}&from=oldest", "25 messages.")  # an address of release cf807b4
+        assert not browser.has("main img, main b"), "a value became elements"
+        assert "\\u202eevil <img src=x>" in browser.text()
 
 
 def offsets(found: dict[str, Any]) -> list[int]:
@@ -260,6 +237,86 @@ def the_past_says_why(cluster: Cluster) -> None:
     cluster.wait_until_whole()
 
 
+@case
+def changes_are_made_by_keyboard_on_a_phone(cluster: Cluster) -> None:
+    topic, group = unique("typed"), unique("readers")
+    with Browser(place(cluster, "broker-1"), width=360) as browser:
+        browser.open("/topics", "Create topic")
+        browser.press("Create topic")
+        browser.keys(topic, "TAB", "1", "TAB", "3", "ENTER")
+        browser.wait_for_text("cleanup.policy")
+        browser.press("Edit cleanup.policy")
+        browser.keys("END", ",nonsense", "ENTER")
+        browser.wait_for_text("delete,nonsense")
+        browser.keys(*["BACKSPACE"] * len("nonsense"), "compact", "ENTER")
+        wait_for(lambda: ["cleanup.policy", "delete,compact", "topic"] in
+                 [row[:3] for row in browser.rows("Settings")], 30, "the new setting")
+        browser.press("Messages")
+        browser.wait_for_text("0 messages.")
+        browser.press("Follow live", "SPACE")
+        browser.press("Produce")
+        browser.keys("TAB", "key", "TAB", "typed value", "TAB", "TAB", "TAB", "ENTER")
+        browser.wait_for_text("1 message.")
+        produce_all(cluster, topic, [{"key": "k", "value": "from a client"}])
+        browser.wait_for_text("from a client")
+
+        commit(cluster, group, topic, 2)
+        browser.open(f"/groups/{group}", f"{topic}-0")
+        browser.press("Reset offsets")
+        browser.keys("TAB", "TAB", "ENTER")
+        wait_for(lambda: browser.rows("Offsets")[0][1] == "0", 30, "the offset is reset")
+        for path, text in [("/", "Metadata quorum"), ("/brokers", "serving"),
+                           ("/brokers/1", "node.id"), ("/access", "No SCRAM users."),
+                           ("/operations", "No reassignment is running."), ("/groups", group),
+                           (f"/topics/{topic}/0", "leader"), (f"/topics/{topic}", group)]:
+            browser.open(path, text)
+            assert not browser.overflows(), f"{path} is wider than a phone"
+        browser.press("Delete topic")
+        browser.keys("wrong", "ENTER")
+        browser.wait_for_text("The name does not match.")
+        browser.keys(*["BACKSPACE"] * len("wrong"), topic, "ENTER")
+        browser.wait_for_text("Show internal topics")
+    wait_for(lambda: topic not in cluster.metadata().topics, 30, "the topic is deleted")
+
+
+@case
+def tables_sort_filter_and_page(cluster: Cluster) -> None:
+    topic = unique("wide")
+    create_topic(cluster, topic, 60, 1)
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open(f"/topics/{topic}", "1–50 of 60")
+        browser.press("Next")
+        assert [row[0] for row in browser.rows("Partitions")] == [str(i) for i in range(50, 60)]
+        browser.open(f"/topics/{topic}/0", "History")
+        browser.open(f"/topics/{topic}", "1–50 of 60")
+        browser.press("Partition")
+        assert browser.rows("Partitions")[0][0] == "59"
+        browser.press("Filter Partitions", "47")
+        assert [row[0] for row in browser.rows("Partitions")] == ["47"]
+    assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
+
+
+@case
+def a_reassignment_shows_its_progress(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "moved", replicas=1)
+    leader = cluster.leader_of(topic, 0)
+    target, shown_at = [node for node in cluster.brokers if node != leader]
+    produce_all(cluster, topic, [{"value": "x" * 1000}])
+    plan = os.path.join(cluster.dir, "plan.json")
+    with open(plan, "w", encoding="utf-8") as file:
+        json.dump({"partitions": [{"topic": topic, "partition": 0,
+                                   "replicas": [int(target[-1])]}]}, file)
+    cluster.stop(target)
+    assert cluster.craft("partition", "reassign", "apply", plan, "-b", cluster.bootstrap)[0] == 0
+    with Browser(place(cluster, shown_at)) as browser:
+        browser.open("/operations", f"{topic}-0")
+        assert browser.rows("Reassignments")[0][1:4] == [target[-1], leader[-1], "0 %"]
+        cluster.start(target)
+        browser.wait_for_text("No reassignment is running.")
+    assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
+    cluster.wait_until_whole()
+
+
 def log_in(cluster: Cluster, user: str, password: str, at: str = HOST) -> tuple[int, str]:
     """The cookie, or why there is none."""
     body = json.dumps({"user": user, "password": password}).encode()
@@ -278,7 +335,7 @@ def has_other_host() -> bool:
 def secrets_and_messages_stay_on_the_machine(_cluster: Cluster) -> None:
     if not has_other_host():
         return
-    reached = Cluster("reached", 1, 1, ["craft.http.listener=:0"])
+    reached = Cluster("reached", 1, 1, ["craft.http.listener=:0", "craft.console.changes=true"])
     reached.start()
     topic = new_topic(reached, "far", replicas=1)
     for path, wanted in [("/console/topics", 200), (f"/console/messages?topic={topic}", 403),
@@ -287,6 +344,10 @@ def secrets_and_messages_stay_on_the_machine(_cluster: Cluster) -> None:
         assert send(reached, "broker-1", path)[0] != 403, path
     status, why, _ = send(reached, "broker-1", "/console/login", b"{}", at=OTHER_HOST)
     assert status == 403 and b"tunnel" in why, why
+    delete = json.dumps({"api": "DeleteTopics", "body": {"topicNames": [topic]}}).encode()
+    status, why, _ = send(reached, "broker-1", "/console/request", delete, OTHER_HOST,
+                          Content_Type="application/json")
+    assert status == 403 and b"Without TLS" in why, why
     reached.stop()
 
 
@@ -303,7 +364,11 @@ def by_tls_all_is_for_others_too(_cluster: Cluster) -> None:
     wanted = f"/console/messages?topic={topic}"
     login = secured.login
     assert send(secured, "broker-1", wanted, at=OTHER_HOST)[:2] == (401, b"Log in.")
-    assert "Log in" in page(secured, "broker-1").texts
+    with Browser(place(secured, "broker-1")) as browser:
+        browser.open("/", "Log in")
+        browser.keys(login["sasl.username"], "TAB", login["sasl.password"], "ENTER")
+        browser.wait_for_text("All is well")
+        browser.open("/access", "SCRAM-SHA-512")
     status, cookie = log_in(secured, login["sasl.username"], login["sasl.password"], OTHER_HOST)
     assert status == 200 and cookie.endswith("; Secure"), cookie
     status, answer, _ = send(secured, "broker-1", wanted, None, OTHER_HOST, Cookie=cookie)
@@ -333,7 +398,6 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     produce_all(guarded, "open", [{"value": "for all"}])
     for path in JSON_PATHS:
         assert get(guarded, "broker-1", path) == (401, "Log in."), path
-    assert "Log in" in page(guarded, "broker-1").texts
     for user, password in [("reports", "wrong"), ("nobody", "secret"), ("", "")]:
         assert log_in(guarded, user, password) == (401, "Name or password is wrong.")
     status, cookie = log_in(guarded, "reports", "secret")
@@ -358,9 +422,9 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     guarded.stop()
 
 
-if CHROMIUM is None:
+if not is_installed():
     print("no chromium: `scripts/deps.sh browser` installs it")
     sys.exit(SKIPPED)
 enter_own_network()
 os.makedirs(DIR, exist_ok=True)
-main(needs_nodes=True, overrides=[LISTENER])
+main(needs_nodes=True, overrides=[LISTENER, "craft.console.changes=true"])

@@ -42,6 +42,9 @@ def calls_that_make_no_sense(cluster):
             (["partition", "reassign", "plan", "--brokers", "99"], "99"),
             (["partition", "reassign", "apply"], "FILE"),
             (["partition", "reassign", "apply", "/nowhere"], "/nowhere"),
+            (["partition", "reassign", "apply", write({"partitions": [
+                {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": ["/data"]}]})],
+             "kafka-reassign-partitions"),
             (["partition", "reassign", "cancel"], "--all"),
             (["broker", "log-dirs", "one"], "id"), (["broker", "unregister"], "ID"),
             (["broker", "unregister", "-1"], "-1")]:

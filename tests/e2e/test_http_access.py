@@ -1,18 +1,19 @@
 #!/usr/bin/python3
 """Who gets in at craft.http.listener: the console admits nobody whom the listeners would refuse,
-and /metrics can be closed."""
+its users have the permissions of clients, and /metrics can be closed."""
 import http.client
 import json
 import os
 import shutil
 import ssl
 import subprocess
+from typing import Any
 
 from guarded import Guarded, password_of
 from lib import BIN, DIR, case, main, wait_for
 
-OK, UNAUTHORIZED, FORBIDDEN = 200, 401, 403
-BROKER = 4
+OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN = 200, 400, 401, 403
+TOPIC, BROKER = 2, 4
 
 
 class Browser:
@@ -42,6 +43,14 @@ class Browser:
 
     def is_in(self) -> bool:
         return self.send("/console/topics") == OK
+
+    def request(self, api: str, body: Any, **headers: str) -> int:
+        return self.send("/console/request", json.dumps({"api": api, "body": body}), **headers)
+
+    def error_of(self, api: str, body: Any) -> str:
+        """The name of the first error in the Kafka response; empty if there is none."""
+        assert self.request(api, body) == OK, (api, self.text)
+        return str(json.loads(self.text).get("error", {}).get("name", ""))
 
 
 def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
@@ -167,6 +176,101 @@ def a_token_closes_the_metrics_and_nothing_else() -> None:
             said = run.stdout + run.stderr
             assert run.returncode != 0 and "craft.http.metrics.token must" in said, said
             assert "two words" not in said
+
+
+def configure(kind: int, name: str) -> Any:
+    return {"resources": [{"resourceType": kind, "resourceName": name, "configs": [
+        {"name": "retention.ms", "configOperation": 0, "value": "123456789"}]}]}
+
+
+def produce(topic: str, acks: int = -1) -> Any:
+    return {"acks": acks, "timeoutMs": 60000, "topicData": [{"name": topic, "partitionData": [
+        {"index": 0, "records": {"key": None, "value": "<b>é\0"}}]}]}
+
+
+# Every request that the console passes on, in an order in which all succeed: the API, its body and
+# the kind of resource whose ACLs refuse it.
+READS: list[tuple[str, Any, str]] = [
+    ("DescribeAcls", {"resourceTypeFilter": 1, "resourceNameFilter": None, "patternTypeFilter": 1,
+                      "principalFilter": None, "hostFilter": None, "operation": 1,
+                      "permissionType": 1}, "CLUSTER"),
+    ("DescribeBrokerStats", {"includeSamples": True}, "CLUSTER"),
+    ("DescribeConfigs", {"resources": [{"resourceType": TOPIC, "resourceName": "secret",
+                                        "configurationKeys": None}]}, "TOPIC"),
+    ("DescribeLogDirs", {"topics": None}, "CLUSTER"),
+    ("DescribeQuorum", {"topics": [{"topicName": "__cluster_metadata",
+                                    "partitions": [{"partitionIndex": 0}]}]}, "CLUSTER"),
+    ("DescribeUserScramCredentials", {"users": None}, "CLUSTER"),
+    ("ListOffsets", {"replicaId": -1, "topics": [{"name": "secret", "partitions": [
+        {"partitionIndex": 0, "timestamp": -1}]}]}, "TOPIC"),
+    ("ListPartitionReassignments", {}, "CLUSTER"),
+    ("DescribeGroups", {"groups": ["readers"]}, "GROUP"),
+]
+CHANGES: list[tuple[str, Any, str]] = [
+    ("Produce", produce("secret"), "TOPIC"),
+    ("IncrementalAlterConfigs", configure(TOPIC, "secret"), "TOPIC"),
+    ("OffsetCommit", {"groupId": "readers", "topics": [{"name": "secret", "partitions": [
+        {"partitionIndex": 0, "committedOffset": 1}]}]}, "GROUP"),
+    ("DeleteGroups", {"groupsNames": ["readers"]}, "GROUP"),
+    ("CreateTopics", {"topics": [{"name": "new", "numPartitions": 1, "replicationFactor": 1}]},
+     "TOPIC"),
+    ("DeleteTopics", {"topicNames": ["new"], "timeoutMs": 60000}, "TOPIC"),
+]
+
+
+def logged_in(node: Guarded, user: str) -> Browser:
+    browser = Browser(node)
+    assert browser.log_in(user) == OK, browser.text
+    return browser
+
+
+@case
+def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
+    with with_pages("requests", craft_console_changes="true") as node:
+        node.create_topic("secret")
+        node.broker("admin").call("FindCoordinator", 3, Key="readers")
+        admin, alice = logged_in(node, "admin"), logged_in(node, "alice")
+        wait_for(lambda: admin.error_of(*READS[-1][:2]) == "", 60, "the coordinator has loaded")
+        assert alice.error_of("ConsumerGroupDescribe", {"groupIds": ["readers"]}) == \
+            "GROUP_AUTHORIZATION_FAILED"
+        for api, body, kind in READS + CHANGES:
+            assert Browser(node).request(api, body) == UNAUTHORIZED, api
+            assert alice.error_of(api, body) == f"{kind}_AUTHORIZATION_FAILED", (api, alice.text)
+            assert admin.error_of(api, body) == "", (api, admin.text)
+        assert node.end_offset("secret") == 1
+        assert admin.send("/console/message?topic=secret&offset=0") == OK
+        assert admin.text == "<b>é\0"
+        audited = [line for line in node.log_text().splitlines() if "audit: console" in line]
+        assert len(audited) == 2 * len(CHANGES), audited
+        assert "principal=User:alice" in audited[0] and "result=TOPIC_AUTHORIZATION" in audited[0]
+        assert audited[1].endswith("principal=User:admin host=127.0.0.1 request=Produce "
+                                   "resource=TOPIC:secret result=NONE"), audited
+
+        node.allow("alice", ("DESCRIBE", "CLUSTER", "kafka-cluster"))
+        assert admin.error_of("DescribeBrokerStats", {}) == "" and "secret" in admin.text
+        assert alice.error_of("DescribeBrokerStats", {}) == "" and "secret" not in alice.text
+
+        for api, body in [("Produce", produce("secret", acks=0)),
+                          ("IncrementalAlterConfigs", configure(BROKER, "1")),
+                          ("DeleteTopics", {"topicNames": ["secret", "other"]})]:
+            assert admin.request(api, body) == FORBIDDEN, (api, admin.text)
+        for api, body in [("CreateAcls", {}), ("Fetch", {}), ("Produce", []), ("Produce", {"": 1}),
+                          ("Produce", {"acks": 1 << 16}), ("Produce", {"topicData": None}),
+                          ("DeleteTopics", {"topicNames": ["x" * 40000]})]:
+            assert admin.request(api, body) == BAD_REQUEST, (api, admin.text)
+        forged = {"Sec-Fetch-Site": "cross-site"}, {"Content-Type": "text/plain"}
+        assert [admin.request("Produce", produce("secret"), **headers) for headers in forged] == \
+            [FORBIDDEN, BAD_REQUEST]
+        assert node.end_offset("secret") == 1
+
+
+@case
+def the_console_changes_nothing_by_default() -> None:
+    with with_pages("read-only") as node:
+        admin = logged_in(node, "admin")
+        for api, body, _ in CHANGES:
+            assert admin.request(api, body) == FORBIDDEN and "craft.console.changes" in admin.text
+        assert "new" not in node.topics()
 
 
 main(own_clusters=True)

@@ -1,21 +1,18 @@
-/* Messages of a topic, in a dialog. What it shows stands behind the # of the address, so that it can
- * be sent to somebody, and "back" closes it. */
-import { ask, byId, count, element } from "./parts.js";
+/* The messages of a topic: browse, search, follow and produce. The search is in the address, so it
+ * can be shared. */
+import { get, getTopic, kafka, mapLimited } from "./api.js";
+import { address, button, count, field, fill, formDialog, h, input, note, select, time, topicLink } from "./dom.js";
 
 const SHOWN = 50; /* of a partition at a time */
-const SEARCHED = 20000; /* offsets of a partition that a search for a key goes back */
+const SEARCHED = 20000; /* how many offsets a search for a key goes back in a partition */
 const PARTITIONS_MAX = 16; /* that are read together */
-const ASKED_MAX = 4; /* at once */
-
-const dialog = byId("messages");
-const form = byId("message-form");
-let places = []; /* {partition, first, next}: what has been looked at */
-let turn = 0; /* a later one makes answers to earlier ones void */
+const FOLLOWED_MAX = 500; /* messages that stay on the page while following */
+const FOLLOW_MS = 1000;
 
 /* ---- a message ---- */
 
-/* JSON in lines, with its numbers and names as they are; null: it is none. */
-function inLines(text) {
+/* Indents JSON without parsing its numbers, which could lose digits; null if it is not JSON. */
+function indent(text) {
   try {
     if (typeof JSON.parse(text) !== "object") {
       return null;
@@ -39,58 +36,55 @@ function inLines(text) {
   }).join("");
 }
 
-const short = (bytes) => bytes === null ? "null" : (bytes.text ?? `0x${bytes.hex}`).slice(0, 200);
+const preview = (data) => data === null ? "null" : (data.text ?? `0x${data.hex}`).slice(0, 200);
 
-function showBytes(title, bytes, link) {
-  const part = element("section");
-  const kind = bytes === null || title === "Headers" ? "" : bytes.hex !== undefined ? ", binary" : "";
-  part.append(element("h3", "", title + kind));
-  if (bytes === null) {
-    part.append(element("p", "none", title === "Value" ? "null: a tombstone" : "null"));
-    return part;
+function showBytes(title, data, href) {
+  if (data === null) {
+    return [h("h3", {}, title), h("p.none", {}, title === "Value" ? "null (a tombstone)" : "null")];
   }
-  const hex = bytes.hex?.replace(/(.{2})/g, "$1 ").replace(/(.{48})/g, "$1\n");
-  part.append(element("pre", "", hex ?? inLines(bytes.text) ?? bytes.text));
-  if (bytes.bytes !== undefined || bytes.hex !== undefined) {
-    const whole = element("a", "", bytes.bytes === undefined ? "Save it"
-      : `Cut: save all ${count(bytes.bytes, "byte")}`);
-    whole.href = link;
-    whole.download = "";
-    part.append(whole);
-  }
-  return part;
+  const hex = data.hex?.replace(/(.{2})/g, "$1 ").replace(/(.{48})/g, "$1\n");
+  return [h("h3", {}, hex === undefined ? title : `${title}, binary`),
+    h("pre", {}, hex ?? indent(data.text) ?? data.text),
+    (data.bytes !== undefined || hex !== undefined) && h("a", { href, download: "" },
+      data.bytes === undefined ? "Download" : `Truncated: download all ${count(data.bytes, "byte")}`)];
 }
 
-function showMessage(topic, message) {
-  const { partition, offset, ms, key, value, headers } = message;
-  const details = element("details", "message");
-  const summary = element("summary");
-  summary.append(
-    element("span", "place", `${partition}:${offset}`),
-    element("time", "facts", ms < 0 ? "no time" : new Date(ms).toLocaleString()),
-    element("span", key === null ? "key none" : "key", short(key)),
-    element("span", value === null ? "value none" : "value", short(value)));
-  details.append(summary);
+function showMessage(topic, { partition, offset, ms, key, value, headers }) {
+  const details = h("details.message", {}, h("summary", {},
+    h("span.place", {}, `${partition}:${offset}`), h("time", {}, ms < 0 ? "no timestamp" : time(ms)),
+    h(key === null ? "span.key.none" : "span.key", {}, preview(key)),
+    h(value === null ? "span.value.none" : "span.value", {}, preview(value))));
   details.addEventListener("toggle", () => {
-    const link = (part) =>
-      `/console/message?${new URLSearchParams({ topic, partition, offset, part })}`;
-    const body = element("div", "body");
-    body.append(showBytes("Value", value, link("value")), showBytes("Key", key, link("key")));
-    if (headers.length > 0) {
-      const lines = headers.map(([name, text]) => `${short(name)}: ${short(text)}`);
-      body.append(element("h3", "", "Headers"), element("pre", "", lines.join("\n")));
-    }
-    details.append(body);
+    const href = (part) => `/console/message?${new URLSearchParams({ topic, partition, offset, part })}`;
+    details.append(h("div.body", {}, showBytes("Value", value, href("value")), showBytes("Key", key, href("key")),
+      headers.length > 0 && [h("h3", {}, "Headers"),
+        h("pre", {}, headers.map(([name, text]) => `${preview(name)}: ${preview(text)}`).join("\n"))]));
   }, { once: true });
   return details;
 }
 
+/* ---- producing ---- */
+
+export const produceButton = (topic) => button("Produce", () => formDialog({
+  title: `Produce a record to ${topic}`, action: "Produce",
+  fields: [field("Partition", input("partition", { type: "number", min: 0, value: "0", required: true })),
+    field("Key (empty: null)", input("key")),
+    field("Value", h("textarea", { name: "value", rows: 6, spellcheck: false })),
+    h("label.check", {}, h("input", { type: "checkbox", name: "tombstone" }), "Null value (a tombstone)")],
+  async submit({ partition, key, value, tombstone }) {
+    const target = (await getTopic(topic)).partitions[partition];
+    if (!(target?.leader >= 0)) {
+      throw new Error("This partition does not exist or has no leader.");
+    }
+    await kafka("Produce", { acks: -1, timeoutMs: 10000, topicData: [{ name: topic, partitionData: [{
+      index: target.id, records: { key: key === "" ? null : key, value: tombstone ? null : value } }] }],
+    }, target.leader);
+  },
+}));
+
 /* ---- reading ---- */
 
-const wishes = () => Object.fromEntries(new FormData(form));
-
-/* Where to begin in a partition, as the form says. */
-function start({ from, at, key }) {
+function startOf({ from, at, key }) {
   switch (from) {
     case "newest": return { newest: key === "" ? SHOWN : SEARCHED };
     case "offset": return { offset: at.trim() };
@@ -99,131 +93,107 @@ function start({ from, at, key }) {
   }
 }
 
-/* Asks for a few partitions at a time. */
-async function askAll(asked) {
-  const answers = [];
-  const work = async () => {
-    for (let next; (next = asked.shift()) !== undefined;) {
-      const answer = await ask("messages", next);
-      answers.push({ ...answer, partition: next.partition, until: next.until });
-    }
+/* Reads partitions and remembers where it was in each. */
+function reader(topic, partitions, { key, uncommitted }) {
+  const places = new Map();
+  const read = async (position) => {
+    const responses = await mapLimited(partitions, async (partition) => {
+      const response = await get("messages", { topic, partition, max: SHOWN, ...key === "" ? {} : { key },
+        ...uncommitted ? { uncommitted: 1 } : {}, ...position(places.get(partition)) });
+      places.set(partition, { ...response, first: response.messages[0]?.offset ?? response.next });
+      return { ...response, partition };
+    });
+    const bad = responses.find((response) => response.unreadable !== undefined);
+    return {
+      messages: responses.flatMap(({ partition, messages }) => messages.map((one) => ({ partition, ...one })))
+        .sort((a, b) => a.ms - b.ms || a.partition - b.partition || a.offset - b.offset),
+      problem: bad && `Partition ${bad.partition} is unreadable at offset ${bad.next}: ${bad.unreadable}.`,
+    };
   };
-  await Promise.all(Array.from({ length: ASKED_MAX }, work));
-  return answers;
+  return {
+    from: (start) => read(() => start),
+    earlier: () => read((place) => ({ until: Math.max(place.first, 0),
+      offset: Math.max(place.first - (key === "" ? SHOWN : SEARCHED), place.start, 0) })),
+    later: () => read((place) => ({ offset: Math.max(place.next, 0) })),
+  };
 }
 
-function show(topic, answers, newestFirst) {
-  const messages = answers.flatMap(({ partition, messages: some }) =>
-    some.map((message) => ({ partition, ...message })));
-  messages.sort((a, b) => a.ms - b.ms || a.partition - b.partition || a.offset - b.offset);
-  if (newestFirst) {
-    messages.reverse();
+function searchForm(topic, ids, search) {
+  const all = ids.length > 1 && ids.length <= PARTITIONS_MAX ? [["", "all"]] : [];
+  const form = h("form.tools", {},
+    field("Partition", select("partition", [...all, ...ids.map((id) => [id, id])])),
+    field("From", select("from",
+      [["newest", "the newest"], ["oldest", "the oldest"], ["offset", "an offset"], ["time", "a time"]])),
+    input("at", { ariaLabel: "Offset or time" }),
+    field("Key contains", input("key", { type: "search" })),
+    h("label.check", {}, h("input", { type: "checkbox", name: "uncommitted", checked: search.has("uncommitted") }),
+      "Include uncommitted"),
+    h("button", {}, "Search"));
+  const { from, at } = form.elements;
+  for (const name of ["partition", "from", "at", "key"].filter((one) => search.has(one))) {
+    form.elements[name].value = search.get(name);
   }
-  byId("message-list").replaceChildren(...messages.map((one) => showMessage(topic, one)));
-  const bad = answers.find((answer) => answer.unreadable !== undefined);
-  byId("message-note").textContent =
-    (messages.length === 0 ? "No message there." : `${count(messages.length, "message")}.`) +
-    (bad === undefined ? "" : ` Partition ${bad.partition} cannot be read at offset ${bad.next}: ` +
-      `${bad.unreadable}.`);
+  form.oninput = () => {
+    at.hidden = from.value !== "offset" && from.value !== "time";
+    at.placeholder = from.value === "time" ? "2026-12-31 23:59" : "0";
+  };
+  form.oninput();
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    history.pushState(null, "", `${address("topics", topic, "messages")}?${new URLSearchParams(new FormData(form))}`);
+    dispatchEvent(new Event("hashchange"));
+  };
+  return form;
 }
 
-/* `begin(partition)`: what to ask for there. */
-async function read(begin) {
-  const mine = ++turn;
-  const { topic, partition, key, uncommitted } = wishes();
-  const all = [...form.elements.partition.options].map((option) => option.value).filter(Boolean);
-  const asked = (partition === "" ? all : [partition]).map((one) => ({
-    topic, partition: one, max: SHOWN, ...(key === "" ? {} : { key }),
-    ...(uncommitted ? { uncommitted: 1 } : {}), ...begin(Number(one)) }));
-  byId("message-note").textContent = "Reading…";
-  try {
-    const answers = await askAll(asked);
-    if (mine === turn) {
-      places = answers.map((answer) => ({ partition: Number(answer.partition), next: answer.next,
-        first: answer.messages[0]?.offset ?? answer.next, start: answer.start }));
-      show(topic, answers, wishes().from === "newest");
-    }
-  } catch (error) {
-    if (mine === turn) {
-      byId("message-note").textContent = error.message;
-    }
+export function messages([topic], cluster, search) {
+  const tools = h("div");
+  const status = note("");
+  const list = h("div");
+  const follow = h("input", { type: "checkbox", name: "follow" });
+  let source = null;
+  let newestFirst = true;
+  let queue = Promise.resolve(); /* one read at a time, so that positions stay in order */
+
+  const run = (work) => queue = queue.then(work).catch((error) => fill(status, error.message));
+  async function show(reading, prepend = false) {
+    const { messages: found, problem } = await reading;
+    const elements = (newestFirst || prepend ? found.reverse() : found).map((one) => showMessage(topic, one));
+    list.replaceChildren(...[...elements, ...prepend ? list.children : []].slice(0, prepend ? FOLLOWED_MAX : undefined));
+    fill(status, `${count(list.children.length, "message")}. ${problem ?? ""}`.trim());
   }
-}
-
-function step(earlier) {
-  const back = wishes().key === "" ? SHOWN : SEARCHED;
-  const known = new Map(places.map((place) => [place.partition, place]));
-  read((partition) => {
-    const place = known.get(partition);
-    return place === undefined ? {}
-      : earlier ? { offset: Math.max(place.first - back, place.start, 0), until: place.first }
-        : { offset: Math.max(place.next, 0) };
-  });
-}
-
-/* ---- the dialog ---- */
-
-function open() {
-  const asked = new URLSearchParams(location.hash.slice(1));
-  const topic = asked.get("topic");
-  if (topic === null) {
-    dialog.close();
-    return;
-  }
-  const partitions = Number(asked.get("partitions") ?? 1);
-  const ids = Array.from({ length: partitions }, (_, id) => new Option(String(id), String(id)));
-  const all = partitions > 1 && partitions <= PARTITIONS_MAX ? [new Option("all", "")] : [];
-  form.elements.partition.replaceChildren(...all, ...ids);
-  for (const name of ["topic", "partition", "from", "at", "key"]) {
-    const value = asked.get(name);
-    if (value !== null) {
-      form.elements[name].value = value;
+  let timer = 0;
+  async function poll() {
+    if (follow.checked && follow.isConnected) {
+      await run(() => document.hidden || show(source.later(), true));
+      clearTimeout(timer);
+      timer = setTimeout(poll, FOLLOW_MS);
     }
   }
-  form.elements.uncommitted.checked = asked.has("uncommitted");
-  byId("message-topic").replaceChildren(element("span", "name", topic));
-  byId("message-list").replaceChildren();
-  showPlace();
-  if (!dialog.open) {
-    dialog.showModal();
-  }
-  read(() => start(wishes()));
-}
+  follow.oninput = () => follow.checked && run(() => {
+    newestFirst = true;
+    return show(source.from({ newest: SHOWN }));
+  }).then(poll);
+  const step = (direction) => () => {
+    follow.checked = false;
+    run(() => show(source[direction]()));
+  };
 
-/* Only an offset and a time are typed. */
-function showPlace() {
-  const { from } = wishes();
-  const at = form.elements.at;
-  at.hidden = from !== "offset" && from !== "time";
-  at.placeholder = from === "time" ? "2026-12-31 23:59" : "0";
-  at.setAttribute("aria-label", from === "time" ? "Time" : "Offset");
-}
-
-form.elements.from.addEventListener("input", () => {
-  form.elements.at.value = "";
-  showPlace();
-});
-form.addEventListener("submit", (event) => {
-  event.preventDefault();
-  const now = new URLSearchParams(location.hash.slice(1));
-  const next = new URLSearchParams(wishes());
-  next.set("partitions", now.get("partitions") ?? "1");
-  if (String(next) === location.hash.slice(1)) {
-    open();
-  } else {
-    location.hash = String(next);
-  }
-});
-byId("message-earlier").addEventListener("click", () => step(true));
-byId("message-later").addEventListener("click", () => step(false));
-byId("message-close").addEventListener("click", () => dialog.close());
-dialog.addEventListener("close", () => {
-  turn++;
-  if (location.hash !== "") {
-    history.pushState(null, "", location.pathname);
-  }
-});
-window.addEventListener("hashchange", open);
-if (location.hash !== "") {
-  open();
+  return {
+    title: `Messages of ${topic}`,
+    elements: [h("header", {}, h("h1", {}, "Messages of ", topicLink(topic)),
+      h("label.check", {}, follow, "Follow live"), cluster.changes && produceButton(topic)), tools, status, list,
+    h("p.pager", {}, button("Earlier", step("earlier")), button("Later", step("later")))],
+    async refresh() {
+      if (source === null) {
+        const ids = (await getTopic(topic)).partitions.map(({ id }) => id);
+        const form = searchForm(topic, ids, search);
+        const values = Object.fromEntries(new FormData(form));
+        tools.replaceChildren(form);
+        source = reader(topic, values.partition === "" ? ids : [Number(values.partition ?? 0)], values);
+        newestFirst = values.from === "newest";
+        await run(() => show(source.from(startOf(values))));
+      }
+    },
+  };
 }

@@ -1,7 +1,7 @@
 /* What a request of HTTP says besides its path and its headers (http.h), for handlers of pages.
  *
- * A path of the table that begins with "POST " is asked for by that method alone; its body has a
- * few kB at most. All is borrowed until the answer. */
+ * A path of the table that begins with "POST " is asked for by that method alone; its body has at
+ * most 64 KiB. All is borrowed until the answer. */
 #ifndef NET_HTTP_HTTP_REQUEST_H
 #define NET_HTTP_HTTP_REQUEST_H
 

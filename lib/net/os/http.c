@@ -17,7 +17,7 @@
 
 enum {
     HEAD_BYTES_MAX = 16 << 10, /* of a request; browsers send cookies of others on this host */
-    BODY_BYTES_MAX = 4 << 10,  /* a name and a password */
+    BODY_BYTES_MAX = 64 << 10, /* a record that is typed into the console */
     RETRY_MS = 100             /* while there is no room for another connection */
 };
 

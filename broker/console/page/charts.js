@@ -1,0 +1,72 @@
+/* Traffic and lag over the last hour, summed over brokers. */
+import { h, note, short } from "./dom.js";
+
+const SVG = "http://www.w3.org/2000/svg";
+const HEIGHT = 60;
+const SAMPLES_MIN = 30; /* the width of the time axis while there are fewer */
+
+const CHARTS = [
+  { title: "Bytes in", key: "bytesIn", unit: "B", rate: true },
+  { title: "Bytes out", key: "bytesOut", unit: "B", rate: true },
+  { title: "Records in", key: "messagesIn", unit: "", rate: true },
+  { title: "Consumer lag", key: "lag", unit: "", rate: false },
+];
+
+function svg(tag, attributes, ...children) {
+  const element = document.createElementNS(SVG, tag);
+  Object.entries(attributes).forEach(([name, value]) => element.setAttribute(name, value));
+  element.append(...children);
+  return element;
+}
+
+function plot(values, width, label) {
+  const top = Math.max(...values, 1);
+  const x = (i) => width - (values.length - 1) + i;
+  const line = values.map((value, i) =>
+    `${x(i)},${((HEIGHT - 2) * (1 - value / top) + 1).toFixed(1)}`).join(" ");
+  return svg("svg",
+    { viewBox: `0 0 ${width} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": label },
+    svg("polygon", { points: `${x(0)},${HEIGHT} ${line} ${width},${HEIGHT}` }),
+    svg("polyline", { points: line }));
+}
+
+/* `stats`: DescribeBrokerStats responses. Their newest samples are less than one interval apart. */
+export function charts(stats) {
+  const length = Math.max(0, ...stats.map(({ samples }) => samples.length));
+  if (length === 0) {
+    return note("The first sample is taken ten seconds after a broker starts.");
+  }
+  const seconds = stats[0].sampleMs / 1000;
+  const width = Math.max(length, SAMPLES_MIN) - 1;
+  return CHARTS.map(({ title, key, unit, rate }) => {
+    const values = Array.from({ length }, (_, i) => stats.reduce(
+      (total, { samples }) => total + (samples.at(i - length)?.[key] ?? 0), 0) / (rate ? seconds : 1));
+    const text = (value) => short(value, unit) + (rate ? "/s" : "");
+    return h("figure", {},
+      h("figcaption", {}, h("span", {}, title), h("strong", {}, text(values.at(-1)))),
+      plot(values, width, `${title}: ${text(values.at(-1))}`),
+      h("p.axis", {}, h("span", {}, `last ${Math.round(width * seconds / 60)} min`),
+        h("span", {}, `peak ${text(Math.max(...values))}`)));
+  });
+}
+
+/* Returns a function that turns successive responses of askBrokers() into rates by topic name. */
+export function topicRates() {
+  const previous = new Map();
+  return (responses) => {
+    const rates = new Map();
+    for (const { id, value } of responses.filter((response) => response.value !== undefined)) {
+      const before = previous.get(id);
+      previous.set(id, { ms: value.nowMs, topics: new Map(value.topics.map((t) => [t.name, t])) });
+      for (const topic of before === undefined || value.nowMs <= before.ms ? [] : value.topics) {
+        const rate = rates.get(topic.name) ?? { name: topic.name, bytesIn: 0, bytesOut: 0, messagesIn: 0 };
+        for (const key of ["bytesIn", "bytesOut", "messagesIn"]) {
+          const grown = topic[key] - (before.topics.get(topic.name)?.[key] ?? 0);
+          rate[key] += Math.max(grown, 0) * 1000 / (value.nowMs - before.ms);
+        }
+        rates.set(topic.name, rate);
+      }
+    }
+    return rates;
+  };
+}

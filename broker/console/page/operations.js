@@ -1,0 +1,67 @@
+/* Reassignments and migration, with their progress. */
+import { askBrokers, attempt, getTopics, kafka, replicasIn } from "./api.js";
+import { bytes, count, fill, h, note, partitionLink, progress, section, sum } from "./dom.js";
+import { table } from "./table.js";
+
+const DESCRIBE_BROKERS = 10001; /* only craft's brokers advertise this API */
+const MEASURED_MAX = 200; /* reassignments whose sizes are requested */
+
+async function getMoves(cluster) {
+  const [{ topics: moving }, topics] = await Promise.all(
+    [kafka("ListPartitionReassignments", { topics: null }), getTopics()]);
+  const moves = moving.flatMap(({ name, partitions }) => partitions.map((p) => ({ ...p, topic: name,
+    id: p.partitionIndex, leader: topics.find((t) => t.name === name)?.partitions[p.partitionIndex]?.leader })));
+  const measured = moves.slice(0, MEASURED_MAX);
+  const dirs = measured.length === 0 ? [] : await askBrokers(cluster, "DescribeLogDirs",
+    () => ({ topics: measured.map(({ topic, id }) => ({ topic, partitions: [id] })) }));
+  const sizes = new Map(dirs.flatMap(({ id, value }) =>
+    (value ? replicasIn(value) : []).map((r) => [`${id} ${r.topic}-${r.id}`, r.bytes])));
+  return moves.map((move) => {
+    const on = (broker) => sizes.get(`${broker} ${move.topic}-${move.id}`);
+    const size = on(move.leader);
+    return { ...move, total: size === undefined ? undefined : size * move.addingReplicas.length,
+      copied: sum(move.addingReplicas.map((broker) => on(broker) ?? 0)) };
+  });
+}
+
+function fromZooKeeper({ stage, replicas, migratingReplicas }) {
+  const next = {
+    copied: "The metadata has been copied from ZooKeeper. craft migrate rollback is possible until craft migrate finalize.",
+    "rolling back": "The cluster is being rolled back to ZooKeeper, and rejects changes.",
+  };
+  return (next[stage] !== undefined || migratingReplicas > 0) && [
+    h("p", {}, next[stage] ?? "The metadata has been copied from ZooKeeper."),
+    h("p", {}, "Replicas taken over by craft: ", progress(replicas - migratingReplicas, replicas))];
+}
+
+async function fromKraft(cluster) {
+  if (!cluster.migration.kafkaEncoding) {
+    return false;
+  }
+  const responses = await askBrokers(cluster, "ApiVersions", () => ({}));
+  const ours = responses.filter(({ value }) => value?.apiKeys.some(({ apiKey }) => apiKey === DESCRIBE_BROKERS));
+  return [h("p", {}, "The metadata is in Apache Kafka's encoding, so nodes can move in both directions until craft migrate finalize."),
+    h("p", {}, `${count(ours.length, "broker")} of ${cluster.brokers.length} on craft: `,
+      progress(ours.length, cluster.brokers.length))];
+}
+
+export function operations() {
+  const list = table({ label: "Reassignments", empty: "", columns: [
+    { title: "Partition", value: (m) => `${m.topic}-${m.id}`, show: (m) => partitionLink(m.topic, m.id) },
+    { title: "Adding", value: (m) => m.addingReplicas.join(", ") },
+    { title: "Removing", value: (m) => m.removingReplicas.join(", ") },
+    { title: "Progress", value: (m) => m.copied / m.total || 0,
+      show: (m) => m.total === undefined ? "–" : progress(m.copied, m.total) },
+    { title: "To copy", numeric: true, value: (m) => m.total && Math.max(m.total - m.copied, 0), format: bytes }] });
+  const migration = h("div");
+  return {
+    title: "Operations",
+    elements: [h("h1", {}, "Operations"), section("Reassignments", list.element), section("Migration", migration)],
+    async refresh(cluster) {
+      const { value, error } = await attempt(getMoves(cluster));
+      list.update(value ?? [], error?.message ?? "No reassignment is running.");
+      fill(migration, cluster.migration === undefined ? note("This needs DESCRIBE on the cluster.")
+        : fromZooKeeper(cluster.migration) || await fromKraft(cluster) || note("No migration is in progress."));
+    },
+  };
+}

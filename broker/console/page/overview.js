@@ -1,0 +1,109 @@
+/* The overview: is all well? */
+import { askBrokers, attempt, getGroups, getTopics, kafka } from "./api.js";
+import { diskTable, dirsOf } from "./brokers.js";
+import { charts, topicRates } from "./charts.js";
+import { badge, count, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
+  from "./dom.js";
+import { findings } from "./findings.js";
+import { BROKER, describeConfigs } from "./settings.js";
+import { table } from "./table.js";
+
+const TOP_ROWS = 5;
+const FINDINGS_MAX = 20;
+
+async function getQuorum() {
+  const { topics: [{ partitions: [quorum] }] } = await kafka("DescribeQuorum",
+    { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] });
+  const leader = quorum.currentVoters.find(({ replicaId }) => replicaId === quorum.leaderId);
+  return {
+    fullDisks: quorum.fullDisks ?? [],
+    voters: quorum.currentVoters.map(({ replicaId, logEndOffset, lastCaughtUpTimestamp }) => ({
+      id: replicaId,
+      leads: replicaId === quorum.leaderId,
+      lag: logEndOffset < 0 || leader === undefined ? null : leader.logEndOffset - logEndOffset,
+      behindMs: lastCaughtUpTimestamp < 0 || leader === undefined ? null
+        : Math.max(leader.lastCaughtUpTimestamp - lastCaughtUpTimestamp, 0),
+    })),
+  };
+}
+
+async function getStats(cluster) {
+  const askedMs = Date.now();
+  const stats = await askBrokers(cluster, "DescribeBrokerStats", () => ({ includeSamples: true }));
+  stats.forEach(({ value }) => value && Object.assign(value, { askedMs, waitedMs: Date.now() - askedMs }));
+  return stats;
+}
+
+function showHealth(parent, found, complete) {
+  const level = found[0]?.level ?? (complete ? "good" : "");
+  parent.className = `health ${level}`;
+  fill(parent,
+    h("h1", {}, found.length > 0 ? count(found.length, "problem")
+      : complete ? "All is well" : "No problems in what you can see"),
+    !complete && note("Some checks need DESCRIBE and DESCRIBE_CONFIGS on the cluster, or a broker did not respond."),
+    h("ul", {}, found.slice(0, FINDINGS_MAX).map((one) => h("li", {},
+      badge(one.level, one.level === "bad" ? "error" : "warning"), " ", one.subject, " ", one.text,
+      note(one.advice)))),
+    found.length > FINDINGS_MAX && note(`craft doctor lists the other ${found.length - FINDINGS_MAX}.`));
+}
+
+export function overview() {
+  const health = h("div.health");
+  const totals = h("div.tiles");
+  const traffic = h("div.charts");
+  const trafficNote = note("");
+  const voters = table({ label: "Controllers", empty: "", columns: [
+    { title: "Controller", value: (v) => v.id },
+    { title: "Role", value: (v) => v.leads ? "leader" : "follower",
+      show: (v) => v.leads ? badge("good", "leader") : "follower" },
+    { title: "Lag", numeric: true, value: (v) => v.lag },
+    { title: "Behind", numeric: true, value: (v) => v.behindMs,
+      format: (ms) => ms === null ? "–" : `${number(ms)} ms` }] });
+  const disks = diskTable();
+  const perSecond = (unit) => (value) => `${short(value, unit)}/s`;
+  const busiest = table({ label: "Busiest topics", empty: "No traffic.", sort: ~1, columns: [
+    { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
+    { title: "In", numeric: true, value: (t) => t.bytesIn, format: perSecond("B") },
+    { title: "Out", numeric: true, value: (t) => t.bytesOut, format: perSecond("B") }] });
+  const lagging = table({ label: "Groups with most lag", empty: "No group lags.", sort: ~1, columns: [
+    { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
+    { title: "Lag", numeric: true, value: (g) => g.lag }] });
+  const ratesOf = topicRates();
+  let configs = null; /* large, and rarely changed: loaded once */
+
+  async function refresh(cluster) {
+    configs ??= await askBrokers(cluster, "DescribeConfigs", (id) => describeConfigs(BROKER, id));
+    const [topics, groups, quorum, stats, logDirs] = await Promise.all([getTopics(), getGroups(),
+      attempt(getQuorum()), getStats(cluster), askBrokers(cluster, "DescribeLogDirs", () => ({ topics: [] }))]);
+    const partitions = topics.flatMap((topic) => topic.partitions);
+    const dirs = dirsOf(logDirs);
+    showHealth(health, findings({ cluster, partitions, groups, quorum, stats, dirs, configs }),
+      [quorum, ...logDirs, ...configs].every(({ error }) => error === undefined));
+    const serving = cluster.brokers.filter(({ state }) => state === "serving").length;
+    fill(totals, tiles([
+      ["Brokers", link(`${serving} of ${cluster.brokers.length}`, "brokers")],
+      ["Topics", link(number(topics.length), "topics")],
+      ["Partitions", number(partitions.length)],
+      ["Under-replicated", number(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
+      ["Groups", link(number(groups.length), "groups")]]));
+    const reporting = stats.filter(({ value }) => value?.sampleMs > 0);
+    const silent = stats.filter((one) => !reporting.includes(one));
+    fill(traffic, reporting.length > 0 && charts(reporting.map(({ value }) => value)));
+    fill(trafficNote, silent.length > 0 && `Without broker ${silent.map(({ id }) => id).join(", ")}: ` +
+      (silent[0].error?.message ?? "history is kept only where craft.http.listener is set."));
+    voters.update(quorum.value?.voters ?? [], quorum.error?.message);
+    disks.update(dirs, logDirs[0]?.error?.message);
+    const top = (rows, weight) => rows.filter((row) => weight(row) > 0)
+      .sort((a, b) => weight(b) - weight(a)).slice(0, TOP_ROWS);
+    busiest.update(top([...ratesOf(stats).values()], (t) => t.bytesIn + t.bytesOut));
+    lagging.update(top(groups, (g) => g.lag));
+    return groups.incomplete;
+  }
+
+  return {
+    title: "Overview", refresh,
+    elements: [health, totals, section("Cluster traffic", traffic, trafficNote),
+      h("div.columns", {}, section("Metadata quorum", voters.element), section("Disks", disks.element),
+        section("Busiest topics", busiest.element), section("Groups with most lag", lagging.element))],
+  };
+}

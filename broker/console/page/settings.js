@@ -1,0 +1,48 @@
+/* The settings of a topic or broker, each with its source. */
+import { attempt, kafka } from "./api.js";
+import { badge, button, field, formDialog, h, input, note, section } from "./dom.js";
+import { table } from "./table.js";
+
+export const TOPIC = 2;
+export const BROKER = 4;
+const SET = 0;
+const DELETE = 1;
+const TOPIC_SOURCE = 1;
+const DEFAULT_SOURCE = 5;
+const SOURCES = { 1: "topic", 2: "broker (dynamic)", 3: "cluster default", 4: "broker's file", 5: "default" };
+
+export const describeConfigs = (resourceType, name, includeDocumentation = false) => ({
+  resources: [{ resourceType, resourceName: String(name), configurationKeys: null }], includeDocumentation });
+
+const alter = (topic, config) => kafka("IncrementalAlterConfigs",
+  { resources: [{ resourceType: TOPIC, resourceName: topic, configs: [config] }] });
+
+const edit = (topic, { name, value, documentation }) => formDialog({
+  title: `Set ${name}`, action: "Save",
+  fields: [note(documentation ?? ""), field(`Value for ${topic}`, input("value", { value: value ?? "" }))],
+  submit: (values) => alter(topic, { name, configOperation: SET, value: values.value }) });
+
+const reset = (topic, { name }) => formDialog({
+  title: `Reset ${name}`, action: "Reset", fields: note(`${topic} will inherit the brokers' value.`),
+  submit: () => alter(topic, { name, configOperation: DELETE, value: null }) });
+
+/* Only a topic's settings can be edited, and only with `editable`. */
+export function settings(type, name, editable) {
+  const actions = { title: "", show: (c) => h("span.actions", {},
+    button("Edit", () => edit(name, c), `Edit ${c.name}`),
+    c.configSource === TOPIC_SOURCE && button("Reset", () => reset(name, c), `Reset ${c.name}`)) };
+  const list = table({ label: "Settings", empty: "", sort: 2, columns: [
+    { title: "Setting", value: (c) => c.name, show: (c) => h("span", { title: c.documentation ?? "" }, c.name) },
+    { title: "Value", value: (c) => c.isSensitive ? "(hidden)" : c.value ?? "" },
+    { title: "Source", value: (c) => `${c.configSource} ${SOURCES[c.configSource]}`,
+      show: (c) => c.configSource === DEFAULT_SOURCE ? "default" : badge("", SOURCES[c.configSource]) },
+    ...editable ? [actions] : []] });
+  return {
+    element: section("Settings", list.element),
+    async refresh() {
+      const { value, error } = await attempt(kafka("DescribeConfigs", describeConfigs(type, name, true),
+        type === BROKER ? name : undefined));
+      list.update(value?.results[0].configs ?? [], error?.message);
+    },
+  };
+}

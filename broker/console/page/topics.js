@@ -1,0 +1,164 @@
+/* The list of topics, the page of a topic, and the page of a partition. */
+import { askBrokers, attempt, EARLIEST, getGroups, getTopic, getTopics, kafka, LATEST, listOffsets, mapLimited,
+  replicasIn } from "./api.js";
+import { topicRates } from "./charts.js";
+import { address, badge, brokerLink, button, bytes, confirmDelete, field, fill, formDialog, groupLink, h, input,
+  link, number, section, short, sum, tiles, topicLink } from "./dom.js";
+import { history } from "./history.js";
+import { produceButton } from "./messages.js";
+import { settings, TOPIC } from "./settings.js";
+import { table } from "./table.js";
+
+const TIMEOUT_MS = 10000;
+
+/* [rank, level, text]; a higher rank is worse. */
+function health(partitions) {
+  const offline = partitions.filter((p) => p.leader < 0).length;
+  const behind = partitions.filter((p) => p.isr.length < p.replicas.length).length;
+  return offline > 0 ? [2, "bad", `${offline} offline`]
+    : behind > 0 ? [1, "warn", `${behind} under-replicated`] : [0, "good", "in sync"];
+}
+
+const healthBadge = (partitions) => badge(...health(partitions).slice(1));
+const brokerLinks = (ids) => ids.map((id, i) => [i > 0 && ", ", brokerLink(id)]);
+const messagesLink = (name, query) =>
+  h("a.button", { href: address("topics", name, "messages") + query }, "Messages");
+
+function parseConfigs(text) {
+  return text.split("\n").map((line) => line.trim()).filter(Boolean).map((line) => {
+    const [, name, value] = line.match(/^([^=]+?)\s*=\s*(.*)$/) ?? [];
+    if (name === undefined) {
+      throw new Error(`"${line}" is not NAME=VALUE.`);
+    }
+    return { name, value };
+  });
+}
+
+const create = () => formDialog({
+  title: "Create a topic", action: "Create",
+  fields: [field("Name", input("name", { required: true })),
+    field("Partitions", input("partitions", { type: "number", min: 1, placeholder: "cluster default" })),
+    field("Replication factor", input("replicas", { type: "number", min: 1, placeholder: "cluster default" })),
+    field("Settings, one NAME=VALUE per line", h("textarea", { name: "configs", rows: 3, spellcheck: false }))],
+  async submit({ name, partitions, replicas, configs }) {
+    await kafka("CreateTopics", { timeoutMs: TIMEOUT_MS, topics: [{ name, configs: parseConfigs(configs),
+      numPartitions: Number(partitions || -1), replicationFactor: Number(replicas || -1) }] });
+    location.hash = address("topics", name);
+  },
+});
+
+export function topics(_path, cluster) {
+  const perSecond = (value) => value ? `${short(value, "B")}/s` : "–";
+  const list = table({ label: "Topics", empty: "No topics.", sort: ~1, columns: [
+    { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
+    { title: "Health", value: (t) => t.health[0], show: (t) => badge(...t.health.slice(1)) },
+    { title: "Partitions", numeric: true, value: (t) => t.partitions.length },
+    { title: "Replicas", numeric: true, value: (t) => t.partitions[0]?.replicas.length },
+    { title: "In", numeric: true, value: (t) => t.rate?.bytesIn, format: perSecond },
+    { title: "Out", numeric: true, value: (t) => t.rate?.bytesOut, format: perSecond }] });
+  let all = [];
+  const show = () => list.update(all.filter(({ name }) => internal.checked || !name.startsWith("__")));
+  const internal = h("input", { type: "checkbox", oninput: show });
+  const ratesOf = topicRates();
+  return {
+    title: "Topics",
+    elements: [h("header", {}, h("h1", {}, "Topics"), h("label.check", {}, internal, "Show internal topics"),
+      cluster.changes && button("Create topic", create)), list.element],
+    async refresh(now) {
+      const [found, stats] = await Promise.all([getTopics(), askBrokers(now, "DescribeBrokerStats", () => ({}))]);
+      const rates = ratesOf(stats);
+      all = found.map((t) => ({ ...t, health: health(t.partitions), rate: rates.get(t.name) }))
+        .sort((a, b) => a.name < b.name ? -1 : 1);
+      show();
+    },
+  };
+}
+
+/* Adds start, end and `copies` (the replicas on disk) to partitions of one topic, where allowed. */
+async function addDetails(cluster, name, partitions) {
+  const hosts = cluster.brokers.filter(({ id, state }) =>
+    state !== "fenced" && partitions.some((p) => p.replicas.includes(id)));
+  const [starts, ends, copies] = await Promise.all([
+    attempt(listOffsets(partitions, EARLIEST)), attempt(listOffsets(partitions, LATEST)),
+    mapLimited(hosts, async ({ id }) => {
+      const hosted = partitions.filter((p) => p.replicas.includes(id)).map((p) => p.id);
+      const { value } = await attempt(kafka("DescribeLogDirs", { topics: [{ topic: name, partitions: hosted }] }, id));
+      return (value ? replicasIn(value) : []).map((copy) => ({ ...copy, broker: id }));
+    })]);
+  const rows = new Map(partitions.map((p) =>
+    [p.id, { ...p, start: starts.value?.get(p.id), end: ends.value?.get(p.id), copies: [] }]));
+  copies.flat().forEach((copy) => rows.get(copy.id)?.copies.push(copy));
+  return [...rows.values()].map((p) =>
+    ({ ...p, bytes: p.copies.find((copy) => copy.broker === p.leader && !copy.future)?.bytes }));
+}
+
+export function topic([name], cluster) {
+  const facts = h("div.tiles");
+  const list = table({ label: "Partitions", empty: "", columns: [
+    { title: "Partition", value: (p) => p.id, show: (p) => link(p.id, "topics", name, p.id) },
+    { title: "Leader", value: (p) => p.leader, show: (p) => brokerLink(p.leader) },
+    { title: "Replicas", value: (p) => p.replicas.join(", ") },
+    { title: "ISR", value: (p) => p.isr.join(", "),
+      show: (p) => p.isr.length < p.replicas.length ? badge("warn", p.isr.join(", ") || "empty") : undefined },
+    { title: "Start offset", numeric: true, value: (p) => p.start },
+    { title: "End offset", numeric: true, value: (p) => p.end },
+    { title: "Size", numeric: true, value: (p) => p.bytes, format: bytes }] });
+  const readers = table({ label: "Groups", empty: "No group has offsets for this topic.", sort: ~2, columns: [
+    { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
+    { title: "State", value: (g) => g.state },
+    { title: "Lag", numeric: true, value: (g) => g.lag }] });
+  const config = settings(TOPIC, name, cluster.changes);
+  const remove = () => confirmDelete({
+    kind: "topic", name, cluster, consequence: "All its records will be lost.",
+    async remove() {
+      await kafka("DeleteTopics", { topicNames: [name], timeoutMs: TIMEOUT_MS });
+      location.hash = address("topics");
+    } });
+  return {
+    title: name,
+    elements: [h("header", {}, h("h1", {}, name), messagesLink(name, ""),
+      cluster.changes && [produceButton(name), button("Delete topic", remove)]),
+    facts, section("Partitions", list.element), section("Groups", readers.element), config.element],
+    async refresh(now) {
+      const { partitions } = await getTopic(name);
+      const [rows, groups] = await Promise.all([addDetails(now, name, partitions), getGroups(), config.refresh()]);
+      const total = (values) => values.some((v) => v === undefined || Number.isNaN(v)) ? null : sum(values);
+      fill(facts, tiles([["Health", healthBadge(partitions)], ["Partitions", number(partitions.length)],
+        ["Offsets in the log", number(total(rows.map((p) => p.end - p.start)))],
+        ["Size of one copy", bytes(total(rows.map((p) => p.bytes)))]]));
+      list.update(rows);
+      readers.update(groups.flatMap((group) => {
+        const lags = group.offsets.filter((one) => one.topic === name).map((one) => one.lag ?? undefined);
+        return lags.length === 0 ? [] : [{ ...group, lag: total(lags) }];
+      }));
+      return groups.incomplete;
+    },
+  };
+}
+
+export function partition([name, text]) {
+  const id = Number(text);
+  const facts = h("div.tiles");
+  const list = table({ label: "Replicas", empty: "", columns: [
+    { title: "Broker", value: (r) => r.broker, show: (r) => brokerLink(r.broker) },
+    { title: "Role", value: (r) => r.role, show: (r) => r.role === "out of sync" ? badge("warn", r.role) : undefined },
+    { title: "Directory", value: (r) => r.dir ?? "" },
+    { title: "Size", numeric: true, value: (r) => r.bytes, format: bytes }] });
+  const changes = history({ topic: name, partition: id });
+  return {
+    title: `${name}-${text}`,
+    elements: [h("header", {}, h("h1", {}, topicLink(name), `-${text}`), messagesLink(name, `?partition=${id}`)),
+      facts, section("Replicas", list.element), changes.element],
+    async refresh(cluster) {
+      const found = (await getTopic(name)).partitions[id];
+      if (found === undefined) {
+        throw new Error("The topic has no such partition.");
+      }
+      const [[p]] = await Promise.all([addDetails(cluster, name, [found]), changes.refresh(found)]);
+      fill(facts, tiles([["Health", healthBadge([p])], ["Leader", brokerLink(p.leader)], ["ISR", brokerLinks(p.isr)],
+        ["Start offset", number(p.start)], ["End offset", number(p.end)]]));
+      list.update(p.replicas.map((broker) => ({ ...p.copies.find((c) => c.broker === broker && !c.future), broker,
+        role: broker === p.leader ? "leader" : p.isr.includes(broker) ? "follower" : "out of sync" })));
+    },
+  };
+}

@@ -1,0 +1,21 @@
+# craft's own: one broker's traffic and consumer lag, which the console sums over the cluster.
+api 10003 DescribeBrokerStats
+
+request 0 flexible 0+
+    IncludeSamples bool
+
+response 0 flexible 0+
+    ErrorCode int16
+    NowMs int64                              # the broker's wall clock
+    LateTransactions int32                   # led partitions with a hanging transaction
+    SampleMs int32                           # 0: no history, as craft.http.listener is not set
+    Samples []struct                         # the last hour, oldest first; if requested
+        BytesIn int64                        # during the sample
+        BytesOut int64
+        MessagesIn int64
+        Lag int64                            # at its end, of the groups coordinated here
+    Topics []struct                          # totals since the broker started
+        Name string
+        BytesIn int64
+        BytesOut int64
+        MessagesIn int64

@@ -1,0 +1,101 @@
+"""Headless Chromium, driven as a user would drive it. `scripts/deps.sh browser` installs it."""
+from __future__ import annotations
+
+import importlib.util
+import os
+import shutil
+from typing import Any
+
+from lib import wait_for
+
+DEADLINE_S = 60
+TABS_MAX = 400
+KEYS = {"TAB": "\ue004", "ENTER": "\ue007", "SPACE": "\ue00d", "BACKSPACE": "\ue003",
+        "END": "\ue010"}
+FOCUSED_NAME = """const e = document.activeElement;
+    return (e.ariaLabel ?? e.labels?.[0]?.innerText ?? e.innerText).trim()"""
+
+
+def is_installed() -> bool:
+    return all([shutil.which("chromium"), shutil.which("chromedriver"),
+                importlib.util.find_spec("selenium")])
+
+
+class Browser:
+    """Use it in a `with` block. Leaving the block fails if a script has thrown an exception."""
+
+    def __init__(self, origin: str, width: int = 1280, height: int = 900) -> None:
+        from selenium import webdriver
+        from selenium.webdriver.chrome.service import Service
+        options = webdriver.ChromeOptions()
+        options.binary_location = str(shutil.which("chromium"))
+        flags = ["headless", "disable-gpu", "disable-quic", "disable-dev-shm-usage", "no-first-run",
+                 "disable-background-networking", "disable-component-update", "disable-sync",
+                 "ignore-certificate-errors", *(["no-sandbox"] if os.geteuid() == 0 else [])]
+        for flag in flags:
+            options.add_argument("--" + flag)
+        options.add_experimental_option("mobileEmulation", {"deviceMetrics": {
+            "width": width, "height": height, "pixelRatio": 1, "mobile": False, "touch": False}})
+        self.origin = origin
+        self.actions: Any = webdriver.ActionChains
+        self.driver: Any = webdriver.Chrome(service=Service(str(shutil.which("chromedriver"))),
+                                            options=options)
+
+    def __enter__(self) -> Browser:
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        try:
+            thrown = [entry["message"] for entry in self.driver.get_log("browser")
+                      if entry["source"] in ("javascript", "security")]
+            if failure is not None:
+                print(self.driver.current_url, self.text(), sep="\n")
+            assert not thrown, thrown
+        finally:
+            self.driver.quit()
+
+    def text(self) -> str:
+        return str(self.driver.execute_script("return document.body.innerText"))
+
+    def wait_for_text(self, text: str) -> None:
+        wait_for(lambda: text in self.text(), DEADLINE_S, f"the page shows {text!r}")
+
+    def open(self, path: str, text: str) -> None:
+        """Loads the address that has `path` behind its #, and waits until it shows `text`."""
+        self.driver.get("about:blank")
+        self.driver.get(f"{self.origin}/#{path}")
+        self.wait_for_text(text)
+        wait_for(lambda: not self.has("main[aria-busy=true]:not([hidden])"), DEADLINE_S,
+                 "the page has loaded")
+
+    def has(self, selector: str) -> bool:
+        return bool(self.driver.execute_script("return !!document.querySelector(arguments[0])",
+                                               selector))
+
+    def overflows(self) -> bool:
+        return bool(self.driver.execute_script(
+            "const e = document.documentElement; return e.scrollWidth > e.clientWidth"))
+
+    def rows(self, table: str) -> list[list[str]]:
+        """The texts of the cells of the table with that label."""
+        found: list[list[str]] = self.driver.execute_script(
+            "return [...document.querySelectorAll(`[aria-label='${arguments[0]}'] tbody tr`)]"
+            ".map((row) => [...row.cells].map((cell) => cell.innerText.trim()))", table)
+        return found
+
+    def click(self, text: str) -> None:
+        self.driver.execute_script(
+            "[...document.links].find((a) => a.innerText === arguments[0]).click()", text)
+
+    def keys(self, *keys: str) -> None:
+        """Types texts, and presses the keys that KEYS names."""
+        self.actions(self.driver).send_keys(*[KEYS.get(key, key) for key in keys]).perform()
+
+    def press(self, name: str, key: str = "ENTER") -> None:
+        """Moves to the control with that accessible name by the Tab key alone."""
+        for _ in range(TABS_MAX):
+            if self.driver.execute_script(FOCUSED_NAME) == name:
+                self.keys(key)
+                return
+            self.keys("TAB")
+        raise AssertionError(f"{name} cannot be reached by keyboard")
