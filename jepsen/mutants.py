@@ -1,13 +1,14 @@
 #!/usr/bin/python3
-"""Plants known mistakes into brokers and controllers, and says how long it takes to find each.
+"""Injects known bugs into brokers and controllers, and says how long it takes to find each.
 
-    jepsen/mutants.py                  every mistake of the table below
+    jepsen/mutants.py                  every bug of the table below
     jepsen/mutants.py epochs 28        those whose names hold one of these words
     jepsen/mutants.py --tries 3 …      how many tests at most, each with another seed (5)
 
 `make jepsen-mutants` builds what it needs and calls it. The patches are those of the simulators, in
-tests/sim. The changed files are compiled and linked in place of the true ones; then jepsen/run puts
-that cluster through the faults that may show the mistake, until its verdict is "invalid".
+tests/sim, and those of jepsen/plants. The changed files are compiled and linked in place of the
+true ones; then jepsen/run puts that cluster through the faults that may show the bug, until its
+verdict is "invalid".
 
 Some mistakes show only when several things happen in their order. For those jepsen/schedules has
 the faults and their times, as jepsen/run --replay reads them. A schedule names nodes; who leads
@@ -53,13 +54,32 @@ MISTAKES = {
     "cluster_plants/28-leader-serves-before-it-knows": "new-leader-alone",
     "cluster_plants/29-epochs-of-cut-records-stay": "quick-elections",
     "cluster_plants/41-aborted-list-begins-late": "closed-then-killed",
+    "cluster_plants/10-new-incarnation-stays-in-isr": "quick-reboots",
+    "cluster_plants/16-goes-on-after-a-failed-sync": "failed-syncs",
+    "cluster_plants/45-retention-by-time-of-the-first-record":
+        "--workload retention --nemesis term --rate 200",
+    "cluster_plants/54-commits-of-any-generation":
+        "--workload eos --nemesis freeze --concurrency 10",
+    "cluster_plants/56-tombstones-go-at-once": "--workload compact --nemesis term --rate 200",
+    "cluster_plants/60-tombstones-go-while-a-replica-is-away":
+        "--workload compact --nemesis away --rate 200",
+    "cluster_plants/68-init-does-not-fence": "--workload txn --nemesis term --with zombies",
+    "jepsen/01-each-abort-reads-the-index":
+        "--workload txn --nemesis term --with aborts,slow-disks",
+    "jepsen/02-a-move-ends-with-all-aborts":
+        "--workload txn --nemesis log-dirs --with aborts,slow-disks",
+    "jepsen/03-main-loop-makes-late-writes": "--workload retention --nemesis term --with bulk",
+    "jepsen/04-any-log-loses-its-beginning": "--workload append --nemesis term",
+    "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
+    "jepsen/06-transactions-never-time-out": "--workload txn --nemesis kill,partition,pause",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {
     "partition_plants/01-truncates-to-high-watermark":
         "the follower has the records again a millisecond later, and would have to lead before",
     "cluster_plants/40-late-ends-count":
-        "librdkafka speaks the first transaction protocol, which has no epoch for each transaction",
+        "it takes protocol 2, and an EndTxn that arrives after its retry and within the next "
+        "transaction",
 }
 
 
@@ -77,9 +97,15 @@ def must(*command: str) -> None:
         sys.exit(f"{shlex.join(command[:3])} …: {run.stdout}{run.stderr}")
 
 
+def patch_of(name: str) -> str:
+    if name.startswith("jepsen/"):
+        return os.path.join(HERE, "plants", os.path.basename(name) + ".patch")
+    return os.path.join(PLANTS, name + ".patch")
+
+
 def plant(name: str) -> str:
     """The directory of programs that make the mistake."""
-    patch = os.path.join(PLANTS, name + ".patch")
+    patch = patch_of(name)
     folder = os.path.join(OUT, name)
     shutil.rmtree(folder, ignore_errors=True)
     with open(patch, encoding="utf-8") as file:
@@ -108,11 +134,6 @@ def plant(name: str) -> str:
              *libraries, "-Wl,--end-group", *shlex.split(make["LDLIBS"]),
              "-o", os.path.join(programs, "craft-" + daemon))
     return programs
-
-
-def anomalies(output: str) -> str:
-    """What the verdict found."""
-    return "; ".join(re.findall(r"^INVALID +(.*)", output, re.M))[:300]
 
 
 def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
@@ -151,7 +172,7 @@ def hunt(name: str, tries: int) -> tuple[float, str] | None:
 
 
 def sentence(name: str) -> str:
-    with open(os.path.join(PLANTS, name + ".patch"), encoding="utf-8") as file:
+    with open(patch_of(name), encoding="utf-8") as file:
         return file.readline().strip()
 
 

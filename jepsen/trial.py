@@ -218,9 +218,9 @@ class Trial:
         nemesis.look_for_deaths()
         judge.check_nodes(self.verdict, nemesis.deaths,
                           {node.name: node.log for node in self.driver.nodes})
-        judge.check_disk_use(self.verdict, [node for node in self.driver.nodes
-                                            if preload.is_loaded(node)
-                                            and self.driver.is_craft(node)])
+        watched = [node for node in self.driver.nodes
+                   if preload.is_loaded(node) and self.driver.is_craft(node)]
+        judge.check_disk_use(self.verdict, watched, self.options.load.time_limit_s)
 
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]

@@ -20,7 +20,9 @@ PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} 
                   "transactional-id": "transactional id {} took no transaction",
                   "fenced": "a fenced producer of {} was told that it had committed"}
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
-STALL_MAX_MS = 3000  # the shortest broker session that tests use
+# Injected delay on a main loop: in one iteration, and as a share of the test's time.
+STALL_MAX_MS = 1000
+STALLS_SHARE_MAX = 0.25
 
 
 @dataclass
@@ -136,17 +138,21 @@ def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> 
                 "; ".join(wrong) or "none ended by itself, and all stopped when told to")
 
 
-def check_disk_use(verdict: Verdict, nodes: list[Node]) -> None:
+def check_disk_use(verdict: Verdict, nodes: list[Node], time_s: float) -> None:
     """What the shim saw in these nodes (G-NO-STALL, G-SYNC-ONCE)."""
     if not nodes:
         return
     stalls = {node.name: preload.read(node, "longest_stall_ms") for node in nodes}
     wrong = [f"the main loop of {name} waited {ms} ms for its disk in one iteration"
              for name, ms in stalls.items() if ms >= STALL_MAX_MS]
+    shares = {node.name: preload.read(node, "all_stalls_ms") / 1000 / time_s for node in nodes}
+    wrong += [f"the main loop of {name} waited for its disk {share:.0%} of the time"
+              for name, share in shares.items() if share >= STALLS_SHARE_MAX]
     wrong += [f"{node.name} synced a segment again after its sync had failed"
               for node in nodes if preload.read(node, "syncs_retried")]
     verdict.add("disks", INVALID if wrong else VALID, "; ".join(wrong) or
-                f"no main loop waited more than {max(stalls.values())} ms for injected delays")
+                f"main loops waited for injected delays up to {max(stalls.values())} ms at a time, "
+                f"and {max(shares.values()):.0%} of the time")
 
 
 def roles_of(fault: Fault) -> str:

@@ -40,6 +40,8 @@ class Cluster(CraftCluster):
             return super().properties(node) + file.read()
 
     def format_words(self, node: Node, founds: bool) -> list[str]:
+        if self.first_release:
+            self.first_release = "4.1"  # the first in which craft stores users
         users = [f"--add-user={user}={file_of(user + '.password')}" for user in ("admin", CLIENT)]
         return super().format_words(node, founds) + (users if founds else [])
 

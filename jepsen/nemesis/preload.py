@@ -10,7 +10,7 @@ LIBRARY = os.path.join(PROGRAMS, "faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
 FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures": (12, "i"),
           "torn_writes": (16, "i"), "read_delay_ms": (20, "i"), "write_kb_per_s": (24, "i"),
-          "longest_stall_ms": (28, "i"), "syncs_retried": (32, "i")}
+          "longest_stall_ms": (28, "i"), "all_stalls_ms": (32, "i"), "syncs_retried": (36, "i")}
 SIZE = 40
 
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -10,7 +11,10 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
+
+enum { SMALL_WRITE_BYTES = 64 << 10 };
 
 /* Takes one from a counter; false when it is at zero. */
 static int take_one(int32_t *counter)
@@ -84,16 +88,27 @@ ssize_t pread(int file, void *data, size_t size, off_t offset)
     return syscall(SYS_pread64, file, data, size, offset);
 }
 
+/* Large writes queue for the disk; small ones find room in the page cache. */
 static void throttle(int file, const struct iovec *parts, int count)
 {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static int64_t free_us; /* when those before are written */
     int32_t kb_per_s = __atomic_load_n(&faults_of_process()->write_kb_per_s, __ATOMIC_RELAXED);
-    if (kb_per_s > 0 && is_on_disk(file)) {
-        size_t bytes = 0;
-        for (int i = 0; i < count; i++) {
-            bytes += parts[i].iov_len;
-        }
-        faults_delay_us((int64_t)bytes * 1000 / kb_per_s);
+    int64_t bytes = 0;
+    for (int i = 0; i < count; i++) {
+        bytes += (int64_t)parts[i].iov_len;
     }
+    if (kb_per_s == 0 || bytes <= SMALL_WRITE_BYTES || !is_on_disk(file)) {
+        return;
+    }
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    int64_t now_us = now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    pthread_mutex_lock(&lock);
+    free_us = (free_us > now_us ? free_us : now_us) + bytes * 1000 / kb_per_s;
+    int64_t delay_us = free_us - now_us;
+    pthread_mutex_unlock(&lock);
+    faults_delay_us(delay_us);
 }
 
 enum { AT_POSITION = -1 }; /* an offset: where the file stands */

@@ -13,10 +13,11 @@ struct faults {
     int32_t sync_failures;   /* so many syncs fail with EIO, then they succeed */
     int32_t torn_writes;     /* 1: the process is killed in the middle of its next write */
     int32_t read_delay_ms;   /* of each read of a file that may wait: a disk that seeks */
-    int32_t write_kb_per_s;  /* of each write to a file; 0: no limit */
+    int32_t write_kb_per_s;  /* shared by all large writes to files; 0: no limit */
     /* What the process reports: */
     int32_t longest_stall_ms; /* the most delay that one iteration of its main loop was given */
-    int32_t syncs_retried;    /* of a segment whose sync had failed */
+    int32_t all_stalls_ms;
+    int32_t syncs_retried; /* of a segment whose sync had failed */
 };
 
 /* Sleeps, and counts that for `longest_stall_ms` in the main thread. The count is of injected

@@ -21,8 +21,12 @@ void faults_delay_us(int64_t us)
 int epoll_wait(int epfd, struct epoll_event *events, int maxevents, int timeout)
 {
     struct faults *faults = faults_of_process();
-    if (has_polled && delayed_us / 1000 > faults->longest_stall_ms && gettid() == getpid()) {
-        faults->longest_stall_ms = (int32_t)(delayed_us / 1000);
+    int32_t stall_ms = (int32_t)(delayed_us / 1000);
+    if (has_polled && stall_ms > 0 && gettid() == getpid()) {
+        faults->all_stalls_ms += stall_ms;
+        if (stall_ms > faults->longest_stall_ms) {
+            faults->longest_stall_ms = stall_ms;
+        }
     }
     has_polled = true;
     delayed_us = 0;

@@ -5,6 +5,7 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import product
 from random import Random
 from types import SimpleNamespace
 from typing import Any
@@ -184,7 +185,7 @@ def each_family_strikes_before_one_comes_twice() -> None:
     families = {name: replace(idle, name=name) for name in "abcdef"}
     families["alone"] = replace(idle, name="alone",
                                 draws={"any": lambda scene, rng: None if scene.active else {}})
-    for profile, seed in ((profile, seed) for profile in ("jepsen", "storm") for seed in range(20)):
+    for profile, seed in product(("jepsen", "storm"), range(20)):
         shells = Shells()
         nemesis = Nemesis(shells.scene, families)
         plan = Drawn(PROFILES[profile], list(families.values()), seed)
@@ -234,9 +235,9 @@ def only_a_clock_that_was_ahead_shortens_retention() -> None:
 @case
 def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
     drawn: dict[bool, set[str]] = {False: set(), True: set()}
-    for seed, java in ((seed, java) for seed in range(100) for java in (False, True)):
+    for seed, java, workload in product(range(50), (False, True), ("txn", "retention")):
         def fits(names: list[str]) -> bool:
-            return features.conflict(names, "txn", features.Control.MACHINES, "craft") is None
+            return features.conflict(names, workload, features.Control.MACHINES, "craft") is None
         names = features.draw([], seed, java, fits)
         assert fits(names) and names == features.draw([], seed, java, fits)
         drawn[java].update(names)
