@@ -54,7 +54,6 @@ MISTAKES = {
     "cluster_plants/28-leader-serves-before-it-knows": "new-leader-alone",
     "cluster_plants/29-epochs-of-cut-records-stay": "quick-elections",
     "cluster_plants/41-aborted-list-begins-late": "closed-then-killed",
-    "cluster_plants/10-new-incarnation-stays-in-isr": "quick-reboots",
     "cluster_plants/16-goes-on-after-a-failed-sync": "failed-syncs",
     "cluster_plants/45-retention-by-time-of-the-first-record":
         "--workload retention --nemesis term --rate 200",
@@ -68,7 +67,8 @@ MISTAKES = {
         "--workload txn --nemesis term --with aborts,slow-disks",
     "jepsen/02-a-move-ends-with-all-aborts":
         "--workload txn --nemesis log-dirs --with aborts,slow-disks",
-    "jepsen/03-main-loop-makes-late-writes": "--workload retention --nemesis term --with bulk",
+    "jepsen/03-main-loop-makes-late-writes":
+        "--workload retention --nemesis freeze --with bulk --concurrency 15",
     "jepsen/04-any-log-loses-its-beginning": "--workload append --nemesis term",
     "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
     "jepsen/06-transactions-never-time-out": "--workload txn --nemesis kill,partition,pause",

@@ -7,7 +7,7 @@
 #include "jepsen/client/keys.h"
 #include "jepsen/client/payload.h"
 
-enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000 };
+enum { POLL_MS = 1000, END_TIMEOUT_MS = 10000, SEND_DEADLINE_MS = 7000 };
 
 static const struct setting settings[] = {
     {"acks", "all"},
@@ -46,6 +46,11 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
         kafka_conf_set(conf, "transaction.timeout.ms", "6000");
     } else if (options->idempotent) {
         kafka_conf_set(conf, "enable.idempotence", "true");
+        if (options->burst > 1) {
+            /* When a record times out, librdkafka starts a new epoch and sends the others again in
+             * that, stored or not (X-NEW-EPOCH). So producer_send() gives up all at once. */
+            kafka_conf_set(conf, "message.timeout.ms", "0");
+        }
     } else { /* a second attempt may write twice (X-WEAK-ACKS) */
         kafka_conf_set(conf, "message.send.max.retries", "0");
     }
@@ -102,8 +107,12 @@ struct outcome producer_send(rd_kafka_t *producer, const struct options *options
     }
     struct outcome all = {.type = OP_OK};
     bool mixed = false;
+    int64_t deadline_ns = clock_ns() + SEND_DEADLINE_MS * (int64_t)1000000;
     for (int i = 0; i < count; i++) {
-        while (!sends[i].reported) { /* message.timeout.ms ends this */
+        while (!sends[i].reported) {
+            if (clock_ns() > deadline_ns) {
+                rd_kafka_purge(producer, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+            }
             rd_kafka_poll(producer, POLL_MS);
         }
         all = all.type == OP_OK ? sends[i].outcome : all;

@@ -16,7 +16,7 @@ def draw(scene: Scene, rng: Random) -> Value | None:
     value = whom("broker")(scene, rng)
     if value is None:
         return None
-    counts = [len(glob.glob(f"{root}/t*-*")) for root in scene.nodes(value)[0].log_dirs]
+    counts = [len(glob.glob(f"{root}/*-*[0-9]")) for root in scene.nodes(value)[0].log_dirs]
     return {**value, "to": counts.index(min(counts))}
 
 

@@ -29,13 +29,20 @@ static int take_one(int32_t *counter)
     return 0;
 }
 
-/* The path of an open segment file; false: it is something else. */
-static bool segment_path(int file, char path[PATH_MAX])
+/* Returns its length. */
+static size_t path_of(int file, char path[PATH_MAX])
 {
     char link[32];
     snprintf(link, sizeof link, "/proc/self/fd/%d", file);
     ssize_t len = readlink(link, path, PATH_MAX - 1);
     path[len > 0 ? len : 0] = 0;
+    return strlen(path);
+}
+
+/* False: it is no segment. */
+static bool segment_path(int file, char path[PATH_MAX])
+{
+    size_t len = path_of(file, path);
     return len > 4 && strcmp(path + len - 4, ".log") == 0;
 }
 
@@ -71,18 +78,22 @@ int fdatasync(int file)
     return sync_by(SYS_fdatasync, file);
 }
 
-static bool is_on_disk(int file)
+/* A node reads and writes its metadata log on the main loop, and counts on the page cache
+ * (X-METADATA-IO). */
+static bool is_slow(int file)
 {
+    char path[PATH_MAX];
     struct stat status;
     return file > STDERR_FILENO && fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
-           status.st_blksize >= 4096; /* not a file of /proc */
+           path_of(file, path) > 0 && strncmp(path, "/proc/", 6) != 0 &&
+           strstr(path, "/__cluster_metadata-0/") == NULL;
 }
 
 /* preadv2() with RWF_NOWAIT stays as fast as the page cache. */
 ssize_t pread(int file, void *data, size_t size, off_t offset)
 {
     int32_t delay_ms = __atomic_load_n(&faults_of_process()->read_delay_ms, __ATOMIC_RELAXED);
-    if (delay_ms > 0 && is_on_disk(file)) {
+    if (delay_ms > 0 && is_slow(file)) {
         faults_delay_us(delay_ms * 1000L);
     }
     return syscall(SYS_pread64, file, data, size, offset);
@@ -98,7 +109,7 @@ static void throttle(int file, const struct iovec *parts, int count)
     for (int i = 0; i < count; i++) {
         bytes += (int64_t)parts[i].iov_len;
     }
-    if (kb_per_s == 0 || bytes <= SMALL_WRITE_BYTES || !is_on_disk(file)) {
+    if (kb_per_s == 0 || bytes <= SMALL_WRITE_BYTES || !is_slow(file)) {
         return;
     }
     struct timespec now;
