@@ -58,7 +58,7 @@ MISTAKES = {
     "cluster_plants/45-retention-by-time-of-the-first-record":
         "--workload retention --nemesis term --rate 200",
     "cluster_plants/54-commits-of-any-generation":
-        "--workload eos --nemesis freeze --concurrency 10",
+        "--workload eos --nemesis freeze --rate 100 --time-limit 80 --final-time-limit 200",
     "cluster_plants/56-tombstones-go-at-once": "--workload compact --nemesis term --rate 200",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",

@@ -14,6 +14,7 @@ STYLE = """
 body { font: 14px sans-serif; margin: 2em; max-width: 1150px; color: #222 }
 h2 { font-size: 1.1em; margin: 1.8em 0 .3em } pre { white-space: pre-wrap; margin: .2em 0 }
 .valid { color: #178a3a } .INVALID { color: #c01818; font-weight: bold } .unknown { color: #b36b00 }
+td:nth-child(2) { white-space: nowrap }
 td { padding: .15em 1em .15em 0; vertical-align: top } svg text { font: 11px sans-serif }
 """
 FAULT_COLORS = {"partition": "#f6c9a0", "kill": "#f2a5a5", "term": "#f7d0d0", "pause": "#cfd6f2",
@@ -140,14 +141,15 @@ def write(path: str, title: str, verdict: Verdict, history: str, faults: list[Fa
     word = WORDS[verdict.status]
     node_colors = {names[node]: NODE_COLORS[i % len(NODE_COLORS)]
                    for i, node in enumerate(sorted(names))}
+    fault_colors = {fault.family: FAULT_COLORS.get(fault.family, "#ddd") for fault in faults}
     with open(path, "w", encoding="utf-8") as file:
         file.write(
             f"<!doctype html><meta charset=utf-8><title>{word}: {escape(title)}</title>"
             f'<style>{STYLE}</style><h1 class="{word}">{word}</h1><p>{escape(title)}</p>'
             f"<table>{rows}</table>"
-            f"<h2>Operations that ended, by second</h2><p>{legend(END_COLORS)}; faults: "
-            f"{legend(FAULT_COLORS)}</p>{rates(found, faults)}"
-            "<h2>Latency: median and 99 of 100</h2>" + latencies(found, faults) +
-            f"<h2>Who led</h2><p>{legend(node_colors)}</p>"
+            f"<h2>Operations per second</h2><p>{legend(END_COLORS)}; faults: "
+            f"{legend(fault_colors)}</p>{rates(found, faults)}"
+            "<h2>Latency: median and 99th percentile</h2>" + latencies(found, faults) +
+            f"<h2>Leaders</h2><p>{legend(node_colors)}</p>"
             f"{leaders(past, names, len(found) or 1)}"
             "<h2>Anomalies</h2>" + anomalies(verdict, history) + "\n")

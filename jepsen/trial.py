@@ -187,7 +187,7 @@ class Trial:
         missing = wait_until_well(self.driver, self.driver.recovery_deadline_s)
         took = f"{history.now_s() - began_s:.1f} s after the last fault"
         self.verdict.add("recovery", judge.INVALID if missing else judge.VALID,
-                         f"not well {took}: {missing}" if missing else f"well {took}")
+                         f"unhealthy {took}: {missing}" if missing else f"healthy {took}")
 
     def finish_clients(self) -> None:
         """A cluster that has recovered has to serve them in time (G-WRITABLE)."""

@@ -24,9 +24,11 @@ def rolling(scene: Scene, rng: Random) -> Value | None:
 
 def fall_again(scene: Scene, value: Value, over: threading.Event) -> None:
     node, = scene.nodes(value)
-    while not over.wait(value["period_ms"] / 1000):
+    while True:
         scene.driver.kill(node)
         scene.driver.start(node)
+        if over.wait(value["period_ms"] / 1000):
+            return
 
 
 def roll(scene: Scene, value: Value, over: threading.Event) -> None:

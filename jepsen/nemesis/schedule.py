@@ -199,8 +199,9 @@ class Drawn:
         value = family.draws[kind](nemesis.scene, self.rng) if nemesis.scene.is_whole() else None
         if value is None:
             return 0
-        nemesis.begin(Fault(family.name, kind, value, now_s, now_s + lasts_s))
-        return lasts_s
+        from_s = nemesis.history.now_s()  # drawing may have waited for the cluster
+        nemesis.begin(Fault(family.name, kind, value, from_s, from_s + lasts_s))
+        return from_s + lasts_s - now_s
 
 
 class Swizzled:
