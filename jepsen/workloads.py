@@ -2,7 +2,7 @@
 from dataclasses import dataclass, field
 
 RETENTION_MS = 15000
-DELETE_RETENTION_MS = 3000
+DELETE_RETENTION_MS = 8000
 KAFKA = (("kafka", "kafka"), ("kafka-ww", "kafka --ww-deps"))
 REGISTERS = (("registers", "registers"),)
 RETAINED = (("retained", "retained"),)
