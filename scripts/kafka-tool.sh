@@ -13,7 +13,7 @@
 # cannot be had. Debian: apt-get install default-jre-headless maven
 #
 # Releases 2.x run on Java 8: that of $JAVA8_HOME, of the system, or conda-forge's, which micromamba
-# installs beside the jars.
+# installs beside the jars. KAFKA_OPTS and KAFKA_JVM_PERFORMANCE_OPTS are passed to the JVM.
 set -euo pipefail
 release=${KAFKA_RELEASE:-4.4.0}
 cache=${KAFKA_TOOL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/craft-kafka}
@@ -144,7 +144,10 @@ class_of() {
 run() {
     command -v "$java" > /dev/null ||
         fail 77 "there is no java; apt-get install default-jre-headless"
+    local options
+    read -ra options <<< "${KAFKA_JVM_PERFORMANCE_OPTS:-} ${KAFKA_OPTS:-}"
     exec "$java" -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.awt.headless=true \
+        "${options[@]}" \
         "-Dlog4j.configuration=file:$home/log4j.properties" \
         "-Dlog4j2.configurationFile=$home/log4j2.properties" -cp "$home/jars/*" "$@"
 }

@@ -7,7 +7,6 @@ from typing import Any
 
 from confluent_kafka import Producer
 
-from nodes import APACHE
 from on_zookeeper import CHROOT
 from past import Past
 
@@ -19,9 +18,9 @@ class OldPast(Past):
 
     def configure(self) -> None:
         cluster = self.cluster
-        for config in ("SCRAM-SHA-256=[password=a password]", "producer_byte_rate=1048576"):
-            cluster.tool("kafka-configs", "--zookeeper", cluster.connect, "--alter",
-                         "--entity-type", "users", "--entity-name", "alice", "--add-config", config)
+        cluster.tool("kafka-configs", "--zookeeper", cluster.connect, "--alter",
+                     "--entity-type", "users", "--entity-name", "alice", "--add-config",
+                     "SCRAM-SHA-256=[password=a password],producer_byte_rate=1048576")
         cluster.tool("kafka-configs", "--bootstrap-server", cluster.bootstrap, "--alter",
                      "--entity-type", "brokers", "--entity-default", "--add-config",
                      "log.cleaner.threads=2")
@@ -33,14 +32,14 @@ class OldPast(Past):
 
     def users(self) -> list[tuple[str, str, str]]:
         """Each user's mechanisms and quotas, from ZooKeeper."""
-        with self.cluster.server.client() as client:
+        with self.cluster.zookeeper() as client:
             path = f"{CHROOT}/config/users"
             return [(user, name, value) for user in client.get_children(path) for name, value in
                     json.loads(client.get(f"{path}/{user}")[0])["config"].items()]
 
     def rows(self, *words: str) -> Any:
         """What both kinds of broker can tell."""
-        is_old = self.cluster.brokers[0].kind == APACHE
+        is_old = self.cluster.runs_kafka()
         if words == ("user", "list") and is_old:
             return [[user, name] for user, name, _ in self.users() if name.startswith("SCRAM")]
         if words == ("quota", "list") and is_old:

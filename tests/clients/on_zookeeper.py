@@ -9,17 +9,21 @@ from lib import wait_for  # isort: skip (nodes.py finds it)
 from zookeeper import ZooKeeper  # isort: skip
 
 CHROOT = "/kafka"
-OLD_AUTHORIZER = "kafka.security.authorizer.AclAuthorizer"
-OLDEST_AUTHORIZER = "kafka.security.auth.SimpleAclAuthorizer"  # before 2.4
+
+
+def authorizer_of(release: tuple[int, ...]) -> str:
+    return ("kafka.security.authorizer.AclAuthorizer" if release >= (2, 4) else
+            "kafka.security.auth.SimpleAclAuthorizer")
 
 
 class OnZooKeeper(Nodes):
     def __init__(self, name: str, release: str, server: ZooKeeper, brokers: int = 3) -> None:
         self.server = server
+        self.zookeeper = server.client
         self.connect = server.address + CHROOT
         self.protocol = release.rsplit(".", 1)[0]
         self.release = tuple(map(int, self.protocol.split(".")))
-        self.authorizer = OLD_AUTHORIZER if self.release >= (2, 4) else OLDEST_AUTHORIZER
+        self.authorizer = authorizer_of(self.release)
         super().__init__(name, release, brokers=(APACHE,) * brokers, controller_count=3,
                          **AUTHORIZER)
 
@@ -40,6 +44,9 @@ class OnZooKeeper(Nodes):
         for node in self.brokers:
             node.start(APACHE)
         self.wait_until_served()
+
+    def runs_kafka(self) -> bool:
+        return self.brokers[0].kind == APACHE
 
     def before_start(self, node: Node) -> None:
         """A broker ends at once if ZooKeeper still has the session of the one that was killed."""

@@ -1,4 +1,4 @@
-"""What a cluster holds before it moves, and must hold ever after: 200 topics with their ids,
+"""What a cluster holds before it moves, and must hold ever after: topics with their ids,
 replicas and settings, committed and aborted transactions in each, keys that were compacted, offsets
 of a group, ACLs, users, quotas and settings of all brokers."""
 from __future__ import annotations
@@ -7,14 +7,13 @@ import json
 from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import NewTopic
 
 from nodes import Nodes
 
-from lib import create_topic, produce_all, read_all, wait_for  # isort: skip (nodes.py finds it)
+from lib import admin, create_topic, produce_all, read_all, wait_for  # isort: skip (by nodes.py)
 from zookeeper import committed, read_all as read_partitions  # isort: skip
 
-TOPICS = 200
 GROUP = "billing"
 KEYS = "keys"
 KEYS_WRITTEN = 3000
@@ -24,15 +23,15 @@ LEVELS = ("read_committed", "read_uncommitted")
 class Past:
     keys_config: dict[str, Any] = {}
 
-    def __init__(self, cluster: Nodes) -> None:
+    def __init__(self, cluster: Nodes, topics: int = 200) -> None:
         self.cluster: Any = cluster
-        self.topics = [f"topic-{number}" for number in range(TOPICS)]
+        self.topics = [f"topic-{number}" for number in range(topics)]
         self.seen: dict[str, Any] = {}
 
     # ---- writing ----
     def begin(self) -> None:
         cluster = self.cluster
-        client = AdminClient({"bootstrap.servers": cluster.bootstrap})
+        client = admin(cluster)
         topics = [NewTopic(name, 1, 3, config={"retention.ms": str(10**12 + n)} if n % 4 else
                            {"cleanup.policy": "compact"}) for n, name in enumerate(self.topics)]
         for future in client.create_topics(topics).values():
@@ -73,8 +72,8 @@ class Past:
     def write(self, who: str) -> None:
         """A transaction over all topics that is aborted, one that is committed, and the group's
         offsets. What is there then is what `expect` expects."""
-        bootstrap = self.cluster.bootstrap
-        producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": "teller",
+        client = {"bootstrap.servers": self.cluster.bootstrap, **self.cluster.login}
+        producer = Producer({**client, "transactional.id": "teller",
                              "compression.type": "lz4", "log_level": 2})
         producer.init_transactions(60)
         for end in producer.abort_transaction, producer.commit_transaction:
@@ -83,7 +82,7 @@ class Past:
                 producer.produce(topic, key=f"{who} {number}", value=f"{end.__name__} " * 20)
             assert producer.flush(60) == 0  # an abort drops what was not sent yet
             end(60)
-        consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": GROUP})
+        consumer = Consumer({**client, "group.id": GROUP})
         offsets = [TopicPartition(topic, 0, n + len(who)) for n, topic in enumerate(self.topics)]
         wait_for(lambda: consumer.commit(offsets=offsets, asynchronous=False), 60, "a commit")
         consumer.close()
@@ -101,8 +100,10 @@ class Past:
         partitions = [(topic, 0) for topic in self.topics]
         found: dict[str, Any] = {
             f"{topic} {level}": about for level in LEVELS
-            for (topic, _), about in read_partitions(cluster.bootstrap, partitions, level).items()}
-        offsets = committed(cluster.bootstrap, GROUP, {f"{topic}-0": 0 for topic in self.topics})
+            for (topic, _), about in
+            read_partitions(cluster.bootstrap, partitions, level, **cluster.login).items()}
+        offsets = committed(cluster.bootstrap, GROUP, {f"{topic}-0": 0 for topic in self.topics},
+                            **cluster.login)
         found |= {f"{topic} offset": offsets[f"{topic}-0"] for topic in self.topics}
         found |= {f"key {m.key()}": (m.offset(), int(m.value()))
                   for m in read_all(cluster, KEYS)[0]}

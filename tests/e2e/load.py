@@ -40,7 +40,7 @@ class Writer(threading.Thread):
             "bootstrap.servers": cluster.bootstrap, "enable.idempotence": True, "acks": "all",
             "max.in.flight.requests.per.connection": 1,
             "linger.ms": 5, "message.timeout.ms": 600000, "retry.backoff.ms": 50,
-            "reconnect.backoff.max.ms": 1000, "log_level": 2})
+            "reconnect.backoff.max.ms": 1000, "log_level": 2, **cluster.login})
 
     def run(self) -> None:
         try:
@@ -79,7 +79,7 @@ class Reader(threading.Thread):
             "bootstrap.servers": cluster.bootstrap, "group.id": group,
             "auto.offset.reset": "earliest", "auto.commit.interval.ms": 500,
             "session.timeout.ms": 6000, "heartbeat.interval.ms": 1000,
-            "reconnect.backoff.max.ms": 1000, "log_level": 2})
+            "reconnect.backoff.max.ms": 1000, "log_level": 2, **cluster.login})
         self.consumer.subscribe([topic])
 
     def run(self) -> None:

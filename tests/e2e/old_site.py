@@ -8,7 +8,7 @@ import json
 import os
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from kazoo.client import KazooClient
@@ -49,8 +49,9 @@ def write(path: str, text: str) -> str:
     return path
 
 
-def make_stores(directory: str) -> None:
-    """node.p12 has a key for 127.0.0.1, ca.pem its issuer, other.pem an unrelated certificate."""
+def make_stores(directory: str, addresses: Iterable[str] = ("127.0.0.1",)) -> None:
+    """node.p12 has a key for these, ca.pem its issuer, other.pem an unrelated certificate."""
+    names = ",".join(f"IP:{address}" for address in addresses)
     shutil.rmtree(directory, ignore_errors=True)
     os.makedirs(directory)
     new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
@@ -58,7 +59,7 @@ def make_stores(directory: str) -> None:
         {new} -subj /CN=ca -keyout ca.key -out ca.pem
         {new} -subj /CN=other -keyout other.key -out other.pem
         {new} -subj /CN=node -keyout node.key -out node.pem -CA ca.pem -CAkey ca.key \\
-            -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE
+            -addext subjectAltName={names} -addext basicConstraints=CA:FALSE
         openssl pkcs12 -export -inkey node.key -in node.pem -out node.p12 \\
             -passout pass:{STORE_PASSWORD}"""], cwd=directory, check=True, capture_output=True)
 

@@ -59,11 +59,12 @@ def load(name: str) -> dict[str, Any]:
 Partition = tuple[str, int]
 
 
-def read_all(bootstrap: str, partitions: list[Partition], isolation: str) -> dict[Partition, Any]:
+def read_all(bootstrap: str, partitions: list[Partition], isolation: str,
+             **login: str) -> dict[Partition, Any]:
     """Of each partition the offsets, and count and SHA-256 of the records."""
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "reader",
                          "enable.partition.eof": True, "isolation.level": isolation,
-                         "enable.auto.commit": False, "auto.offset.reset": "error"})
+                         "enable.auto.commit": False, "auto.offset.reset": "error", **login})
     found: dict[Partition, Any] = {}
     for topic, number in partitions:
         # Apache Kafka on ZooKeeper names leaders to clients before these know that they lead.
@@ -88,8 +89,8 @@ def read_all(bootstrap: str, partitions: list[Partition], isolation: str) -> dic
     return {at: {**about, "sha256": about["sha256"].hexdigest()} for at, about in found.items()}
 
 
-def committed(bootstrap: str, group: str, offsets: dict[str, int]) -> dict[str, int]:
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group})
+def committed(bootstrap: str, group: str, offsets: dict[str, int], **login: str) -> dict[str, int]:
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group, **login})
     wanted = [TopicPartition(name.rsplit("-", 1)[0], int(name.rsplit("-", 1)[1]))
               for name in offsets]
     found = wait_for(lambda: consumer.committed(wanted, timeout=10), 30, f"offsets of {group}")

@@ -1,0 +1,211 @@
+"""Machines for a test: each has a network namespace on a common bridge, and its own /etc, /var/lib
+and /var/tmp, which no other machine can see. `systemctl` works on them for the units that the test
+defines, and restarts a unit that fails.
+
+    enter_world()                the first thing in a program
+    machine = Machine(directory, 1)
+    machine.units["kafka"] = Unit(machine, "kafka", [...])
+    machine.shell("systemctl start kafka")
+"""
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+from lib import BIN, SKIPPED
+
+NETWORK = "10.26.0"
+RESTART_S = 1
+CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
+SYSTEMCTL = """#!/usr/bin/python3 -IS
+import socket, sys
+manager = socket.socket(socket.AF_UNIX)
+manager.connect("/var/lib/manager")
+manager.sendall(" ".join(sys.argv[1:]).encode() + b"\\n")
+sys.exit(int(manager.recv(8)))
+"""
+FURNISH = """
+    ip link set lo up
+    mount -t overlay -o "lowerdir=/etc,upperdir=$1/etc,workdir=$1/work" none /etc
+    mount --bind "$2" "$1/lib/programs"
+    mount --rbind "$1/lib" /var/lib
+    mount --bind "$1/tmp" /var/tmp
+    mount -t tmpfs none "$1/.."
+    echo ready
+    exec sleep infinity
+"""
+
+
+def enter_world() -> None:
+    """Runs the program again as the first process of new namespaces, so that no process, mount or
+    network device outlives it. The program is skipped where that is not allowed."""
+    if os.getpid() == 1 and "CRAFT_OWN_WORLD" in os.environ:
+        ip("link set lo up", "link add name switch type bridge",
+           f"address add {NETWORK}.254/24 dev switch", "link set switch up")
+        return
+    unshare = ["unshare", *(["--user", "--map-root-user"] if os.geteuid() else []), "--mount",
+               "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+    if subprocess.run([*unshare, "true"], capture_output=True).returncode != 0:
+        print("this machine does not allow namespaces")
+        sys.exit(SKIPPED)
+    os.environ["CRAFT_OWN_WORLD"] = str(os.geteuid())
+    os.execvp(unshare[0], [*unshare, sys.executable, *sys.argv])
+
+
+def ip(*commands: str, prefix: tuple[str, ...] = ()) -> None:
+    subprocess.run([*prefix, "ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+
+
+class Unit:
+    def __init__(self, machine: Machine, name: str, command: list[str], user: int = 0,
+                 may_restart: Callable[[], bool] = lambda: True) -> None:
+        self.machine = machine
+        self.name = name
+        self.command = command
+        if user != 0:
+            self.command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups",
+                            *command]
+        self.may_restart = may_restart
+        self.log = f"{machine.dir}.{name}.log"
+        self.is_enabled = False
+        self.process: subprocess.Popen[bytes] | None = None  # None: it is meant to be stopped
+        self.lock = threading.RLock()
+
+    def __str__(self) -> str:
+        return f"{self.name} on {self.machine}"
+
+    def runs(self) -> bool:
+        process = self.process
+        return process is not None and process.poll() is None
+
+    def start(self) -> None:
+        with self.lock, open(self.log, "ab") as log:
+            if not self.runs():
+                self.process = self.machine.launch(self.command, stdout=log, stderr=log)
+
+    def stop(self) -> None:
+        with self.lock:
+            if self.process is not None:
+                self.process.terminate()
+                self.process.wait()
+                self.process = None
+
+    def kill(self) -> None:
+        """It is restarted, unless it is being stopped."""
+        process = self.process
+        if process is not None:
+            process.kill()
+            process.wait()
+
+    def maybe_restart(self) -> None:
+        if self.lock.acquire(blocking=False):
+            status = None if self.process is None else self.process.poll()
+            if status not in (None, 0, CONFIG_ERROR) and self.may_restart():
+                self.start()
+            self.lock.release()
+
+
+class Machine:
+    def __init__(self, directory: str, number: int) -> None:
+        self.number = number
+        self.name = f"kafka-{number}"
+        self.address = f"{NETWORK}.{number}"
+        self.dir = f"{directory}/{self.name}"
+        self.units: dict[str, Unit] = {}
+        self.environment = {**os.environ, "TMPDIR": "/var/tmp",
+                            "PATH": f"/var/lib/bin:/var/lib/programs:{os.environ['PATH']}"}
+        for name in "etc", "work", "lib/programs", "tmp":
+            os.makedirs(f"{self.dir}/{name}")
+        self.holder = subprocess.Popen(
+            ["unshare", "--net", "--mount", "sh", "-euc", FURNISH, "sh", self.dir,
+             os.path.dirname(os.path.realpath(f"{BIN}/craft"))], stdout=subprocess.PIPE)
+        assert self.holder.stdout is not None and self.holder.stdout.readline() == b"ready\n"
+        self.enter = ("nsenter", f"--target={self.holder.pid}", "--net", "--mount")
+        ip(f"link add name {self.name} type veth peer name eth0 netns {self.holder.pid}",
+           f"link set {self.name} master switch up")
+        ip(f"address add {self.address}/24 dev eth0", "link set eth0 up", prefix=self.enter)
+        self.write("/var/lib/bin/systemctl", SYSTEMCTL, 0o755)
+        self.manager = socket.create_server(self.path("/var/lib/manager"), family=socket.AF_UNIX)
+        self.is_on = True
+        for job in self.accept, self.restart:
+            threading.Thread(target=job, daemon=True).start()
+
+    def __str__(self) -> str:
+        return self.name
+
+    # ---- files and processes ----
+    def path(self, path: str) -> str:
+        """How the test reaches a file of this machine."""
+        return f"/proc/{self.holder.pid}/root{path}"
+
+    def write(self, path: str, text: str | bytes, mode: int = 0o644) -> None:
+        os.makedirs(os.path.dirname(self.path(path)), exist_ok=True)
+        with open(self.path(path), "wb") as file:
+            file.write(text.encode() if isinstance(text, str) else text)
+        os.chmod(self.path(path), mode)
+
+    def launch(self, command: list[str], **files: Any) -> subprocess.Popen[bytes]:
+        return subprocess.Popen([*self.enter, *command], env=self.environment,
+                                stdin=subprocess.DEVNULL, **files)
+
+    def shell(self, text: str, status: int = 0) -> str:
+        process = self.launch(["bash", "-euc", text], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT)
+        said = process.communicate(timeout=900)[0].decode()
+        assert process.returncode == status, f"{self}: {text}: exit {process.returncode}:\n{said}"
+        return said
+
+    def switch_off(self) -> None:
+        self.is_on = False
+        for unit in self.units.values():
+            unit.kill()
+        self.manager.close()
+        ip(f"link delete {self.name}")
+        self.holder.kill()
+        self.holder.communicate()
+
+    # ---- the network ----
+    def disconnect(self) -> None:
+        """Packets vanish in both directions; no connection is closed."""
+        ip(f"link set {self.name} nomaster")
+
+    def connect(self) -> None:
+        ip(f"link set {self.name} master switch")
+
+    # ---- the service manager ----
+    def accept(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(self.manager.accept()[0],),
+                                 daemon=True).start()
+
+    def serve(self, connection: socket.socket) -> None:
+        with contextlib.suppress(OSError), connection, connection.makefile() as lines:
+            words = lines.readline().split()
+            verb, *names = (word for word in words if not word.startswith("--"))
+            connection.sendall(b"0" if all(self.systemctl(verb, name, "--now" in words)
+                                           for name in names) else b"1")
+
+    def systemctl(self, verb: str, name: str, now: bool) -> bool:
+        unit = self.units.get(name)
+        if unit is None or verb not in ("cat", "start", "stop", "enable", "disable"):
+            return False
+        unit.is_enabled = {"enable": True, "disable": False}.get(verb, unit.is_enabled)
+        if verb == "start" or (verb == "enable" and now):
+            unit.start()
+        if verb == "stop" or (verb == "disable" and now):
+            unit.stop()
+        return True
+
+    def restart(self) -> None:
+        while self.is_on:
+            for unit in list(self.units.values()):
+                unit.maybe_restart()
+            time.sleep(RESTART_S)
