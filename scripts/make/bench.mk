@@ -78,6 +78,11 @@ bench-records: ## what looking at producers' records costs a broker, beside the 
 bench-migrate: ## copy 100,000 partitions out of a ZooKeeper and compare them (needs Java)
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/migrate.py
+.PHONY: bench-migrate-pause
+bench-migrate-pause: ## how long clients wait while 3,000 partitions leave Apache Kafka (needs Java and Maven Central)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@tests/clients/migrate_pause.py $(RELEASE)
 .PHONY: bench-acls
 bench-acls: ## what 100,000 ACLs cost a produce, in instructions (needs valgrind)
 	@$(MAKE) --no-print-directory V=opt all

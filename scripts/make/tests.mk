@@ -47,6 +47,8 @@ e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Mav
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/kafka_migrate.py $(RELEASE)
+	@tests/clients/migrate_faults.py
+	@tests/clients/migrate_by_hand.py
 	@tests/clients/mixed.py
 	@tests/clients/mixed_controllers.py
 	@tests/clients/hops.py

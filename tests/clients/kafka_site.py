@@ -27,7 +27,7 @@ STORES = "/etc/kafka/tls"
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 ADMIN = 'username="admin" password="of-the-admin"'
 LEAN_JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
-            "-XX:-BytecodeVerificationRemote"]
+            "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
 
 
 def properties(settings: dict[str, Any]) -> str:
