@@ -59,8 +59,8 @@ FAULTS: dict[str, Fault] = {"the command is killed": kill_command,
 
 
 def attempt(site: Site, fault: Fault, steps: list[str]) -> None:
-    """Removes the steps that were reached. As an operator would, it runs the command again if that
-    was killed, or was refused by its checks because of the fault."""
+    """Removes the steps that were reached. As an operator would, it runs the command again until
+    that has reached its last step."""
     def run_on(machine: Machine) -> int:
         reached: list[str] = []
 
@@ -73,7 +73,7 @@ def attempt(site: Site, fault: Fault, steps: list[str]) -> None:
         def has_ended() -> list[int]:
             reached.clear()
             status = follow(machine, line("craft migrate run"), at_step)
-            return [] if status < 0 or (status == 1 and set(reached) <= {"check"}) else [status]
+            return [status] if status >= 0 and "done" in reached else []
         return int(wait_for(has_ended, 600, f"run to end on {machine}")[0])
     statuses = on_all(site, run_on)
     assert statuses == [int(site.runs_kafka())] * 3, f"the exit codes are {statuses}"

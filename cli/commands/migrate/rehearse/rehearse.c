@@ -38,7 +38,7 @@ static const char *scratch_parent(struct migration *m)
     return arena_str(&cli->arena, migration_path(cli, given));
 }
 
-/* Those of `craft migrate plan`. The findings move to the rehearsal. */
+/* Those of `craft migrate plan`. Only what it stops on is repeated. */
 static void check_plan(struct rehearsal *r)
 {
     struct migration *m = &r->m;
@@ -50,8 +50,12 @@ static void check_plan(struct rehearsal *r)
         migrate_check_support(&m->tree, migration_ignored(m), &m->findings);
         new_settings_check(m);
     }
-    r->findings = m->findings;
-    m->findings = (struct migrate_findings){.items = NULL};
+    for (size_t i = 0; i < m->findings.count; i++) {
+        const struct migrate_finding *f = &m->findings.items[i];
+        if (f->severity == MIGRATE_STOP) {
+            migrate_find(&r->findings, MIGRATE_STOP, f->about, "%.*s", SLICE_ARG(f->text));
+        }
+    }
 }
 
 /* The disk may be one that Apache Kafka writes to, so half of its free space is left alone. */
@@ -158,6 +162,7 @@ static void print_page(const struct rehearsal *r, const enum outcome *outcomes, 
         print_results(r, out);
     }
     (void)migration_print(&r->findings, MIGRATE_STOP, "Would go wrong", out);
+    (void)migration_print(&r->findings, MIGRATE_NOTE, "Good to know", out);
     buf_printf(out, "\nNext: %s\n",
                r->findings.stops == 0
                    ? "rehearse on the machine of each other broker, then: craft migrate run"
