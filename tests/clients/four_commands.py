@@ -13,7 +13,7 @@ from typing import TypeVar
 from kafka_site import Site
 
 from lib import ROOT  # isort: skip (kafka_site.py finds it)
-from machines import Machine  # isort: skip
+from namespaces import Machine  # isort: skip
 
 T = TypeVar("T")
 STEP = re.compile(r"^ *\d+\.\d s  (\w+): ")

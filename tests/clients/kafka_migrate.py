@@ -26,7 +26,7 @@ from past import Past
 from stages import Stages
 
 from load import Load  # isort: skip (ends.py finds it)
-from machines import enter_world  # isort: skip
+from namespaces import enter_world  # isort: skip
 
 RELEASES = ["2.1.1", "2.4.1", "2.8.2", "3.3.2", "3.9.1"]
 TOPICS = 20

@@ -1,4 +1,4 @@
-"""A site on ZooKeeper: three machines (machines.py), each with a broker of Apache Kafka and with
+"""A site on ZooKeeper: three machines (namespaces.py), each with a broker of Apache Kafka and with
 craft installed as its packages do. The helpers of lib.py, load.py and past.py work with it."""
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from nodes import TOOL
 from on_zookeeper import CHROOT, authorizer_of
 
 from lib import BIN, DIR, FATAL_LINES, wait_for  # isort: skip (nodes.py finds it)
-from machines import Machine, Unit  # isort: skip
+from namespaces import Machine, Unit  # isort: skip
 from old_site import DIGEST_MODULE, STORE_PASSWORD, make_stores, write  # isort: skip
 from zookeeper import JAR_DIR, JARS  # isort: skip
 

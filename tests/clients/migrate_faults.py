@@ -26,7 +26,7 @@ from nodes import run
 from stages import Stages
 
 from lib import wait_for  # isort: skip (ends.py finds it)
-from machines import Machine, enter_world  # isort: skip
+from namespaces import Machine, enter_world  # isort: skip
 
 RELEASE = "3.9.1"
 STEPS = ("check", "ready", "stop", "start", "copy", "commit", "serve")

@@ -27,7 +27,7 @@ from kafka_site import Site
 from nodes import run
 
 from lib import admin, wait_for  # isort: skip (ends.py finds it)
-from machines import enter_world  # isort: skip
+from namespaces import enter_world  # isort: skip
 
 TOPICS = [f"topic-{number}" for number in range(30)]
 PARTITIONS = 100

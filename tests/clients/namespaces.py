@@ -88,7 +88,8 @@ class Unit:
     def start(self) -> None:
         with self.lock, open(self.log, "ab") as log:
             if not self.runs():
-                self.process = self.machine.launch(self.command, stdout=log, stderr=log)
+                self.process = self.machine.launch(self.command, stdout=log, stderr=log,
+                                                   start_new_session=True)
 
     def stop(self) -> None:
         with self.lock:
@@ -151,9 +152,9 @@ class Machine:
             file.write(text.encode() if isinstance(text, str) else text)
         os.chmod(self.path(path), mode)
 
-    def launch(self, command: list[str], **files: Any) -> subprocess.Popen[bytes]:
+    def launch(self, command: list[str], **options: Any) -> subprocess.Popen[bytes]:
         return subprocess.Popen([*self.enter, *command], env=self.environment,
-                                stdin=subprocess.DEVNULL, **files)
+                                stdin=subprocess.DEVNULL, **options)
 
     def shell(self, text: str, status: int = 0) -> str:
         process = self.launch(["bash", "-euc", text], stdout=subprocess.PIPE,
