@@ -63,6 +63,8 @@ enum broker_news {
     BROKER_NEWS_FOLLOWS,   /* it follows a leader, or goes on in a new epoch */
     BROKER_NEWS_BUSY,      /* its log is being worked on: nothing is to be fetched for it */
     BROKER_NEWS_READY,     /* its log is there again */
+    BROKER_NEWS_LOG,       /* its log has more records or another start */
+    BROKER_NEWS_TRUNCATED, /* its log was truncated */
     BROKER_NEWS_STOPS,     /* what it was it is no more; who waited has been told */
     BROKER_NEWS_GOES,      /* it is about to be freed */
     BROKER_NEWS_ISR,       /* it wants another ISR */

@@ -9,6 +9,7 @@
 #include "broker/link/isr.h"
 #include "broker/link/lifecycle.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/move/move.h"
 
 /* Coordinators come and go with the partitions of their topics. */
 static void elect(struct broker *broker, struct replica *r)
@@ -50,6 +51,12 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         break;
     case BROKER_NEWS_READY:
         broker_fetcher_go_on(r);
+        break;
+    case BROKER_NEWS_LOG:
+        replica_move_changed(r);
+        break;
+    case BROKER_NEWS_TRUNCATED:
+        replica_move_cut(r);
         break;
     case BROKER_NEWS_STOPS:
         forget(r);

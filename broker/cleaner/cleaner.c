@@ -99,7 +99,7 @@ static void look(void *arg)
             choose(cleaner);
             return;
         }
-        if (!r->compacting && replica_may_compact(r)) {
+        if (!r->compaction.running && replica_may_compact(r)) {
             look_at(cleaner, r);
             logs++;
         }

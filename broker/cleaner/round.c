@@ -35,7 +35,7 @@ struct cleaner_round {
 static void free_round(struct cleaner_round *round)
 {
     if (round->replica != NULL) {
-        round->replica->compacting = false;
+        round->replica->compaction.running = false;
     }
     net_timer_stop(&round->pause);
     list_remove(&round->node);
@@ -98,7 +98,7 @@ static void done(struct cleaner_round *round)
     log_info(r->broker->log, "cleaner", "log compacted",
              "partition=%s-%d to=%" PRId64 " bytes=%" PRIu64 "->%" PRIu64 " records=%" PRIu64
              "->%" PRIu64 " segments=%" PRIu32 "->%" PRIu32 " ms=%" PRId64,
-             r->topic, r->index, r->compacted_to, sums->bytes_read, sums->bytes_written,
+             r->topic, r->index, r->compaction.done_to, sums->bytes_read, sums->bytes_written,
              sums->records_read, sums->records_kept, sums->segments_read, sums->segments_written,
              net_now_ms(r->broker->loop) - round->began_ms);
     end(round);
@@ -120,7 +120,7 @@ static void fail(struct cleaner_round *round, enum err e)
         log_warn(log, "cleaner", "no room to compact", "partition=%s-%d dir=%s error=%s", r->topic,
                  r->index, r->dir->path, err_name(e));
     } else {
-        r->uncleanable = true;
+        r->compaction.impossible = true;
         log_error(log, "cleaner", "log is not compacted any more before the next start",
                   "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
     }
@@ -237,7 +237,7 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     list_add_tail(&rounds->list, &round->node);
     rounds->count++;
     round->claim = replica_claim(r, r->dir);
-    r->compacting = true;
+    r->compaction.running = true;
     /* Whoever opens this log must know that offsets are missing. */
     replica_compacted(r, range->from);
     go_on(round);

@@ -27,7 +27,7 @@ struct assign_sent {
 
 struct broker_assign {
     struct broker *broker;
-    struct list queue; /* struct replica.in_assign_queue */
+    struct list queue; /* struct replica.assign.node */
     bool flush_deferred;
     bool held;
     bool in_flight;
@@ -72,18 +72,18 @@ void broker_assign_check(struct replica *r)
 {
     struct broker_assign *assign = r->broker->assign;
     if (!is_to_be_told(r)) {
-        list_remove(&r->in_assign_queue);
+        list_remove(&r->assign.node);
         return;
     }
-    if (list_empty(&r->in_assign_queue)) {
-        list_add_tail(&assign->queue, &r->in_assign_queue);
+    if (list_empty(&r->assign.node)) {
+        list_add_tail(&assign->queue, &r->assign.node);
     }
     want_flush(assign);
 }
 
 void broker_assign_forget(struct replica *r)
 {
-    list_remove(&r->in_assign_queue);
+    list_remove(&r->assign.node);
 }
 
 /* ---- the answer ---- */
@@ -108,10 +108,10 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
         struct replica *r =
             broker_replica(assign->broker, assign->sent[i].topic_id, assign->sent[i].index);
         if (r != NULL && e == ERR_NONE) {
-            r->dir_answered = true;
+            r->assign.answered = true;
             replica_move_changed(r);
-        } else if (r != NULL && list_empty(&r->in_assign_queue)) {
-            list_add_tail(&assign->queue, &r->in_assign_queue);
+        } else if (r != NULL && list_empty(&r->assign.node)) {
+            list_add_tail(&assign->queue, &r->assign.node);
         }
     }
     if (e != ERR_NONE) {
@@ -148,13 +148,13 @@ static void fill_request(struct broker_assign *assign, struct arena *arena,
     request->broker_epoch = assign->broker->epoch;
     request->directories = ARENA_ARRAY(arena, assign->broker->dirs->count, DIRECTORY);
     while (!list_empty(&assign->queue) && assign->sent_count < ASSIGN_BATCH_MAX) {
-        struct replica *r = LIST_ENTRY(assign->queue.next, struct replica, in_assign_queue);
-        list_remove(&r->in_assign_queue);
+        struct replica *r = LIST_ENTRY(assign->queue.next, struct replica, assign.node);
+        list_remove(&r->assign.node);
         if (!is_to_be_told(r)) {
             continue;
         }
-        struct uuid wanted = r->dir_sent = replica_move_wanted_dir(r);
-        r->dir_answered = false;
+        struct uuid wanted = r->assign.sent = replica_move_wanted_dir(r);
+        r->assign.answered = false;
         DIRECTORY *directory = directory_of(request, wanted, arena);
         TOPIC *topic = &directory->topics[directory->topics_count++];
         topic->topic_id = r->topic_id;

@@ -2,10 +2,40 @@
 #include "broker/replica/replica.h"
 
 #include "broker/replica/logdir/dirs.h"
-#include "broker/replica/replica_place.h"
-#include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/metadata.h"
+
+/* ---- the table of replicas ---- */
+
+void replica_make_key(struct uuid topic_id, int32_t index, uint8_t key[REPLICA_KEY_LEN])
+{
+    store_u64(key, topic_id.hi);
+    store_u64(key + 8, topic_id.lo);
+    store_u32(key + 16, (uint32_t)index);
+}
+
+struct replica *broker_replica(struct broker *broker, struct uuid topic_id, int32_t index)
+{
+    uint8_t key[REPLICA_KEY_LEN];
+    replica_make_key(topic_id, index, key);
+    return map_get(&broker->replicas->by_key, slice_of(key, sizeof key));
+}
+
+struct replica *broker_replicas_next(const struct broker *broker, size_t *at)
+{
+    /* There are none yet when a start has failed early. */
+    return broker->replicas == NULL ? NULL : map_next(&broker->replicas->by_key, at);
+}
+
+/* ---- its state ---- */
+
+struct uuid replica_dir_of(const struct replica *r, int32_t broker_id)
+{
+    const struct metadata_image *image = r->broker->image;
+    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p == NULL ? METADATA_DIR_UNASSIGNED : metadata_directory_of(image, p, broker_id);
+}
 
 bool replica_is_online(const struct replica *r)
 {
@@ -113,7 +143,7 @@ bool replica_wait_acked(struct replica *r, struct replica_ack *ack, int64_t requ
     if (ack->only_here) {
         *e = ERR_NONE;
         if (r->part.log_end_offset < required_offset) {
-            add_ack(&r->writes_waiting, ack);
+            add_ack(&r->waiting.writes, ack);
             return false;
         }
         return true;
@@ -123,14 +153,14 @@ bool replica_wait_acked(struct replica *r, struct replica_ack *ack, int64_t requ
         *e = ack_error(state);
         return true;
     }
-    add_ack(&r->acks_waiting, ack);
+    add_ack(&r->waiting.acks, ack);
     return false;
 }
 
 static void complete_acks(struct replica *r)
 {
-    while (!list_empty(&r->acks_waiting)) {
-        struct replica_ack *ack = LIST_ENTRY(r->acks_waiting.next, struct replica_ack, node);
+    while (!list_empty(&r->waiting.acks)) {
+        struct replica_ack *ack = LIST_ENTRY(r->waiting.acks.next, struct replica_ack, node);
         enum partition_ack state = partition_acked(&r->part, ack->required_offset);
         if (state == PARTITION_ACK_WAIT) {
             return;
@@ -142,8 +172,8 @@ static void complete_acks(struct replica *r)
 
 static void complete_writes(struct replica *r)
 {
-    while (!list_empty(&r->writes_waiting)) {
-        struct replica_ack *ack = LIST_ENTRY(r->writes_waiting.next, struct replica_ack, node);
+    while (!list_empty(&r->waiting.writes)) {
+        struct replica_ack *ack = LIST_ENTRY(r->waiting.writes.next, struct replica_ack, node);
         if (ack->required_offset > r->part.log_end_offset) {
             return;
         }
@@ -161,12 +191,71 @@ static void fail_acks(struct list *acks, enum err e)
     }
 }
 
+/* ---- waiting for the low watermark ---- */
+
+int64_t replica_low_watermark(const struct replica *r)
+{
+    struct partition_eligibility alive = replica_eligibility(r);
+    return partition_low_watermark(&r->part, &alive);
+}
+
+void replica_wait_low(struct replica *r, struct replica_low *low, int64_t required_offset)
+{
+    ASSERT(replica_low_watermark(r) < required_offset);
+    low->required_offset = required_offset;
+    list_add_tail(&r->waiting.starts, &low->node);
+}
+
+/* What is told may end the waits of others, so the search begins anew each time. */
+static struct replica_low *next_done(const struct replica *r, int64_t low_watermark)
+{
+    LIST_EACH(node, &r->waiting.starts)
+    {
+        struct replica_low *low = LIST_ENTRY(node, struct replica_low, node);
+        if (low->required_offset <= low_watermark) {
+            return low;
+        }
+    }
+    return NULL;
+}
+
+void replica_check_low(struct replica *r)
+{
+    if (list_empty(&r->waiting.starts)) {
+        return;
+    }
+    int64_t low_watermark = replica_low_watermark(r);
+    for (struct replica_low *low = next_done(r, low_watermark); low != NULL;
+         low = next_done(r, low_watermark)) {
+        list_remove(&low->node);
+        low->done(low, ERR_NONE, low_watermark);
+    }
+}
+
+void broker_replicas_check_low(struct broker *broker)
+{
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        replica_check_low(r);
+    }
+}
+
+void replica_fail_lows(struct replica *r, enum err e)
+{
+    while (!list_empty(&r->waiting.starts)) {
+        struct replica_low *low = LIST_ENTRY(r->waiting.starts.next, struct replica_low, node);
+        list_remove(&low->node);
+        low->done(low, e, -1);
+    }
+}
+
 /* ---- waiting for data ---- */
 
 void replica_wait_data(struct replica *r, struct replica_wait *wait, bool for_consumer)
 {
     wait->for_consumer = for_consumer;
-    list_add_tail(&r->data_waiting, &wait->node);
+    list_add_tail(&r->waiting.data, &wait->node);
 }
 
 /* What happened, to whom. */
@@ -175,7 +264,7 @@ enum told { NOT_TOLD, NOTED, WOKEN };
 /* None of them reads or waits again before the turn is over, so the list does not grow here. */
 static void tell(struct replica *r, enum told followers, enum told consumers)
 {
-    LIST_EACH(node, &r->data_waiting)
+    LIST_EACH(node, &r->waiting.data)
     {
         struct replica_wait *wait = LIST_ENTRY(node, struct replica_wait, node);
         enum told told = wait->for_consumer ? consumers : followers;
@@ -233,8 +322,8 @@ void replica_obey(struct replica *r, const struct partition_effects *effects)
 
 void replica_end_waits(struct replica *r, enum err e)
 {
-    fail_acks(&r->writes_waiting, e);
-    fail_acks(&r->acks_waiting, e);
+    fail_acks(&r->waiting.writes, e);
+    fail_acks(&r->waiting.acks, e);
     replica_fail_lows(r, e);
     tell(r, WOKEN, WOKEN);
 }

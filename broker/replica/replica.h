@@ -9,7 +9,7 @@
  *   log/flush.h      when appended records count
  *   log/read.h       reading without waiting for a disk
  *   log/txn.h        transactions in the log
- *   log/trim.h       the start of the log: retention, DeleteRecords, the low watermark
+ *   log/trim.h       the start of the log: retention and DeleteRecords
  *   log/cut.h        truncating a log that has diverged from its leader's
  *   log/compact.h    what compaction needs of it
  *   log/log.h        its settings
@@ -68,55 +68,77 @@ struct replica {
     uint8_t key[REPLICA_KEY_LEN]; /* topic id and index, the key in the map of replicas */
 
     struct partition part;
-    struct broker_dir *dir;  /* where the log is; NULL: nowhere, its directory is offline */
-    struct store_log *log;   /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
-    struct replica_job *job; /* queued to open or truncate the log: see broker/replica/log/job.h */
-    struct replica_move *move;              /* on its way to another directory, or NULL */
-    const struct replica_move_view *future; /* the log that grows there, or NULL */
     struct producers producers;
     struct replica_config config;
     struct topic_traffic *traffic; /* its topic's: counts are added there */
-    int isr_counted;               /* size of the ISR that the last change was counted from */
 
-    struct list queue; /* struct replica_op; the first is running */
+    /* The log, and the operations on it. */
+    struct broker_dir *dir;  /* NULL: nowhere, its directory is offline */
+    struct store_log *log;   /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
+    struct list queue;       /* struct replica_op; the first is running */
+    struct replica_job *job; /* the one that opens or truncates the log, or NULL */
     struct {
         struct replica_op op;        /* applies what the metadata say by its turn */
         struct replica_claim *claim; /* of its name while a deletion waits, or NULL */
     } change;
+    struct replica_move *move;              /* on its way to another directory, or NULL */
+    const struct replica_move_view *future; /* the log that grows there, or NULL */
+    bool never_opened;                      /* there was no log yet */
+    bool no_room;    /* for want of space or descriptors: to be tried again */
+    bool preloading; /* replica_preload() is under way */
 
-    struct list acks_waiting;       /* struct replica_ack, by required offset */
-    struct list writes_waiting;     /* the same, for this broker's own disk */
-    struct list data_waiting;       /* struct replica_wait */
-    struct list starts_waiting;     /* struct replica_low, see broker/replica/log/trim.h */
-    void *fetcher_state;            /* the fetcher's own, NULL: not being fetched */
-    struct list in_isr_queue;       /* of broker/link/isr.c; alone: not queued */
-    struct list in_assign_queue;    /* of broker/link/assign.c */
-    struct uuid dir_sent;           /* by that, the last time; zero: none was */
-    bool dir_answered;              /* the controller has decided on it */
-    struct replica_flush *flushing; /* a background flush under way, or NULL */
-    struct list in_commit_queue;    /* of log/journal.h: it waits for the next commit */
-    struct list in_commit;          /* it is in the one under way */
-    struct net_timer flush_timer;
-    bool flush_names_only; /* what the timer is for */
-    bool flush_waits;      /* it was due while the log was busy */
-    int64_t leader_hw;     /* of the leader's last answer; its records may not count yet */
-    bool preloading;       /* replica_preload() is under way */
-    bool never_opened;     /* there was no log yet */
-    bool no_room;          /* for want of space or descriptors: to be tried again */
-    int64_t compacted_to;  /* everything below was compacted; −1: the log never was */
-    int32_t copied_from;   /* the leader that a new log is copied from, or REPLICA_COPY_… */
-    bool compacting;       /* a thread reads it for that */
-    bool uncleanable;      /* it has bytes that are no records */
+    /* As a leader. */
+    struct {
+        struct list acks;   /* struct replica_ack, by required offset */
+        struct list writes; /* the same, for this broker's own disk */
+        struct list data;   /* struct replica_wait */
+        struct list starts; /* struct replica_low */
+    } waiting;
+    struct list in_isr_queue; /* of broker/link/isr.c; alone: not queued */
+    int isr_counted;          /* size of the ISR that the last change was counted from */
+
+    /* As a follower. */
+    int32_t copied_from; /* the leader that a new log is copied from, or REPLICA_COPY_… */
+    void *fetcher_state; /* the fetcher's own, NULL: not being fetched */
+    int64_t leader_hw;   /* of the leader's last response; its records may not count yet */
+
+    /* Of log/flush.c and log/journal.c. */
+    struct {
+        struct replica_flush *running; /* or NULL */
+        struct net_timer timer;
+        bool names_only; /* what the timer is for */
+        bool waits;      /* it was due while the log was busy */
+    } flush;
+    struct list in_commit_queue; /* it waits for the journal's next commit */
+    struct list in_commit;       /* it is in the one under way */
+
+    struct {
+        int64_t done_to; /* everything below was compacted; −1: the log never was */
+        bool running;    /* a thread reads the log */
+        bool impossible; /* it has bytes that are no records */
+    } compaction;
+
+    /* Of broker/link/assign.c, which tells the controller the directory. */
+    struct {
+        struct list node; /* alone: not queued */
+        struct uuid sent; /* the last time; zero: none was */
+        bool answered;    /* the controller has decided on it */
+    } assign;
+
+    /* As last written to the directory's checkpoint files, or read from them. */
+    struct {
+        int64_t recovery_point;
+        int64_t log_start;
+        int64_t hw;
+        int64_t compacted;
+    } checkpointed;
+
     /* The last attempt has failed, which is logged once. */
     struct {
         bool append;
         bool open; /* for lack of space */
         bool retention;
     } failing;
-    int64_t checkpointed_recovery_point;
-    int64_t checkpointed_log_start;
-    int64_t checkpointed_hw; /* as last written, or read */
-    int64_t checkpointed_compacted;
 };
 
 /* Tells the rooms above. */
@@ -139,6 +161,9 @@ enum err broker_replica_find(struct broker *broker, struct slice topic, int32_t 
 /* The same by id: ERR_UNKNOWN_TOPIC_ID, ERR_UNKNOWN_TOPIC_OR_PARTITION, … */
 enum err broker_replica_find_id(struct broker *broker, struct uuid topic_id, int32_t index,
                                 struct replica **out) MUST_USE;
+
+/* The directory id that the newest image has for a broker's replica of the partition. */
+struct uuid replica_dir_of(const struct replica *r, int32_t broker_id);
 
 /* Is there a log that works? */
 bool replica_is_online(const struct replica *r);
@@ -180,6 +205,31 @@ struct replica_ack {
 /* True: it is acknowledged already (*e says how), `done` will not be called. */
 bool replica_wait_acked(struct replica *r, struct replica_ack *ack, int64_t required_offset,
                         enum err *e);
+
+/* ---- the low watermark ---- */
+
+/* Of a partition led here: the lowest log start of all live replicas, below which nobody serves a
+ * record any more, whoever leads next. −1 while a live follower has not reported its own. */
+int64_t replica_low_watermark(const struct replica *r);
+
+/* Waits until the low watermark has reached an offset. `done` is called once, later, from the loop:
+ * ERR_NONE, or the error of the leadership that was lost. The owner may stop waiting
+ * (list_remove(&low->node)). */
+struct replica_low {
+    struct list node;
+    int64_t required_offset;
+    void (*done)(struct replica_low *low, enum err e, int64_t low_watermark);
+};
+
+/* Begins to wait; the low watermark is below the offset (asserted). */
+void replica_wait_low(struct replica *r, struct replica_low *low, int64_t required_offset);
+
+/* A log start has moved, or who is alive has changed. */
+void replica_check_low(struct replica *r);
+void broker_replicas_check_low(struct broker *broker);
+
+/* Ends all waits with an error. */
+void replica_fail_lows(struct replica *r, enum err e);
 
 /* ---- reading ---- */
 

@@ -18,14 +18,6 @@ char *replica_path_in(const struct replica *r, const struct broker_dir *dir)
     return (char *)path.data;
 }
 
-struct uuid replica_dir_of(const struct replica *r, int32_t broker_id)
-{
-    const struct metadata_image *image = r->broker->image;
-    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
-    return p == NULL ? METADATA_DIR_UNASSIGNED : metadata_directory_of(image, p, broker_id);
-}
-
 struct uuid replica_assigned_dir(const struct replica *r)
 {
     return replica_dir_of(r, r->broker->id);
@@ -34,7 +26,7 @@ struct uuid replica_assigned_dir(const struct replica *r)
 bool replica_is_assigned_to(const struct replica *r, struct uuid dir)
 {
     bool is_last =
-        uuid_eq(r->dir_sent, UUID_ZERO) || (uuid_eq(r->dir_sent, dir) && r->dir_answered);
+        uuid_eq(r->assign.sent, UUID_ZERO) || (uuid_eq(r->assign.sent, dir) && r->assign.answered);
     return is_last && uuid_eq(replica_assigned_dir(r), dir);
 }
 

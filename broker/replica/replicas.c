@@ -75,12 +75,12 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->index = c->index;
     list_init(&r->queue);
     replica_op_init(&r->change.op, &change_type);
-    list_init(&r->acks_waiting);
-    list_init(&r->writes_waiting);
-    list_init(&r->data_waiting);
-    list_init(&r->starts_waiting);
+    list_init(&r->waiting.acks);
+    list_init(&r->waiting.writes);
+    list_init(&r->waiting.data);
+    list_init(&r->waiting.starts);
     list_init(&r->in_isr_queue);
-    list_init(&r->in_assign_queue);
+    list_init(&r->assign.node);
     list_init(&r->in_commit_queue);
     list_init(&r->in_commit);
     r->traffic = traffic_join(&broker->replicas->traffic, c->topic_id, r->topic);
@@ -90,9 +90,9 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     partition_init(&r->part, broker->id, &config);
     replica_log_configure(r);
     r->never_opened = true;
-    r->compacted_to = -1;
+    r->compaction.done_to = -1;
     r->copied_from = REPLICA_COPY_UNKNOWN;
-    r->checkpointed_compacted = -1;
+    r->checkpointed.compacted = -1;
     if (broker->replicas->scanned) {
         replica_open(r);
     }

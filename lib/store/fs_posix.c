@@ -44,6 +44,15 @@ static enum err of_result(int rv)
     return rv == 0 ? ERR_NONE : of_errno();
 }
 
+static int open_retrying(const char *path, int mode)
+{
+    int fd;
+    do {
+        fd = open(path, mode | O_CLOEXEC, 0644);
+    } while (fd < 0 && errno == EINTR);
+    return fd;
+}
+
 static enum err posix_open(void *state, const char *path, uint32_t flags, int *fd)
 {
     (void)state;
@@ -51,9 +60,12 @@ static enum err posix_open(void *state, const char *path, uint32_t flags, int *f
     mode |= (flags & STORE_OPEN_CREATE) != 0 ? O_CREAT : 0;
     mode |= (flags & STORE_OPEN_EXCLUSIVE) != 0 ? O_EXCL : 0;
     mode |= (flags & STORE_OPEN_TRUNCATE) != 0 ? O_TRUNC : 0;
-    do {
-        *fd = open(path, mode | O_CLOEXEC, 0644);
-    } while (*fd < 0 && errno == EINTR);
+    /* Even with relatime, each read behind an append would update the inode, through the file
+     * system's journal. Only a file's owner may turn that off. */
+    *fd = open_retrying(path, mode | O_NOATIME);
+    if (*fd < 0 && errno == EPERM) {
+        *fd = open_retrying(path, mode);
+    }
     return *fd < 0 ? of_errno() : ERR_NONE;
 }
 

@@ -29,21 +29,21 @@ void replica_claim_end(struct broker *broker, struct replica_claim *claim)
 
 bool replica_may_compact(const struct replica *r)
 {
-    return r->config.compact && !r->uncleanable && r->move == NULL &&
+    return r->config.compact && !r->compaction.impossible && r->move == NULL &&
            r->broker->replicas->all_open && replica_is_online(r);
 }
 
 enum err replica_compact_range(struct replica *r, struct clean_range *range)
 {
     *range = (struct clean_range){0};
-    if (store_log_active_base(r->log) <= max_i64(r->compacted_to, r->part.log_start_offset)) {
+    if (store_log_active_base(r->log) <= max_i64(r->compaction.done_to, r->part.log_start_offset)) {
         return ERR_NONE; /* as most logs are: no setting needs to be looked up */
     }
     if (store_log_has_journaled_closed_segment(r->log)) {
         broker_journal_checkpoint(r->dir); /* a later round will take that segment */
     }
     struct settings_view view = broker_settings_view(r->broker);
-    struct clean_wishes wishes = {.cleaned_to = r->compacted_to,
+    struct clean_wishes wishes = {.cleaned_to = r->compaction.done_to,
                                   .last_stable_offset = replica_last_stable_offset(r),
                                   .now_ms = net_wall_ms(r->broker->loop),
                                   .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
@@ -90,11 +90,11 @@ void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning)
 
 void replica_compacted(struct replica *r, int64_t offset)
 {
-    r->compacted_to = offset;
+    r->compaction.done_to = offset;
     replicas_checkpoints_hurry(r->broker);
 }
 
 void replica_compact_cut(struct replica *r, const struct store_log *log)
 {
-    r->compacted_to = min_i64(r->compacted_to, store_log_active_base(log));
+    r->compaction.done_to = min_i64(r->compaction.done_to, store_log_active_base(log));
 }

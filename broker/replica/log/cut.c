@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/job.h"
-#include "broker/replica/move/move.h"
 #include "broker/replica/log/producers.h"
 
 enum { RETRY_MS = 500 /* without a descriptor left */ };
@@ -59,7 +58,7 @@ static void done(struct replica_job *job)
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
     replica_compact_cut(r, job->log);
-    replica_move_cut(r);
+    replica_tell(r, BROKER_NEWS_TRUNCATED);
     replica_job_finish(job);
 }
 
@@ -117,6 +116,6 @@ enum err replica_begin_at(struct replica *r, int64_t offset)
     producers_clear(&r->producers);
     partition_truncated(&r->part, store_log_start_offset(r->log), store_log_end_offset(r->log));
     replica_compact_cut(r, r->log);
-    replica_move_cut(r);
+    replica_tell(r, BROKER_NEWS_TRUNCATED);
     return ERR_NONE;
 }

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "broker/replica/log/journal.h"
-#include "broker/replica/move/move.h"
 #include "broker/replica/replicas_private.h"
 
 #define FLUSH_FAILED "a flush failed; what was written since the last one may be lost"
@@ -35,7 +34,7 @@ static void count(struct replica *r, int64_t end)
     } else {
         partition_truncated(&r->part, r->part.log_start_offset, end);
     }
-    replica_move_appended(r);
+    replica_tell(r, BROKER_NEWS_LOG);
     replica_obey(r, &effects);
 }
 
@@ -76,7 +75,7 @@ static void done(void *arg)
     if (r == NULL) {
         store_flush_drop(&flush->flush);
     } else {
-        r->flushing = NULL;
+        r->flush.running = NULL;
         enum err e = store_log_flush_done(r->log, &flush->flush);
         if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
             replica_flush_soon(r, FLUSH_RETRY_MS);
@@ -94,17 +93,17 @@ static void done(void *arg)
 static void begin(struct replica *r)
 {
     if (r->log == NULL) {
-        r->flush_waits = true;
+        r->flush.waits = true;
         return;
     }
-    if (r->flushing != NULL) {
-        if (!r->flush_names_only) {   /* names go with any flush */
+    if (r->flush.running != NULL) {
+        if (!r->flush.names_only) {   /* names go with any flush */
             replica_flush_soon(r, 1); /* what came since needs a flush of its own */
         }
         return;
     }
     struct replica_flush *flush = MEM_NEW(struct replica_flush);
-    bool names_only = r->flush_names_only && !replica_has_uncounted(r);
+    bool names_only = r->flush.names_only && !replica_has_uncounted(r);
     enum err e = names_only ? store_log_flush_names_begin(r->log, &flush->flush)
                             : store_log_flush_begin(r->log, &flush->flush);
     if (e != ERR_NONE) {
@@ -114,11 +113,11 @@ static void begin(struct replica *r)
         }
         return;
     }
-    r->flush_names_only = false;
+    r->flush.names_only = false;
     flush->replica = r;
     flush->since_us = net_now_us(r->broker->loop);
     list_add_tail(&r->broker->replicas->flushes, &flush->node);
-    r->flushing = flush;
+    r->flush.running = flush;
     net_work_on(r->dir->queue, run, done, flush);
 }
 
@@ -131,7 +130,7 @@ static bool goes_to_journal(struct replica *r)
 static void on_timer(void *arg)
 {
     struct replica *r = arg;
-    if (r->flush_names_only || !goes_to_journal(r)) {
+    if (r->flush.names_only || !goes_to_journal(r)) {
         begin(r);
     }
 }
@@ -143,39 +142,39 @@ void replica_flush_committed(struct replica *r)
 
 void replica_flush_directly(struct replica *r)
 {
-    r->flush_names_only = false;
+    r->flush.names_only = false;
     begin(r);
 }
 
 /* For records that wait for it. One that is under way has a look when it is done. */
 static void begin_due(struct replica *r)
 {
-    if (!goes_to_journal(r) && r->flushing == NULL) {
-        r->flush_names_only = false;
+    if (!goes_to_journal(r) && r->flush.running == NULL) {
+        r->flush.names_only = false;
         begin(r);
     }
 }
 
 static void set_timer(struct replica *r, int64_t delay_ms)
 {
-    if (r->flush_timer.loop == NULL) {
-        net_timer_init(&r->flush_timer, r->broker->loop, on_timer, r);
+    if (r->flush.timer.loop == NULL) {
+        net_timer_init(&r->flush.timer, r->broker->loop, on_timer, r);
     }
-    if (!net_timer_is_set(&r->flush_timer) ||
-        delay_ms < net_timer_due_ms(&r->flush_timer) - net_now_ms(r->broker->loop)) {
-        net_timer_set(&r->flush_timer, delay_ms);
+    if (!net_timer_is_set(&r->flush.timer) ||
+        delay_ms < net_timer_due_ms(&r->flush.timer) - net_now_ms(r->broker->loop)) {
+        net_timer_set(&r->flush.timer, delay_ms);
     }
 }
 
 void replica_flush_soon(struct replica *r, int64_t delay_ms)
 {
-    r->flush_names_only = false;
+    r->flush.names_only = false;
     set_timer(r, delay_ms);
 }
 
 void replica_flush_names_soon(struct replica *r)
 {
-    r->flush_names_only = true;
+    r->flush.names_only = true;
     set_timer(r, FLUSH_NAMES_MS);
 }
 
@@ -190,7 +189,7 @@ void replica_flush_appended(struct replica *r)
         begin_due(r);
         return;
     }
-    bool is_due = net_timer_is_set(&r->flush_timer) && !r->flush_names_only;
+    bool is_due = net_timer_is_set(&r->flush.timer) && !r->flush.names_only;
     if (has_more && r->config.flush_ms < INT64_MAX && !is_due) {
         replica_flush_soon(r, r->config.flush_ms);
     }
@@ -199,11 +198,11 @@ void replica_flush_appended(struct replica *r)
 
 void replica_flush_resume(struct replica *r)
 {
-    if (r->log != NULL && r->flushing != NULL && r->flushing->over) {
-        done(r->flushing);
+    if (r->log != NULL && r->flush.running != NULL && r->flush.running->over) {
+        done(r->flush.running);
     }
-    if (r->log != NULL && r->flush_waits) {
-        r->flush_waits = false;
+    if (r->log != NULL && r->flush.waits) {
+        r->flush.waits = false;
         begin(r);
     }
 }
@@ -211,12 +210,12 @@ void replica_flush_resume(struct replica *r)
 void replica_flush_detach(struct replica *r)
 {
     broker_journal_forget(r);
-    r->flush_waits = false;
-    if (r->flush_timer.loop != NULL) {
-        net_timer_stop(&r->flush_timer);
+    r->flush.waits = false;
+    if (r->flush.timer.loop != NULL) {
+        net_timer_stop(&r->flush.timer);
     }
-    struct replica_flush *flush = r->flushing;
-    r->flushing = NULL;
+    struct replica_flush *flush = r->flush.running;
+    r->flush.running = NULL;
     if (flush != NULL) {
         flush->replica = NULL;
         if (flush->over) {

@@ -177,10 +177,10 @@ static void checkpoints_written(struct replicas_checkpoint_wait *wait)
 /* The files may name at most what there is. */
 static bool is_promised_too_much(const struct replica *r, const struct replica_job *job)
 {
-    return r->checkpointed_recovery_point > job->recovery_point ||
-           r->checkpointed_hw > r->part.log_end_offset ||
-           r->checkpointed_log_start > r->part.log_start_offset ||
-           r->checkpointed_compacted > r->compacted_to;
+    return r->checkpointed.recovery_point > job->recovery_point ||
+           r->checkpointed.hw > r->part.log_end_offset ||
+           r->checkpointed.log_start > r->part.log_start_offset ||
+           r->checkpointed.compacted > r->compaction.done_to;
 }
 
 void replica_job_finish(struct replica_job *job)

@@ -231,11 +231,11 @@ static void done(struct replica_job *job)
     partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
                       known == NULL ? 0 : known->high_watermark);
     if (known != NULL) {
-        r->checkpointed_recovery_point = known->recovery_point;
-        r->checkpointed_log_start = known->log_start;
-        r->checkpointed_hw = known->high_watermark;
-        r->checkpointed_compacted = known->compacted;
-        r->compacted_to = known->compacted;
+        r->checkpointed.recovery_point = known->recovery_point;
+        r->checkpointed.log_start = known->log_start;
+        r->checkpointed.hw = known->high_watermark;
+        r->checkpointed.compacted = known->compacted;
+        r->compaction.done_to = known->compacted;
         replica_compact_cut(r, job->log); /* recovery may have cut it */
         known->used = true;
     }
@@ -265,7 +265,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                       .recovery_point = known ? known->recovery_point : 0,
                                       .log_start_offset = known ? known->log_start : 0,
                                       .clean = dir->clean,
-                                      .gapless = !r->config.compact && r->compacted_to < 0 &&
+                                      .gapless = !r->config.compact && r->compaction.done_to < 0 &&
                                                  (known == NULL || known->compacted < 0),
                                       .now_ms = net_wall_ms(r->broker->loop),
                                       .log = r->broker->log};

@@ -2,7 +2,6 @@
 #include "broker/replica/log/trim.h"
 
 #include "broker/replica/log/log.h"
-#include "broker/replica/move/move.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
@@ -26,7 +25,7 @@ static enum err note_start(struct replica *r, enum err e)
     TRY(e);
     r->part.log_start_offset = store_log_start_offset(r->log);
     r->part.high_watermark = max_i64(r->part.high_watermark, r->part.log_start_offset);
-    replica_move_changed(r);
+    replica_tell(r, BROKER_NEWS_LOG);
     replicas_checkpoints_hurry(r->broker);
     if (store_log_needs_trim(r->log)) {
         remove_more_soon(r->broker);
@@ -126,7 +125,7 @@ static enum err remove_expired(struct replica *r)
 
 void replica_retain(struct replica *r)
 {
-    if (!replica_is_online(r) || r->compacting) {
+    if (!replica_is_online(r) || r->compaction.running) {
         return;
     }
     bool trims = store_log_needs_trim(r->log);

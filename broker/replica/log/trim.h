@@ -1,8 +1,5 @@
 /* The beginning of a replica's log: raised by DeleteRecords (KIP-107) at the leader, learnt by its
- * followers through Fetch, and by retention on each; segments below it go in the background.
- *
- * The low watermark of a partition is the lowest log start of all live replicas: below it nobody
- * serves a record any more, whoever leads next. */
+ * followers through Fetch, and by retention on each; segments below it go in the background. */
 #ifndef BROKER_REPLICA_LOG_TRIM_H
 #define BROKER_REPLICA_LOG_TRIM_H
 
@@ -32,27 +29,5 @@ void replicas_retention_stop(struct broker *broker);
 
 /* A disk is full: checks now, and every second while it is. */
 void replicas_retention_hurry(struct broker *broker);
-
-/* The low watermark of a partition led here; −1 while a live follower has not told. */
-int64_t replica_low_watermark(const struct replica *r);
-
-/* Waits until the low watermark has reached an offset. `done` is called once, later, from the loop:
- * ERR_NONE, or the error of the leadership that was lost. The owner may stop waiting
- * (list_remove(&low->node)). */
-struct replica_low {
-    struct list node;
-    int64_t required_offset;
-    void (*done)(struct replica_low *low, enum err e, int64_t low_watermark);
-};
-
-/* Begins to wait; the low watermark is below the offset (asserted). */
-void replica_wait_low(struct replica *r, struct replica_low *low, int64_t required_offset);
-
-/* A log start has moved, or who is alive has changed. */
-void replica_check_low(struct replica *r);
-void broker_replicas_check_low(struct broker *broker);
-
-/* Ends all waits with an error. */
-void replica_fail_lows(struct replica *r, enum err e);
 
 #endif

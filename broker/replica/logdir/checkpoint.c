@@ -203,7 +203,7 @@ static int64_t value_of(const struct replica *r, enum column column)
     case LOG_START:
         return r->part.log_start_offset;
     case COMPACTED:
-        return r->compacted_to;
+        return r->compaction.done_to;
     }
     UNREACHABLE();
 }
@@ -447,14 +447,14 @@ enum err replicas_checkpoints_write(struct broker_dir *dir)
 static void note_moved(struct replica *r, bool moved[COLUMNS])
 {
     int64_t recovery_point = recovery_point_of(r);
-    moved[HIGH_WATERMARK] |= r->part.high_watermark != r->checkpointed_hw;
-    moved[RECOVERY_POINT] |= recovery_point != r->checkpointed_recovery_point;
-    moved[LOG_START] |= r->part.log_start_offset != r->checkpointed_log_start;
-    moved[COMPACTED] |= r->compacted_to != r->checkpointed_compacted;
-    r->checkpointed_hw = r->part.high_watermark;
-    r->checkpointed_compacted = r->compacted_to;
-    r->checkpointed_recovery_point = recovery_point;
-    r->checkpointed_log_start = r->part.log_start_offset;
+    moved[HIGH_WATERMARK] |= r->part.high_watermark != r->checkpointed.hw;
+    moved[RECOVERY_POINT] |= recovery_point != r->checkpointed.recovery_point;
+    moved[LOG_START] |= r->part.log_start_offset != r->checkpointed.log_start;
+    moved[COMPACTED] |= r->compaction.done_to != r->checkpointed.compacted;
+    r->checkpointed.hw = r->part.high_watermark;
+    r->checkpointed.compacted = r->compaction.done_to;
+    r->checkpointed.recovery_point = recovery_point;
+    r->checkpointed.log_start = r->part.log_start_offset;
 }
 
 static void write_moved(struct broker_dir *dir)

@@ -135,6 +135,21 @@ struct uuid replica_move_wanted_dir(const struct replica *r)
 
 /* ---- following the log ---- */
 
+void replica_move_changed(struct replica *r)
+{
+    if (r->move != NULL && r->move->state != MOVE_WAITING && !r->move->busy) {
+        move_step_soon(r->move);
+    }
+}
+
+void replica_move_cut(struct replica *r)
+{
+    if (r->move != NULL) {
+        r->move->cut_to = min_i64(r->move->cut_to, r->part.log_end_offset);
+        replica_move_changed(r);
+    }
+}
+
 /* The future log ends where the log is about to be read: at or below its log start offset, as that
  * may lie inside of a batch. */
 static enum err begin_anew(struct replica_move *move)

@@ -40,11 +40,10 @@ enum err replica_move_to(struct replica *r, struct broker_dir *to,
  * as when their disk has failed. */
 void replica_move_give_up(struct replica *r, bool keep);
 
-/* The log has more; it was cut, or begun anew at its log start; the metadata of the partition or
- * its settings may be others. Cheap when nothing moves. */
-void replica_move_appended(struct replica *r);
-void replica_move_cut(struct replica *r);
+/* The log has more records or another start, or the partition's metadata have changed; and: the log
+ * was truncated. The next step follows it. Cheap when nothing moves. */
 void replica_move_changed(struct replica *r);
+void replica_move_cut(struct replica *r);
 
 /* The directory that the metadata should name: that of the log, or of a future log that has
  * caught up. */

@@ -218,7 +218,7 @@ static struct broker_dir *dir_of(const struct broker *broker, const char *path)
  * until the broker ended, and the copy takes the place of the log should that be lost. */
 static bool may_be_outdated(const struct replica *r, const struct broker_dir *to)
 {
-    return (r->config.compact || r->compacted_to >= 0) && store_log_size(r->log) > 0 &&
+    return (r->config.compact || r->compaction.done_to >= 0) && store_log_size(r->log) > 0 &&
            !uuid_eq(replica_assigned_dir(r), to->id);
 }
 

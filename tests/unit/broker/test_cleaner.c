@@ -69,12 +69,12 @@ static void begin_slowly(struct replica_fixture *f)
     begin(f);
     set(f, "log.cleaner.io.max.bytes.per.second=1");
     broker_cleaner_start(&f->broker);
-    UNTIL(f, f->r->compacting);
+    UNTIL(f, f->r->compaction.running);
     for (int i = 0; i < 20; i++) {
         turn(f);
     }
-    ck_assert(f->r->compacting);
-    ck_assert_int_eq(f->r->compacted_to, 0);
+    ck_assert(f->r->compaction.running);
+    ck_assert_int_eq(f->r->compaction.done_to, 0);
 }
 
 static bool checkpoint_says(const struct replica_fixture *f, const char *dir, const char *text)
@@ -92,7 +92,7 @@ static bool checkpoint_says(const struct replica_fixture *f, const char *dir, co
 static void compact_once(struct replica_fixture *f)
 {
     broker_cleaner_start(&f->broker);
-    UNTIL(f, f->r->compacted_to == END);
+    UNTIL(f, f->r->compaction.done_to == END);
     set(f, "log.cleaner.backoff.ms=100000");
 }
 
@@ -103,7 +103,7 @@ START_TEST(a_dirty_log_is_compacted)
     compact_once(&f);
     assert_compact(&f);
     UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
-    ck_assert(!f.r->compacting);
+    ck_assert(!f.r->compaction.running);
     /* The log goes on. */
     fixture_replicate(&f, END, RECORDS, 0);
     ck_assert_int_eq(f.r->part.log_end_offset, END + RECORDS);
@@ -130,7 +130,7 @@ START_TEST(the_log_of_a_coordinator_is_closed_early)
     }
     ck_assert_int_eq(store_log_active_base(f.r->log), 0);
     fixture_replicate(&f, 99000, RECORDS, 0);
-    UNTIL(&f, f.r->compacted_to == 100000);
+    UNTIL(&f, f.r->compaction.done_to == 100000);
     ck_assert_int_eq(store_log_active_base(f.r->log), 100000);
     f.r->topic = topic;
     end(&f);
@@ -146,9 +146,9 @@ START_TEST(nobody_compacts_without_a_thread)
     for (int i = 0; i < 20; i++) {
         turn(&f);
     }
-    ck_assert_int_eq(f.r->compacted_to, -1);
+    ck_assert_int_eq(f.r->compaction.done_to, -1);
     set(&f, "log.cleaner.threads=1"); /* while it runs */
-    UNTIL(&f, f.r->compacted_to == END);
+    UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -158,7 +158,7 @@ START_TEST(the_pace_may_change)
     struct replica_fixture f;
     begin_slowly(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, f.r->compacted_to == END);
+    UNTIL(&f, f.r->compaction.done_to == END);
     assert_compact(&f);
     end(&f);
 }
@@ -173,7 +173,7 @@ START_TEST(a_round_ends_with_its_policy)
     set(&f, "log.cleanup.policy=delete");
     set(&f, "log.retention.ms=-1");
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compacting);
+    UNTIL(&f, !f.r->compaction.running);
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     end(&f);
 }
@@ -187,9 +187,9 @@ START_TEST(a_cut_ends_the_round)
     ck_assert(replica_cut(f.r, RECORDS + 1));
     fixture_settle(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compacting);
+    UNTIL(&f, !f.r->compaction.running);
     ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
-    UNTIL(&f, f.r->compacted_to == RECORDS); /* the next one, of what is left */
+    UNTIL(&f, f.r->compaction.done_to == RECORDS); /* the next one, of what is left */
     end(&f);
 }
 END_TEST
@@ -199,10 +199,10 @@ START_TEST(a_cut_lowers_what_was_compacted)
     struct replica_fixture f;
     begin(&f);
     set(&f, "log.cleaner.threads=0");
-    f.r->compacted_to = 2 * RECORDS + 5;
+    f.r->compaction.done_to = 2 * RECORDS + 5;
     ck_assert(replica_cut(f.r, 2 * RECORDS + 1));
     fixture_settle(&f);
-    ck_assert_int_eq(f.r->compacted_to, 2 * RECORDS);
+    ck_assert_int_eq(f.r->compaction.done_to, 2 * RECORDS);
     end(&f);
 }
 END_TEST
@@ -217,12 +217,12 @@ START_TEST(a_cut_after_the_exchange_counts)
     set(&f, "log.cleaner.io.max.bytes.per.second=100000");
     UNTIL(&f, store_log_size(f.r->log) < size);
     set(&f, "log.cleaner.io.max.bytes.per.second=1");
-    ck_assert(f.r->compacting);
+    ck_assert(f.r->compaction.running);
     ck_assert(replica_cut(f.r, END - 1));
     fixture_settle(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compacting);
-    ck_assert_int_eq(f.r->compacted_to, 0);
+    UNTIL(&f, !f.r->compaction.running);
+    ck_assert_int_eq(f.r->compaction.done_to, 0);
     end(&f);
 }
 END_TEST
@@ -241,7 +241,7 @@ START_TEST(a_partition_that_goes_ends_its_round)
     fixture_settle(&f);
     ck_assert(replica_is_online(f.r));
     ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
-    ck_assert_int_eq(f.r->compacted_to, -1);
+    ck_assert_int_eq(f.r->compaction.done_to, -1);
     ck_assert(list_empty(&f.broker.replicas->claims));
     metadata_image_unref(none);
     end(&f);
@@ -274,14 +274,14 @@ START_TEST(a_move_ends_the_round)
     uint64_t size = store_log_size(f.r->log);
     ck_assert_int_eq(replica_move_to(f.r, add_other_dir(&f), NULL), ERR_NONE);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compacting);
+    UNTIL(&f, !f.r->compaction.running);
     for (int i = 0; i < 20; i++) {
         turn(&f);
     }
-    ck_assert(!f.r->compacting);
+    ck_assert(!f.r->compaction.running);
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     replica_move_give_up(f.r, false);
-    UNTIL(&f, f.r->compacted_to == END);
+    UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -317,7 +317,7 @@ START_TEST(what_was_compacted_moves_with_the_log)
     UNTIL(&f, f.r->dir == other);
     UNTIL(&f, checkpoint_says(&f, "/other", "0\n1\nt 0 3000\n"));
     UNTIL(&f, checkpoint_says(&f, "/data", "0\n0\n"));
-    ck_assert_int_eq(f.r->compacted_to, END);
+    ck_assert_int_eq(f.r->compaction.done_to, END);
     assert_compact(&f);
     end(&f);
 }
@@ -344,8 +344,8 @@ START_TEST(a_damaged_log_is_left_alone)
     store_fs_close(f.broker.fs, fd);
     uint64_t size = store_log_size(f.r->log);
     broker_cleaner_start(&f.broker);
-    UNTIL(&f, f.r->uncleanable);
-    UNTIL(&f, !f.r->compacting);
+    UNTIL(&f, f.r->compaction.impossible);
+    UNTIL(&f, !f.r->compaction.running);
     ck_assert(replica_is_online(f.r));
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000000.log.cleaned"));
@@ -361,7 +361,7 @@ START_TEST(a_full_disk_ends_the_round_and_no_more)
     fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 3);
     UNTIL(&f, fault_fs_struck(f.disk));
     fault_fs_heal(f.disk);
-    UNTIL(&f, f.r->compacted_to == END);
+    UNTIL(&f, f.r->compaction.done_to == END);
     assert_compact(&f);
     end(&f);
 }

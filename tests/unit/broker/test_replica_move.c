@@ -263,7 +263,7 @@ START_TEST(two_directories_do_not_hurry_each_other_on)
     f.r->part.high_watermark = RECORDS;
     sem_post(&second_disk.released);
     turn_until_written(SECOND);
-    ck_assert_int_eq(f.r->checkpointed_hw, 0);
+    ck_assert_int_eq(f.r->checkpointed.hw, 0);
     stop();
 }
 END_TEST
@@ -318,7 +318,7 @@ END_TEST
 
 static bool is_to_be_told(void)
 {
-    return !list_empty(&f.r->in_assign_queue);
+    return !list_empty(&f.r->assign.node);
 }
 
 static void first_disk_fails(void)
@@ -489,8 +489,8 @@ END_TEST
 START_TEST(it_does_not_end_by_metadata_that_are_older_than_the_last_word)
 {
     start(NULL);
-    f.r->dir_sent = dir(FIRST)->id;
-    f.r->dir_answered = true;
+    f.r->assign.sent = dir(FIRST)->id;
+    f.r->assign.answered = true;
     metadata_name(dir(SECOND)->id);
     copy_to(SECOND);
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
@@ -498,7 +498,7 @@ START_TEST(it_does_not_end_by_metadata_that_are_older_than_the_last_word)
     }
     ck_assert_ptr_eq(f.r->dir, dir(FIRST));
     ck_assert(is_to_be_told());
-    f.r->dir_sent = dir(SECOND)->id;
+    f.r->assign.sent = dir(SECOND)->id;
     replica_move_changed(f.r);
     turn_until_in(SECOND);
     stop();

@@ -183,9 +183,9 @@ START_TEST(a_very_long_flush_interval_does_not_postpone_an_earlier_flush)
     struct replica_fixture f;
     follow(&f, NULL);
     replica_flush_soon(f.r, 0);
-    int64_t due_ms = net_timer_due_ms(&f.r->flush_timer);
+    int64_t due_ms = net_timer_due_ms(&f.r->flush.timer);
     replica_flush_soon(f.r, INT64_MAX - 1);
-    ck_assert_int_eq(net_timer_due_ms(&f.r->flush_timer), due_ms);
+    ck_assert_int_eq(net_timer_due_ms(&f.r->flush.timer), due_ms);
     fixture_stop(&f);
 }
 END_TEST

@@ -45,10 +45,10 @@ static struct fixture *fixture_new(int32_t replica_id)
     struct fixture *f = MEM_NEW(struct fixture);
     f->r.broker = &f->broker;
     f->r.traffic = &f->traffic;
-    list_init(&f->r.data_waiting);
-    list_init(&f->r.acks_waiting);
-    list_init(&f->r.starts_waiting);
-    list_init(&f->r.writes_waiting);
+    list_init(&f->r.waiting.data);
+    list_init(&f->r.waiting.acks);
+    list_init(&f->r.waiting.starts);
+    list_init(&f->r.waiting.writes);
     lead(&f->r);
     f->session.replica_id = replica_id;
     f->session.woken = on_woken;
@@ -68,7 +68,7 @@ static void fixture_free(struct fixture *f)
     for (int i = 0; i < PARTITIONS; i++) {
         fetch_entry_watch(&f->entries[i], NULL);
     }
-    ck_assert(list_empty(&f->r.data_waiting));
+    ck_assert(list_empty(&f->r.waiting.data));
     ck_assert_uint_eq(f->session.due_count, PARTITIONS);
     mem_free(f);
 }
@@ -161,7 +161,7 @@ START_TEST(who_has_lost_the_replica_is_woken)
         replica_end_waits(&f->r, ERR_NOT_LEADER_OR_FOLLOWER);
         ck_assert_int_eq(f->woken, 1);
         ck_assert_ptr_null(f->entries[0].watched);
-        ck_assert(list_empty(&f->r.data_waiting));
+        ck_assert(list_empty(&f->r.waiting.data));
         fixture_free(f);
     }
 }

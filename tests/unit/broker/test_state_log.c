@@ -81,6 +81,71 @@ START_TEST(a_coordinator_that_cannot_read_gives_its_disk_up)
 }
 END_TEST
 
+/* ---- appends ---- */
+
+static struct {
+    struct replica_fixture f;
+    struct state_log log;
+    enum err results[2]; /* by append id */
+    int reported;
+} writing;
+
+static void note_append(void *arg, uint64_t append_id, enum err e)
+{
+    (void)arg;
+    writing.results[append_id] = e;
+    writing.reported++;
+}
+
+static void queue_append(uint64_t id)
+{
+    struct buf bytes = {0};
+    fixture_batch(&bytes, 0, 1);
+    ck_assert_int_eq(state_log_append(&writing.log, id, &bytes), ERR_NONE);
+}
+
+static void start_writing(void)
+{
+    static bool loaded;
+    struct state_log_owner owner = {
+        .replay = ignore_record, .loaded = note_loaded, .append_done = note_append, .arg = &loaded};
+    fixture_start(&writing.f, FIXTURE_ME, NULL);
+    writing.f.r->part.state.isr_count = 1;
+    writing.reported = 0;
+    state_log_open(&writing.log, writing.f.r, &owner);
+}
+
+START_TEST(an_append_that_a_full_disk_refuses_is_reported_later)
+{
+    start_writing();
+    fault_fs_fail(writing.f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    queue_append(0);
+    ck_assert_int_eq(writing.reported, 0);
+    wait_for_writes(writing.f.r);
+    queue_append(1);
+    wait_for_writes(writing.f.r);
+    ck_assert_int_eq(writing.reported, 2);
+    ck_assert_int_eq(writing.results[0], ERR_KAFKA_STORAGE_ERROR);
+    ck_assert_int_eq(writing.results[1], ERR_NONE);
+    state_log_close(&writing.log);
+    fixture_stop(&writing.f);
+}
+END_TEST
+
+/* The coordinator of the next epoch has loaded the log without it. */
+START_TEST(an_append_of_an_earlier_epoch_is_neither_written_nor_reported)
+{
+    start_writing();
+    queue_append(0);
+    state_log_close(&writing.log);
+    writing.f.r->part.state.leader_epoch++;
+    wait_for_writes(writing.f.r);
+    ck_assert_int_eq(writing.reported, 0);
+    ck_assert_int_eq(store_log_end_offset(writing.f.r->log), 0);
+    fixture_stop(&writing.f);
+}
+END_TEST
+
 /* ---- a batch that cannot be read, on a disk that can ---- */
 
 /* It says that it is compressed, and is not. */
@@ -152,6 +217,8 @@ int main(void)
     tcase_add_test(tc, a_coordinator_that_cannot_read_gives_its_disk_up);
     tcase_add_test(tc, groups_are_not_served_without_a_batch_of_their_log);
     tcase_add_test(tc, transactions_are_not_served_without_a_batch_of_their_log);
+    tcase_add_test(tc, an_append_that_a_full_disk_refuses_is_reported_later);
+    tcase_add_test(tc, an_append_of_an_earlier_epoch_is_neither_written_nor_reported);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
