@@ -7,6 +7,7 @@
  *   log/queue.h      the operations that change its log, one at a time
  *   log/append.h     appends, markers and rolls
  *   log/flush.h      when appended records count
+ *   log/journal.h    one sync for all replicas of a directory
  *   log/read.h       reading without waiting for a disk
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords

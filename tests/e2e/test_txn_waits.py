@@ -6,9 +6,10 @@ from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from lib import Cluster, admin, case, main, unique, views, wait_for
-from wire import Connection
+from wire import Connection, request
 
 NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE = 6, 19, 48
+COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH = 14, 47
 BROKER_RESOURCE = 4
 
 
@@ -131,6 +132,20 @@ def offsets_are_verified_only_if_the_setting_says_so(cluster: Cluster) -> None:
              "Value": "false"}]}])
     assert response["Responses"][0]["ErrorCode"] == 0, response
     wait_for(lambda: commit() == 0, 60, "a commit without verification")
+
+    # Offsets that follow a marker which is still queued would open a transaction that nobody ends.
+    marker = request("WriteTxnMarkers", 1, 1, Markers=[{
+        "ProducerId": producer.fields["ProducerId"], "TransactionResult": False,
+        "ProducerEpoch": producer.fields["ProducerEpoch"] + 1, "CoordinatorEpoch": 0,
+        "Topics": [{"Name": "__consumer_offsets", "PartitionIndexes": [0]}]}])
+    offsets = request("TxnOffsetCommit", 3, 2, GroupId=group, **producer.fields, Topics=[
+        {"Name": topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 6}]}])
+    with connect(cluster, coordinator) as connection:
+        connection.socket.sendall(marker + offsets)
+        marked = connection.answer("WriteTxnMarkers", 1, 1)["Markers"][0]
+        committed = connection.answer("TxnOffsetCommit", 3, 2)
+    errors = [r["Topics"][0]["Partitions"][0]["ErrorCode"] for r in (marked, committed)]
+    assert errors in ([0, COORDINATOR_LOAD_IN_PROGRESS], [0, INVALID_PRODUCER_EPOCH]), errors
 
 
 # A paused broker stays unfenced and in its ISRs.
