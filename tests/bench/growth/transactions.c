@@ -254,7 +254,7 @@ static void run_move(part_fn *fill, uint32_t size)
     fill(&p, size);
     f.r->producers = p.producers;
     f.r->part.log_end_offset = end_of(&p);
-    ck_assert_int_eq(replica_move_to(f.r, f.broker.dirs->items[1]), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, f.broker.dirs->items[1], NULL), ERR_NONE);
     while (f.r->move != NULL && !uuid_eq(replica_move_wanted_dir(f.r), second)) {
         net_loop_step(f.broker.loop, 1000);
     }
