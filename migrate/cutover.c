@@ -13,13 +13,11 @@
 
 enum { VERSION = 1, OPS_MAX = 4, DECIMAL = 10 };
 
-static const char *const names[] = {[MIGRATE_PHASE_NONE] = "none",
-                                    [MIGRATE_PHASE_GATHERING] = "gathering",
-                                    [MIGRATE_PHASE_STOPPING] = "stopping",
-                                    [MIGRATE_PHASE_COMMITTED] = "committed",
-                                    [MIGRATE_PHASE_ABORTED] = "aborted",
-                                    [MIGRATE_PHASE_LEAVING] = "leaving",
-                                    [MIGRATE_PHASE_ROLLED_BACK] = "rolled back"};
+static const char *const names[] = {
+    [MIGRATE_PHASE_NONE] = "none",           [MIGRATE_PHASE_GATHERING] = "gathering",
+    [MIGRATE_PHASE_STOPPING] = "stopping",   [MIGRATE_PHASE_COMMITTED] = "committed",
+    [MIGRATE_PHASE_RETURNING] = "returning", [MIGRATE_PHASE_ABORTED] = "aborted",
+    [MIGRATE_PHASE_LEAVING] = "leaving",     [MIGRATE_PHASE_ROLLED_BACK] = "rolled back"};
 
 const char *migrate_phase_name(enum migrate_phase phase)
 {
@@ -29,7 +27,7 @@ const char *migrate_phase_name(enum migrate_phase phase)
 bool migrate_phase_is_guarded(enum migrate_phase phase)
 {
     return phase == MIGRATE_PHASE_STOPPING || phase == MIGRATE_PHASE_COMMITTED ||
-           phase == MIGRATE_PHASE_LEAVING;
+           phase == MIGRATE_PHASE_RETURNING || phase == MIGRATE_PHASE_LEAVING;
 }
 
 bool migrate_cutover_has_guard(const struct migrate_cutover *cutover)

@@ -3,12 +3,12 @@
  *
  *     GATHERING --> STOPPING --> COMMITTED --> LEAVING --> ROLLED_BACK
  *                      |
- *                      +--> ABORTED
+ *                      +--> RETURNING --> ABORTED
  *
- * The guard (guard.h) exists in STOPPING, COMMITTED and LEAVING, and changes with the phase in one
- * transaction. Each write is a compare and set, so STOPPING ends in one way for all machines. The
- * controllers are started only in COMMITTED, and Apache Kafka only without the guard. The znode is
- * never deleted, so its version never repeats. */
+ * Each write is a compare and set, so STOPPING ends in one way for all machines: the controllers
+ * are started only after COMMITTED, and Apache Kafka only after RETURNING or ROLLED_BACK. The guard
+ * (guard.h) exists from STOPPING until ABORTED or ROLLED_BACK, and changes with the phase in one
+ * transaction. The znode is never deleted, so its version never repeats. */
 #ifndef MIGRATE_CUTOVER_H
 #define MIGRATE_CUTOVER_H
 
@@ -19,6 +19,7 @@ enum migrate_phase {
     MIGRATE_PHASE_GATHERING,
     MIGRATE_PHASE_STOPPING,
     MIGRATE_PHASE_COMMITTED, /* the machines of a rollback gather in this phase */
+    MIGRATE_PHASE_RETURNING,
     MIGRATE_PHASE_ABORTED,
     MIGRATE_PHASE_LEAVING,
     MIGRATE_PHASE_ROLLED_BACK,

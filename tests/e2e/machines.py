@@ -153,7 +153,9 @@ class Machines:
     def start_kafka(self, n: int) -> None:
         if n in self.locks:
             return
-        if self.is_guarded() or self.runs(f"craft-broker@{n}") or self.craft_serves():
+        phase = (self.znode("/craft_migration") or {}).get("phase")
+        if phase in ("stopping", "committed", "leaving") or self.runs(f"craft-broker@{n}") or \
+                self.craft_serves():
             self.faults.append(f"Apache Kafka was started on {n} while the cluster was craft's")
         if any(os.path.exists(f"{path}/__cluster_metadata-0") for path in self.log_dirs(n)):
             self.faults.append(f"Apache Kafka on {n} finds a metadata log")

@@ -26,7 +26,7 @@ from zookeeper import ZooKeeper
 KAFKA_ID, CRAFT_ID = 64001, 64002
 INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, CLUSTER_AUTHORIZATION_FAILED = 42, 104, 31
 DESCRIBE, STORE, START, FINALIZE, ROLL_BACK, RESET = range(6)
-COPIED, FINALIZED, WAITING = 1, 3, 4
+COPIED, ROLLING_BACK, FINALIZED, WAITING = range(1, 5)
 ATTEMPT = "AAAAAAAAAAAAAAAAAAAAZA"
 BACK = "went back to Apache Kafka"
 
@@ -220,13 +220,14 @@ def a_command_fails(site: Machines) -> None:
     site.assert_kafka()
 
 
-def hold_stop(site: Machines) -> threading.Event:
-    site.held[2, "stop", "kafka"] = threading.Event()
-    return site.held[2, "stop", "kafka"]
+def hold(site: Machines, verb: str = "stop", unit: str = "kafka") -> threading.Event:
+    """That call of systemctl on the second machine waits for the event."""
+    site.held[2, verb, unit] = threading.Event()
+    return site.held[2, verb, unit]
 
 
 def a_controller_dies(site: Machines) -> None:
-    release = hold_stop(site)
+    release = hold(site)
     commands = [site.migrate(n, "run") for n in site.brokers]
     commands[1].wait_for("stop: ")
     site.processes["craft-controller@3001"].kill()
@@ -241,7 +242,7 @@ def a_controller_dies(site: Machines) -> None:
 def a_machine_is_cut_off(site: Machines) -> None:
     """It starts nothing until it knows the decision."""
     with cable(server().address) as (address, is_up):
-        release = hold_stop(site)
+        release = hold(site)
         first = site.migrate(1, "run")
         second = site.migrate(2, "run", f"--zookeeper {address}{site.root} --timeout 1")
         second.wait_for("stop: ")
@@ -249,16 +250,16 @@ def a_machine_is_cut_off(site: Machines) -> None:
         is_up.clear()
         release.set()
         first.process.send_signal(signal.SIGINT)
-        assert "interrupted" in first.end(FAILED)
         second.wait_for("waiting for ZooKeeper")
+        first.wait_for("waiting for Apache Kafka on broker 2")
         assert set(site.locks) == {1} and not site.runs("craft-broker@2")
         is_up.set()
-        assert BACK in second.end(FAILED)
+        assert "interrupted" in first.end(FAILED) and BACK in second.end(FAILED)
     site.assert_kafka()
 
 
 def a_machine_dies(site: Machines) -> None:
-    release = hold_stop(site)
+    release = hold(site)
     first, second = site.migrate(1, "run", "--give-up-after 1"), site.migrate(2, "run")
     second.wait_for("stop: ")
     second.kill()
@@ -275,11 +276,66 @@ def a_failure_before_the_decision_takes_all_back() -> None:
         for check in (mistakes_cost_no_pause, a_command_fails, a_controller_dies,
                       a_machine_is_cut_off, a_machine_dies):
             check(site)
-        own = [f"--{verb}-kafka {shlex.quote(f'systemctl {verb} kafka')}"
-               for verb in ("start", "stop")]
-        site.enabled.clear()  # commands stand for the unit
-        site.everywhere("run", " ".join(own))
-        assert not site.locks and site.craft_serves()
+
+
+def a_controller_misses_the_decision(site: Machines) -> None:
+    """Its copy is durable."""
+    release = hold(site, "start", "craft-broker@2")
+    commands = [site.migrate(n, "run") for n in site.brokers]
+    commands[0].wait_for("this machine is prepared")
+    site.processes["craft-controller@3001"].kill()
+    site.processes["craft-controller@3001"].wait(60)
+    release.set()
+    commands[0].wait_for("0 of 1 controllers")
+    site.start_controllers([3001])
+    for command in commands:
+        command.end()
+    site.assert_craft()
+
+
+def the_log_is_closed_for_the_rollback(site: Machines) -> None:
+    request = functools.partial(migrate_request, site, site.host, 9300,
+                                Attempt=site.znode("/controller")["craftMigration"])
+    for action in (STORE, RESET):
+        assert request(action) == (INVALID_REQUEST, COPIED)
+    assert request(ROLL_BACK, Attempt=ATTEMPT) == (INVALID_REQUEST, COPIED)
+    release = site.held[1, "start", "kafka"] = hold(site, "start")
+    commands = [site.migrate(n, "rollback") for n in site.brokers]
+    commands[0].wait_for("starting Apache Kafka")
+    assert request(FINALIZE) == (INVALID_REQUEST, ROLLING_BACK)
+    with Connection(site.host, 9300) as connection:
+        refused, = connection.call("DeleteTopics", 5, TopicNames=["history"])["Responses"]
+    assert "going back to ZooKeeper" in refused["ErrorMessage"], refused
+    release.set()
+    for command in commands:
+        command.end()
+    site.assert_kafka()
+
+
+def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
+    """Here Apache Kafka has commands in place of a unit."""
+    own = " ".join(f"--{verb}-kafka {shlex.quote(f'systemctl {verb} kafka')}"
+                   for verb in ("start", "stop"))
+    site.enabled.clear()
+    site.everywhere("run", own)
+    release = hold(site, "stop", "craft-broker@2")
+    commands = [site.migrate(n, "rollback", own) for n in site.brokers]
+    commands[1].wait_for("stopping craft")
+    craft("feature", "upgrade", "group.version=1", "--bootstrap-controller", f"{site.host}:9300")
+    release.set()
+    for command in commands:
+        assert "craft was started again" in command.end(FAILED)
+    site.assert_craft()
+    assert "was raised" in site.migrate(1, "rollback", own).end(FAILED)
+
+
+@case
+def after_the_decision_the_cluster_is_crafts() -> None:
+    with Machines(server(), 6) as site:
+        site.prepare()
+        for check in (a_controller_misses_the_decision, the_log_is_closed_for_the_rollback,
+                      a_feature_is_raised_during_the_rollback):
+            check(site)
 
 
 @case
@@ -307,10 +363,10 @@ def a_machine_that_is_down_is_left_out() -> None:
 
 
 # ---- kills ----
-def killed_and_continued(site: Machines, verb: str, step: int) -> bool:
-    """Both machines are killed before their step of that number. False: neither had so many."""
+def killed_and_continued(site: Machines, verb: str, steps: tuple[int, int]) -> bool:
+    """Each machine is killed before its step of that number. False: neither had so many."""
     def on(n: int) -> bool:
-        command = site.migrate(n, verb, kill_at=step)
+        command = site.migrate(n, verb, kill_at=steps[n - 1])
         was_killed = command.process.wait(120) == -signal.SIGKILL
         (site.migrate(n, verb) if was_killed else command).end()
         return was_killed
@@ -323,10 +379,11 @@ def kill_at(network: int, steps: range) -> int:
     with Machines(server(), network) as site:
         site.prepare()
         for step in steps:
-            was_killed = killed_and_continued(site, "run", step)
+            was_killed = killed_and_continued(site, "run", (step, step))
             site.assert_craft()
             craft("topic", "create", f"step-{step}", "--bootstrap-server", site.address(1))
-            killed_and_continued(site, "rollback", 3 * step - step % 3)
+            # The first machine also writes ZooKeeper, one znode after the other.
+            killed_and_continued(site, "rollback", (3 * step, step))
             site.assert_kafka()
             assert site.znode(f"/brokers/topics/step-{step}") is not None
             if not was_killed:

@@ -28,6 +28,12 @@ static void read_multi(struct reader *r, struct arena *arena)
     }
 }
 
+static void read_multi_code(struct reader *r, struct arena *arena)
+{
+    (void)arena;
+    (void)zookeeper_read_multi_code(r);
+}
+
 static void read_names(struct reader *r, struct arena *arena)
 {
     struct zookeeper_names names = zookeeper_read_names(r, arena);
@@ -70,7 +76,7 @@ static void read_challenge(struct reader *r, struct arena *arena)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const targets[])(struct reader *, struct arena *) = {
-        read_connect, read_data, read_multi, read_names, read_acl, read_challenge};
+        read_connect, read_data, read_multi, read_names, read_acl, read_challenge, read_multi_code};
     struct reader r = reader_of(slice_of(data, size));
     struct arena arena = {0};
     targets[reader_u8(&r) % ARRAY_LEN(targets)](&r, &arena);

@@ -61,6 +61,12 @@ static void clean_dir(struct migration *m, const char *dir)
 {
     const struct store_fs *fs = store_fs_posix();
     struct cleaning c = {m, 0, ERR_NONE};
+    struct store_replay replay = {.skip_damage = false};
+    struct store_error problem = {""};
+    if (store_journal_replay(fs, dir, &replay, &problem) != ERR_NONE) {
+        cli_complain(m->cli, "%s", problem.text);
+        return;
+    }
     enum err e = store_dir_scan(fs, dir, forget_id, &c);
     e = e == ERR_NONE ? c.error : e;
     if (e == ERR_NONE) {

@@ -12,8 +12,9 @@
  * ends. The guard must be there, and stays. */
 void give_back_metadata(struct migration *m, const struct metadata_image *quorum);
 
-/* Removes what Apache Kafka must not find in the directories of this machine's brokers. A failure
- * is reported by cli_complain(). */
+/* Removes what Apache Kafka must not find in the directories of this machine's brokers, and
+ * replays the journal of one that crashed. The caller has locked them. A failure is reported by
+ * cli_complain(). */
 void give_back_dirs(struct migration *m);
 
 #endif

@@ -197,18 +197,14 @@ void leave_run(struct migration *m)
     struct machine *machine = m->cli->state = ARENA_NEW(&m->cli->arena, struct machine);
     struct migrate_cutover *c = &machine->cutover;
     machine_open(m, machine);
-    while (c->phase == MIGRATE_PHASE_STOPPING) {
-        c->phase = MIGRATE_PHASE_ABORTED;
-        c->reason = slice_str("`craft migrate rollback` was run");
-        (void)machine_write_cutover(machine, "stop");
-    }
+    machine_abort(machine, "stop", "`craft migrate rollback` was run");
     if (c->phase == MIGRATE_PHASE_COMMITTED) {
         gather(machine);
     }
     if (is_leaving(machine)) {
         leave(machine);
     }
-    if (migrate_phase_is_guarded(c->phase)) {
+    if (machine_is_for_craft(machine)) {
         stay(machine);
     }
     machine_return_to_kafka(machine);

@@ -10,8 +10,15 @@
 #include "base/system.h"
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/moved.h"
+#include "store/store.h"
 
-enum { POLL_MS = 50, GIVE_UP_S = 60, MS_PER_S = 1000, LINE_BYTES = 1024 };
+enum {
+    POLL_MS = 50,
+    GIVE_UP_S = 60,
+    RETURN_MS = 15000, /* for the other brokers, of which one may be dead */
+    MS_PER_S = 1000,
+    LINE_BYTES = 1024,
+};
 
 /* ---- opening ---- */
 
@@ -74,8 +81,7 @@ static void need_own_guard(struct machine *machine)
         cli_fail(machine->cli, "`craft migrate copy` has begun a migration of this cluster: see "
                                "`craft migrate status`");
     }
-    if (migrate_phase_is_guarded(c->phase) && c->phase != MIGRATE_PHASE_STOPPING &&
-        !migrate_cutover_has_guard(c)) {
+    if (machine_is_for_craft(machine) && !migrate_cutover_has_guard(c)) {
         cli_fail(machine->cli, "/controller in ZooKeeper was removed by hand, so Apache Kafka may "
                                "have run beside craft. Nothing was changed");
     }
@@ -322,12 +328,36 @@ static bool finish_stop_of_kafka(struct machine *machine)
     return true;
 }
 
+static void clean_dirs(struct machine *machine)
+{
+    struct cli *cli = machine->cli;
+    const struct store_fs *fs = store_fs_posix();
+    struct store_error problem = {""};
+    size_t count = 0;
+    while (machine->dirs[count] != NULL) {
+        count++;
+    }
+    int *locks = ARENA_ARRAY(&cli->arena, count, int);
+    for (size_t i = 0; i < count; i++) {
+        if (store_lock(fs, machine->dirs[i], &locks[i], &problem) != ERR_NONE) {
+            cli_fail(cli, "%s", problem.text);
+        }
+    }
+    give_back_dirs(machine->m);
+    while (count > 0) {
+        store_fs_close(fs, locks[--count]);
+    }
+    if (cli->has_failed) {
+        cli_fail(cli, "Apache Kafka was not started. Fix that, and run this again");
+    }
+}
+
 static void restart_kafka(struct machine *machine)
 {
     struct cli *cli = machine->cli;
     machine_read_tree(machine, "back");
-    give_back_dirs(machine->m);
-    need(machine, cli->has_failed ? ERR_IO : handover_chown(cli, machine->dirs, NULL));
+    clean_dirs(machine);
+    need(machine, handover_chown(cli, machine->dirs, NULL));
     while (is_registered(machine)) { /* it would exit at once */
         machine_say(machine, "back", "waiting for the session of the old process to expire");
         machine_pause();
@@ -336,25 +366,83 @@ static void restart_kafka(struct machine *machine)
     need(machine, service_do(cli, &machine->kafka, SERVICE_START));
 }
 
-void machine_return_to_kafka(struct machine *machine)
+/* It may load its logs for minutes, so the time counts only while it does not hold them. */
+static bool wait_for_registration(struct machine *machine)
 {
-    struct cli *cli = machine->cli;
-    ASSERT(!migrate_phase_is_guarded(machine->cutover.phase));
-    if (!handover_is_marked(machine->dirs)) {
-        return;
-    }
-    machine_stop_craft(machine, "back");
-    need(machine, service_do(cli, &machine->craft, SERVICE_DISABLE));
-    if (finish_stop_of_kafka(machine)) {
-        restart_kafka(machine);
-    }
-    need(machine, service_do(cli, &machine->kafka, SERVICE_ENABLE));
-    for (int64_t until_ms = system_now_ms() + machine->timeout_ms; !is_registered(machine);) {
-        if (system_now_ms() > until_ms) {
-            need(machine, handover_unmark(cli, machine->dirs));
-            cli_fail(cli, "went back to Apache Kafka, but it has not registered yet: see its log");
+    int64_t seen_ms = system_now_ms();
+    while (!is_registered(machine)) {
+        if (handover_holder(machine->dirs) == HANDOVER_KAFKA) {
+            seen_ms = system_now_ms();
+        } else if (system_now_ms() > seen_ms + machine->timeout_ms) {
+            return false;
         }
         machine_pause();
     }
-    need(machine, handover_unmark(cli, machine->dirs));
+    return true;
+}
+
+static bool is_returning(const struct machine *machine)
+{
+    return machine->cutover.phase == MIGRATE_PHASE_RETURNING;
+}
+
+/* The guard stays until the brokers are back. Apache Kafka's next controller then finds the old
+ * leaders alive and keeps them; another replica could lack records that were written with acks=1.
+ */
+static void release_guard(struct machine *machine)
+{
+    struct migrate_cutover *c = &machine->cutover;
+    int64_t until_ms = system_now_ms() + min_i64(RETURN_MS, machine->timeout_ms);
+    machine_read_cutover(machine, "back");
+    while (is_returning(machine)) {
+        bool was_ready = migrate_ids_have(&c->ready, machine->id);
+        migrate_ids_add(&c->ready, machine->id, &c->tree.arena);
+        const char *missing = machine_missing(machine, &c->members, &c->ready);
+        if (missing == NULL || system_now_ms() > until_ms || !migrate_cutover_has_guard(c)) {
+            c->phase = MIGRATE_PHASE_ABORTED;
+            c->ready = (struct migrate_ids){NULL, 0};
+        } else if (was_ready) {
+            machine_say(machine, "back", "waiting for Apache Kafka on %s", missing);
+            machine_wait(machine, "back");
+            continue;
+        }
+        (void)machine_write_cutover(machine, "back");
+    }
+}
+
+void machine_abort(struct machine *machine, const char *step, const char *reason)
+{
+    struct migrate_cutover *c = &machine->cutover;
+    while (c->phase == MIGRATE_PHASE_STOPPING) {
+        c->phase = migrate_cutover_has_guard(c) ? MIGRATE_PHASE_RETURNING : MIGRATE_PHASE_ABORTED;
+        c->reason = slice_str(reason);
+        (void)machine_write_cutover(machine, step);
+    }
+}
+
+bool machine_is_for_craft(const struct machine *machine)
+{
+    return machine->cutover.phase == MIGRATE_PHASE_COMMITTED ||
+           machine->cutover.phase == MIGRATE_PHASE_LEAVING;
+}
+
+void machine_return_to_kafka(struct machine *machine)
+{
+    struct cli *cli = machine->cli;
+    bool has_registered = true;
+    ASSERT(!machine_is_for_craft(machine));
+    if (handover_is_marked(machine->dirs)) {
+        machine_stop_craft(machine, "back");
+        need(machine, service_do(cli, &machine->craft, SERVICE_DISABLE));
+        if (finish_stop_of_kafka(machine)) {
+            restart_kafka(machine);
+        }
+        need(machine, service_do(cli, &machine->kafka, SERVICE_ENABLE));
+        has_registered = wait_for_registration(machine);
+        need(machine, handover_unmark(cli, machine->dirs));
+    }
+    release_guard(machine);
+    if (!has_registered) {
+        cli_fail(cli, "went back to Apache Kafka, but it is not running: see its log");
+    }
 }

@@ -21,7 +21,7 @@
                   "default: craft with the unit, no change with --start-craft"), \
         ARGS_NUMBER("give-up-after", "SECONDS", 1, 86400, \
                     "the time from the stop to the decision, and for Apache Kafka to\n" \
-                    "register again; default: 60"), \
+                    "start again; default: 60"), \
         ARGS_TEXT("absent", "ID", "a broker that is down and is not waited for; may be repeated")
 
 struct machine {
@@ -92,8 +92,15 @@ enum err machine_stop(struct machine *machine, enum handover_holder whom) MUST_U
 /* Stops craft and waits until it has exited, or the command ends. */
 void machine_stop_craft(struct machine *machine, const char *step);
 
-/* Once the guard is gone: undoes all that was done on this machine, starts Apache Kafka, and waits
- * until it has registered; or the command ends. */
+/* Decides against craft, unless the decision has been made. */
+void machine_abort(struct machine *machine, const char *step, const char *reason);
+
+/* Whether the decision was for craft, and no rollback has ended since. */
+bool machine_is_for_craft(const struct machine *machine);
+
+/* After a decision against craft, or a rollback: undoes all that was done on this machine, starts
+ * Apache Kafka, waits until it has registered, and sees to it that the guard is gone; or the
+ * command ends. */
 void machine_return_to_kafka(struct machine *machine);
 
 #endif

@@ -96,6 +96,9 @@ static const char *next_step(struct plan *plan)
     if (cli_has(m->cli, "online")) {
         return next_online(m);
     }
+    if (plan->written.count > 0) {
+        return "start the controllers; then craft migrate rehearse, and craft migrate run";
+    }
     if (running.count > 0) {
         return arena_printf(&m->cli->arena, "stop the brokers (%s), then: craft migrate copy",
                             migration_ids(m, running.ids, running.count));

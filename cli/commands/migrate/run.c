@@ -250,7 +250,6 @@ static enum err prepare(struct run *r)
 static void decide(struct run *r)
 {
     struct machine *machine = &r->machine;
-    struct migrate_cutover *c = &machine->cutover;
     struct cli *cli = machine->cli;
     r->deadline_ms = system_now_ms() + machine->timeout_ms;
     handle_signals(on_signal);
@@ -258,11 +257,7 @@ static void decide(struct run *r)
     const char *reason = arena_printf(&cli->arena, "on the machine of broker %" PRId32 ", %.*s",
                                       machine->id, SLICE_ARG(buf_slice(&cli->why)));
     buf_reset(&cli->why);
-    while (is_undecided(machine)) {
-        c->phase = MIGRATE_PHASE_ABORTED;
-        c->reason = slice_str(reason);
-        (void)machine_write_cutover(machine, "commit");
-    }
+    machine_abort(machine, "commit", reason);
     handle_signals(SIG_DFL);
 }
 
@@ -354,7 +349,7 @@ static void run_run(struct cli *cli)
     if (is_undecided(machine)) {
         decide(r);
     }
-    if (migrate_phase_is_guarded(c->phase)) {
+    if (machine_is_for_craft(machine)) {
         serve(r);
     } else {
         go_back(machine);
