@@ -5,12 +5,15 @@ running cluster, and on hosts over SSH (jepsen_hosts.py). Needs root and Debian'
     tests/jepsen_package.py [WORD…]     the packages of build/deb (make deb); cases with these words
 """
 import glob
+import hashlib
 import itertools
 import json
 import os
 import re
 import shutil
 import signal
+import ssl
+import struct
 import subprocess
 import sys
 import tempfile
@@ -183,6 +186,19 @@ def pkcs12(name: str, *what: str) -> str:
     return f"/tmp/{name}"
 
 
+def jks_truststore(pem: str) -> str:
+    """As keytool writes it: one trusted certificate, and a digest keyed by the password."""
+    der = ssl.PEM_cert_to_DER_cert(read(pem))
+    head = struct.pack(">IIIIH2sQH5sI", 0xFEEDFEED, 2, 1, 2, 2, b"ca", 0, 5, b"X.509", len(der))
+    key = "changeit".encode("utf-16-be") + b"Mighty Aphrodite"
+    with open("/tmp/trust.jks", "wb") as file:
+        file.write(head + der + hashlib.sha1(key + head + der).digest())
+    return file.name
+
+
+PLAIN_USERS = ["--override=listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
+               "--override=listener.name.client.plain.sasl.jaas.config=org.apache.kafka.common."
+               'security.plain.PlainLoginModule required user_tester="plain";']
 SCRAM = """\ufeff# as saved on Windows\r
 security.protocol = sasl_ssl\r
 sasl.mechanism=SCRAM-SHA-512\r
@@ -199,7 +215,7 @@ key.serializer=org.apache.kafka.common.serialization.StringSerializer\r
 
 @case
 def bootstrap_needs_rights_only_on_its_prefix_and_refuses_wrong_credentials() -> None:
-    with UsersCluster("--secure") as cluster:
+    with UsersCluster("--secure", *PLAIN_USERS) as cluster:
         cluster.admin("user", "add", "tester", text="p=ss w#rd\n")
         for kind in "topic", "group", "transactional-id":
             cluster.admin("acl", "add", "allow", "User:tester", "all", kind, "team.*")
@@ -207,6 +223,10 @@ def bootstrap_needs_rights_only_on_its_prefix_and_refuses_wrong_credentials() ->
         good = SCRAM.format(password="p=ss w#rd", truststore=store)
         cluster.test("--prefix", "team.", "--workload", "all", "--time-limit", "8",
                      properties=good).expect(0)
+        store = jks_truststore(f"{cluster.secure}/ca.pem")
+        plain = SCRAM.format(password="plain", truststore=store)
+        plain = plain.replace("SCRAM-SHA-512", "PLAIN").replace("scram.Scram", "plain.Plain")
+        cluster.test("--prefix", "team.", "--time-limit", "5", properties=plain).expect(0)
         assert (cluster.names("topic"), cluster.names("group")) == (set(), set())
         cluster.test(properties=good).expect(2, "--prefix chooses other names")
         cluster.test(properties=good.replace("w#rd", "x")).expect(2, "--bootstrap 127.0.0.1:21001")

@@ -63,6 +63,7 @@ SEARCHES = [
     Search("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Search("planted-cluster", ["tests/sim/mutants.py"]),
     Search("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
+    Search("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs_root=True),
     Search("jepsen-mutants", ["jepsen/mutants.py"], needs_root=True),
     Search("busy-cores", ["make", "bench-burn"]),
     Search("full-speed", ["/usr/bin/python3", "tests/e2e/test_full_speed.py"],

@@ -15,6 +15,7 @@ import sys
 from random import Random
 
 from programs import ROOT
+from run import SKIPPED
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from features import ALL, GROUPS, RECORDS, TRANSACTIONS
@@ -48,6 +49,9 @@ def options(seed: int) -> list[str]:
 def main() -> int:
     if len(sys.argv) < 2 or not sys.argv[1].isdecimal():
         sys.exit(__doc__)
+    if "--java" in sys.argv and \
+            subprocess.run([f"{ROOT}/scripts/kafka-tool.sh", "--fetch"]).returncode == SKIPPED:
+        return SKIPPED
     out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/jepsen"), sys.argv[1])
     command = ["jepsen/run", *options(int(sys.argv[1])), "--out", out, *sys.argv[2:]]
     print(shlex.join(command), flush=True)
