@@ -64,7 +64,7 @@ sim: ## simulate clusters for SECONDS on all cores (tests/sim/cluster); a failur
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster
 	@build/opt/tests/sim/sim_cluster --seed $(or $(SEED),$$(date +%s)) --seconds $(SECONDS) --jobs $$(nproc)
 
-sim-mutants: ## plants known mistakes; the simulator of clusters must find each (tests/sim/mutants.py)
+sim-mutants: ## injects known bugs; the cluster simulator must find each (tests/sim/mutants.py)
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster
 	@$(PYTHON) tests/sim/mutants.py $(PLANT)
 

@@ -13,6 +13,11 @@ static void draw_settings(struct draw *d)
     if (d->flushed) {
         sim_scenario_set(s, "brokers", "log.flush.interval.messages=1");
     }
+    if (d->flushed && chance(d, 60)) { /* none, one that wraps all the time, or a roomy one */
+        static const int sizes[] = {0, 65536, 4000000};
+        sim_scenario_set(s, "brokers", "craft.journal.bytes=%d",
+                         sizes[between(d, 0, (int64_t)ARRAY_LEN(sizes) - 1)]);
+    }
     if (chance(d, 60)) {
         sim_scenario_set(s, "all", "broker.session.timeout.ms=%" PRId64, between(d, 2000, 9000));
         sim_scenario_set(s, "all", "broker.heartbeat.interval.ms=%" PRId64, between(d, 300, 1000));
@@ -94,7 +99,7 @@ static void draw_bystanders(struct draw *d)
     AT(d, 500, "load client-1 topic topic=t partitions=3");
     AT(d, 500, "load client-1 topic topic=s partitions=3 replicas=1 min.insync.replicas=1");
     for (int i = 1; i <= 2; i++) {
-        AT(d, 1000, "load client-%d txn topic=t every=1ms..100ms", i);
+        AT(d, 1000, "load client-%d txn topic=t every=1ms..20ms open=100ms..400ms", i);
         AT(d, 1000, "load client-%d txn topic=s every=20ms..400ms late=0 within=1s", i + 2);
     }
     d->end_ms = min_i64(d->end_ms, WARM_UP_MS + 15 * S_MS);

@@ -91,7 +91,8 @@ static void transactions(struct draw *d)
     const char *more = chance(d, 25) ? " id=shared" : chance(d, 60) ? " offsets=50" : "";
     make_topic(d, "t", 6, "");
     for (int i = 1; i <= 2; i++) {
-        AT(d, 1200, "load client-%d txn topic=t %s%s", i, every(d, 5, 200).text, more);
+        const char *open = chance(d, 50) ? " open=1ms..500ms" : "";
+        AT(d, 1200, "load client-%d txn topic=t %s%s%s", i, every(d, 5, 200).text, open, more);
     }
     AT(d, 1500, "load client-1 consume topic=t rack=rack-2");
     if (chance(d, 40)) {
@@ -150,7 +151,7 @@ static void compaction(struct draw *d)
     make_topic(d, "k", 3, settings);
     produce(d, 1, "k", "");
     if (chance(d, 40)) {
-        AT(d, 1200, "load client-2 txn topic=k %s", every(d, 20, 400).text);
+        AT(d, 1200, "load client-2 txn topic=k open=1ms..500ms %s", every(d, 20, 400).text);
     }
     if (chance(d, 40)) {
         sim_scenario_set(s, "brokers", "producer.id.expiration.ms=%" PRId64, some(d, 1000, 4000));

@@ -6,20 +6,25 @@
  *
  *     topic    topic=NAME partitions=N [replicas=N] [CONFIG=VALUE…]   makes sure that it exists
  *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
- * [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight. large: one record a batch,
- * of up to N bytes; last: one batch to each partition. In a compacted topic with keys consume
- * topic=NAME [rack=NAME]   reads all partitions; with a rack, from followers too group topic=NAME
- * group=NAME [every=TIMES] [instance=NAME]   a member of a classic group, static if it has an
- * instance; commits what it reads cgroup   the same by the consumer protocol (KIP-848) txn
- * topic=NAME [every=TIMES] [protocol=1|2] [late=PERCENT] [offsets=PERCENT] [id=NAME] [within=TIME]
- * transactions over some partitions. late: an EndTxn comes again; offsets: of a group; id: shared
- * with other loads, which fence each other; within: the time that a Produce may take unless its
- * broker or coordinator is paused logdirs  [every=TIMES]               replicas move between the
- * log directories of a broker admin    prefix=NAME [every=TIMES]       topics come, grow, change
- * their settings and go trim     topic=NAME [every=TIMES]    deletes records from the beginning of
- * partitions reassign [every=TIMES]               replicas move; in the end no move may be under
- * way elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID] makes a replica
- * the leader that nobody has to miss, again and again or N times; broker ID is asked, not any
+ *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
+ *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
+ *              batch to each partition
+ *     consume  topic=NAME [rack=NAME]   reads all partitions; with a rack, from followers too
+ *     group    topic=NAME group=NAME [every=TIMES] [instance=NAME]   a member of a classic
+ *              group, static if it has an instance; commits what it reads
+ *     cgroup   the same by the consumer protocol (KIP-848)
+ *     txn      topic=NAME [every=TIMES] [open=TIMES] [protocol=1|2] [late=PERCENT] [id=NAME]
+ *              [offsets=PERCENT] [within=TIME]   transactions over some partitions. open: from
+ *              the last write to the end; late: an EndTxn comes again; id: shared with other
+ *              loads, which fence each other; offsets: of a group; within: the time that a
+ *              Produce may take unless its broker or coordinator is paused
+ *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
+ *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
+ *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
+ *     reassign [every=TIMES]               replicas move; in the end no move may be under way
+ *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
+ *              makes a replica the leader that nobody has to miss, again and again or N times;
+ *              broker ID is asked, not any
  *     feature  name=NAME level=N [every=TIMES]   raises the level of a feature, once
  *     retire   broker=NAME [away=TIMES]    its replicas move away, it is unregistered, and a new
  *              one with its id joins

@@ -1,11 +1,25 @@
 /* Members of groups; see member.h. */
 #include "tests/sim/cluster/member.h"
 
+#include <stdio.h>
+
+#include "base/mem.h"
+
 enum { FIND_VERSION = 3, CHECK_EVERY = 8 };
+
+/* Who made the load's last commit. Outlives the process. */
+struct committer {
+    char id[SIM_MEMBER_ID_MAX]; /* empty: nobody */
+    int32_t epoch;
+    int32_t partition; /* one of those in it */
+};
 
 void sim_member_init(struct sim_member *m, const char *group)
 {
-    const struct sim_load *load = m->worker.load;
+    struct sim_load *load = m->worker.load;
+    if (load->memory == NULL) {
+        load->memory = MEM_NEW(struct committer);
+    }
     m->group = sim_load_str(load, "group", group);
     m->instance = sim_load_str(load, "instance", NULL);
     m->coordinator = -1;
@@ -124,13 +138,40 @@ void sim_member_fetched(struct sim_member *m, int32_t partition, int64_t committ
     }
 }
 
+/* Has this member taken a partition over from that one? */
+static bool succeeds(const struct sim_member *m, const struct committer *before,
+                     const int32_t *partitions, int32_t count)
+{
+    bool other = strcmp(before->id, m->id) != 0 || (m->classic && before->epoch < m->epoch);
+    for (int32_t i = 0; i < count; i++) {
+        if (partitions[i] == before->partition) {
+            return before->id[0] != '\0' && other;
+        }
+    }
+    return false;
+}
+
 void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int32_t count,
                             struct sim_commit *out)
 {
+    struct committer *last = m->worker.load->memory;
+    struct committer before = *last;
+    snprintf(last->id, sizeof last->id, "%s", m->id);
+    last->epoch = m->epoch;
+    last->partition = partitions[0];
+    m->as_zombie = succeeds(m, &before, partitions, count);
+    const struct committer *who = m->as_zombie ? &before : last;
+    if (m->as_zombie) {
+        partitions = &before.partition;
+        count = 1;
+    }
+    memcpy(out->member, who->id, sizeof out->member);
     for (int32_t i = 0; i < count; i++) {
         struct wire_offset_commit_request_topics_partitions *p = &out->partitions[i];
         wire_init(&wire_msg_offset_commit_request_topics_partitions, p);
         struct sim_owner owner = owner_of(m, partitions[i]);
+        owner.member = who->id;
+        owner.generation = who->epoch;
         p->partition_index = partitions[i];
         p->committed_offset = m->reader.partitions[partitions[i]].position;
         struct sim_commit_id id = sim_commits_send(commits_of(m), &owner, p->committed_offset);
@@ -142,8 +183,8 @@ void sim_member_make_commit(struct sim_member *m, const int32_t *partitions, int
                                                             .partitions_count = count};
     wire_init(&wire_msg_offset_commit_request, &out->request);
     out->request.group_id = slice_str(m->group);
-    out->request.generation_id_or_member_epoch = m->epoch;
-    out->request.member_id = slice_str(m->id);
+    out->request.generation_id_or_member_epoch = who->epoch;
+    out->request.member_id = slice_str(out->member);
     out->request.group_instance_id = sim_member_instance(m);
     out->request.topics = &out->topic;
     out->request.topics_count = 1;
@@ -162,6 +203,9 @@ enum err sim_member_committed(struct sim_member *m, enum err e,
                              (enum err)p->error_code);
         m->committing[p->partition_index] = -1;
         e = e == ERR_NONE ? (enum err)p->error_code : e;
+    }
+    if (m->as_zombie) {
+        return ERR_NONE; /* the error is not this member's */
     }
     if (e == ERR_NONE) {
         m->committed_in = m->worker.client->world->phase;

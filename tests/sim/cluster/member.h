@@ -30,7 +30,8 @@ struct sim_member {
     int64_t floors[SIM_READER_PARTITIONS]; /* by partition, for the OffsetFetch under way */
     int64_t
         committing[SIM_READER_PARTITIONS]; /* by partition, its number; −1: not in this commit */
-    enum sim_phase fetched_in;             /* when offsets were last checked */
+    bool as_zombie;            /* the commit under way is in the name of a predecessor */
+    enum sim_phase fetched_in; /* when offsets were last checked */
     enum sim_phase committed_in;
 };
 
@@ -66,9 +67,12 @@ void sim_member_note_floor(struct sim_member *m, int32_t partition);
 void sim_member_fetched(struct sim_member *m, int32_t partition, int64_t committed,
                         struct slice metadata);
 
-/* An OffsetCommit of how far the partitions were read; `request` points into the rest. */
+/* An OffsetCommit of how far the partitions were read; `request` points into the rest. The first
+ * one of a new generation or process may be in the name of the old one, as if it had been delayed.
+ */
 struct sim_commit {
     struct wire_offset_commit_request request;
+    char member[SIM_MEMBER_ID_MAX];
     struct wire_offset_commit_request_topics topic;
     struct wire_offset_commit_request_topics_partitions partitions[SIM_READER_PARTITIONS];
 };

@@ -279,7 +279,11 @@ static void write_records(struct txn_client *t)
     if (txn_topic_is_lost(t)) {
         txn_go_on(t, TXN_INIT, 0);
     } else if (next == t->write_count) {
-        txn_go_on(t, !t->has_offsets ? TXN_END : t->v2 ? TXN_COMMIT_OFFSETS : TXN_ADD_OFFSETS, 0);
+        txn_go_on(t,
+                  !t->has_offsets ? TXN_END
+                  : t->v2         ? TXN_COMMIT_OFFSETS
+                                  : TXN_ADD_OFFSETS,
+                  sim_load_draw_ms(&t->worker, "open", "1ms"));
     } else if (sim_client_leader(t->worker.client, t->topic, t->writes[next].partition, &leader)) {
         write_to(t, &leader);
     } else {
@@ -450,8 +454,8 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     }
 }
 
-static const char *const options[] = {"topic",   "every", "protocol", "late",
-                                      "offsets", "id",    "within",   NULL};
+static const char *const options[] = {"topic", "every",  "protocol", "late", "offsets",
+                                      "id",    "within", "open",     NULL};
 
 const struct sim_load_kind sim_load_txn = {
     .name = "txn",

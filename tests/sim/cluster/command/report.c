@@ -67,7 +67,7 @@ static const struct floor floors[] = {
     {"load txn aborted", 300},
     {"load txn with offsets", 100},
     {"load txn producers fenced", 20},
-    {"load zombie commits refused", 1},
+    {"load zombie commits refused", 20},
     {"load static members replaced", 1},
     {"load fetches from followers", 500},
     {"load large records", 15},
