@@ -23,7 +23,7 @@ static void set(struct replica_fixture *f, const char *pair)
 }
 
 /* A follower with SEGMENTS closed segments of records without keys, all committed. A round leaves
- * the last batch alone, empty, as its producer is active. */
+ * them all empty, as their producer is active and may retry them. */
 static void begin(struct replica_fixture *f)
 {
     fixture_start(f, FIXTURE_OTHER, "log.cleanup.policy=compact");
@@ -58,7 +58,7 @@ static void end(struct replica_fixture *f)
 
 static void assert_compact(const struct replica_fixture *f)
 {
-    ck_assert_uint_eq(store_log_size(f->r->log), WIRE_BATCH_HEADER);
+    ck_assert_uint_eq(store_log_size(f->r->log), SEGMENTS * WIRE_BATCH_HEADER);
     ck_assert_int_eq(store_log_end_offset(f->r->log), END);
     ck_assert_int_eq(f->r->part.log_end_offset, END);
 }
