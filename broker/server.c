@@ -562,6 +562,7 @@ static struct broker_server_partition view_of(struct replica *r)
                                             .topic = r->topic,
                                             .index = r->index,
                                             .state = &r->part,
+                                            .producers = &r->producers,
                                             .log = replica_is_online(r) ? r->log : NULL};
 }
 

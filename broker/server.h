@@ -21,6 +21,7 @@ struct metadata_image;
 struct net_loop;
 struct node;
 struct partition;
+struct producers;
 struct settings;
 struct store_fs;
 struct store_log;
@@ -72,8 +73,9 @@ struct broker_server_partition {
     struct uuid topic_id;
     const char *topic;
     int32_t index;
-    const struct partition *state; /* broker/partition/partition.h */
-    struct store_log *log;         /* NULL: offline */
+    const struct partition *state;     /* broker/partition/partition.h */
+    const struct producers *producers; /* broker/partition/producer.h */
+    struct store_log *log;             /* NULL: offline */
 };
 
 /* One after the other; start with *at = 0, false ends. */

@@ -5,7 +5,7 @@
     tests/sim/mutants.py fsync 03 isr     those whose names hold one of these words
     tests/sim/mutants.py --cores …        also those of the pure cores, which plants.sh injects too
     tests/sim/mutants.py --seeds 500 …    how many seeds to try (2000)
-    tests/sim/mutants.py --table …        prints a table for cluster_plants/README.md at the end
+    tests/sim/mutants.py --table …        prints a table of the results at the end
     tests/sim/mutants.py --fit            runs nothing; checks that all patches apply, and that
                                           labels, excuses and patches agree (excuses.py)
 

@@ -89,13 +89,19 @@ static void groups(struct draw *d)
 static void transactions(struct draw *d)
 {
     const char *more = chance(d, 25) ? " id=shared" : chance(d, 60) ? " offsets=50" : "";
-    make_topic(d, "t", 6, "");
+    bool far = chance(d, 20);
+    if (far) { /* leaders change while they wait for coordinators */
+        AT(d, 500, "load client-1 topic topic=t partitions=8");
+        AT(d, 3000, "link brokers - brokers delay 20ms..80ms");
+    } else {
+        make_topic(d, "t", 6, "");
+    }
     for (int i = 1; i <= 2; i++) {
         const char *open = chance(d, 50) ? " open=1ms..500ms" : "";
         AT(d, 1200, "load client-%d txn topic=t %s%s%s", i, every(d, 5, 200).text, open, more);
     }
     AT(d, 1500, "load client-1 consume topic=t rack=rack-2");
-    if (chance(d, 40)) {
+    if (far || chance(d, 30)) {
         AT(d, 3500, "load client-2 elect topic=t %s", every(d, 5, 200).text);
     }
 }
@@ -133,7 +139,8 @@ static void retention(struct draw *d)
     }
 }
 
-/* delete.retention.ms is shorter than many outages. Some producers are idle until they expire. */
+/* delete.retention.ms is shorter than many outages. Some topics are so quiet that producers expire.
+ */
 static void compaction(struct draw *d)
 {
     char settings[128];
@@ -149,16 +156,17 @@ static void compaction(struct draw *d)
     snprintf(settings, sizeof settings, "cleanup.policy=compact segment.ms=%" PRId64,
              some(d, 300, 3000));
     make_topic(d, "k", 3, settings);
-    produce(d, 1, "k", "");
     if (chance(d, 40)) {
         AT(d, 1200, "load client-2 txn topic=k open=1ms..500ms %s", every(d, 20, 400).text);
     }
-    if (chance(d, 40)) {
-        sim_scenario_set(s, "brokers", "producer.id.expiration.ms=%" PRId64, some(d, 1000, 4000));
+    if (chance(d, 65)) {
+        produce(d, 1, "k", "");
+    } else {
+        sim_scenario_set(s, "brokers", "producer.id.expiration.ms=%" PRId64, some(d, 500, 4000));
         sim_scenario_set(s, "brokers", "producer.id.expiration.check.interval.ms=%" PRId64,
                          some(d, 200, 2000));
-        for (int i = 0; i < 3; i++) {
-            AT(d, 1000, "load client-2 produce topic=k every=100ms..8s batch=1");
+        for (int i = 0; i < 6; i++) {
+            AT(d, 1000, "load client-2 produce topic=k every=10ms..4s batch=1");
         }
     }
     AT(d, between(d, 1500, 20000), "load client-2 consume topic=k rack=rack-3");

@@ -68,7 +68,8 @@ static void spend(void *arg, int64_t us, bool syncs)
     if (sim_host_current() == NULL) {
         return;
     }
-    sim_spend(us);
+    /* A slow call ends with the other faults. */
+    sim_spend(min_i64(us, max_i64(world->heal_us - sim_now_us(world), 0)));
     if (syncs && sim_net_in_turn(world->net)) {
         sim_check_loop_syncs(machine_of(world, sim_host_current()), us);
     }
@@ -182,7 +183,8 @@ static struct planned *plan(struct sim_world *world)
         sim_net_at(world->net, s->orders[i].at_us, obey, &planned[i]);
         last_us = s->orders[i].at_us;
     }
-    sim_net_at(world->net, last_us + heal_after_us, heal, world);
+    world->heal_us = last_us + heal_after_us;
+    sim_net_at(world->net, world->heal_us, heal, world);
     sim_net_at(world->net, 0, sweep, world);
     sim_net_at(world->net, 0, look_at_convergence, world);
     return planned;

@@ -114,6 +114,7 @@ struct sim_world {
     struct sim_ledger *ledger;
     struct sim_commits *commits;
     struct sim_checks *checks;
+    int64_t heal_us;   /* when all faults are to end */
     int64_t healed_us; /* when all faults ended; −1: they have not */
     bool voter_leaves; /* its removal is asked for, and not answered yet */
     bool quiet;        /* clients finish what they have begun */

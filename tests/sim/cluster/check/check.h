@@ -23,7 +23,8 @@
  *
  * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps.
  *
- * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, against a model of each partition.
+ * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
+ * of each partition.
  *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *

@@ -3,6 +3,7 @@
  * The model has every committed record: it reads a batch as soon as one replica's high watermark
  * has passed it, which is before any cleaner may touch it. */
 #include "base/grow.h"
+#include "broker/partition/producer.h"
 #include "tests/sim/cluster/check/state.h"
 
 enum kind { KIND_COMMITTED, KIND_OPEN, KIND_ABORTED, KIND_MARKER };
@@ -18,6 +19,8 @@ struct entry {
 struct check_model {
     struct entry *entries; /* by offset */
     int64_t count;
+    struct producer_batch *producers; /* the last batch of each that makes no transactions */
+    int producer_count;
     int64_t newest[SIM_KEYS]; /* the offset of the newest committed record; −1: none */
 };
 
@@ -75,6 +78,21 @@ static enum err add_entry(struct sim_world *world, struct check_model *model,
     return ERR_NONE;
 }
 
+static void note_producer(struct sim_world *world, struct check_model *model,
+                          const struct wire_batch *batch)
+{
+    int i = 0;
+    while (i < model->producer_count && model->producers[i].producer_id != batch->producer_id) {
+        i++;
+    }
+    if (i == model->producer_count) {
+        model->producers = GROW(&world->arena, model->producers, model->producer_count);
+        model->producer_count++;
+    }
+    model->producers[i] = (struct producer_batch){.producer_id = batch->producer_id,
+                                                  .last_offset = wire_batch_last_offset(batch)};
+}
+
 struct check_model *check_model_new(struct sim_world *world)
 {
     struct check_model *model = ARENA_NEW(&world->arena, struct check_model);
@@ -93,6 +111,9 @@ enum err check_model_add(struct sim_world *world, struct check_model *model,
         bool got;
         e = wire_record_next(&records, &record, &got);
         e = e == ERR_NONE ? add_entry(world, model, batch, &record) : e;
+    }
+    if (!wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL)) {
+        note_producer(world, model, batch);
     }
     arena_fini(&arena);
     return e;
@@ -117,6 +138,22 @@ enum check_need sim_check_need(const struct check_partition *p, int64_t offset)
 }
 
 /* ---- replicas ---- */
+
+/* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. */
+void check_model_producers(struct sim_machine *m, const struct check_partition *p,
+                           const struct broker_server_partition *view)
+{
+    for (int i = 0; i < p->model->producer_count; i++) {
+        const struct producer_batch *last = &p->model->producers[i];
+        const struct producer *known = producers_find(view->producers, last->producer_id);
+        if (known != NULL && known->batches_count > 0 &&
+            known->batches[known->batches_count - 1].last_offset < last->last_offset) {
+            sim_fail(m->world, "ProducerIsCurrent: a replica knows a producer by an old batch",
+                     "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
+                     view->topic, view->index, last->producer_id, last->last_offset);
+        }
+    }
+}
 
 struct scan {
     const struct check_model *model;

@@ -340,6 +340,11 @@ static void check_replica(struct reading *r)
         return; /* X-DAMAGE */
     }
     check_log(r, replica->checked_to);
+    const struct metadata_partition *now = check_state_of(r->checks, r->partition);
+    if (r->partition->model != NULL && state->log_end_offset >= r->partition->log.end &&
+        now != NULL && check_is_candidate(now, r->m->node_id)) {
+        check_model_producers(r->m, r->partition, r->view);
+    }
     replica->checked_to = max_i64(replica->checked_to, state->high_watermark);
     /* A copy of a compacted log lacks the first batches of some epochs. */
     if (!r->partition->compacted && !store_log_is_offline(log) &&

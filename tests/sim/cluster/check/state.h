@@ -179,7 +179,11 @@ struct check_model *check_model_new(struct sim_world *world);
 enum err check_model_add(struct sim_world *world, struct check_model *model,
                          const struct wire_batch *batch) MUST_USE;
 
-/* Of a replica that has everything. */
+/* Of a replica that has everything: would it take the next batch of each producer? */
+void check_model_producers(struct sim_machine *m, const struct check_partition *p,
+                           const struct broker_server_partition *view);
+
+/* Of a replica that has everything: its records. */
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view);
 
