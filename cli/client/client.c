@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/frame/profiles.h"
 #include "metadata/metadata.h"
 
 enum {
@@ -172,22 +173,40 @@ void client_open(struct cli *cli, const struct client_options *options)
     client_restart_clock(cli);
 }
 
+/* Completes the arguments of a command that has no address; returns where that came from. */
+static const char *choose_cluster(struct cli *cli)
+{
+    struct profile_target target = profiles_target(cli, cli_text(cli, "profile"));
+    const char *source = target.source == NULL ? "the default" : target.source;
+    args_add(&cli->args, &cli->arena, "bootstrap-server", target.servers);
+    if (target.command_config != NULL && !cli_has(cli, "command-config")) {
+        args_add(&cli->args, &cli->arena, "command-config", target.command_config);
+    }
+    return source;
+}
+
 void client_open_usual(struct cli *cli)
 {
     bool may_ask_controllers = (cli->verb->uses & CLI_USES_CONTROLLERS) != 0;
     bool brokers = cli_has(cli, "bootstrap-server");
     bool controllers = may_ask_controllers && cli_has(cli, "bootstrap-controller");
-    cli_require(cli, brokers || controllers, "--bootstrap-server HOST:PORT,…%s is missing",
-                may_ask_controllers ? " (or --bootstrap-controller HOST:PORT,…)" : "");
     cli_require(cli, !brokers || !controllers,
                 "give --bootstrap-server or --bootstrap-controller, not both");
-    const char *name = brokers ? "bootstrap-server" : "bootstrap-controller";
+    cli_require(cli, !(brokers || controllers) || !cli_has(cli, "profile"),
+                "give --profile or an address, not both");
+    const char *source = brokers || controllers ? NULL : choose_cluster(cli);
+    const char *name = controllers ? "bootstrap-controller" : "bootstrap-server";
     client_open(
-        cli, &(struct client_options){.name = name,
-                                      .servers = cli_text(cli, name),
-                                      .controllers = controllers,
-                                      .properties = client_read_properties(cli, "command-config"),
-                                      .timeout_ms = cli_number(cli, "timeout", TIMEOUT_S) * 1000});
+        cli,
+        &(struct client_options){
+            .name = source == NULL ? name : arena_printf(&cli->arena, "%s (from %s)", name, source),
+            .servers = cli_text(cli, name),
+            .controllers = controllers,
+            .properties = client_read_properties(cli, "command-config"),
+            .timeout_ms = cli_number(cli, "timeout", TIMEOUT_S) * 1000});
+    if (source != NULL && (cli->verb->uses & CLI_DESTROYS) != 0) {
+        cli_say(cli, "changing the cluster at %s (%s)", cli_text(cli, name), source);
+    }
 }
 
 bool client_asks_controllers(const struct cli *cli)

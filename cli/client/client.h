@@ -27,7 +27,7 @@ struct client_options {
 void client_open(struct cli *cli, const struct client_options *options);
 
 /* The same with --bootstrap-server, --bootstrap-controller (if the command has it) and --timeout.
- */
+ * Without an address it uses cli/frame/profiles.h. */
 void client_open_usual(struct cli *cli);
 
 /* Are controllers asked, not brokers? */

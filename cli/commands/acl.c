@@ -159,6 +159,7 @@ static void remove_rules(struct cli *cli)
 const struct cli_verb cli_acl_remove = {
     .name = "acl remove",
     .words = "allow|deny PRINCIPAL OPERATION RESOURCE [NAME]",
+    .uses = CLI_DESTROYS,
     .about = "Removes the ACLs that `craft acl add` creates from the same arguments",
     .more = ABOUT_WORDS,
     .examples = "craft acl remove allow User:alice write topic clicks {B}",

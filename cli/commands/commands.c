@@ -12,7 +12,10 @@ const struct cli_verb *const commands[] = {COMMANDS(ROW) NULL};
 static const struct args_option format_options[] = {
     ARGS_TEXT("format", "table|json|tsv", "output format; default: table"), {0}};
 static const struct args_option cluster_options[] = {
-    ARGS_TEXT("bootstrap-server,b", "HOST:PORT,…", "brokers to connect to, tried in order"),
+    ARGS_TEXT("bootstrap-server,b", "HOST:PORT,…",
+              "brokers to connect to, tried in order; default:\n"
+              "CRAFT_BOOTSTRAP_SERVER, the current profile, 127.0.0.1:9092"),
+    ARGS_TEXT("profile", "NAME", "use this profile instead of the current one"),
     ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to retry; default: 10"),
     ARGS_TEXT("command-config", "FILE",
               "a client properties file, as for Kafka's tools:\n"

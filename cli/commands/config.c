@@ -196,7 +196,7 @@ const struct cli_verb cli_config_set = {
     .words = "RESOURCE SETTING=VALUE…",
     .words_min = 1,
     .words_max = CLI_WORDS_ANY,
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Changes settings atomically",
     .more = ABOUT_RESOURCES,
     .examples = "craft config set topic clicks retention.ms=86400000 cleanup.policy=compact {B}\n"
@@ -211,7 +211,7 @@ const struct cli_verb cli_config_unset = {
     .words = "RESOURCE SETTING…",
     .words_min = 1,
     .words_max = CLI_WORDS_ANY,
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Resets settings to their defaults",
     .more = ABOUT_RESOURCES,
     .examples = "craft config unset topic clicks retention.ms {B}",

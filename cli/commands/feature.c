@@ -144,7 +144,7 @@ const struct cli_verb cli_feature_upgrade = {
     .name = "feature upgrade",
     .words = "[FEATURE=LEVEL…]",
     .words_max = UPDATES_MAX,
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Raises feature levels after all nodes run the new release",
     .more =
         "The change is atomic, and is rejected while a registered node lacks support for a level.\n"
@@ -172,7 +172,7 @@ const struct cli_verb cli_feature_downgrade = {
     .words = "FEATURE=LEVEL…",
     .words_min = 1,
     .words_max = UPDATES_MAX,
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Lowers feature levels before a return to an older release",
     .more =
         "metadata.version is lowered only if no metadata needs the higher level. Every node then\n"

@@ -75,6 +75,7 @@ static const struct args_option options[] = {
 const struct cli_verb cli_records_delete = {
     .name = "records delete",
     .words = "[TOPIC[:P,…]…]",
+    .uses = CLI_DESTROYS,
     .about = "Deletes the oldest records of partitions",
     .more = "They become unreadable immediately. Disk space is freed one segment at a time.",
     .examples = "craft records delete clicks:0,1 --before-offset 5000 {B}\n"

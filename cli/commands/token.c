@@ -131,6 +131,7 @@ static const struct args_option expire_options[] = {
 const struct cli_verb cli_token_expire = {
     .name = "token expire",
     .words = "ID",
+    .uses = CLI_DESTROYS,
     .about = "Expires a delegation token",
     .more = "Connections that authenticated with it stay open until its original expiry.",
     .examples = "craft token expire 4L6g3nShT-eMCtK--X86sw {B} --command-config alice.properties",

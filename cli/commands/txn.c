@@ -121,6 +121,7 @@ static const struct table_column abort_columns[] = {{"TOPIC", "topic", TABLE_TEX
 
 const struct cli_verb cli_txn_abort = {
     .name = "txn abort",
+    .uses = CLI_DESTROYS,
     .about = "Aborts hanging transactions, which block read_committed consumers",
     .examples = "craft txn abort --hanging --dry-run {B}",
     .options = abort_options,

@@ -55,7 +55,7 @@ static void unregister_controllers(struct cli *cli)
 const struct cli_verb cli_broker_unregister = {
     .name = "broker unregister",
     .words = "ID…",
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Unregisters decommissioned brokers",
     .more = "Stop the broker first, or it registers again. Its replicas stay assigned to it, so "
             "move them\n"
@@ -68,7 +68,7 @@ const struct cli_verb cli_broker_unregister = {
 const struct cli_verb cli_quorum_unregister = {
     .name = "quorum unregister",
     .words = "ID…",
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Unregisters decommissioned controllers",
     .more = "A registered controller limits feature levels to those that it supports. Remove it "
             "from the\n"

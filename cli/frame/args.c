@@ -179,6 +179,16 @@ const char *args_text(const struct args *args, const char *name)
     return last;
 }
 
+void args_add(struct args *args, struct arena *arena, const char *name, const char *value)
+{
+    const struct args_option *option = find(args->tables, slice_str(name));
+    ASSERT(option != NULL);
+    struct args_given *given = ARENA_ARRAY(arena, (size_t)args->given_count + 1, struct args_given);
+    memcpy(given, args->given, (size_t)args->given_count * sizeof *given);
+    given[args->given_count++] = (struct args_given){option, value};
+    args->given = given;
+}
+
 int args_times(const struct args *args, const char *name)
 {
     int count = 0;

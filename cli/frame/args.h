@@ -67,6 +67,9 @@ bool args_has(const struct args *args, const char *name);
 /* The value of the option given last, or NULL; "" if it was left out. */
 const char *args_text(const struct args *args, const char *name);
 
+/* Adds a value as if it had been given. */
+void args_add(struct args *args, struct arena *arena, const char *name, const char *value);
+
 /* How often the option was given. */
 int args_times(const struct args *args, const char *name);
 

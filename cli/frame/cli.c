@@ -229,3 +229,17 @@ enum err cli_read_file(struct cli *cli, const char *path, struct slice *out)
     buf_fini(&text);
     return e;
 }
+
+void cli_make_directory(struct cli *cli, const char *path)
+{
+    const struct store_fs *fs = store_fs_posix();
+    enum err e = store_fs_mkdir(fs, path);
+    const char *slash = strrchr(path, '/');
+    if (e == ERR_NOT_FOUND && slash != NULL) {
+        cli_make_directory(cli, arena_str(&cli->arena, slice_of(path, (size_t)(slash - path))));
+        e = store_fs_mkdir(fs, path);
+    }
+    if (e != ERR_NONE && e != ERR_EXISTS) {
+        cli_fail(cli, "%s cannot be made: %s", path, strerror(errno));
+    }
+}

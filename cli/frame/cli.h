@@ -54,6 +54,7 @@ enum cli_uses {
     CLI_USES_CLUSTER = 2,     /* --bootstrap-server, --timeout; what has `ask` does */
     CLI_USES_CONTROLLERS = 4, /* --bootstrap-controller in its place */
     CLI_HAS_ONE_ROW = 8,      /* its JSON is an object, not a list of them */
+    CLI_DESTROYS = 16,        /* it names its cluster first, unless the command line does */
 };
 
 enum { CLI_WORDS_ANY = 10000 };
@@ -178,5 +179,8 @@ int32_t cli_id(struct cli *cli, const char *what, const char *text);
 
 /* The text of a file, in the arena. Errors: of store_fs_read_text(). */
 enum err cli_read_file(struct cli *cli, const char *path, struct slice *out) MUST_USE;
+
+/* Creates a directory and its parents, or ends the command. */
+void cli_make_directory(struct cli *cli, const char *path);
 
 #endif

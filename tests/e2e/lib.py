@@ -42,6 +42,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 BIN = os.path.abspath(os.environ.get("CRAFT_BIN", os.path.join(ROOT, "build/bin")))
 SCRIPT = os.path.splitext(os.path.basename(sys.argv[0]))[0]
 DIR = os.environ.get("CRAFT_TEST_DIR", os.path.join(ROOT, "build/test/e2e", SCRIPT))
+# A command without an address must never reach the user's own cluster: this one is rejected.
+os.environ["CRAFT_BOOTSTRAP_SERVER"] = "none"
 EXTERNAL = os.environ.get("CRAFT_BOOTSTRAP")
 SKIPPED = 77
 

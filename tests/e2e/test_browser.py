@@ -16,7 +16,7 @@ from confluent_kafka import Consumer, TopicPartition
 import txn
 from browser import Browser, is_installed
 from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
-                 produce_all, unique, wait_for)
+                 produce_all, read_all, unique, wait_for)
 
 LISTENER = "craft.http.listener=127.0.0.1:0"
 JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates"]
@@ -293,6 +293,12 @@ def tables_sort_filter_and_page(cluster: Cluster) -> None:
         assert browser.rows("Partitions")[0][0] == "59"
         browser.press("Filter Partitions", "47")
         assert [row[0] for row in browser.rows("Partitions")] == ["47"]
+        produce_all(cluster, topic, [{"key": "a-long-key-é", "value": "x"}], partitioner="murmur2")
+        browser.open(f"/topics/{topic}/messages", "Partition")
+        browser.press("Produce")
+        browser.keys("TAB", "a-long-key-é", "ENTER")
+        wait_for(lambda: not browser.has("dialog"), 60, "the record is written")
+        assert [len(found) for found in read_all(cluster, topic).values() if found] == [2]
     assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
 
 

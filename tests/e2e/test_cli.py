@@ -71,7 +71,7 @@ def wrong_usage_exits_with_2(cluster):
     for words, said in [
             ([], "usage:"), (["nonsense"], "nonsense"), (["topic"], "topic create"),
             (["topic", "nonsense"], "nonsense"), (["format"], "--config"),
-            (["broker", "list"], "--bootstrap-server"),
+            (["broker", "list"], "CRAFT_BOOTSTRAP_SERVER"),
             (["broker", "list", "--bootstrap-server", "nonsense"], "HOST:PORT"),
             (["broker", "list", "--bootstrap-server", ""], "HOST:PORT"),
             (["broker", "list", "--bootstrap-server", "h:1,,"], "HOST:PORT"),
@@ -80,7 +80,7 @@ def wrong_usage_exits_with_2(cluster):
             (["broker", "list", *server, "surplus"], "surplus"),
             (["broker", "list", *server, "--bootstrap-controller", "h:1"],
              "--bootstrap-controller"),
-            (["quorum", "status"], "--bootstrap-controller"),
+            (["quorum", "status"], "CRAFT_BOOTSTRAP_SERVER"),
             (["quorum", "status", *server, "--bootstrap-controller", "h:1"], "not both"),
             (["topic", "create", *server], "NAME"),
             (["topic", "create", "t", *server, "--partitions", "x"], "--partitions"),

@@ -46,8 +46,8 @@ def led_topic(cluster, leader):
 @case
 def words_that_make_no_sense_are_refused(cluster):
     here = offline(cluster, "controller-1")
-    for words, said in ((["show"], "--log-dir DIR or --bootstrap-controller"),
-                        (["show", *here, *online(cluster)], "exclude each other"),
+    for words, said in ((["show"], "CRAFT_BOOTSTRAP_SERVER"),
+                        (["show", *here, *online(cluster)], "not both"),
                         (["show", *here, "--at", "yesterday"], "neither an offset nor a time"),
                         (["show", *here, "--format", "tsv"], "tsv"),
                         (["diff", *here, "1"], "diff"),

@@ -65,14 +65,33 @@ function showMessage(topic, { partition, offset, ms, key, value, headers }) {
 
 /* ---- producing ---- */
 
+/* The hash by which the Java client chooses a key's partition. */
+function murmur2(data) {
+  const mix = (value) => Math.imul(value, 0x5bd1e995);
+  const view = new DataView(data.buffer);
+  const whole = data.length & ~3;
+  let hash = 0x9747b28c ^ data.length;
+  for (let at = 0; at < whole; at += 4) {
+    const word = mix(view.getInt32(at, true));
+    hash = mix(hash) ^ mix(word ^ word >>> 24);
+  }
+  if (whole < data.length) {
+    hash = mix(data.subarray(whole).reduce((all, byte, i) => all ^ byte << 8 * i, hash));
+  }
+  hash = mix(hash ^ hash >>> 13);
+  return (hash ^ hash >>> 15) & 0x7fffffff;
+}
+
 export const produceButton = (topic) => button("Produce", () => formDialog({
   title: `Produce a record to ${topic}`, action: "Produce",
-  fields: [field("Partition", input("partition", { type: "number", min: 0, value: "0", required: true })),
+  fields: [field("Partition", input("partition", { type: "number", min: 0, placeholder: "by key" })),
     field("Key (empty: null)", input("key")),
     field("Value", h("textarea", { name: "value", rows: 6, spellcheck: false })),
     h("label.check", {}, h("input", { type: "checkbox", name: "tombstone" }), "Null value (a tombstone)")],
   async submit({ partition, key, value, tombstone }) {
-    const target = (await getTopic(topic)).partitions[partition];
+    const { partitions } = await getTopic(topic);
+    const hash = key === "" ? Date.now() : murmur2(new TextEncoder().encode(key));
+    const target = partitions[partition === "" ? hash % partitions.length : partition];
     if (!(target?.leader >= 0)) {
       throw new Error("This partition does not exist or has no leader.");
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/client/admin/quorum.h"
 #include "cli/client/client.h"
 #include "cli/commands/metadata/metadata.h"
 #include "cli/client/ask.h"
@@ -234,14 +235,34 @@ enum err metadata_fetch_with_client(struct cli *cli)
     return e;
 }
 
+/* Brokers do not serve the metadata log, but they know where the voters are. */
+static void switch_to_controllers(struct cli *cli)
+{
+    struct quorum quorum;
+    enum err e = quorum_ask(cli, &quorum);
+    if (e != ERR_NONE) {
+        quorum_fail(cli, &quorum, e);
+    }
+    const struct quorum_replica *leader = quorum_voter(&quorum, quorum.leader_id);
+    if (leader == NULL || leader->host.len == 0) {
+        cli_fail(
+            cli,
+            "the brokers do not report the controllers' addresses; use --bootstrap-controller");
+    }
+    client_open(cli, &(struct client_options){
+                         .servers = client_address(&cli->arena, leader->host, leader->port),
+                         .name = "bootstrap-controller",
+                         .controllers = true,
+                         .properties = client_read_properties(cli, "command-config"),
+                         .timeout_ms = 1000 * cli_number(cli, "timeout", TIMEOUT_S)});
+}
+
 const char *metadata_fetch(struct cli *cli)
 {
-    client_open(
-        cli, &(struct client_options){.servers = cli_text(cli, "bootstrap-controller"),
-                                      .name = "bootstrap-controller",
-                                      .controllers = true,
-                                      .properties = client_read_properties(cli, "command-config"),
-                                      .timeout_ms = 1000 * cli_number(cli, "timeout", TIMEOUT_S)});
+    client_open_usual(cli);
+    if (!client_asks_controllers(cli)) {
+        switch_to_controllers(cli);
+    }
     enum err e = metadata_fetch_with_client(cli);
     if (e != ERR_NONE) {
         cli->message = SLICE_NULL;

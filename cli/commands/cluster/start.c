@@ -7,6 +7,7 @@
 
 #include "base/system.h"
 #include "cli/client/client.h"
+#include "cli/frame/profiles.h"
 #include "cli/commands/cluster/local.h"
 #include "store/store.h"
 
@@ -50,20 +51,6 @@ static void check_ports(const struct local *l, const bool *is_missing)
 }
 
 /* Also those above it. */
-static void make_dir(const struct local *l, const char *path)
-{
-    const struct store_fs *fs = store_fs_posix();
-    enum err e = store_fs_mkdir(fs, path);
-    if (e == ERR_NOT_FOUND) {
-        const char *slash = strrchr(path, '/');
-        make_dir(l, arena_str(&l->cli->arena, slice_of(path, (size_t)(slash - path))));
-        e = store_fs_mkdir(fs, path);
-    }
-    if (e != ERR_NONE && e != ERR_EXISTS) {
-        cli_fail(l->cli, "%s cannot be made: %s", path, strerror(errno));
-    }
-}
-
 /* ---- formatting ---- */
 
 static void make_secrets(const struct local *l)
@@ -206,11 +193,13 @@ static void suggest(const struct local *l)
         local_is_secure(l, LOCAL_OPEN)
             ? ""
             : arena_printf(arena, " --command-config %s", local_secret(l, "admin.properties"));
-    const char *server = arena_printf(arena, "-b " LOCAL_HOST ":%d%s", l->port_base + 1, login);
+    const char *address = arena_printf(arena, LOCAL_HOST ":%d", l->port_base + 1);
+    bool is_default = strcmp(profiles_target(l->cli, NULL).servers, address) == 0;
+    const char *server = is_default ? login : arena_printf(arena, " -b %s%s", address, login);
     printf("try:\n"
-           "    %s/craft topic create greetings --partitions 3 --replication-factor %d %s\n"
-           "    echo hello | %s/craft produce greetings %s\n"
-           "    %s/craft consume greetings --from-beginning --until-end %s\n",
+           "    %s/craft topic create greetings --partitions 3 --replication-factor %d%s\n"
+           "    echo hello | %s/craft produce greetings%s\n"
+           "    %s/craft consume greetings --from-beginning --until-end%s\n",
            l->bin, l->brokers < REPLICAS_MAX ? l->brokers : REPLICAS_MAX, server, l->bin, server,
            l->bin, server);
 }
@@ -231,7 +220,7 @@ void local_start(struct local *l)
     }
     check_programs(l);
     check_ports(l, is_missing);
-    make_dir(l, l->dir);
+    cli_make_directory(l->cli, l->dir);
     local_remember(l);
     make_secrets(l);
     format_all(l, is_missing);

@@ -230,6 +230,7 @@ static const struct args_option options[] = {
 const struct cli_verb cli_group_reset_offsets = {
     .name = "group reset-offsets",
     .words = "GROUP…",
+    .uses = CLI_DESTROYS,
     .about = "Resets the offsets of groups that have no members",
     .more = "An offset outside the log is clamped to the log's start or end.",
     .examples = "craft group reset-offsets billing --topic clicks --to-earliest --dry-run {B}\n"

@@ -23,6 +23,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb cli_metadata_export = {
     .name = "metadata export",
+    .uses = CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
     .about = "Writes the cluster's metadata as text",
     .more =
         "It writes one record per line, in snapshot order, including passwords. `craft metadata\n"

@@ -6,13 +6,10 @@
 struct history *metadata_open(struct cli *cli)
 {
     const char *dir = cli_text(cli, "log-dir");
-    const char *controllers = cli_text(cli, "bootstrap-controller");
     cli_require(cli, cli->format != TABLE_TSV,
                 "--format tsv is not possible here, as this is no table; use json");
-    cli_require(cli, dir != NULL || controllers != NULL,
-                "where is the log? Give --log-dir DIR or --bootstrap-controller HOST:PORT");
-    cli_require(cli, dir == NULL || controllers == NULL,
-                "--log-dir and --bootstrap-controller exclude each other");
+    cli_allow_one(cli, (const char *[]){"log-dir", "bootstrap-controller", "bootstrap-server",
+                                        "profile", NULL});
     return history_open(cli, dir != NULL ? dir : metadata_fetch(cli));
 }
 

@@ -15,12 +15,8 @@ void metadata_print(struct cli *cli,
 
 #define METADATA_SOURCE_OPTIONS \
     ARGS_TEXT("log-dir", "DIR", \
-              "one of log.dirs of a controller or broker, or a copy of its\n" \
-              "__cluster_metadata-0; its node may run or not"), \
-        ARGS_TEXT("bootstrap-controller", "HOST:PORT,…", \
-                  "read the log of a running quorum instead"), \
-        ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to retry; default: 10"), \
-        ARGS_TEXT("command-config", "FILE", "a client properties file, for a secured quorum")
+              "read this log directory of a controller or broker, or a copy\n" \
+              "of its __cluster_metadata-0, instead of a running quorum")
 
 #define METADATA_SECRETS_OPTION \
     ARGS_FLAG("show-sensitive", "show passwords and unknown settings instead of (redacted)")
@@ -43,7 +39,7 @@ void metadata_put_time(int64_t ms, struct buf *out);
 /* [1,2,3] */
 void metadata_put_ids(struct metadata_ids ids, struct buf *out);
 
-/* fetch.c: copies snapshot and log of the quorum that --bootstrap-controller names into a new
+/* fetch.c: copies snapshot and log of the quorum that the options name into a new
  * directory, cli->temporary. */
 const char *metadata_fetch(struct cli *cli);
 

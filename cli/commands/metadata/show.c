@@ -174,7 +174,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb cli_metadata_show = {
     .name = "metadata show",
-    .uses = CLI_USES_FORMAT,
+    .uses = CLI_USES_FORMAT | CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
     .about = "Shows the cluster's metadata at a point of its log",
     .more =
         "OFFSET selects the state after all batches that start at or before it, and TIME the "

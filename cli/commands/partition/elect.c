@@ -66,7 +66,7 @@ static const struct args_option options[] = {
 const struct cli_verb cli_partition_elect = {
     .name = "partition elect",
     .words = "[TOPIC[:P,…]…]",
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Runs preferred or unclean leader elections",
     .examples = "craft partition elect --all {B}\n"
                 "craft partition elect clicks:0 --unclean {B}",

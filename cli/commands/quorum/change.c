@@ -314,7 +314,7 @@ const struct cli_verb cli_quorum_add = {
 const struct cli_verb cli_quorum_remove = {
     .name = "quorum remove",
     .words = "ID",
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Removes a controller from the voters",
     .more =
         "It need not be running. The change is rejected if the remaining voters would have no "
@@ -330,7 +330,7 @@ const struct cli_verb cli_quorum_remove = {
 const struct cli_verb cli_quorum_replace = {
     .name = "quorum replace",
     .words = "ID",
-    .uses = CLI_USES_CONTROLLERS,
+    .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Replaces a voter that has lost its disk",
     .more =
         "The controller must be running on the new disk, formatted with --no-initial-controllers.\n"

@@ -169,6 +169,7 @@ static const struct args_option options[] = {
 const struct cli_verb cli_broker_drain = {
     .name = "broker drain",
     .words = "ID",
+    .uses = CLI_DESTROYS,
     .about = "Moves leadership and then all replicas off a broker",
     .more = "Nothing moves if a partition has no other broker to go to. The broker may be down. "
             "When it\n"

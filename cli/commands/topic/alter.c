@@ -61,6 +61,7 @@ static const struct args_option options[] = {
 const struct cli_verb cli_topic_alter = {
     .name = "topic alter",
     .words = "NAME",
+    .uses = CLI_DESTROYS,
     .about = "Adds partitions to a topic or changes its settings",
     .more = "Adding partitions changes which partition a key maps to. To move replicas use `craft\n"
             "partition reassign`.",

@@ -58,6 +58,7 @@ static const struct args_option delete_options[] = {
 const struct cli_verb cli_topic_delete = {
     .name = "topic delete",
     .words = "NAME…",
+    .uses = CLI_DESTROYS,
     .about = "Deletes topics and all their records",
     .examples = "craft topic delete clicks {B}\n"
                 "craft topic delete clicks payments --if-exists {B}",
