@@ -1,4 +1,4 @@
-/* Calls: encoded, sent, timed, answered or failed. */
+/* A call, from its request to its response, timeout or failure. */
 #include "base/mem.h"
 #include "net/client/client_struct.h"
 #include "net/stream/stream.h"
@@ -28,7 +28,7 @@ void call_fail(struct net_call *call, enum err e)
     list_add_tail(&call->client->failing, &call->link);
 }
 
-/* The peer is given up when it does not answer in time: later answers could only come after
+/* The peer is given up when it does not respond in time: later responses could only come after
  * this one, and a new connection finds a healed network sooner. */
 static void on_timeout(void *arg)
 {
@@ -156,7 +156,7 @@ void calls_tell(struct net_client *client)
     }
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 void call_take_response(struct net_client *client, struct net_response *raw)
 {

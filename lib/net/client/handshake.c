@@ -27,7 +27,7 @@ enum {
 
 /* A step on a thread. */
 struct client_step {
-    struct net_client *client; /* NULL: it wants it no more */
+    struct net_client *client; /* NULL: cancelled */
     struct sasl_client *exchange;
     struct sasl_login *login;
     struct buf answer;
@@ -108,7 +108,7 @@ static int16_t version_of(const struct net_client *client)
                                                                            : AUTHENTICATE_VERSION;
 }
 
-static void answered(void *arg, enum err e, const void *body, struct net_response *raw);
+static void on_authenticate(void *arg, enum err e, const void *body, struct net_response *raw);
 
 /* The server is given the next token, if there is one. */
 static void go_on(struct net_client *client, enum sasl_status status, struct slice token,
@@ -119,7 +119,7 @@ static void go_on(struct net_client *client, enum sasl_status status, struct sli
     case SASL_GOES_ON:
         wire_init(wire_request(WIRE_API_SASL_AUTHENTICATE), &request);
         request.auth_bytes = token.len == 0 ? slice_str("") : token;
-        call(client, WIRE_API_SASL_AUTHENTICATE, version_of(client), &request, answered);
+        call(client, WIRE_API_SASL_AUTHENTICATE, version_of(client), &request, on_authenticate);
         break;
     case SASL_DONE:
         logged_in(client, lifetime_ms);
@@ -155,7 +155,7 @@ static void step_taken(void *arg)
     mem_free(s);
 }
 
-/* Takes the server's answer. */
+/* Takes the server's token. */
 static void step(struct net_client *client, struct slice answer, int64_t lifetime_ms)
 {
     if (!sasl_mechanism_may_wait(client->own_login->mechanism)) {
@@ -181,7 +181,7 @@ static void step(struct net_client *client, struct slice answer, int64_t lifetim
     work_on_duty(loop->own_logins, take_step, step_taken, s);
 }
 
-/* The connection is gone, and who called this tells the calls that fail now. */
+/* After an error the connection is gone, and our caller completes the failed calls. */
 static bool is_lost(struct net_client *client, enum err e)
 {
     if (!client->freed && e != ERR_NONE) {
@@ -190,7 +190,7 @@ static bool is_lost(struct net_client *client, enum err e)
     return client->freed || e != ERR_NONE;
 }
 
-static void answered(void *arg, enum err e, const void *body, struct net_response *raw)
+static void on_authenticate(void *arg, enum err e, const void *body, struct net_response *raw)
 {
     (void)raw;
     struct net_client *client = arg;
@@ -212,7 +212,7 @@ static void answered(void *arg, enum err e, const void *body, struct net_respons
     refuse(client, reason);
 }
 
-static void shaken(void *arg, enum err e, const void *body, struct net_response *raw)
+static void on_handshake(void *arg, enum err e, const void *body, struct net_response *raw)
 {
     (void)raw;
     struct net_client *client = arg;
@@ -234,7 +234,7 @@ static void shaken(void *arg, enum err e, const void *body, struct net_response 
     refuse(client, reason);
 }
 
-static void shake(struct net_client *client)
+static void send_handshake(struct net_client *client)
 {
     struct wire_sasl_handshake_request request;
     uint8_t random[SASL_RANDOM_BYTES];
@@ -245,26 +245,26 @@ static void shake(struct net_client *client)
     client->state = CLIENT_LOGGING_IN;
     wire_init(wire_request(WIRE_API_SASL_HANDSHAKE), &request);
     request.mechanism = slice_str(sasl_mechanism_name(login_of(client)->mechanism));
-    call(client, WIRE_API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &request, shaken);
+    call(client, WIRE_API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &request, on_handshake);
 }
 
 static void begin(struct net_client *client);
 
-/* There is an answer of who gives tokens. */
+/* The OAuth issuer has responded. */
 static void token_ready(void *arg)
 {
     struct net_client *client = arg;
     const struct net_tokens *tokens = login_of(client)->tokens;
     const char *problem = tokens == NULL ? NULL : tokens_problem(tokens);
     if (tokens == NULL || (problem == NULL && tokens_login(tokens) == NULL)) {
-        begin(client); /* the answer was for a login that has been replaced */
+        begin(client); /* the response was for a login that has been replaced */
     } else if (client->again && problem != NULL) {
         client->again = false;
         net_timer_set(&client->login_again, TOKEN_AGAIN_MS);
     } else if (tokens_login(tokens) == NULL) {
         refuse(client, problem);
     } else {
-        shake(client);
+        send_handshake(client);
     }
 }
 
@@ -275,7 +275,7 @@ static void begin(struct net_client *client)
     client->token.ready = token_ready;
     client->token.arg = client;
     if (tokens == NULL || tokens_want(tokens, client->loop, &client->token)) {
-        shake(client);
+        send_handshake(client);
     }
 }
 
@@ -337,7 +337,7 @@ static int16_t learn_ranges(struct net_client *client,
     return net_client_max_version(client, WIRE_API_API_VERSIONS);
 }
 
-/* A peer that does not know our version answers in version 0 (KIP-511). */
+/* A peer that does not know our version responds in version 0 (KIP-511). */
 static enum err decode_api_versions(struct slice body, int16_t version, struct arena *arena,
                                     struct wire_api_versions_response *out)
 {
@@ -354,7 +354,7 @@ static void on_api_versions(void *arg, enum err e, const void *none, struct net_
         return;
     }
     if (e != ERR_NONE) {
-        /* The connection is gone already, and who called this tells the calls that fail now. */
+        /* The connection is gone already, and our caller completes the failed calls. */
         client_connecting_failed(client, err_text(e));
         return;
     }

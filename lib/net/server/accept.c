@@ -67,9 +67,9 @@ static void hand_to_loop(struct net_listener *listener, int fd, const struct add
     loop_post_duty(branch->loop, adopt, h);
 }
 
-/* ---- who may come in ---- */
+/* ---- admission ---- */
 
-/* Is it time to say so again? */
+/* Rate limit of a log line. */
 static bool is_news(const struct net_listener *listener, int64_t *say_ms)
 {
     int64_t now_ms = net_now_ms(listener->loop);
@@ -207,7 +207,7 @@ void accept_ready(void *arg)
         }
         if (!has_free_descriptor(listener->fd)) {
             if (turn > 0) {
-                return; /* maybe nobody waits any more; who does calls again */
+                return; /* if the backlog is not empty, we are called again */
             }
             if (!free_a_descriptor(listener)) {
                 starve(listener, EMFILE);

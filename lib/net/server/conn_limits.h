@@ -55,13 +55,13 @@ void conn_limits_overrides_fini(struct conn_limits_overrides *found);
 /* Milliseconds until the next connection may be accepted. */
 int64_t conn_limits_delay_ms(struct conn_limits *conn_limits, int64_t now_ms);
 
-/* One is. */
+/* Counts an accepted connection against the rate. */
 void conn_limits_accepted(struct conn_limits *conn_limits);
 
 /* Must the next connection wait until another one ends? */
 bool conn_limits_are_reached(const struct conn_limits *conn_limits);
 
-/* Has it limits for addresses? */
+/* Are there limits by address? */
 bool conn_limits_by_address(const struct conn_limits *conn_limits);
 
 /* The limit that another connection from `host` would break, or NULL. */

@@ -8,8 +8,8 @@
 
 enum {
     SPARED_MAX = 8192,
-    NEWCOMER_MS = 200,     /* a connection that is good for something has asked by then */
-    SILENT_MS = 10 * 1000, /* longer than the pauses of those who are at work */
+    NEWCOMER_MS = 200,     /* a real client has sent its first request by then */
+    SILENT_MS = 10 * 1000, /* longer than the pauses of an active client */
 };
 
 int net_spared_descriptors(void)
@@ -18,7 +18,7 @@ int net_spared_descriptors(void)
 }
 
 /* Connections have numbers below it. The system gives the lowest free number, so that a higher one
- * says that all below are in use, by whomever. */
+ * says that all below are in use. */
 static int first_spared(void)
 {
     return os_descriptors_max() - net_spared_descriptors();
@@ -30,7 +30,7 @@ bool has_free_descriptor(int fd)
     return next >= 0 && next < first_spared();
 }
 
-/* `conns`: who has been silent longest comes first. */
+/* `conns`: the longest idle one first. */
 static bool close_silent(struct list *conns, int64_t silent_ms)
 {
     LIST_EACH(node, conns)
@@ -123,8 +123,8 @@ static bool close_longest(struct net_server *server, const struct net_loop *loop
     return conn != NULL;
 }
 
-/* With sockets on several loops it goes round them to find who was silent for longest, and then to
- * where that is; again, until there are few enough. net_server_free() waits for it. */
+/* With sockets on several loops the search visits each to find the longest idle connection,
+ * and closes it on its loop; again, until the limit is kept. net_server_free() waits for it. */
 struct search {
     struct net_listener *listener; /* a reference */
     int at;                        /* of its branches */

@@ -16,8 +16,8 @@ struct conn_login {
     struct net_conn *conn;
     const struct net_login *options;
     struct sasl_gate gate;
-    struct net_request *refused; /* the last request, which is answered late; or NULL */
-    const void *refusal;         /* its answer, in its arena; NULL: none */
+    struct net_request *refused; /* the last request, whose response is delayed; or NULL */
+    const void *refusal;         /* that response, in its arena; NULL: none */
     struct net_timer late;
     struct login_step *step; /* that a thread takes, or NULL */
 };
@@ -46,7 +46,7 @@ void login_free(struct conn_login *login)
     }
 }
 
-/* ---- refusals: late, so that guessing takes time, and the last thing that is said ---- */
+/* ---- failures: delayed, so that guessing takes time; then the connection closes ---- */
 
 static void on_late(void *arg)
 {
@@ -78,7 +78,7 @@ static void refuse(struct conn_login *login, struct net_request *req, const void
     login->refused = req;
     login->refusal = refusal;
     net_request_on_close(req, on_gone, login);
-    net_conn_finish(req->conn); /* reads nothing more, and ends when this is answered */
+    net_conn_finish(req->conn); /* reads nothing more, and closes after this response */
     net_timer_set(&login->late, login->options->delay_ms);
 }
 
@@ -90,12 +90,12 @@ static struct sasl_moment moment(const struct conn_login *login)
     return (struct sasl_moment){.now_ms = net_now_ms(loop), .wall_ms = net_wall_ms(loop)};
 }
 
-/* Answers the request that had the client's token, in its form. */
-typedef void answer_fn(struct conn_login *login, struct net_request *req,
-                       const struct sasl_gate_answer *answer, struct slice token);
+/* Responds to the request that had the client's token, with or without a header. */
+typedef void respond_fn(struct conn_login *login, struct net_request *req,
+                        const struct sasl_gate_answer *answer, struct slice token);
 
-static void settle(struct conn_login *login, struct net_request *req,
-                   const struct sasl_gate_answer *answer, struct slice token, answer_fn *tell)
+static void end_step(struct conn_login *login, struct net_request *req,
+                     const struct sasl_gate_answer *answer, struct slice token, respond_fn *send)
 {
     struct net_conn *conn = login->conn;
     if (sasl_gate_is_open(&login->gate)) {
@@ -107,16 +107,16 @@ static void settle(struct conn_login *login, struct net_request *req,
                   net_conn_peer(conn), sasl_mechanism_name(login->gate.mechanism),
                   login->gate.principal);
     }
-    tell(login, req, answer, token);
+    send(login, req, answer, token);
 }
 
 /* A step that may wait. */
 struct login_step {
     struct conn_login *login; /* NULL: the connection is gone */
     struct net_request *req;
-    answer_fn *tell;
-    atomic_bool claimed;        /* by the thread that takes it, or else by who gives it up: */
-    struct sasl_server *server; /* theirs from then on */
+    respond_fn *send;
+    atomic_bool claimed;        /* by the thread that takes it, or by on_left(): */
+    struct sasl_server *server; /* owned by that side from then on */
     struct buf from_client;
     struct buf token;
     int64_t wall_ms;
@@ -144,15 +144,15 @@ static void step_taken(void *arg)
         net_request_on_close(step->req, NULL, NULL);
         struct sasl_gate_answer answer =
             sasl_gate_take_back(&login->gate, step->server, step->status, moment(login));
-        settle(login, step->req, &answer, buf_slice(&step->token), step->tell);
+        end_step(login, step->req, &answer, buf_slice(&step->token), step->send);
     }
     buf_fini(&step->from_client);
     buf_fini(&step->token);
     mem_free(step);
 }
 
-/* The client did not wait for it. What no thread has begun is forgotten, so that those who leave
- * take neither memory nor time. */
+/* The client did not wait for it. A step that no thread has begun is dropped, so that clients
+ * that disconnect cost neither memory nor CPU time. */
 static void on_left(void *arg)
 {
     struct conn_login *login = arg;
@@ -167,21 +167,21 @@ static void on_left(void *arg)
     net_reply_none(step->req);
 }
 
-static void give(struct conn_login *login, struct net_request *req, struct slice from_client,
-                 answer_fn *tell)
+static void take_token(struct conn_login *login, struct net_request *req, struct slice from_client,
+                       respond_fn *send)
 {
     struct buf token = {0};
     if (!sasl_mechanism_may_wait(login->gate.mechanism)) {
         struct sasl_gate_answer answer =
             sasl_gate_authenticate(&login->gate, from_client, moment(login), &token);
-        settle(login, req, &answer, buf_slice(&token), tell);
+        end_step(login, req, &answer, buf_slice(&token), send);
         buf_fini(&token);
         return;
     }
     struct login_step *step = MEM_NEW(struct login_step);
     step->login = login;
     step->req = req;
-    step->tell = tell;
+    step->send = send;
     step->server = sasl_gate_lend(&login->gate);
     step->wall_ms = moment(login).wall_ms;
     buf_put_slice(&step->from_client, from_client);
@@ -194,8 +194,8 @@ static void give(struct conn_login *login, struct net_request *req, struct slice
     work_on_duty(loop->login_queue, take_step, step_taken, step);
 }
 
-static void tell_in_response(struct conn_login *login, struct net_request *req,
-                             const struct sasl_gate_answer *answer, struct slice token)
+static void respond(struct conn_login *login, struct net_request *req,
+                    const struct sasl_gate_answer *answer, struct slice token)
 {
     struct wire_sasl_authenticate_response *response =
         ARENA_NEW(&req->arena, struct wire_sasl_authenticate_response);
@@ -248,7 +248,7 @@ void login_take(struct net_request *req, enum sasl_way way)
         handshake(login, req);
     } else {
         const struct wire_sasl_authenticate_request *request = req->body;
-        give(login, req, request->auth_bytes, tell_in_response);
+        take_token(login, req, request->auth_bytes, respond);
     }
 }
 
@@ -259,8 +259,8 @@ bool login_takes_bare(const struct net_conn *conn)
     return sasl_gate_takes_bare(&conn->login->gate);
 }
 
-static void tell_bare(struct conn_login *login, struct net_request *req,
-                      const struct sasl_gate_answer *answer, struct slice token)
+static void respond_bare(struct conn_login *login, struct net_request *req,
+                         const struct sasl_gate_answer *answer, struct slice token)
 {
     if (answer->error != ERR_NONE) {
         refuse(login, req, NULL, answer->cause);
@@ -276,10 +276,10 @@ static void tell_bare(struct conn_login *login, struct net_request *req,
 
 void login_take_bare(struct net_request *req)
 {
-    give(req->conn->login, req, req->frame, tell_bare);
+    take_token(req->conn->login, req, req->frame, respond_bare);
 }
 
-/* ---- the way of other requests ---- */
+/* ---- other requests ---- */
 
 enum sasl_way login_way(struct net_conn *conn, const struct net_request *req, bool supported)
 {
