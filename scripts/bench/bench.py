@@ -99,6 +99,10 @@ class Craft(Cluster):
     def stop(self):
         self.sh("stop", check=False)
 
+    def discard(self):
+        self.sh("kill", check=False)  # a clean stop would sync what is about to be removed
+        super().discard()
+
 
 def start(cluster):
     return {"format_to_unfenced_ms": cluster.fresh() * 1000}

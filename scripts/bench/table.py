@@ -135,8 +135,7 @@ class Bench:
         """The data are removed afterwards. The servers' logs stay if something has failed."""
         def stop(cluster: Cluster) -> None:
             with self.surviving(f"stop of {cluster.name}"):
-                cluster.stop()
-                if len(self.failed) > failed_before:
+                if len(self.failed) > failed_before and os.path.isdir(cluster.dir):
                     self.say(f"the logs of {cluster.name} are in {cluster.keep_logs()}")
                 cluster.discard()
 
