@@ -139,14 +139,21 @@ enum check_need sim_check_need(const struct check_partition *p, int64_t offset)
 
 /* ---- replicas ---- */
 
-/* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. */
+/* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
+ * follower that has copied such a batch forgets the producer, by its age, before it leads. */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
                            const struct broker_server_partition *view)
 {
+    int64_t expired_before_ms = net_wall_ms(m->loop) - m->world->producer_expiration_ms;
+    bool may_expire =
+        m->world->producer_expiration_ms > 0 && view->state->role != PARTITION_ROLE_LEADER;
     for (int i = 0; i < p->model->producer_count; i++) {
         const struct producer_batch *last = &p->model->producers[i];
         const struct producer *known = producers_find(view->producers, last->producer_id);
-        if (known != NULL && known->batches_count > 0 &&
+        if (known == NULL || (may_expire && known->last_used_ms < expired_before_ms)) {
+            continue;
+        }
+        if (known->batches_count > 0 &&
             known->batches[known->batches_count - 1].last_offset < last->last_offset) {
             sim_fail(m->world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,

@@ -341,8 +341,10 @@ static void check_replica(struct reading *r)
     }
     check_log(r, replica->checked_to);
     const struct metadata_partition *now = check_state_of(r->checks, r->partition);
-    if (r->partition->model != NULL && state->log_end_offset >= r->partition->log.end &&
-        now != NULL && check_is_candidate(now, r->m->node_id)) {
+    /* The age of a producer that is read from a log depends on clocks that agree. */
+    if (r->partition->model != NULL && r->checks->world->jumps_ms == 0 &&
+        state->log_end_offset >= r->partition->log.end && now != NULL &&
+        check_is_candidate(now, r->m->node_id)) {
         check_model_producers(r->m, r->partition, r->view);
     }
     replica->checked_to = max_i64(replica->checked_to, state->high_watermark);
