@@ -17,6 +17,31 @@
 
 #include "net/server/listener_struct.h"
 
+enum slot_state {
+    SLOT_OPEN,   /* the handler has it */
+    SLOT_READY,  /* has its response; waits for the slots before it */
+    SLOT_SENDING /* in the stream's queue */
+};
+
+/* A request, and then its response (request.h). */
+struct slot {
+    struct net_request req;    /* public part */
+    struct list link;          /* in conn->slots or conn->sending; socket side */
+    struct list open_link;     /* in conn->open; main side */
+    const struct net_api *api; /* NULL: the header is not decoded yet, or invalid */
+    const char *problem;       /* why it cannot be handled, or NULL */
+    enum slot_state state;     /* socket side */
+    bool silent;               /* ready, with nothing to send */
+    bool entered;              /* door->enter() was called, so door->leave() must be */
+    struct output out;         /* the response */
+    size_t weight;             /* counted in conn->queued_bytes */
+    struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; socket side */
+    struct net_budget *budget; /* of the connection when the request arrived */
+    size_t charged;            /* to the budget, for the arena */
+    net_fn *on_close;
+    void *on_close_arg;
+};
+
 struct conn_hook {
     struct list link;
     net_fn *fn;

@@ -12,7 +12,6 @@
  */
 #include "base/mem.h"
 #include "net/server/conn_struct.h"
-#include "net/server/request.h"
 #include "net/server/server_struct.h"
 #include "net/stream/stream.h"
 

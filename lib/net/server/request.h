@@ -6,31 +6,7 @@
 #ifndef NET_SERVER_REQUEST_H
 #define NET_SERVER_REQUEST_H
 
-#include "net/stream/stream_struct.h"
-
-enum slot_state {
-    SLOT_OPEN,   /* the handler has it */
-    SLOT_READY,  /* has its response; waits for the slots before it */
-    SLOT_SENDING /* in the stream's queue */
-};
-
-struct slot {
-    struct net_request req;    /* public part */
-    struct list link;          /* in conn->slots or conn->sending; socket side */
-    struct list open_link;     /* in conn->open; main side */
-    const struct net_api *api; /* NULL: the header is not decoded yet, or invalid */
-    const char *problem;       /* why it cannot be handled, or NULL */
-    enum slot_state state;     /* socket side */
-    bool silent;               /* ready, with nothing to send */
-    bool entered;              /* door->enter() was called, so door->leave() must be */
-    struct output out;         /* the response */
-    size_t weight;             /* counted in conn->queued_bytes */
-    struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; socket side */
-    struct net_budget *budget; /* of the connection when the request arrived */
-    size_t charged;            /* to the budget, for the arena */
-    net_fn *on_close;
-    void *on_close_arg;
-};
+#include "net/server/conn_struct.h"
 
 static inline struct slot *slot_of(struct net_request *req)
 {
