@@ -22,6 +22,7 @@ struct write {
     struct list waiting; /* struct replica_append */
     struct list taken;   /* those of the write under way, refused ones too */
     enum err cancelled;  /* why, if that came too late for the taken ones */
+    bool ending;         /* the taken ones are being completed */
     bool on_disk;        /* store_log_write_begin() has succeeded */
     int64_t next_offset;
     struct store_write store;
@@ -443,6 +444,7 @@ static void end(struct dir_write *io, bool ran)
 {
     struct write *w = container_of(io, struct write, io);
     struct replica *r = w->replica;
+    w->ending = true;
     if (!ran || r->broker->replicas->ending) {
         abandon(w, w->cancelled);
     } else {
@@ -450,6 +452,7 @@ static void end(struct dir_write *io, bool ran)
         reset(w);
         complete_taken(w, e);
     }
+    w->ending = false;
     if (list_empty(&w->waiting)) {
         finish(w);
     } else {
@@ -460,13 +463,13 @@ static void end(struct dir_write *io, bool ran)
 static void cancel(struct replica_op *op, struct replica *r, enum err e)
 {
     struct write *w = container_of(op, struct write, op);
-    bool with_thread = replica_queue_first(r) == op && !dir_io_withdraw(&w->io);
+    bool goes_on = w->ending || (replica_queue_first(r) == op && !dir_io_withdraw(&w->io));
     w->cancelled = e;
-    if (!with_thread) {
+    if (!goes_on) {
         abandon(w, e);
     }
     fail_all(r, &w->waiting, e);
-    if (!with_thread) {
+    if (!goes_on) {
         finish(w);
     }
 }

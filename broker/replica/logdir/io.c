@@ -10,6 +10,9 @@ enum {
     /* On a slow disk it returns the rest of its writes after this long, for other threads. */
     ROUND_US_MAX = 50 * 1000,
     INLINE_WRITES_MAX = 4,
+    /* After a round that took this long, so many rounds go to threads whatever their size. */
+    SLOW_ROUND_US = 10 * 1000,
+    SLOW_ROUNDS = 256,
     /* The watchdog counts its ticks, so that a pause of the whole process is not a stall. */
     TICK_MS = 500,
     STALL_TICKS = 4,  /* without the end of any round */
@@ -21,6 +24,7 @@ struct dir_io {
     struct net_work_queue *threads;
     int threads_free;
     size_t inline_bytes_max;
+    int slow_rounds_left;
     struct list ready;  /* struct dir_write */
     struct list rounds; /* struct io_round that threads have */
     bool dispatch_deferred;
@@ -35,7 +39,8 @@ struct io_round {
     struct dir_io *io;
     struct dir_write *writes[ROUND_WRITES_MAX];
     int count;
-    int ran; /* belongs to the thread until the round ends */
+    int ran; /* these two belong to the thread until the round ends */
+    int64_t took_us;
     size_t bytes;
     bool plain;
     int ticks;
@@ -104,16 +109,22 @@ static void run_round(void *arg)
 {
     struct io_round *round = arg;
     const struct net_loop *loop = round->io->dir->broker->loop;
-    int64_t until_us = net_now_us(loop) + ROUND_US_MAX;
+    int64_t began_us = net_now_us(loop);
     do {
         struct dir_write *write = round->writes[round->ran++];
         write->type->run(write);
-    } while (round->ran < round->count && net_now_us(loop) < until_us);
+        round->took_us = net_now_us(loop) - began_us;
+    } while (round->ran < round->count && round->took_us < ROUND_US_MAX);
 }
 
 static void end_round(struct io_round *round)
 {
     struct dir_io *io = round->io;
+    if (round->took_us > SLOW_ROUND_US) {
+        io->slow_rounds_left = SLOW_ROUNDS;
+    } else if (io->slow_rounds_left > 0) {
+        io->slow_rounds_left--;
+    }
     for (int i = 0; i < round->count; i++) {
         struct dir_write *write = round->writes[i];
         write->with_thread = false;
@@ -162,8 +173,9 @@ static struct io_round *take_round(struct dir_io *io)
 
 static bool is_inline(const struct dir_io *io, const struct io_round *round)
 {
-    return list_empty(&io->rounds) && list_empty(&io->ready) && round->plain &&
-           round->count <= INLINE_WRITES_MAX && round->bytes <= io->inline_bytes_max;
+    return list_empty(&io->rounds) && list_empty(&io->ready) && io->slow_rounds_left == 0 &&
+           round->plain && round->count <= INLINE_WRITES_MAX &&
+           round->bytes <= io->inline_bytes_max;
 }
 
 static void dispatch(void *arg)

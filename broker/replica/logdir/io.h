@@ -6,7 +6,8 @@
  *
  * Waking a thread and being woken by it takes longer than copying a small batch into the page
  * cache. So when no thread is writing and an iteration has only a few plain writes, of at most
- * craft.log.inline.write.bytes together, the main loop makes them itself.
+ * craft.log.inline.write.bytes together, the main loop makes them itself. Once writes have been
+ * slow it stops that for a while, so a slow disk delays the main loop once and not for each write.
  *
  * A watchdog tells a disk that hangs from one that is slow. When threads are writing and none has
  * finished for 2 s, or a single write has run for 30 s, the broker holds its heartbeats back. It is

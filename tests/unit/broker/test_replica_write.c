@@ -287,7 +287,7 @@ START_TEST(a_thread_returns_the_writes_behind_a_slow_one)
 }
 END_TEST
 
-START_TEST(a_quiet_main_loop_makes_small_plain_writes_and_no_others)
+START_TEST(the_main_loop_writes_only_while_the_disk_is_idle_and_fast)
 {
     struct other_write other;
     fixture_make(&f, FIXTURE_ME, NULL);
@@ -296,12 +296,26 @@ START_TEST(a_quiet_main_loop_makes_small_plain_writes_and_no_others)
     ck_assert_int_eq(gate.writes_on_loop, 1);
     occupy_thread(&other);
     expect(submit(RECORDS), ERR_NONE, RECORDS);
+    int64_t slow_ms = net_now_ms(f.broker.loop) + 100;
+    UNTIL(net_now_ms(f.broker.loop) > slow_ms);
     sem_post(&gate.released);
     UNTIL(other.ended);
+    expect(submit(2 * RECORDS), ERR_NONE, 2 * RECORDS); /* the disk has been slow */
+    ck_assert_int_eq(gate.writes_on_loop, 1);
+    stop();
+}
+END_TEST
+
+START_TEST(a_roll_and_its_snapshot_are_left_to_a_thread)
+{
+    fixture_make(&f, FIXTURE_ME, NULL);
+    begin();
+    expect(submit(0), ERR_NONE, 0);
+    gate.writes_on_loop = 0;
     replica_roll(f.r, NULL);
     wait_for_writes(f.r);
-    ck_assert(store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000006.snapshot"));
-    ck_assert_int_eq(gate.writes_on_loop, 1);
+    ck_assert(store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000003.snapshot"));
+    ck_assert_int_eq(gate.writes_on_loop, 0);
     stop();
 }
 END_TEST
@@ -814,7 +828,8 @@ END_TEST
 
 UNIT_MAIN("replica_write", replication_does_not_wait_behind_clients,
           a_thread_returns_the_writes_behind_a_slow_one,
-          a_quiet_main_loop_makes_small_plain_writes_and_no_others,
+          the_main_loop_writes_only_while_the_disk_is_idle_and_fast,
+          a_roll_and_its_snapshot_are_left_to_a_thread,
           the_loop_goes_on_while_the_disk_stands_still,
           a_write_that_hangs_is_found_and_not_waited_for, each_is_checked_against_all_before_it,
           appends_that_wait_together_are_written_together_and_in_order,
