@@ -59,7 +59,7 @@ static enum err check(const struct stored_copy *copy, struct slice attempt, stru
     }
     struct metadata_image *image =
         metadata_load_end(load, state.place.epoch, state.place.append_timestamp_ms);
-    enum err e = slice_eq(metadata_migration_attempt(image), attempt)
+    enum err e = slice_cmp(metadata_migration_attempt(image), attempt) == 0
                      ? metadata_supported_check(copy->supported, image, why)
                      : refuse(why, "the copy is not of that attempt");
     metadata_image_unref(image);

@@ -57,7 +57,7 @@ static void on_check(void *arg)
 static enum err act(struct controller_waiting *w, const struct wire_migrate_request *request,
                     struct buf *why)
 {
-    if (!slice_eq(request->cluster_id, w->copy.cluster_id)) {
+    if (slice_cmp(request->cluster_id, w->copy.cluster_id) != 0) {
         buf_printf(why, "it waits for cluster %.*s (" CLUSTER_SETTING ")",
                    SLICE_ARG(w->copy.cluster_id));
         return ERR_INCONSISTENT_CLUSTER_ID;

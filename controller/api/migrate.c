@@ -23,7 +23,7 @@ static bool is_of_attempt(const struct rpc *rpc, const struct metadata_image *im
 {
     const struct wire_migrate_request *request = rpc->body;
     return metadata_migration_stage(image) != METADATA_STAGE_NONE &&
-           slice_eq(request->attempt, metadata_migration_attempt(image));
+           slice_cmp(request->attempt, metadata_migration_attempt(image)) == 0;
 }
 
 /* Why that action is refused; NULL: it is not. */
@@ -49,7 +49,7 @@ void controller_before_migrate(struct rpc *rpc)
     const struct wire_migrate_request *request = rpc->body;
     struct controller_server *server = rpc->server;
     const struct metadata_image *image = controller_committed(server->controller);
-    if (!slice_eq_str(request->cluster_id, server->config.cluster_id)) {
+    if (slice_cmp(request->cluster_id, slice_str(server->config.cluster_id)) != 0) {
         controller_rpc_reply(
             rpc, respond(rpc, image, ERR_INCONSISTENT_CLUSTER_ID, "it is of another cluster"));
         return;

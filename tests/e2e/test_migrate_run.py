@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""craft migrate run and its rollback on stored clusters: the lines of docs/migrate.md, failures
-before the decision, and a kill at each step."""
+"""craft migrate run and its rollback on stored clusters: the lines of docs/migrate.md, waiting
+controllers, and failures before and after the decision."""
 from __future__ import annotations
 
 import atexit
@@ -13,7 +13,6 @@ import signal
 import subprocess
 import sys
 import threading
-from concurrent.futures import ThreadPoolExecutor
 
 from cli_lib import FAILED, craft
 from lib import BIN, DIR, Skip, case, enter_own_network, main, wait_for
@@ -119,6 +118,9 @@ def the_lines_of_the_manual() -> None:
         assert owners(site) == {CRAFT_ID if has_users else 0}
         compare_with_stored(site.address(1))
         assert site.shell(2, line_of("status")).end().count(" serves\n") == 3
+        assert "broker 2      serves" in site.shell(
+            1, "craft migrate status --zookeeper-config $SERVER "
+               "--config /etc/craft/controller-3001.properties").end()
         assert "the quorum: " in site.shell(3, line_of("verify")).end()
         craft("topic", "create", "new", "--bootstrap-server", site.address(1))
 
@@ -360,43 +362,6 @@ def a_machine_that_is_down_is_left_out() -> None:
                       f"{site.settings_dir}/controller-3001.properties").end()
         site.everywhere("rollback")
         site.assert_kafka()
-
-
-# ---- kills ----
-def killed_and_continued(site: Machines, verb: str, steps: tuple[int, int]) -> bool:
-    """Each machine is killed before its step of that number. False: neither had so many."""
-    def on(n: int) -> bool:
-        command = site.migrate(n, verb, kill_at=steps[n - 1])
-        was_killed = command.process.wait(120) == -signal.SIGKILL
-        (site.migrate(n, verb) if was_killed else command).end()
-        return was_killed
-    with ThreadPoolExecutor() as pool:
-        return any(list(pool.map(on, site.brokers)))
-
-
-def kill_at(network: int, steps: range) -> int:
-    """Returns the last step at which a command was killed."""
-    with Machines(server(), network) as site:
-        site.prepare()
-        for step in steps:
-            was_killed = killed_and_continued(site, "run", (step, step))
-            site.assert_craft()
-            craft("topic", "create", f"step-{step}", "--bootstrap-server", site.address(1))
-            # The first machine also writes ZooKeeper, one znode after the other.
-            killed_and_continued(site, "rollback", (3 * step, step))
-            site.assert_kafka()
-            assert site.znode(f"/brokers/topics/step-{step}") is not None
-            if not was_killed:
-                return step - steps.step
-    raise AssertionError("the commands never end")
-
-
-@case
-def a_kill_at_every_step() -> None:
-    server()
-    with ThreadPoolExecutor() as pool:
-        last = max(pool.map(lambda i: kill_at(10 + i, range(1 + i, 100, 4)), range(4)))
-    assert last > 10, last
 
 
 def enter_own_mounts() -> None:

@@ -184,7 +184,7 @@ void machine_read_cutover(struct machine *machine, const char *step)
     while (
         is_unreachable(machine, step, migrate_cutover_read(machine->m->zookeeper, c, &cli->why))) {
     }
-    if (!slice_eq(machine->remote.attempt, c->attempt)) {
+    if (slice_cmp(machine->remote.attempt, c->attempt) != 0) {
         machine->remote.attempt = arena_dup(&cli->arena, c->attempt);
     }
 }
@@ -247,7 +247,7 @@ void machine_gather(struct machine *machine, const struct migrate_ids *wanted,
             c->phase = phase;
             c->ready = (struct migrate_ids){NULL, 0};
             c->quorum = machine->remote.voters;
-        } else if (!slice_eq(c->quorum, machine->remote.voters)) {
+        } else if (slice_cmp(c->quorum, machine->remote.voters) != 0) {
             cli_fail(machine->cli, "another machine has other controllers than %s: %.*s",
                      machine->remote.file, SLICE_ARG(c->quorum));
         }
