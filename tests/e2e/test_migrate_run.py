@@ -146,7 +146,7 @@ def waiting_is_harmless(site: Machines) -> None:
     assert request(START)[0] == INVALID_REQUEST
     for part in (dict(Size=3, Data=b"abc"), dict(Size=1, Data=b"abc"),
                  dict(Size=2 ** 31, Data=b"a"), dict(Size=9, Position=5, Data=b"a"),
-                 dict(Size=1, Data=b"a", Attempt="../x")):
+                 dict(Size=1, Data=b"a", Attempt="no id")):
         assert request(STORE, **part)[0] == INVALID_REQUEST, part
     craft("ready", "--bootstrap-controller", f"{site.host}:9300", "--timeout", "1", status=FAILED)
     assert os.listdir(f"{site.dir}/controller-3001") == [".lock"]

@@ -163,7 +163,7 @@ static void leave(struct machine *machine)
 {
     const struct migrate_cutover *c = &machine->cutover;
     bool was_member = migrate_ids_have(&c->members, machine->id);
-    (void)signal(SIGHUP, SIG_IGN);
+    machine_ignore_signal(SIGHUP);
     machine_stop_craft(machine, "stop");
     if (was_member) {
         report_stopped(machine);

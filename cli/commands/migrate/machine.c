@@ -87,6 +87,12 @@ static void need_own_guard(struct machine *machine)
     }
 }
 
+void machine_ignore_signal(int number)
+{
+    struct sigaction action = {.sa_handler = SIG_IGN};
+    (void)sigaction(number, &action, NULL);
+}
+
 void machine_open(struct migration *m, struct machine *out)
 {
     struct cli *cli = m->cli;
@@ -104,8 +110,7 @@ void machine_open(struct migration *m, struct machine *out)
     if (out->id < 0 || out->dirs[0] == NULL) {
         cli_fail(cli, "the id or the log directories of %s are not known", m->brokers[0].file);
     }
-    /* A terminal that goes away must not leave the cluster stopped. */
-    (void)signal(SIGPIPE, SIG_IGN);
+    machine_ignore_signal(SIGPIPE);
     machine_say(out, "check", "broker %" PRId32, out->id);
     read_options(out);
     if (handover_lock(cli, out->dirs) != ERR_NONE) {

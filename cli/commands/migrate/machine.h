@@ -48,6 +48,9 @@ struct machine {
 void machine_open(struct migration *m, struct machine *out);
 void machine_close(struct machine *machine);
 
+/* For SIGPIPE and SIGHUP: a terminal that goes away must not leave the cluster stopped. */
+void machine_ignore_signal(int number);
+
 /* Prints a line of progress, unless it repeats the last one. */
 void machine_say(struct machine *machine, const char *step, const char *fmt, ...) PRINTF_LIKE(3, 4);
 

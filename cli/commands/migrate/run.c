@@ -37,7 +37,7 @@ static void handle_signals(void (*handler)(int))
     struct sigaction action = {.sa_handler = handler, .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
-    (void)signal(SIGHUP, SIG_IGN);
+    machine_ignore_signal(SIGHUP);
 }
 
 static bool is_undecided(const struct machine *machine)
