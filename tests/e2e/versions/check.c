@@ -132,6 +132,8 @@ static const struct expectation {
     {WIRE_API_PUSH_TELEMETRY, 9, ERR_UNKNOWN_SUBSCRIPTION_ID},
     /* Controllers are asked for brokers. */
     {WIRE_API_DESCRIBE_CLUSTER, 9, ERR_MISMATCHED_ENDPOINT_TYPE},
+    /* It names no cluster. */
+    {WIRE_API_MIGRATE, 9, ERR_INCONSISTENT_CLUSTER_ID},
 };
 
 static bool is_expected(const struct run *run, const struct exchange *x, int64_t code)
