@@ -11,6 +11,7 @@
 
 enum {
     FETCH_TIMEOUT_SLACK_MS = 30000, /* replica.socket.timeout.ms beyond the long poll */
+    SYNC_WAIT_MS = 5, /* for so long a request waits for partitions that are being synced */
     PAUSE_MS = 50                   /* until a throttled partition looks again */
 };
 
@@ -53,6 +54,7 @@ static void send_request(void *arg)
     bool hurry = source->in_flight;
     source->send_deferred = false;
     if (source->client == NULL || net_timer_is_set(&source->retry_timer) || source->writing > 0 ||
+        source->syncing > 0 ||
         (hurry && !may_hurry(source))) {
         return;
     }
@@ -170,8 +172,45 @@ void fetch_partition_join(struct fetch_partition *p)
     want_source(p->source);
 }
 
+void fetch_partition_await_sync(struct fetch_partition *p)
+{
+    struct fetch_source *source = p->source;
+    if (source->in_flight || p->halted) {
+        broker_fetcher_halt(p->replica);
+        return;
+    }
+    p->halted = true;
+    p->syncing = true;
+    if (source->syncing++ == 0) {
+        net_timer_set(&source->sync_timer, SYNC_WAIT_MS);
+    }
+}
+
+static void stop_awaiting_sync(struct fetch_partition *p)
+{
+    if (p->syncing && --p->source->syncing == 0) {
+        net_timer_stop(&p->source->sync_timer);
+        want_source(p->source);
+    }
+    p->syncing = false;
+}
+
+/* A slow disk must not hold up the other partitions of this leader. */
+static void sync_is_slow(void *arg)
+{
+    struct fetch_source *source = arg;
+    LIST_EACH(node, &source->partitions)
+    {
+        struct fetch_partition *p = LIST_ENTRY(node, struct fetch_partition, node);
+        if (p->syncing) {
+            fetch_partition_leave(p);
+        }
+    }
+}
+
 void fetch_partition_leave(struct fetch_partition *p)
 {
+    stop_awaiting_sync(p);
     list_remove(&p->changed);
     if (p->in_session) {
         buf_put(&p->source->forgotten, p->replica->key, REPLICA_KEY_LEN);
@@ -274,6 +313,7 @@ static struct fetch_source *source_of(const struct replica *r)
         list_init(&source->partitions);
         list_init(&source->changed);
         net_timer_init(&source->retry_timer, broker->loop, retry_now, source);
+        net_timer_init(&source->sync_timer, broker->loop, sync_is_slow, source);
         map_put(map, MAP_KEY(source->lane), source);
         connect_source(source);
     }
@@ -322,6 +362,7 @@ void broker_fetcher_go_on(struct replica *r)
 {
     struct fetch_partition *p = r->fetcher_state;
     if (p != NULL && p->halted && !replica_is_busy(r)) {
+        stop_awaiting_sync(p);
         p->halted = false;
         p->resolving = false;
         fetch_partition_join(p);

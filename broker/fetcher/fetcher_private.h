@@ -49,6 +49,8 @@ struct fetch_source {
     int writing;       /* partitions whose records are not in their logs yet: no request is sent */
     struct net_kept *kept[2]; /* the answers that those lie in, the hurried one and the next */
     struct net_timer retry_timer;
+    int syncing; /* partitions in fetch_partition_await_sync(): no request is sent */
+    struct net_timer sync_timer;
     int64_t backoff_ms;
 };
 
@@ -67,6 +69,7 @@ struct fetch_partition {
     struct net_timer backoff_timer; /* set: left out of requests until it fires */
     bool resolving;                 /* a ListOffsets is under way */
     bool halted;                    /* the log is busy */
+    bool syncing; /* halted, but still in the session */
     struct replica_append append;
     /* What `append` is for; NULL: no records are being written. */
     const struct wire_fetch_response_responses_partitions *answer;
@@ -92,6 +95,10 @@ void fetch_partition_changed(struct fetch_partition *p);
 
 /* The partition comes, or comes back: it does not wait for the end of the poll under way. */
 void fetch_partition_join(struct fetch_partition *p);
+
+/* Halts the partition until its records are durable. The next request waits a few ms for that,
+ * which saves one request that takes it out of the session and one that brings it back. */
+void fetch_partition_await_sync(struct fetch_partition *p);
 
 /* Takes the partition out of the leader's session. */
 void fetch_partition_leave(struct fetch_partition *p);

@@ -165,7 +165,7 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     }
     replica_flush_appended(r);
     if (replica_has_uncounted(r)) {
-        broker_fetcher_halt(r); /* the next fetch tells that we have it */
+        fetch_partition_await_sync(p); /* the next fetch tells that we have it */
     } else if (had_batches) {
         fetch_partition_changed(p);
     }
