@@ -12,7 +12,7 @@
 enum {
     FETCH_TIMEOUT_SLACK_MS = 30000, /* replica.socket.timeout.ms beyond the long poll */
     SYNC_WAIT_MS = 5, /* for so long a request waits for partitions that are being synced */
-    PAUSE_MS = 50                   /* until a throttled partition looks again */
+    PAUSE_MS = 50     /* until a throttled partition looks again */
 };
 
 struct broker_fetchers {
@@ -54,8 +54,7 @@ static void send_request(void *arg)
     bool hurry = source->in_flight;
     source->send_deferred = false;
     if (source->client == NULL || net_timer_is_set(&source->retry_timer) || source->writing > 0 ||
-        source->syncing > 0 ||
-        (hurry && !may_hurry(source))) {
+        source->syncing > 0 || (hurry && !may_hurry(source))) {
         return;
     }
     source->has_new = false;

@@ -69,7 +69,7 @@ struct fetch_partition {
     struct net_timer backoff_timer; /* set: left out of requests until it fires */
     bool resolving;                 /* a ListOffsets is under way */
     bool halted;                    /* the log is busy */
-    bool syncing; /* halted, but still in the session */
+    bool syncing;                   /* halted, but still in the session */
     struct replica_append append;
     /* What `append` is for; NULL: no records are being written. */
     const struct wire_fetch_response_responses_partitions *answer;
