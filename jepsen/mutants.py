@@ -63,19 +63,20 @@ MISTAKES = {
         "--workload retention --nemesis term --rate 200",
     "cluster_plants/54-commits-of-any-generation":
         "--workload eos --nemesis freeze --rate 100 --time-limit 80 --final-time-limit 200",
-    "cluster_plants/56-tombstones-go-at-once": "--workload compact --nemesis term --rate 200",
+    "cluster_plants/56-tombstones-go-at-once":
+        "--workload compact --nemesis= --rate 200 --time-limit 60",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",
     "cluster_plants/68-init-does-not-fence": "--workload txn --nemesis term --with zombies",
     "jepsen/01-each-abort-reads-the-index":
-        "--workload txn --nemesis term --with aborts,slow-disks",
+        "--workload txn --nemesis= --with aborts,slow-disks",
     "jepsen/02-a-move-ends-with-all-aborts":
         "--workload txn --nemesis log-dirs --with aborts,slow-disks",
     "jepsen/03-main-loop-makes-late-writes":
         "--workload retention --nemesis freeze --with bulk --concurrency 15",
     "jepsen/04-any-log-loses-its-beginning": "--workload append --nemesis term",
     "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
-    "jepsen/06-transactions-never-time-out": "--workload txn --nemesis kill,partition,pause",
+    "jepsen/06-transactions-never-time-out": "abandoned-transactions",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {

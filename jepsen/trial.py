@@ -2,7 +2,7 @@
 import contextlib
 import os
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import disk
 import page
@@ -20,7 +20,7 @@ from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, troub
 from network import Network
 from verdict import Floors, Verdict
 from watcher import Watcher
-from workloads import WORKLOADS
+from workloads import NOT_IDEMPOTENT, WORKLOADS
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
 SETTLE_S = 10
@@ -115,6 +115,8 @@ class Trial:
         self.options = options
         self.verdict = Verdict()
         self.workload = WORKLOADS[options.load.workload]
+        if "--no-idempotent" in options.load.flags and self.workload.client == "append":
+            self.workload = replace(self.workload, checks=NOT_IDEMPOTENT)
         self.assigned: dict[str, list[int]] | None = None  # at the end, if all are in sync then
         os.makedirs(scratch("disks"))
         self.network = self.make_network()
@@ -167,6 +169,7 @@ class Trial:
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         trouble(nemesis, plan, options.load.time_limit_s)
         membership.settle()
+        membership.finish_replacements(scene)
         nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
         self.recover(history)

@@ -22,7 +22,7 @@ PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} 
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
 # Injected delay on a main loop: in one iteration, and as a share of the test's time.
 STALL_MAX_MS = 1000
-STALLS_SHARE_MAX = 0.25
+STALLS_SHARE_MAX = 0.05
 
 
 @dataclass

@@ -7,6 +7,9 @@ KAFKA = (("kafka", "kafka"), ("kafka-ww", "kafka --ww-deps"))
 REGISTERS = (("registers", "registers"),)
 RETAINED = (("retained", "retained"),)
 RETAINED_SENDS = (("retained", "retained --no-transactions"),)
+# librdkafka retries after NOT_LEADER_OR_FOLLOWER even with retries=0, and a record may then be
+# stored twice (X-WEAK-ACKS). Jepsen's rules take that for skips and reorderings.
+NOT_IDEMPOTENT = (("retained", "retained --no-transactions --no-idempotent"),)
 
 
 @dataclass(frozen=True)

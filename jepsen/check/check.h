@@ -11,6 +11,7 @@ struct check_options {
     const char *json_path;    /* --json */
     bool ww_deps;
     bool no_transactions; /* a send with an offset is acknowledged, however its operation ended */
+    bool no_idempotent;   /* a record may be stored twice (X-WEAK-ACKS) */
     bool in_sync;         /* every replica was in its ISR when the brokers stopped */
     bool deletes;         /* the clients' topics have `retention_ms` */
     bool compacts;        /* they are compacted, with `delete_retention_ms` */

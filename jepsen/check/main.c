@@ -31,6 +31,7 @@ enum {
     OPTION_WW,
     OPTION_COMPACTED,
     OPTION_NO_TRANSACTIONS,
+    OPTION_NO_IDEMPOTENT,
     OPTION_IN_SYNC,
     OPTION_RETENTION,
     OPTION_DELETE_RETENTION,
@@ -45,6 +46,7 @@ static const struct option long_options[] = {
     {"ww-deps", no_argument, NULL, OPTION_WW},
     {"compacted", required_argument, NULL, OPTION_COMPACTED},
     {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
+    {"no-idempotent", no_argument, NULL, OPTION_NO_IDEMPOTENT},
     {"in-sync", no_argument, NULL, OPTION_IN_SYNC},
     {"retention-ms", required_argument, NULL, OPTION_RETENTION},
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
@@ -67,6 +69,7 @@ static void usage(FILE *out)
           "  --compacted TOPIC   replicas: it is compacted, and so not the same everywhere\n"
           "  --in-sync           replicas: all were in sync, so each has all that is committed\n"
           "  --no-transactions   retained: each send of an operation has its own outcome\n"
+          "  --no-idempotent     retained: a record may be stored twice\n"
           "  --retention-ms N    retained, replicas: the clients' topics have this retention.ms\n"
           "  --delete-retention-ms N\n"
           "                      likewise: they are compacted, with this delete.retention.ms\n"
@@ -116,6 +119,9 @@ static void take_option(struct check_options *options, int option)
         break;
     case OPTION_NO_TRANSACTIONS:
         options->no_transactions = true;
+        break;
+    case OPTION_NO_IDEMPOTENT:
+        options->no_idempotent = true;
         break;
     case OPTION_IN_SYNC:
         options->in_sync = true;

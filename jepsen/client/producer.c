@@ -51,7 +51,7 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
              * that, stored or not (X-NEW-EPOCH). So producer_send() gives up all at once. */
             kafka_conf_set(conf, "message.timeout.ms", "0");
         }
-    } else { /* a second attempt may write twice (X-WEAK-ACKS) */
+    } else { /* fewer records that are stored twice (X-WEAK-ACKS) */
         kafka_conf_set(conf, "message.send.max.retries", "0");
     }
     kafka_conf_set_pairs(conf, &options->producer);

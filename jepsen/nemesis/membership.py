@@ -86,9 +86,15 @@ def leave(scene: Scene, node: Node) -> None:
     if not node.is_controller:
         scene.driver.forget_broker(node)
     scene.driver.renew(node)
+    NO_VOTERS.discard(node.name)
 
 
 def replace_disk(scene: Scene, node: Node) -> None:
+    """Only while a majority of the voters keeps its log (X-VOTERS-LOSSY). Much may have happened
+    since the fault was drawn."""
+    quorum = scene.driver.quorum(node)
+    if NO_VOTERS or not node.member or not quorum["healthy"] or len(quorum["voters"]) < 3:
+        raise Refused("the quorum cannot spare a disk now")
     scene.driver.kill(node)
     scene.driver.renew(node)
     scene.driver.start(node)
@@ -152,6 +158,16 @@ def settle() -> None:
     """Waits for all that is under way."""
     for thread in UNDER_WAY:
         thread.join()
+
+
+def finish_replacements(scene: Scene) -> None:
+    """Those that faults have interrupted wait for an operator (X-OPERATOR). One that is refused
+    now leaves the quorum unhealthy, which the check of the recovery reports."""
+    for name in sorted(NO_VOTERS):
+        try:
+            take_place(scene, scene.node(name))
+        except Refused as error:
+            scene.history.nemesis("refused", [name, str(error)])
 
 
 MEMBERSHIP = Family("membership", {"controller-joins": spare("controller"),

@@ -19,7 +19,7 @@ import soak  # noqa: E402
 import verdict as judge  # noqa: E402
 from drivers import driver as drivers  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
-from nemesis import FAMILIES, disk, partition  # noqa: E402
+from nemesis import FAMILIES, disk, membership, partition  # noqa: E402
 from nemesis.fault import Family, Fault, Scene  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
@@ -202,6 +202,20 @@ def a_ring_and_a_bridge_cut_within_each_role() -> None:
         for seed in range(50):
             value = draw(Shells().scene, Random(seed))
             assert value and {("b", "b"), ("c", "c")} <= {(a[0], b[0]) for a, b in value["pairs"]}
+
+
+@case
+def no_voter_loses_its_disk_while_another_is_lossy() -> None:
+    """X-VOTERS-LOSSY"""
+    for healthy, lossy in (False, ""), (True, "controller-2"):
+        shells: Any = Shells()
+        shells.quorum = lambda node: {"healthy": healthy, "voters": [1, 2, 3]}
+        membership.NO_VOTERS = set(lossy.split())
+        node = shells.up("controller-1")
+        FAMILIES["membership"].begin(shells.scene, {"what": "empty-disk", "nodes": [node.name]})
+        membership.settle()
+        assert node.process and shells.scene.missed
+        shells.kill(node)
 
 
 @case

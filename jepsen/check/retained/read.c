@@ -97,24 +97,41 @@ static int64_t *position_of(struct model *model, struct model_process *process, 
     return &model->positions[at];
 }
 
-static void commit(struct model *model, struct model_log *log, struct model_record *record,
-                   int64_t offset, uint32_t line)
+/* Where a value is stored twice, each copy is a record that has to stay. */
+static struct model_record *copy_of(struct model_log *log, const struct model_record *first,
+                                    int64_t offset)
+{
+    struct model_record copy = *first;
+    copy.offset = offset;
+    copy.polled_line = copy.last_reader = MODEL_NONE;
+    log->records = array_room(log->records, log->record_count, sizeof *log->records);
+    log->records[log->record_count] = copy;
+    return &log->records[log->record_count++];
+}
+
+/* The value is in the log at this offset. Returns its record there; others may have moved. */
+static struct model_record *commit(struct model *model, struct model_log *log,
+                                   struct model_record *record, int64_t offset, uint32_t line)
 {
     bool is_placed = record->committed && record->offset != MODEL_NEVER;
     record->committed = true;
     if (offset == PART_NO_OFFSET || (is_placed && record->offset == offset)) {
-        return;
+        return record;
+    }
+    uint32_t other = numbers_get(&log->by_offset, offset);
+    if (other != NUMBERS_NONE && log->records[other].value == record->value) {
+        return &log->records[other];
     }
     if (is_placed) {
         model_report(model, log, record, duplicate, line);
-        return;
+        record = copy_of(log, record, offset);
     }
     record->offset = offset;
-    uint32_t other = numbers_get(&log->by_offset, offset);
     if (other != NUMBERS_NONE) {
         model_report(model, log, &log->records[other], inconsistent, line);
     }
     numbers_put(&log->by_offset, offset, (uint32_t)(record - log->records));
+    return record;
 }
 
 static void take_send(struct model *model, const struct op *op, const struct part *part)
@@ -149,9 +166,9 @@ static void take_polled(struct model *model, const struct op *op, const struct p
 {
     struct model_process *process = process_of(model, op->process);
     struct model_log *log = log_of(model, part->key);
-    struct model_record *record = record_of(log, part->value);
     uint32_t line = (uint32_t)op->index;
-    commit(model, log, record, part->offset, line);
+    struct model_record *record =
+        commit(model, log, record_of(log, part->value), part->offset, line);
     record->polled_line = record->polled_line == MODEL_NONE ? line : record->polled_line;
     if (process->is_last_reader) {
         record->last_reader = (uint32_t)(process - model->processes);

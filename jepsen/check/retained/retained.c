@@ -61,7 +61,7 @@ static bool may_be_gone(const struct model *model, const struct model_record *re
     return options->compacts && (is_replaced || has_expired); /* X-COMPACTED */
 }
 
-/* Jepsen's rules, which cannot be applied where records are removed. */
+/* Jepsen's rules, which cannot be applied where records are removed or stored twice. */
 static void check_writer(struct model *model, const struct model_log *log,
                          const struct model_record *record)
 {
@@ -136,9 +136,10 @@ static void check_gap(struct model *model, struct model_log *log, const struct m
 static void check_log(struct model *model, struct model_log *log)
 {
     const struct check_options *options = model->options;
+    bool is_only_check = options->deletes || options->compacts || options->no_idempotent;
     qsort(log->records, log->record_count, sizeof *log->records, by_offset);
     find_replacements(log);
-    for (uint32_t i = 0; (options->deletes || options->compacts) && i < log->record_count; i++) {
+    for (uint32_t i = 0; is_only_check && i < log->record_count; i++) {
         check_writer(model, log, &log->records[i]);
     }
     if (model->last_read_ns >= 0) {
@@ -174,6 +175,9 @@ enum verdict check_retained(const struct check_options *options)
     struct report report = {.title = "retained", .json_path = options->json_path};
     struct model model = {.options = options, .report = &report};
     edn_open(&model.edn, options->paths[0]);
+    if (options->no_idempotent) {
+        report_allow(&report, "duplicate");
+    }
     model_read(&model);
     count(&model);
     if (model.last_read_ns < 0) {

@@ -45,6 +45,9 @@ static void expect(struct check_options options, const struct history *histories
         json_t *json = json_load_file(json_path, 0, NULL);
         json_t *types = json_object_get(json, "types");
         const char *found = histories[i].found;
+        if (options.no_idempotent) {
+            json_object_del(types, "duplicate");
+        }
         ck_assert_msg(verdict == (found == NULL ? VERDICT_VALID : VERDICT_ANOMALIES) &&
                           json_object_size(types) == (found != NULL) &&
                           (found == NULL || json_object_get(types, found) != NULL),
@@ -82,6 +85,19 @@ START_TEST(a_send_without_an_outcome_may_be_missing)
     static const struct history of_a_burst = {THREE ENDS("info", 4, 3, 41) LAST(5, ALL),
                                               "not-retained"};
     expect((struct check_options){.no_transactions = true}, &of_a_burst, 1);
+}
+END_TEST
+
+/* X-WEAK-ACKS */
+START_TEST(each_copy_of_a_record_has_to_stay)
+{
+    static const struct history histories[] = {
+        {THREE POLL(4, ALL " [3 31]") LAST(5, ALL " [3 31]"), NULL},
+        {THREE POLL(4, ALL " [3 31]") LAST(5, ALL), "not-retained"},
+        {THREE POLL(4, ALL " [3 31]") LAST(5, "[0 11] [1 21] [3 31]"), "not-retained"},
+        {THREE LAST(5, ALL " [3 41]"), "no-writer-of-value"},
+    };
+    expect((struct check_options){.no_idempotent = true}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -145,5 +161,6 @@ START_TEST(compaction_keeps_the_last_record_of_each_key)
 END_TEST
 
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
-          a_send_without_an_outcome_may_be_missing, a_consumer_jumps_only_where_its_partition_moved,
-          retention_removes_only_what_is_old, compaction_keeps_the_last_record_of_each_key)
+          each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
+          a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
+          compaction_keeps_the_last_record_of_each_key)
