@@ -5,7 +5,7 @@
     tests/clients/migrate_faults.py network   those with that word in their name
 
 Apache Kafka 3.9.1 has three ZooKeepers with SASL and TLS, and brokers with SASL and a JAAS file
-(kafka_site.py). It goes the way of kafka_migrate.py. Before its last move, each kind of fault hits
+(kafka_site.py). It goes the way of kafka_migrate.py. Before the first move, each kind of fault hits
 the first machine, which uploads the copy, at each step. An attempt may end with craft or with
 Apache Kafka, but all machines must agree and no acknowledged record may be lost.
 """

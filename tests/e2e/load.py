@@ -31,6 +31,8 @@ class Writer(threading.Thread):
         self.sent_at: list[float] = []   # by number
         self.acked: list[Any] = []     # (when, partition, offset, number)
         self.failed: list[Any] = []    # (number, error)
+        self.expected: set[int] = set()  # error codes that count as `refused`, not as `failed`
+        self.refused = 0
         self.stopping = threading.Event()
         # It gives up only long after the test has: what it was not told stays unknown. One request
         # at a time: librdkafka before 2.3.0 ends with a fatal error ("rewound sequence number",
@@ -52,14 +54,21 @@ class Writer(threading.Thread):
 
     def produce(self, number: int) -> None:
         self.sent_at.append(time.monotonic())
-        self.producer.produce(self.topic, str(number).encode(),
-                              partition=number % self.partitions,
-                              on_delivery=lambda e, m: self.done(e, m, number))
+        try:
+            self.producer.produce(self.topic, str(number).encode(),
+                                  partition=number % self.partitions,
+                                  on_delivery=lambda e, m: self.done(e, m, number))
+        except KafkaException as error:
+            if error.args[0].code() not in self.expected:
+                raise
+            self.refused += 1
         self.producer.poll(1 / RATE)
         time.sleep(max(0, self.sent_at[-1] + 1 / RATE - time.monotonic()))
 
     def done(self, error: Any, message: Any, number: int) -> None:
-        if error:
+        if error and error.code() in self.expected:
+            self.refused += 1
+        elif error:
             self.failed.append((number, error))
         else:
             self.acked.append((time.monotonic(), message.partition(), message.offset(), number))
