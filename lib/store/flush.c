@@ -240,8 +240,9 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
     }
     log_note_durable(log, flush->end);
     /* After a truncation, `offset` may be of other records than those that were synced. And an
-     * index that an earlier flush took upon itself is durable only when that one is done. */
-    bool first = flush->alone || log->flushes == 0;
+     * index that an earlier flush took upon itself is durable only when that one is done; the
+     * epochs only if it had the space to write them. */
+    bool first = flush->alone || (log->flushes == 0 && !log->epochs.unsynced);
     if (first && flush->generation == log->generation) {
         log->recovery_point = max_i64(log->recovery_point, flush->offset);
     }

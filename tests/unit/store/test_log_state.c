@@ -351,6 +351,33 @@ START_TEST(without_room_for_the_epochs_a_flush_is_tried_again)
 }
 END_TEST
 
+/* A checkpoint of the journal and a flush of the log itself overlap like this. */
+START_TEST(a_flush_does_not_rely_on_epochs_that_an_earlier_one_failed_to_write)
+{
+    struct log_bench b;
+    struct store_flush first;
+    struct store_flush second;
+    open_new(&b);
+    fill(&b, 1);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 3, 2, 1000), ERR_NONE);
+    ck_assert_int_eq(store_log_flush_begin(b.log, &first), ERR_NONE);
+    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 3, 2, 1000), ERR_NONE);
+    ck_assert_int_eq(store_log_flush_begin(b.log, &second), ERR_NONE);
+    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    store_flush_run(&first);
+    store_flush_run(&second);
+    ck_assert_int_eq(store_log_flush_done(b.log, &first), ERR_NO_SPACE);
+    ck_assert_int_eq(store_log_flush_done(b.log, &second), ERR_NONE);
+    ck_assert_int_eq(store_log_durable_offset(b.log), 9);
+    log_bench_crash(&b, FAULT_CRASH_LOSE, store_log_recovery_point(b.log));
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    check_epoch_end(&b, 1, 1, 3);
+    log_bench_fini(&b);
+}
+END_TEST
+
 START_TEST(aborted_transactions_are_found_and_truncated)
 {
     struct log_bench b;
@@ -402,6 +429,7 @@ int main(void)
     tcase_add_test(tc, epoch_ends_follow_kip_101);
     tcase_add_test(tc, only_a_flush_waits_for_the_disk);
     tcase_add_test(tc, without_room_for_the_epochs_a_flush_is_tried_again);
+    tcase_add_test(tc, a_flush_does_not_rely_on_epochs_that_an_earlier_one_failed_to_write);
     tcase_add_test(tc, an_epoch_led_without_a_write_leaves_no_trace);
     tcase_add_test(tc, an_epoch_without_a_batch_is_not_in_the_file);
     tcase_add_test(tc, a_leader_that_takes_back_its_first_batch_leads_on);
