@@ -214,10 +214,20 @@ static enum err admit(struct write *w, struct replica_append *append)
     return ERR_NONE;
 }
 
+/* A write goes into one segment, whose offsets are 31 bits apart at most. */
+static bool offsets_fit(const struct write *w, struct slice bytes)
+{
+    struct wire_batch batch;
+    int64_t taken = w->next_offset - store_log_end_offset(w->replica->log);
+    return slice_is_null(bytes) || wire_batch_parse(bytes, &batch) != ERR_NONE ||
+           taken + batch.last_offset_delta <= INT32_MAX;
+}
+
 /* Can it be checked and written before those that are taken already are in the log? */
 static bool may_join(const struct write *w, const struct replica_append *append, size_t bytes_max)
 {
-    if (!needs_leader(first_of(&w->taken)) || w->io.bytes + append->batches.len > bytes_max) {
+    if (!needs_leader(first_of(&w->taken)) || w->io.bytes + append->batches.len > bytes_max ||
+        !offsets_fit(w, append->batches)) {
         return false;
     }
     if (append->kind != REPLICA_APPEND_CLIENT) {

@@ -1,0 +1,68 @@
+/* Appends that meet in a replica's queue, or arrive while its log is being synced. */
+#include "base/crc32c.h"
+#include "tests/unit/broker/test_replica_fixture.h"
+#include "tests/unit/unit.h"
+
+#define STEP_UNTIL(condition) \
+    for (int steps = 0; !(condition); steps++) { \
+        ck_assert_msg(steps < APPENDING_TURNS_MAX, "never: " #condition); \
+        net_loop_step(f.broker.loop, APPENDING_TURN_MS); \
+    }
+
+struct queued {
+    struct appending appending;
+    struct buf bytes;
+};
+
+static struct replica_fixture f;
+
+static void queue(struct queued *q, enum replica_append_kind kind)
+{
+    q->appending.append = (struct replica_append){
+        .kind = kind, .acks = 1, .batches = buf_slice(&q->bytes), .done = appending_done};
+    ck_assert_int_eq(replica_append(f.r, &q->appending.append), ERR_NONE);
+}
+
+static void expect(struct queued *q, enum err e, int64_t base_offset)
+{
+    STEP_UNTIL(q->appending.done);
+    ck_assert_int_eq(q->appending.result, e);
+    ck_assert(e != ERR_NONE || q->appending.append.base_offset == base_offset);
+    buf_fini(&q->bytes);
+}
+
+/* A compressed batch whose header claims the most records that a batch can have. */
+static void put_overstated(struct buf *out)
+{
+    enum { LAST_OFFSET_DELTA_AT = 23, RECORD_COUNT_AT = 57 };
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
+                                           .compression = WIRE_COMPRESSION_GZIP};
+    wire_builder_init(&builder, &options, out);
+    wire_builder_add(&builder, &(struct wire_record){.timestamp = 1000});
+    wire_builder_finish(&builder);
+    store_u32(out->data + LAST_OFFSET_DELTA_AT, INT32_MAX - 1);
+    store_u32(out->data + RECORD_COUNT_AT, INT32_MAX);
+    store_u32(out->data + WIRE_BATCH_CRC_AT,
+              crc32c(0, out->data + WIRE_BATCH_CRC_FROM, out->len - WIRE_BATCH_CRC_FROM));
+}
+
+START_TEST(one_write_spans_no_more_offsets_than_a_segment)
+{
+    struct queued q[3] = {0};
+    fixture_start(&f, FIXTURE_ME, "craft.produce.check.compressed=false");
+    fixture_batch(&q[0].bytes, 0, 3);
+    put_overstated(&q[1].bytes);
+    fixture_batch(&q[2].bytes, 3, 3);
+    for (size_t i = 0; i < ARRAY_LEN(q); i++) {
+        queue(&q[i], REPLICA_APPEND_CLIENT);
+    }
+    expect(&q[0], ERR_NONE, 0);
+    expect(&q[1], ERR_NONE, 3);
+    expect(&q[2], ERR_NONE, INT64_C(3) + INT32_MAX);
+    ck_assert_uint_eq(store_log_segment_count(f.r->log), 3);
+    fixture_stop(&f);
+}
+END_TEST
+
+UNIT_MAIN("replica_gather", one_write_spans_no_more_offsets_than_a_segment)
