@@ -412,9 +412,39 @@ static void abandon(struct write *w, enum err e)
     fail_all(w->replica, &w->taken, e);
 }
 
+/* A coordinator's batch may build on any that it has queued before. So if one has failed, those
+ * that wait fail with it: the log must not get a change without the one that it presupposes. */
+static void fail_dependents(struct write *w, enum err written)
+{
+    enum err e = ERR_NONE;
+    int32_t leader_epoch = -1;
+    LIST_EACH(node, &w->taken)
+    {
+        const struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);
+        if (append->kind == REPLICA_APPEND_COORDINATOR) {
+            e = append->result == ERR_NONE ? written : append->result;
+            leader_epoch = append->leader_epoch;
+        }
+    }
+    if (e == ERR_NONE) {
+        return;
+    }
+    LIST_EACH(node, &w->waiting)
+    {
+        struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);
+        if (append->kind == REPLICA_APPEND_COORDINATOR && append->leader_epoch == leader_epoch) {
+            append->result = e;
+            append->part = SLICE_NULL;
+            list_remove(node);
+            list_add_tail(&w->taken, node);
+        }
+    }
+}
+
 static void complete_taken(struct write *w, enum err written)
 {
     struct replica *r = w->replica;
+    fail_dependents(w, written);
     while (!list_empty(&w->taken)) {
         struct replica_append *append = first_of(&w->taken);
         bool was_written = append->part.len > 0 || append->kind == REPLICA_APPEND_ROLL;

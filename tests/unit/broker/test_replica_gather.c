@@ -65,4 +65,25 @@ START_TEST(one_write_spans_no_more_offsets_than_a_segment)
 }
 END_TEST
 
-UNIT_MAIN("replica_gather", one_write_spans_no_more_offsets_than_a_segment)
+/* The roll keeps the first two out of one write. */
+START_TEST(a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
+{
+    struct queued q[3] = {0};
+    fixture_start(&f, FIXTURE_ME, NULL);
+    for (size_t i = 0; i < ARRAY_LEN(q); i++) {
+        fixture_batch(&q[i].bytes, 0, 1);
+    }
+    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    queue(&q[0], REPLICA_APPEND_COORDINATOR);
+    replica_roll(f.r, NULL);
+    queue(&q[1], REPLICA_APPEND_COORDINATOR);
+    expect(&q[0], ERR_KAFKA_STORAGE_ERROR, -1);
+    queue(&q[2], REPLICA_APPEND_COORDINATOR);
+    expect(&q[1], ERR_KAFKA_STORAGE_ERROR, -1);
+    expect(&q[2], ERR_NONE, 0);
+    fixture_stop(&f);
+}
+END_TEST
+
+UNIT_MAIN("replica_gather", one_write_spans_no_more_offsets_than_a_segment,
+          a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
