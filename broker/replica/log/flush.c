@@ -38,6 +38,15 @@ static void count(struct replica *r, int64_t end)
     replica_obey(r, &effects);
 }
 
+/* For records that count without being durable. */
+static void keep_flush_ms(struct replica *r)
+{
+    bool is_due = net_timer_is_set(&r->flush.timer) && !r->flush.names_only;
+    if (r->config.flush_ms < INT64_MAX && !is_due) {
+        replica_flush_soon(r, r->config.flush_ms);
+    }
+}
+
 /* A flush is done. What came meanwhile may need one of its own. */
 static void count_flushed(struct replica *r)
 {
@@ -46,6 +55,9 @@ static void count_flushed(struct replica *r)
     }
     bool due = store_log_flush_due(r->log);
     int64_t end = due ? store_log_durable_offset(r->log) : store_log_end_offset(r->log);
+    if (end > store_log_durable_offset(r->log)) {
+        keep_flush_ms(r);
+    }
     count(r, max_i64(end, r->part.log_end_offset));
     if (due) {
         begin_due(r);
@@ -189,9 +201,8 @@ void replica_flush_appended(struct replica *r)
         begin_due(r);
         return;
     }
-    bool is_due = net_timer_is_set(&r->flush.timer) && !r->flush.names_only;
-    if (has_more && r->config.flush_ms < INT64_MAX && !is_due) {
-        replica_flush_soon(r, r->config.flush_ms);
+    if (has_more) {
+        keep_flush_ms(r);
     }
     count(r, store_log_end_offset(r->log));
 }

@@ -1,4 +1,6 @@
 /* Appends that meet in a replica's queue, or arrive while its log is being synced. */
+#include <semaphore.h>
+
 #include "base/crc32c.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
@@ -85,5 +87,36 @@ START_TEST(a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
 }
 END_TEST
 
+static void hold(void *released)
+{
+    sem_wait(released);
+}
+
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
+/* Once that sync has ended it is too little for flush.messages, and nothing follows it. */
+START_TEST(flush_ms_holds_for_a_record_that_came_during_a_sync)
+{
+    struct buf why = {0};
+    sem_t released;
+    int64_t offset;
+    sem_init(&released, 0, 0);
+    fixture_make(&f, FIXTURE_ME, "log.flush.interval.messages=3");
+    ck_assert_int_eq(settings_set_pair(f.settings, "log.flush.interval.ms=1", &why), ERR_NONE);
+    fixture_begin(&f, 0);
+    net_timer_stop(&f.r->flush.timer); /* the first flush of a new log would take the record */
+    net_work_on(f.r->dir->queue, hold, ignore, &released);
+    ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
+    ck_assert_int_eq(fixture_produce(&f, 3, 1, &offset), ERR_NONE);
+    sem_post(&released);
+    STEP_UNTIL(store_log_durable_offset(f.r->log) == 4);
+    fixture_stop(&f);
+}
+END_TEST
+
 UNIT_MAIN("replica_gather", one_write_spans_no_more_offsets_than_a_segment,
-          a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
+          a_coordinator_s_batch_fails_with_the_one_that_it_builds_on,
+          flush_ms_holds_for_a_record_that_came_during_a_sync)
