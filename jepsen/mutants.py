@@ -47,7 +47,7 @@ MISTAKES = {
     "cluster_plants/80-journal-commit-is-not-synced":
         "--workload append --nemesis power --durable",
     "cluster_plants/82-journal-is-recycled-without-syncs":
-        "--workload append --nemesis power --durable --set craft.journal.bytes=1048576",
+        "--workload append --nemesis power --durable --set craft.journal.bytes=65536",
     "cluster_plants/19-old-leader-keeps-acknowledging": APPEND,
     "cluster_plants/20-consumers-read-to-the-log-end":
         "--workload append --nemesis partition,pause",

@@ -10,7 +10,7 @@ import shutil
 import stat
 
 from cli_lib import FAILED
-from lib import DIR, case, enter_own_network, main
+from lib import DIR, case, enter_own_network, main, wait_for
 from old_site import CLOSED, CONTROLLERS, READABLE, Site, with_passwords, write
 from zookeeper import ZooKeeper
 
@@ -54,7 +54,15 @@ def advice_keeps_the_logs(site: Site) -> None:
         assert "remove" not in said.lower(), said
 
 
+def has_journal(site: Site, node: int) -> bool:
+    with open(f"{site.data(node)}/meta.properties") as meta:
+        return "journal" in meta.read()
+
+
 def change(site: Site) -> None:
+    site.admin("topic", "create", "synced", "--assignment", "2", "--config", "flush.messages=1")
+    site.admin("produce", "synced", text="record\n")
+    wait_for(lambda: has_journal(site, 2), 60, "a journal")
     site.admin("topic", "create", "new", "--assignment", "2,2", "--config",
                "retention.ms=7")
     site.admin("user", "add", "carol", text="secret\n")
@@ -117,6 +125,7 @@ def the_other_machines_follow(site: Site) -> None:
     for node in (1, 2):
         assert not os.path.exists(f"{site.data(node)}/__cluster_metadata-0")
         assert not os.path.exists(f"{site.data(node)}/old-0/partition.metadata")
+        assert not has_journal(site, node)
 
 
 @case
