@@ -100,6 +100,27 @@ def old_leaders_lead_again(site: Machines) -> None:
     assert found == [site.znode(path.format(i))["leader"] for i in range(len(found))], found
 
 
+def rollback_follows_no_link_as_root(site: Machines) -> None:
+    """craft's user may have put links in place of the files that a rollback changes."""
+    directory, secret = site.log_dirs(2)[0], write(f"{site.dir}/of-root/file", "root's")
+    release = hold(site, "disable", "craft-broker@2")
+    commands = [site.shell(n, line_of("rollback")) for n in site.brokers]
+    commands[1].wait_for("back: stopping craft")
+    for name, target in ((".lock", secret), ("__cluster_metadata-0", os.path.dirname(secret))):
+        os.rename(f"{directory}/{name}", f"{site.dir}/aside")
+        os.symlink(target, f"{directory}/{name}")
+        release.set()
+        said = (commands.pop(1) if name == ".lock" else
+                site.shell(2, line_of("rollback"))).end(FAILED)
+        assert "Apache Kafka was not started" in said, said
+        with open(secret, encoding="utf-8") as file:
+            assert file.read() == "root's"
+        os.unlink(f"{directory}/{name}")
+        os.rename(f"{site.dir}/aside", f"{directory}/{name}")
+    for command in [site.shell(2, line_of("rollback")), *commands]:
+        command.end()
+
+
 @case
 def the_lines_of_the_manual() -> None:
     server()
@@ -124,7 +145,10 @@ def the_lines_of_the_manual() -> None:
         assert "the quorum: " in site.shell(3, line_of("verify")).end()
         craft("topic", "create", "new", "--bootstrap-server", site.address(1))
 
-        typed(site, "rollback")
+        if has_users:
+            rollback_follows_no_link_as_root(site)
+        else:
+            typed(site, "rollback")
         site.assert_kafka()
         assert owners(site) == {kafka_id} and site.znode("/brokers/topics/new") is not None
 

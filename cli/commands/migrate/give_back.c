@@ -57,7 +57,7 @@ static void forget_id(void *arg, const char *path, const struct store_dir_name *
     }
 }
 
-static void clean_dir(struct migration *m, const char *dir)
+void give_back_dir(struct migration *m, const char *dir)
 {
     const struct store_fs *fs = store_fs_posix();
     struct cleaning c = {m, 0, ERR_NONE};
@@ -84,7 +84,7 @@ void give_back_dirs(struct migration *m)
 {
     for (size_t i = 0; i < m->broker_count; i++) {
         for (char **dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
-            clean_dir(m, *dir);
+            give_back_dir(m, *dir);
         }
     }
 }

@@ -16,5 +16,6 @@ void give_back_metadata(struct migration *m, const struct metadata_image *quorum
  * replays the journal of one that crashed. The caller has locked them. A failure is reported by
  * cli_complain(). */
 void give_back_dirs(struct migration *m);
+void give_back_dir(struct migration *m, const char *dir); /* one of them */
 
 #endif

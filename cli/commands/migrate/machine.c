@@ -333,24 +333,29 @@ static bool finish_stop_of_kafka(struct machine *machine)
     return true;
 }
 
+static void clean_dir(void *arg, const char *dir)
+{
+    struct migration *m = arg;
+    struct store_error problem = {""};
+    int lock;
+    if (store_lock(store_fs_posix(), dir, &lock, &problem) != ERR_NONE) {
+        cli_complain(m->cli, "%s", problem.text);
+        return;
+    }
+    give_back_dir(m, dir);
+    store_fs_close(store_fs_posix(), lock);
+}
+
+/* A change of the owner may have been interrupted, so the files first get one owner again. */
 static void clean_dirs(struct machine *machine)
 {
     struct cli *cli = machine->cli;
-    const struct store_fs *fs = store_fs_posix();
-    struct store_error problem = {""};
-    size_t count = 0;
-    while (machine->dirs[count] != NULL) {
-        count++;
-    }
-    int *locks = ARENA_ARRAY(&cli->arena, count, int);
-    for (size_t i = 0; i < count; i++) {
-        if (store_lock(fs, machine->dirs[i], &locks[i], &problem) != ERR_NONE) {
-            cli_fail(cli, "%s", problem.text);
+    for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
+        char *const one[] = {*dir, NULL};
+        if (handover_is_marked(one)) {
+            need(machine, handover_chown(cli, one, machine->user));
+            need(machine, handover_as_owner(cli, *dir, clean_dir, machine->m));
         }
-    }
-    give_back_dirs(machine->m);
-    while (count > 0) {
-        store_fs_close(fs, locks[--count]);
     }
     if (cli->has_failed) {
         cli_fail(cli, "Apache Kafka was not started. Fix that, and run this again");
