@@ -5,6 +5,8 @@
  *                      |
  *                      +--> RETURNING --> ABORTED
  *
+ * Where unclean elections are enabled, LEAVING reaches ROLLED_BACK by way of RETURNING.
+ *
  * Each write is a compare and set, so STOPPING ends in one way for all machines: the controllers
  * are started only after COMMITTED, and Apache Kafka only after RETURNING or ROLLED_BACK. The guard
  * (guard.h) exists from STOPPING until ABORTED or ROLLED_BACK, and changes with the phase in one

@@ -338,6 +338,21 @@ def the_log_is_closed_for_the_rollback(site: Machines) -> None:
     site.assert_kafka()
 
 
+def no_unclean_election_while_kafka_starts(site: Machines) -> None:
+    site.everywhere("run")
+    craft("topic", "create", "unclean", "--config", "unclean.leader.election.enable=true",
+          "--bootstrap-server", site.address(1))
+    release = hold(site, "start")
+    commands = [site.migrate(n, "rollback") for n in site.brokers]
+    commands[0].wait_for("waiting for Apache Kafka on broker 2")
+    assert site.znode("/brokers/topics/unclean") is not None
+    release.set()
+    for command in commands:
+        command.end()
+    site.assert_kafka()
+    assert site.znode("/craft_migration")["phase"] == "rolled back"
+
+
 def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
     """Here Apache Kafka has commands in place of a unit."""
     own = " ".join(f"--{verb}-kafka {shlex.quote(f'systemctl {verb} kafka')}"
@@ -360,6 +375,7 @@ def after_the_decision_the_cluster_is_crafts() -> None:
     with Machines(server(), 6) as site:
         site.prepare()
         for check in (a_controller_misses_the_decision, the_log_is_closed_for_the_rollback,
+                      no_unclean_election_while_kafka_starts,
                       a_feature_is_raised_during_the_rollback):
             check(site)
 

@@ -100,7 +100,9 @@ static void change_phase(struct machine *machine, enum migrate_phase phase, stru
     while (is_leaving(machine)) {
         machine->cutover.phase = phase;
         machine->cutover.reason = reason;
-        machine->cutover.guard.stage = MIGRATE_COPIED; /* if it stays */
+        if (phase == MIGRATE_PHASE_COMMITTED) {
+            machine->cutover.guard.stage = MIGRATE_COPIED;
+        }
         (void)machine_write_cutover(machine, "write");
     }
 }
@@ -134,6 +136,20 @@ static bool close_log(struct machine *machine)
     return e == ERR_NONE;
 }
 
+/* The brokers have left the ISRs one by one. With this setting the first broker of Apache Kafka to
+ * start would lead everything, and the others would truncate what was written without it. */
+static bool may_elect_unclean(const struct migration *m, const struct metadata_image *image)
+{
+    static const char name[] = "unclean.leader.election.enable";
+    bool is_enabled = settings_bool(m->brokers[0].settings, name);
+    struct metadata_iter it = metadata_configs(image);
+    for (const struct metadata_config_resource *r; (r = metadata_config_next(&it)) != NULL;) {
+        struct slice value = metadata_config_get(image, r->key.type, r->key.name, slice_str(name));
+        is_enabled |= !slice_is_null(value) && !slice_eq_str(value, "false");
+    }
+    return is_enabled;
+}
+
 static void write_back(struct machine *machine)
 {
     struct cli *cli = machine->cli;
@@ -154,8 +170,10 @@ static void write_back(struct machine *machine)
     migration_need_guard(machine->m);
     migration_need_clear(machine->m);
     give_back_metadata(machine->m, metadata_image_stable(image));
+    bool keeps_guard = may_elect_unclean(machine->m, image);
     metadata_image_unref(image);
-    change_phase(machine, MIGRATE_PHASE_ROLLED_BACK, SLICE_NULL);
+    change_phase(machine, keeps_guard ? MIGRATE_PHASE_RETURNING : MIGRATE_PHASE_ROLLED_BACK,
+                 SLICE_NULL);
 }
 
 /* Only one machine writes: a second one could still be writing when Apache Kafka is back. */

@@ -409,7 +409,8 @@ static void release_guard(struct machine *machine)
         migrate_ids_add(&c->ready, machine->id, &c->tree.arena);
         const char *missing = machine_missing(machine, &c->members, &c->ready);
         if (missing == NULL || system_now_ms() > until_ms || !migrate_cutover_has_guard(c)) {
-            c->phase = MIGRATE_PHASE_ABORTED;
+            c->phase = c->guard.stage == MIGRATE_ROLLING_BACK ? MIGRATE_PHASE_ROLLED_BACK
+                                                              : MIGRATE_PHASE_ABORTED;
             c->ready = (struct migrate_ids){NULL, 0};
         } else if (was_ready) {
             machine_say(machine, "back", "waiting for Apache Kafka on %s", missing);
