@@ -64,6 +64,7 @@ static bool decode(struct slice data, struct migrate_cutover *c)
     c->members = guard_read_ids(json_object_get(root, "members"), arena);
     c->stopped = guard_read_ids(json_object_get(root, "stopped"), arena);
     c->prepared = guard_read_ids(json_object_get(root, "prepared"), arena);
+    c->stale = guard_read_ids(json_object_get(root, "stale"), arena);
     bool is_known = json_integer_value(json_object_get(root, "version")) == VERSION;
     json_decref(root);
     return is_known && c->phase != MIGRATE_PHASE_NONE;
@@ -139,6 +140,7 @@ static struct slice encode(struct migrate_cutover *c)
                   guard_text_json(c->quorum), "reason", guard_text_json(c->reason), "ready",
                   guard_ids_json(&c->ready), "members", guard_ids_json(&c->members), "stopped",
                   guard_ids_json(&c->stopped), "prepared", guard_ids_json(&c->prepared));
+    json_object_set_new(root, "stale", guard_ids_json(&c->stale));
     char *text = json_dumps(root, JSON_COMPACT);
     json_decref(root);
     return take_text(text, &c->tree.arena);

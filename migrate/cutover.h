@@ -40,7 +40,8 @@ struct migrate_cutover {
     struct migrate_ids members;  /* those that take part in STOPPING or LEAVING */
     struct migrate_ids stopped;  /* of these, those whose old process has exited */
     struct migrate_ids prepared; /* and whose craft-broker runs and only lacks the controllers */
-    struct migrate_guard guard;  /* of any migration */
+    struct migrate_ids stale; /* brokers that missed a rollback, and still have its metadata log */
+    struct migrate_guard guard; /* of any migration */
     struct migrate_tree tree;
 };
 

@@ -37,6 +37,17 @@ void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena)
     *ids = (struct migrate_ids){items, ids->count + 1};
 }
 
+void migrate_ids_remove(struct migrate_ids *ids, int32_t id)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < ids->count; i++) {
+        if (ids->items[i] != id) {
+            ids->items[kept++] = ids->items[i];
+        }
+    }
+    ids->count = kept;
+}
+
 const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena)
 {
     const char *text = "";

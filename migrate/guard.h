@@ -20,6 +20,7 @@ struct migrate_ids {
 
 bool migrate_ids_have(const struct migrate_ids *ids, int32_t id);
 void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena);
+void migrate_ids_remove(struct migrate_ids *ids, int32_t id);
 const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena); /* "1, 2 and 3" */
 
 /* Where the metadata log of a controller ends. */

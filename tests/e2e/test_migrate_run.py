@@ -391,8 +391,11 @@ def a_machine_that_is_down_is_left_out() -> None:
         assert "is running" in site.migrate(2, "rollback", "--absent 1").end(FAILED)
         site.stop("craft-broker@1")
         site.migrate(2, "rollback", "--absent 1").end()
+        again = site.migrate(2, "run", "--absent 1")
+        assert "missed a rollback" in again.end(FAILED)
         site.migrate(1, "rollback").end()
         site.assert_kafka()
+        assert site.znode("/craft_migration")["stale"] == []
 
         # With the quorum lost, the controllers' logs are used where they are.
         site.everywhere("run")

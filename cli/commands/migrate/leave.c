@@ -150,6 +150,19 @@ static bool may_elect_unclean(const struct migration *m, const struct metadata_i
     return is_enabled;
 }
 
+static void note_stale(struct machine *machine, const struct metadata_image *image)
+{
+    struct migrate_cutover *c = &machine->cutover;
+    do {
+        struct metadata_iter it = metadata_brokers(image);
+        for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
+            if (!migrate_ids_have(&c->members, b->id)) {
+                migrate_ids_add(&c->stale, b->id, &c->tree.arena);
+            }
+        }
+    } while (c->stale.count > 0 && !machine_write_cutover(machine, "write") && is_leaving(machine));
+}
+
 static void write_back(struct machine *machine)
 {
     struct cli *cli = machine->cli;
@@ -166,6 +179,7 @@ static void write_back(struct machine *machine)
         metadata_image_unref(image);
         image = fetch_image(machine);
     }
+    note_stale(machine, image);
     machine_read_tree(machine, "write");
     migration_need_guard(machine->m);
     migration_need_clear(machine->m);

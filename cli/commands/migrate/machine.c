@@ -403,7 +403,6 @@ static void release_guard(struct machine *machine)
 {
     struct migrate_cutover *c = &machine->cutover;
     int64_t until_ms = system_now_ms() + min_i64(RETURN_MS, machine->timeout_ms);
-    machine_read_cutover(machine, "back");
     while (is_returning(machine)) {
         bool was_ready = migrate_ids_have(&c->ready, machine->id);
         migrate_ids_add(&c->ready, machine->id, &c->tree.arena);
@@ -451,6 +450,11 @@ void machine_return_to_kafka(struct machine *machine)
         need(machine, service_do(cli, &machine->kafka, SERVICE_ENABLE));
         has_registered = wait_for_registration(machine);
         need(machine, handover_unmark(cli, machine->dirs));
+    }
+    machine_read_cutover(machine, "back");
+    while (migrate_ids_have(&machine->cutover.stale, machine->id)) {
+        migrate_ids_remove(&machine->cutover.stale, machine->id);
+        (void)machine_write_cutover(machine, "back");
     }
     release_guard(machine);
     if (!has_registered) {

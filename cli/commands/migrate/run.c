@@ -54,6 +54,9 @@ static void begin_stopping(struct machine *machine)
     c->phase = MIGRATE_PHASE_STOPPING;
     c->attempt = arena_dup(&c->tree.arena, slice_str(uuid_text(uuid_random()).text));
     c->reason = SLICE_NULL;
+    for (size_t i = 0; i < c->members.count; i++) { /* their directories have been checked */
+        migrate_ids_remove(&c->stale, c->members.items[i]);
+    }
     c->guard = (struct migrate_guard){.attempt = c->attempt,
                                       .stage = MIGRATE_COPYING,
                                       .controller_id = remote->controllers[0].id,
@@ -75,10 +78,25 @@ static struct migrate_ids running_brokers(struct migration *m)
     return ids;
 }
 
+/* Its unit would start at boot, and append the new metadata log to the one that it has. */
+static void need_no_stale_absent(struct machine *machine)
+{
+    for (size_t i = 0; i < machine->absent.count; i++) {
+        if (migrate_ids_have(&machine->cutover.stale, machine->absent.items[i])) {
+            cli_fail(machine->cli,
+                     "--absent %" PRId32 ": that broker missed a rollback, and would start craft "
+                     "with old metadata. Run `craft migrate rollback` on its machine; if that is "
+                     "gone for good, reassign its partitions",
+                     machine->absent.items[i]);
+        }
+    }
+}
+
 static void gather(struct run *r)
 {
     struct migrate_ids running = running_brokers(&r->m);
     struct migrate_ids wanted = machine_wanted(&r->machine, r->m.image, &running);
+    need_no_stale_absent(&r->machine);
     preflight_cluster(&r->machine);
     machine_gather(&r->machine, &wanted, begin_stopping);
 }
