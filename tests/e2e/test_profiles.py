@@ -45,6 +45,8 @@ def mistakes_are_named(_cluster: Cluster) -> None:
                         (["profile", "add", "a", "-b", NOWHERE], "HOST:PORT"),
                         (["profile", "use", "other"], "no profile"),
                         (["topic", "list", "--profile", "other"], "no profile"),
+                        (["migrate", "status", "--profile", "other"], "no profile"),
+                        (["migrate", "finalize", "--profile", "other"], "no profile"),
                         (["topic", "list", "--profile", "a", "-b", "h:1"], "--profile")]:
         assert said in craft(*words, status=2).stderr, words
     assert "/no" in craft("profile", "add", "a", "-b", "h:1", "--command-config", "/no",

@@ -17,7 +17,7 @@ enum { QUORUM_MS_MAX = 5000 };
 bool mixed_is_asked(const struct cli *cli)
 {
     bool may_ask_controllers = (cli->verb->uses & CLI_USES_CONTROLLERS) != 0;
-    return cli_has(cli, "bootstrap-server") ||
+    return cli_has(cli, "bootstrap-server") || cli_has(cli, "profile") ||
            (may_ask_controllers && cli_has(cli, "bootstrap-controller"));
 }
 
