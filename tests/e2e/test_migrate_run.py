@@ -287,7 +287,8 @@ def a_machine_is_cut_off(site: Machines) -> None:
 def a_machine_dies(site: Machines) -> None:
     release = hold(site)
     first, second = site.migrate(1, "run", "--give-up-after 1"), site.migrate(2, "run")
-    second.wait_for("stop: ")
+    # Without the marker it has nothing to undo, and the next `run` begins another attempt.
+    wait_for(lambda: os.path.exists(f"{site.log_dirs(2)[0]}/.craft-migration"), 120, "the marker")
     second.kill()
     release.set()
     assert "waited too long" in first.end(FAILED)
