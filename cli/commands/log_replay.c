@@ -30,7 +30,10 @@ static void run(struct cli *cli)
             cli_complain(cli, "%s", why.text);
             continue;
         }
-        const char *result = replay.damaged ? "damaged" : replay.found ? "replayed" : "none";
+        const char *result = replay.damaged     ? "damaged"
+                             : replay.discarded ? "discarded"
+                             : replay.found     ? "replayed"
+                                                : "none";
         TABLE_ROW(&cli->out, dir, result, (int64_t)replay.segments, (int64_t)replay.bytes);
     }
 }

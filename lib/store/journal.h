@@ -113,6 +113,7 @@ struct store_replay {
     bool skip_damage; /* in: restore what is intact and give up the rest */
     bool found;       /* there was a journal */
     bool damaged;     /* records may have been lost */
+    bool discarded;   /* it had commits, but meta.properties had lost its line: none was applied */
     uint64_t entries;
     uint64_t bytes;
     uint64_t segments;

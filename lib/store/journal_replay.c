@@ -286,6 +286,22 @@ static enum err replay_file(struct replaying *r)
     return size < journal_file_bytes(&r->header) ? damaged(r, "is too short") : replay_commits(r);
 }
 
+/* The first commit of a file is at this offset, as is that of every odd generation. */
+static bool has_commits(struct replaying *r)
+{
+    uint8_t block[JOURNAL_BLOCK];
+    struct store_room room = store_room(block, sizeof block);
+    struct journal_commit commit;
+    if (store_fs_open(r->fs, r->path, STORE_OPEN_READ, &r->fd) != ERR_NONE ||
+        read_at(r, room, 0) != ERR_NONE ||
+        journal_header_decode(slice_of(block, sizeof block), &r->header) != ERR_NONE) {
+        return false;
+    }
+    uint64_t offset = journal_file_offset(&r->header, 1, 0);
+    return read_at(r, room, offset) == ERR_NONE &&
+           journal_commit_decode(&r->header, offset, block, &commit);
+}
+
 /* A file without the mark is left from a creation or a removal, and has no entries. If an operator
  * took the mark away, another program may have changed the logs, and replay would damage them. */
 static enum err replay_and_remove(struct replaying *r)
@@ -299,6 +315,8 @@ static enum err replay_and_remove(struct replaying *r)
     errno = 0;
     if (marked) {
         TRY(replay_file(r));
+    } else {
+        r->out->discarded = has_commits(r);
     }
     enum err e = journal_file_remove(r->fs, r->root);
     return e == ERR_NONE ? e : store_fail_errno(r->why, e, "remove", r->path);

@@ -104,9 +104,14 @@ static void replay_done(void *arg)
         note_error(journal, journal->replay_result, journal->replay_why.text);
         return;
     }
-    log_info(dir->broker->log, "journal", "replayed",
-             "dir=%s entries=%" PRIu64 " bytes=%" PRIu64 " segments=%" PRIu64, dir->path,
-             journal->replay.entries, journal->replay.bytes, journal->replay.segments);
+    if (journal->replay.discarded) {
+        log_warn(dir->broker->log, "journal", "discarded, acknowledged records may be lost",
+                 "dir=%s reason=\"meta.properties was replaced or edited\"", dir->path);
+    } else {
+        log_info(dir->broker->log, "journal", "replayed",
+                 "dir=%s entries=%" PRIu64 " bytes=%" PRIu64 " segments=%" PRIu64, dir->path,
+                 journal->replay.entries, journal->replay.bytes, journal->replay.segments);
+    }
     journal->awaits_replay = false;
     if (replicas->scanned && is_active(journal)) {
         net_timer_set(&replicas->reopen_timer, 0);

@@ -567,6 +567,24 @@ START_TEST(a_missing_file_stops_the_replay)
 }
 END_TEST
 
+/* Without commits it is what an interrupted creation leaves. */
+START_TEST(a_file_that_has_lost_its_mark_is_reported_as_discarded)
+{
+    struct store_meta meta;
+    struct world *w = world_with_commits(_i);
+    crash(w, FAULT_CRASH_LOSE);
+    OK(store_meta_read(w->fs, ROOT, &meta, NULL));
+    meta.has_journal = false;
+    OK(store_meta_write(w->fs, ROOT, &meta, NULL));
+    store_meta_fini(&meta);
+    OK(start(w));
+    ck_assert(w->replay.discarded == (_i > 0));
+    ck_assert_uint_eq(w->replay.entries, 0);
+    ck_assert(!store_fs_exists(w->fs, JOURNAL));
+    world_free(w);
+}
+END_TEST
+
 static enum err truncate_log(struct world *w, struct partition *p, int64_t offset);
 
 START_TEST(damage_to_the_last_commit_revives_no_entries)
@@ -734,6 +752,7 @@ int main(void)
     tcase_add_loop_test(damage, a_torn_last_commit_is_ignored, 0, 2);
     tcase_add_loop_test(damage, damage_before_the_last_commit_stops_the_replay, 0, 5);
     tcase_add_test(damage, a_missing_file_stops_the_replay);
+    tcase_add_loop_test(damage, a_file_that_has_lost_its_mark_is_reported_as_discarded, 0, 2);
     tcase_add_test(damage, damage_to_the_last_commit_revives_no_entries);
     tcase_add_loop_test(damage, an_entry_names_only_a_partition, 0, 5);
     suite_add_tcase(suite, damage);
