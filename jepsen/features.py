@@ -78,7 +78,7 @@ FEATURES = {
             "metadata.log.max.record.bytes.between.snapshots": "2048",
             "metadata.log.max.snapshot.interval.ms": "3000", "metadata.max.retention.ms": "15000"}),
     "combined": Feature("each controller is a broker, too", machines=True),
-    "slow-disks": Feature("a read that may wait takes 20 ms, and large writes share 4 MB/s",
+    "slow-disks": Feature("a read that seeks takes 20 ms, and large writes share 4 MB/s",
                           machines=True),
     "bulk": Feature("more large records than the disks can write", frozenset({"retention"}),
                     lambda rng: "--large-one-in 4", needs=("large", "batches", "slow-disks")),

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SMALL_WRITE_BYTES = 64 << 10 };
+enum { SMALL_WRITE_BYTES = 64 << 10, READAHEAD_BYTES = 128 << 10 };
 
 /* Takes one from a counter; false when it is at zero. */
 static int take_one(int32_t *counter)
@@ -89,11 +89,18 @@ static bool is_slow(int file)
            strstr(path, "/__cluster_metadata-0/") == NULL;
 }
 
-/* preadv2() with RWF_NOWAIT stays as fast as the page cache. */
+/* A read costs a seek, unless the kernel has read ahead for it. preadv2() with RWF_NOWAIT stays as
+ * fast as the page cache. */
 ssize_t pread(int file, void *data, size_t size, off_t offset)
 {
+    static _Thread_local int last_file = -1;
+    static _Thread_local off_t last_offset;
     int32_t delay_ms = __atomic_load_n(&faults_of_process()->read_delay_ms, __ATOMIC_RELAXED);
-    if (delay_ms > 0 && is_slow(file)) {
+    bool is_ahead =
+        file == last_file && offset > last_offset && offset <= last_offset + READAHEAD_BYTES;
+    last_file = file;
+    last_offset = offset;
+    if (delay_ms > 0 && !is_ahead && is_slow(file)) {
         faults_delay_us(delay_ms * 1000L);
     }
     return syscall(SYS_pread64, file, data, size, offset);
