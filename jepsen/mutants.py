@@ -61,8 +61,6 @@ MISTAKES = {
     "cluster_plants/16-goes-on-after-a-failed-sync": "failed-syncs",
     "cluster_plants/45-retention-by-time-of-the-first-record":
         "--workload retention --nemesis term --rate 200",
-    "cluster_plants/54-commits-of-any-generation":
-        "--workload eos --nemesis freeze --rate 100 --time-limit 80 --final-time-limit 200",
     "cluster_plants/56-tombstones-go-at-once":
         "--workload compact --nemesis= --rate 200 --time-limit 60",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":

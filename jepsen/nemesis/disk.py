@@ -36,8 +36,10 @@ def excuse(scene: Scene, value: Value, node: Node) -> None:
         scene.excuse(value, -signal.SIGKILL)  # the shim sends it
     elif what in ("dead", "sync-fails-once"):
         scene.excuse(value)  # X-DISK-FAILED
-    elif what == "full" and (node.is_starting or not scene.driver.is_craft(node)):
-        scene.excuse(value)  # X-STARTING; for Apache Kafka a full disk is a failed one
+    elif what == "full" and not scene.driver.is_craft(node):
+        scene.excuse(value)  # for Apache Kafka a full disk is a failed one
+    if what in ("dead", "full"):
+        scene.excuse_start(value)
 
 
 def has_struck(node: Node, what: str) -> bool:

@@ -17,6 +17,7 @@ from watcher import Watcher
 
 GRACE_S = 5  # a node that a fault has made exit may take this long
 FAILED = 1  # the exit status of a node that cannot go on
+NOT_STARTED = (FAILED, 2, 127)  # nor read its settings; nor load its libraries
 Value = dict[str, Any]  # of a fault: what JSON can hold
 
 
@@ -70,6 +71,11 @@ class Scene:
     def excuse(self, value: Value, status: int = FAILED) -> None:
         """The fault's nodes may end with this status, and no other."""
         self.excuses += [Excuse(name, status, value) for name in value["nodes"]]
+
+    def excuse_start(self, value: Value) -> None:
+        """Those of the fault's nodes that are starting may fail to (X-STARTING)."""
+        self.excuses += [Excuse(node.name, status, value) for node in self.nodes(value)
+                         if node.is_starting for status in NOT_STARTED]
 
     def excuse_no_more(self, value: Value) -> None:
         for excuse in self.excuses:

@@ -108,7 +108,7 @@ class Drawn:
         self.turns = self.take_turns()
         self.turn: tuple[Family, str] | None = None
         self.decks: dict[str, list[str]] = {}  # by family: the kinds that are still to come
-        self.opening = self.rng.sample(families, len(families))  # those that have not struck
+        self.opening = Random(seed).sample(families, len(families))  # those that have not struck
         self.opening_until_s = len(families) * (profile.lasts_s + PATIENCE_S)
 
     def around(self, mean_s: float) -> float:

@@ -46,8 +46,9 @@ def slow_down(scene: Scene, value: Value) -> None:
 def begin(scene: Scene, value: Value) -> None:
     hold(scene, value)
     if value["what"] == "files":
-        if any(node.is_starting or not scene.driver.is_craft(node) for node in scene.nodes(value)):
-            scene.excuse(value)  # X-STARTING; Apache Kafka takes EMFILE for a failed disk
+        scene.excuse_start(value)
+        if not all(map(scene.driver.is_craft, scene.nodes(value))):
+            scene.excuse(value)  # Apache Kafka takes EMFILE for a failed disk
         limit_files(scene, value, True)
     else:
         slow_down(scene, value)

@@ -159,6 +159,7 @@ def a_failed_disk_excuses_an_exit_and_no_crash() -> None:
     assert during_disk_fault("slow", signal.SIGUSR1) == exited
     assert during_disk_fault("full", signal.SIGUSR1) == exited
     assert during_disk_fault("full", signal.SIGUSR1, age_s=-60) == []
+    assert during_disk_fault("full", signal.SIGSEGV, age_s=-60) != []
     assert during_disk_fault("torn-write", signal.SIGKILL) == []
     assert during_disk_fault("torn-write", signal.SIGUSR1) == exited
 
