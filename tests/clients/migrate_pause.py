@@ -5,7 +5,7 @@ replicas. Run it on a quiet machine.
     make bench-migrate-pause [RELEASE=2.1.1]      default: Apache Kafka 3.9.1
 
 The brokers and the clients (librdkafka) have their default settings, except that the second
-producer has acks=1. Each producer writes 500 records a second, to one partition after the other.
+producer has acks=1. Each producer writes 100 records a second, to one partition after the other.
 The pause lasts from the sending of the first delayed record to the acknowledgement of the last one,
 so it includes the shutdown of Apache Kafka and the clients' own backoff. This fails if it is longer
 than 15 s, if a client reports an error, or if the group does not read each acknowledged record.
@@ -32,7 +32,7 @@ from namespaces import enter_world  # isort: skip
 TOPICS = [f"topic-{number}" for number in range(30)]
 PARTITIONS = 100
 ALL = len(TOPICS) * PARTITIONS
-RATE = 500
+RATE = 100  # each record is a request, and a connection handles one at a time
 DELAYED_S = 1
 GOAL_S = 15
 
@@ -106,10 +106,10 @@ def longest_gap(times: list[float], since: float) -> float:
 
 
 def create_topics(site: Any) -> None:
+    """One topic at a time: a broker does not respond while it creates logs."""
     client = admin(site)
-    for future in client.create_topics([NewTopic(name, PARTITIONS, 3) for name in TOPICS],
-                                       request_timeout=300).values():
-        future.result()
+    for name in TOPICS:
+        client.create_topics([NewTopic(name, PARTITIONS, 3)], operation_timeout=60)[name].result()
     site.lasting.update(TOPICS)
     site.wait_until_served()
 
