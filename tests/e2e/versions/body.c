@@ -53,7 +53,7 @@ static const struct value {
     {WIRE_API_FIND_COORDINATOR, NULL, "CoordinatorKeys", GROUP, 0, NULL},
     {WIRE_API_FIND_COORDINATOR, NULL, "KeyType", NUMBER, 0, NULL},
     {WIRE_API_JOIN_GROUP, NULL, "GroupId", OWN_GROUP, 0, NULL},
-    {WIRE_API_JOIN_GROUP, NULL, "SessionTimeoutMs", NUMBER, 10000, NULL},
+    {WIRE_API_JOIN_GROUP, NULL, "SessionTimeoutMs", NUMBER, 600000, NULL}, /* outlives the run */
     {WIRE_API_JOIN_GROUP, NULL, "RebalanceTimeoutMs", NUMBER, 1000, NULL},
     {WIRE_API_JOIN_GROUP, NULL, "ProtocolType", TEXT, 0, "consumer"},
     {WIRE_API_JOIN_GROUP, "Protocols", "Name", TEXT, 0, "range"},
