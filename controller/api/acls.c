@@ -2,7 +2,7 @@
 #include "controller/decide/acls.h"
 
 #include "controller/api/handlers.h"
-#include "controller/api/refuse.h"
+#include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 
 static bool is_off(const struct rpc *rpc)

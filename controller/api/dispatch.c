@@ -2,7 +2,7 @@
 #include "controller/api/dispatch.h"
 
 #include "controller/api/mutations.h"
-#include "controller/api/refuse.h"
+#include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "metadata/way_back.h"
 

@@ -1,7 +1,7 @@
 /* The quota of partitions; see mutations.h. */
 #include "controller/api/mutations.h"
 
-#include "controller/api/refuse.h"
+#include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "proto/kafka/field.h"
 

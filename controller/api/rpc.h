@@ -92,4 +92,10 @@ static inline struct arena *controller_rpc_arena(const struct rpc *rpc)
     return &rpc->request->arena;
 }
 
+/* A response that says one error wherever its API has a place for it: NOT_CONTROLLER from a
+ * standby, UNSUPPORTED_VERSION, and whatever else refuses a request as a whole. `rpc->body` may be
+ * NULL. */
+void *controller_refuse(const struct rpc *rpc, enum err e);
+void *controller_refuse_with(const struct rpc *rpc, enum err e, struct slice text);
+
 #endif

@@ -1,7 +1,7 @@
 /* Users of SCRAM: AlterUserScramCredentials and DescribeUserScramCredentials (KIP-554). A client
  * sends the salted password, which is as good as the password; what is stored is not. */
 #include "controller/api/handlers.h"
-#include "controller/api/refuse.h"
+#include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "metadata/describe/users.h"
 #include "security/sasl/scram.h"

@@ -3,7 +3,7 @@
 
 #include "base/map.h"
 #include "metadata/security/acl_filter.h"
-#include "metadata/security/twins.h"
+#include "metadata/security/acls.h"
 
 /* ---- CreateAcls ---- */
 

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "metadata/security/acls.h"
-#include "metadata/security/twins.h"
 
 static struct slice put_text(char **at, struct slice text)
 {

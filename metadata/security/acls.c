@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "metadata/image/private.h"
-#include "metadata/security/twins.h"
 
 /* ---- orders ---- */
 

@@ -53,4 +53,11 @@ struct metadata_acl_cover metadata_acls_covering(const struct metadata_image *im
                                                  struct slice name);
 const struct metadata_stored_acl *metadata_acl_cover_next(struct metadata_acl_cover *it);
 
+/* Apache Kafka may store the same ACL under several ids. These are the other ids of the ACL that
+ * metadata_acl_find() returns, in order; NULL: there are no more. */
+struct metadata_iter metadata_acl_twins(const struct metadata_image *image,
+                                        const struct metadata_stored_acl *of);
+const struct metadata_stored_acl *metadata_acl_twin_next(struct metadata_iter *it,
+                                                         const struct metadata_stored_acl *of);
+
 #endif

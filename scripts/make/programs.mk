@@ -59,7 +59,7 @@ $(PROGRAMS): $(O)/link-flags
 	$(call link,)
 
 # The names of Kafka's tools, with and without .sh: craft knows itself by them.
-KAFKA_TOOLS := $(sort $(shell sed -n 's/^ *\.name = "\(kafka-[a-z-]*\)".*/\1/p' $(wildcard cli/kafka/*.c)))
+KAFKA_TOOLS := $(sort $(shell sed -n 's/^ *\.name = "\(kafka-[a-z-]*\)".*/\1/p' $(wildcard cli/kafka/*.c cli/kafka/*/*.c)))
 KAFKA_LINKS := $(foreach t,$(KAFKA_TOOLS),$(O)/bin/$(t) $(O)/bin/$(t).sh)
 $(KAFKA_LINKS): | $(O)/bin/craft
 	@ln -sf craft $@

@@ -1,6 +1,6 @@
 /* Our records of metadata as Kafka's: nothing is lost, and the text is that of Kafka's converters.
  */
-#include "cli/kafka/metadata_record.h"
+#include "cli/kafka/dump_log/metadata_record.h"
 
 #include <check.h>
 #include <stdlib.h>

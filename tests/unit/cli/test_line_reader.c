@@ -1,5 +1,5 @@
 /* Lines as kafka-console-producer reads them. */
-#include "cli/kafka/line_reader.h"
+#include "cli/kafka/console/line_reader.h"
 
 #include "tests/unit/unit.h"
 

@@ -1,6 +1,6 @@
 /* Requests that are refused as a whole: the error stands wherever their API has a place for it. */
 #include "controller/api/api.h"
-#include "controller/api/refuse.h"
+#include "controller/api/rpc.h"
 #include "tests/unit/unit.h"
 #include "proto/kafka/field.h"
 

@@ -3,7 +3,7 @@
 #include "metadata/security/acl_filter.h"
 #include "metadata/describe/quotas.h"
 #include "metadata/metadata.h"
-#include "metadata/security/twins.h"
+#include "metadata/security/acls.h"
 #include "tests/lib/tenants.h"
 #include "tests/unit/unit.h"
 
