@@ -362,7 +362,7 @@ static void crash(struct world *w, int id)
     struct node *n = &w->nodes[id];
     TRACE(w, "%d crashes, log end %lld", id, (long long)n->part.log_end_offset);
     n->up = false;
-    n->checkpointed.hw = (int64_t)prng_below(&w->prng, (uint64_t)n->part.high_watermark + 1);
+    n->checkpointed_hw = (int64_t)prng_below(&w->prng, (uint64_t)n->part.high_watermark + 1);
     if (prng_chance(&w->prng, 1, 3)) {
         lose_tail(w, id);
     }
@@ -374,7 +374,7 @@ static void start(struct world *w, int id)
     struct partition_config config = {MIN_ISR, LAG_MS};
     int64_t end = n->part.log_end_offset;
     partition_init(&n->part, id, &config);
-    partition_set_log(&n->part, 0, end, n->checkpointed.hw);
+    partition_set_log(&n->part, 0, end, n->checkpointed_hw);
     rebuild_producers(w, n);
     n->up = true;
     n->incarnation = w->now_ms + 1000000 * (n->incarnation / 1000000 + 1);
