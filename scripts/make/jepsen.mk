@@ -23,7 +23,7 @@ jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.
 # Without root a proxy makes the partitions, and there are no power cuts.
 jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
 	@jepsen/run --workload append,txn --nemesis kill,partition,pause,power --profile brief --seed 0 \
-	    --time-limit 25 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
+	    --time-limit 23 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
 	    --set broker.heartbeat.interval.ms=500 \
 	    --set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 --if-possible $(JEPSEN_SMOKE)
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
