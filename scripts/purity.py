@@ -51,6 +51,11 @@ IMPURE_BASE = {"uuid_random", "log_to_stderr",
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
+    # These programs never share a process with a node.
+    ("cli/commands/migrate/run.o", "is_interrupted"): "a signal handler has no argument",
+    ("jepsen/client/admin.o", "replication_factor"): "an option, set once before any thread",
+    ("jepsen/client/command_config.o", "config"): "the same",
+    ("jepsen/client/names.o", "prefix"): "the same",
 }
 WRITABLE = (".data", ".bss", ".tdata", ".tbss", "*COM*")
 
