@@ -209,6 +209,14 @@ static void read_records(struct sim_reader *r, int32_t leader,
     arena_fini(&arena);
 }
 
+/* X-STALE-METADATA: a leader that does not know of its successor lacks what that has written. */
+static bool is_deposed(const struct sim_reader *r, int32_t partition)
+{
+    const struct metadata_topic *topic = sim_client_topic_committed(r->client, r->topic);
+    return r->partitions[partition].leader_epoch <
+           metadata_partition(topic, partition)->leader_epoch;
+}
+
 static void take_partition(struct sim_reader *r, int32_t leader,
                            const struct wire_fetch_response_responses_partitions *answer)
 {
@@ -221,7 +229,7 @@ static void take_partition(struct sim_reader *r, int32_t leader,
         p->wanted = false;
     } else if (e == ERR_OFFSET_OUT_OF_RANGE && p->position < trimmed) {
         p->position = trimmed; /* the log begins there, or a little before */
-    } else if (e == ERR_OFFSET_OUT_OF_RANGE && !from_follower) {
+    } else if (e == ERR_OFFSET_OUT_OF_RANGE && !from_follower && !is_deposed(r, i)) {
         bad(r, "LostWrite: an offset that was there is out of range", i, p->position);
     } else if (e != ERR_NONE) {
         sim_client_refresh(r->client);
@@ -353,6 +361,7 @@ static void fetch_from(struct sim_reader *r, const struct sim_leader *leader)
         wanted[f->count].current_leader_epoch = its.epoch;
         wanted[f->count].fetch_offset = p->position;
         wanted[f->count].partition_max_bytes = BYTES_MAX;
+        p->leader_epoch = its.epoch;
         p->busy = true;
         f->partitions[f->count++] = i;
     }

@@ -18,7 +18,8 @@ struct sim_reader_partition {
     int log;                /* in the ledger */
     int64_t high_watermark; /* as last told; −1: never */
     int64_t pause_until_ms;
-    int32_t follower; /* to read from, until then: */
+    int32_t leader_epoch; /* in the last fetch */
+    int32_t follower;     /* to read from, until then: */
     int64_t follower_until_ms;
 };
 
