@@ -57,6 +57,11 @@ static void done(struct replica_job *job)
         return;
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
+    if (!container_of(job, struct cut, job)->anew) {
+        int64_t end = store_log_end_offset(job->log);
+        r->truncation.offset = r->truncation.unsynced ? min_i64(r->truncation.offset, end) : end;
+        r->truncation.unsynced = true;
+    }
     replica_compact_cut(r, job->log);
     replica_tell(r, BROKER_NEWS_TRUNCATED);
     replica_job_finish(job);
