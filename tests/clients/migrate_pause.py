@@ -68,13 +68,14 @@ class Writer(threading.Thread):
         """Whether a whole round of records that were sent since then is acknowledged."""
         return sum(sent > since for sent, _, _ in self.acked[-2 * ALL:]) >= ALL
 
-    def pause(self, since: float) -> float:
-        """The longest time during which some delayed record was waiting."""
-        longest = begin = end = 0.0
+    def pause(self, since: float) -> tuple[float, float]:
+        """The longest time during which some delayed record was waiting, and when that began."""
+        longest = 0.0, 0.0
+        begin = end = 0.0
         for sent, acked, _ in sorted(self.acked):
             if sent > since and acked - sent > DELAYED_S:
                 begin, end = sent if sent > end else begin, max(end, acked)
-                longest = max(longest, end - begin)
+                longest = max(longest, (end - begin, begin - since))
         return longest
 
 
@@ -131,11 +132,13 @@ def measure(site: Site, writers: list[Writer], reader: Reader) -> None:
     wait_for(lambda: values <= reader.values, 120, "the group to read each acknowledged record")
     print(f"    run took {done - since:.1f} s; {len(values)} records were acknowledged and read")
     for writer in writers:
-        print(f"    {writer.name}: pause {writer.pause(since):.1f} s; no acknowledgement at all "
-              f"for {longest_gap([acked for _, acked, _ in writer.acked], since):.1f} s")
+        pause, begin = writer.pause(since)
+        gap = longest_gap([acked for _, acked, _ in writer.acked], since)
+        print(f"    {writer.name}: pause {pause:.1f} s, from {begin:.1f} s after the start of run; "
+              f"no acknowledgement at all for {gap:.1f} s")
     print(f"    the group: no record for {longest_gap(reader.times, since):.1f} s", flush=True)
     assert not reader.errors, reader.errors[:5]
-    assert max(writer.pause(since) for writer in writers) <= GOAL_S, f"more than {GOAL_S} s"
+    assert max(writer.pause(since)[0] for writer in writers) <= GOAL_S, f"more than {GOAL_S} s"
 
 
 def check(release: str) -> None:
