@@ -104,6 +104,9 @@ def retention_by_size_keeps_the_size(cluster: Cluster) -> None:
     wait_for(lambda: all(size_of(f"{cluster.dir}/{node}/{topic}-0/*.log*") <=
                          RETENTION_BYTES + SEGMENT_BYTES for node in cluster.brokers),
              OVER_S, "no broker keeps too much")
+    for node in cluster.brokers:
+        kept = size_of(f"{cluster.dir}/{node}/{topic}-0/*.log")
+        assert kept >= min(load.sent, RETENTION_BYTES), f"{node} keeps only {kept} bytes"
 
 
 main(overrides=["log.initial.task.delay.ms=0", f"log.retention.check.interval.ms={CHECK_S * 1000}",

@@ -163,6 +163,10 @@ def usage_consumer_times_out_when_nothing_comes(cluster):
     start = time.monotonic()
     assert list(reader) == []
     assert time.monotonic() - start < 10
+    writer = producer(cluster)
+    writer.send(topic, b"late").get(timeout=30)
+    writer.close()
+    assert [m.value for m in wait_for(lambda: list(reader), 30, "a record")] == [b"late"]
     reader.close()
 
 

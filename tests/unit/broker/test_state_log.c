@@ -187,6 +187,46 @@ static bool has_txns(struct broker_txns *txns)
     return broker_txns_next(txns, &at) != NULL;
 }
 
+/* Every transactional id then maps to partition 0, which the fixture's replica stands in for. */
+static void add_state_topic(struct broker *broker)
+{
+    static const struct uuid id = {8, 8000};
+    static const int32_t replicas[] = {FIXTURE_ME};
+    struct metadata_record topic = {.type = METADATA_RECORD_TOPIC,
+                                    .topic = {slice_str(TXN_TOPIC), id}};
+    struct metadata_record partition = {
+        .type = METADATA_RECORD_PARTITION,
+        .partition = {
+            .topic_id = id, .replicas = {replicas, 1}, .isr = {replicas, 1}, .leader = FIXTURE_ME}};
+    struct metadata_delta *delta = metadata_delta_begin(broker->image);
+    ck_assert_int_eq(metadata_delta_replay(delta, 2, &topic), ERR_NONE);
+    ck_assert_int_eq(metadata_delta_replay(delta, 3, &partition), ERR_NONE);
+    metadata_image_unref(broker->image);
+    broker->image = metadata_delta_finish(delta);
+}
+
+struct init_call {
+    struct txn_token token;
+    enum err error;
+};
+
+static void on_init(struct txn_token *token, const struct txn_reply *reply)
+{
+    ((struct init_call *)token)->error = reply->error;
+}
+
+static enum err init_producer_id(struct broker_txns *txns)
+{
+    struct init_call call = {.token = {on_init}, .error = ERR_TIMED_OUT};
+    broker_txns_submit(txns, txn_shard_init,
+                       &(struct txn_request){.token = &call.token,
+                                             .id = slice_str("writer"),
+                                             .producer_id = -1,
+                                             .producer_epoch = -1,
+                                             .timeout_ms = 1000});
+    return call.error;
+}
+
 START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
 {
     struct replica_fixture f;
@@ -194,13 +234,15 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
     append_unreadable(&f);
     f.broker.channel = broker_channel_new(&f.broker);
     f.broker.producer_ids = broker_producer_ids_new(&f.broker);
-    struct broker_txns *txns = broker_txns_new(&f.broker);
+    add_state_topic(&f.broker);
+    struct broker_txns *txns = f.broker.txns = broker_txns_new(&f.broker);
     broker_txns_elected(txns, f.r);
-    ck_assert(has_txns(txns));
+    ck_assert_int_eq(init_producer_id(txns), ERR_COORDINATOR_LOAD_IN_PROGRESS);
     for (int turns = 0; turns < TURNS_MAX && has_txns(txns); turns++) {
         net_loop_step(f.broker.loop, 10);
     }
     ck_assert(!has_txns(txns));
+    ck_assert_int_eq(init_producer_id(txns), ERR_NOT_COORDINATOR);
     ck_assert(replica_is_online(f.r));
     broker_txns_free(txns);
     broker_producer_ids_free(f.broker.producer_ids);
