@@ -1,7 +1,7 @@
 # Static checks, and what their scripts ask of make.
 
 # Every file is read by both compilers; nothing that they compile is run.
-check: ## style, layers, purity, two compilers (under 3 minutes)
+check: ## static checks: style, layers, linters, two compilers
 	@scripts/deps.sh check
 	@$(MAKE) --no-print-directory gen
 	@scripts/format.sh --check

@@ -17,7 +17,7 @@ $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
 .PHONY: jepsen jepsen-smoke jepsen-soak jepsen-mutants jepsen-ready
 JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
-jepsen: jepsen-ready ## an hour of faults; judges what clients saw (docs/jepsen.md; JEPSEN="--seed 7 …")
+jepsen: jepsen-ready ## run partition tests for an hour (docs/jepsen.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
 # Each fault in turn. Brokers that fall silent are missed after 3 s, so that it is over soon.
 # Without root a proxy makes the partitions, and there are no power cuts.
@@ -31,7 +31,7 @@ jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--
 # What the daemons are linked of, for programs with planted mistakes.
 LINKED_broker = $(O)/obj/broker/main.o $(call libs_for,broker/combined)
 LINKED_controller = $(O)/obj/controller/main.o $(call libs_for,controller)
-jepsen-mutants: jepsen-ready ## plants known mistakes; jepsen/run must find each (PLANT="words")
+jepsen-mutants: jepsen-ready ## injects known bugs; jepsen/run must find each (PLANT="words")
 	@$(PYTHON) jepsen/mutants.py $(PLANT)
 .PHONY: e2e-java-faults
 e2e-java-faults: jepsen-ready ## an hour of faults on craft and on Apache Kafka, side by side (needs Java)

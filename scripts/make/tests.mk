@@ -16,7 +16,7 @@ test-races: ## end-to-end tests with nodes that find races between their threads
 	@TSAN_OPTIONS=halt_on_error=1 CRAFT_BIN=$(CURDIR)/build/tsan/bin $(PYTHON) tests/run.py $(RACES)
 
 HOURS ?= 8
-night: ## search for HOURS with more seeds, inputs and planted mistakes; goes on where it was (tests/night.py)
+night: ## search for HOURS with more seeds, inputs and injected bugs; resumes where it stopped (tests/night.py)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster
