@@ -60,7 +60,10 @@ static void check_topic(struct txn_commit *commit, TOPICS *topic)
         }
     }
     topic->partitions_count = kept;
-    topic->name = known == NULL ? topic->name : known->name;
+    if (known != NULL) {
+        /* A copy: the image may be replaced while the transaction's coordinator is asked. */
+        topic->name = arena_dup(&commit->token.req->arena, known->name);
+    }
 }
 
 static void check_topics(struct txn_commit *commit, struct wire_txn_offset_commit_request *request)
