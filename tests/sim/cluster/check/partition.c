@@ -258,12 +258,22 @@ void check_partition_commit(struct sim_checks *checks, const struct metadata_par
     }
 }
 
+/* The checks do not read the metadata log of a damaged disk: what only that node knows to be
+ * committed, they learn when another node does. */
+static bool is_ahead_of_checks(const struct reading *r)
+{
+    return r->m->unsound && r->checks->nodes[r->m->index].high_watermark > r->checks->log.end;
+}
+
 static void check_leader(const struct reading *r)
 {
     const struct partition *state = r->view->state;
     const struct metadata_partition *p = check_state_of(r->checks, r->partition);
     struct check_replica *known = r->replica;
     int32_t epoch = state->state.leader_epoch;
+    if (p != NULL && epoch > p->leader_epoch && is_ahead_of_checks(r)) {
+        return;
+    }
     if (p != NULL &&
         (epoch > p->leader_epoch || (epoch == p->leader_epoch && p->leader != r->m->node_id))) {
         bad(r, "LeadersAreElected: a broker leads an epoch that is not its own", epoch);
