@@ -421,10 +421,23 @@ static void start(struct sim_worker *w)
     txn_go_on(t, TXN_INIT, 0);
 }
 
+/* X-OPERATOR: a transaction cannot end while one of its partitions waits for a leader. */
+static bool awaits_operator(const struct txn_client *t)
+{
+    const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
+    for (int32_t i = 0; t->blocked && topic != NULL && i < topic->partition_count; i++) {
+        if (metadata_partition(topic, i)->leader < 0 &&
+            sim_check_standing(txn_world(t)->checks, topic->id, i) == CHECK_ABANDONED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_idle(const struct sim_worker *w)
 {
     const struct txn_client *t = (const struct txn_client *)w;
-    return t->step == TXN_REST && !owes_a_commit(t);
+    return (t->step == TXN_REST && !owes_a_commit(t)) || awaits_operator(t);
 }
 
 static void fini(struct sim_worker *w)

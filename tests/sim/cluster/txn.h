@@ -58,6 +58,7 @@ struct txn_client {
     int16_t epoch;
     int64_t inited_us;
     bool unanswered; /* a request of this epoch may still arrive */
+    bool blocked;    /* the last response was CONCURRENT_TRANSACTIONS */
     int32_t sequences[TXN_PARTITIONS_MAX];
     enum sim_phase committed_in;
 

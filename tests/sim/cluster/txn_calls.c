@@ -72,6 +72,7 @@ bool txn_is_good(struct txn_client *t, enum err e)
 {
     struct sim_world *world = txn_world(t);
     t->worker.call = NULL;
+    t->blocked = e == ERR_CONCURRENT_TRANSACTIONS;
     if (e == ERR_NONE) {
         return true;
     }

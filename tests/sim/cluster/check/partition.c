@@ -319,7 +319,7 @@ static bool may_be_shorter(const struct reading *r)
     /* A follower behind the leader's log start truncates fully, and may die in between; the copy of
      * a compacted log starts again with another leader. */
     return r->replica->left || r->replica->checked_to <= r->partition->deleted_to ||
-           (r->partition->compacted && !counts);
+           (r->partition->compacts && !counts);
 }
 
 static void check_replica(struct reading *r)

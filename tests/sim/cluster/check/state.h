@@ -78,6 +78,7 @@ struct check_partition {
     int64_t deleted_to;   /* what clients asked to delete, or retention has */
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
+    bool compacts;  /* by its cleanup.policy */
     bool compacted; /* the batches of its replicas differ */
     int64_t delete_retention_ms;
     struct check_model *model; /* of a compacted one that is not internal */

@@ -63,6 +63,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", -1);
         p->delete_retention_ms =
             check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
+        p->compacts = compacts;
         p->compacted = compacts && (rolls || !sim_is_internal(topic));
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
             p->model = check_model_new(world);
