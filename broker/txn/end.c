@@ -116,6 +116,17 @@ static int decide_second(const struct txn *t, const struct txn_request *rq)
     return SECOND[t->data.state][rq->commit][repeated];
 }
 
+/* A coordinator that has not learned of its successor takes the producer's open transaction for one
+ * that has ended, if both have the same epoch. So it responds only after it has written the state
+ * again, which a deposed one cannot. */
+static void confirm(struct step *s, struct txn *t, const struct txn_request *rq, enum err response)
+{
+    struct txn_change *c = txn_change_new(s, t, t->data.state);
+    c->next.previous_id = t->data.previous_id;
+    c->next.next_id = t->data.next_id;
+    txn_change_submit(s, c, rq, response);
+}
+
 void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct txn_time now,
                    struct txn_effects *out)
 {
@@ -135,6 +146,8 @@ void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct
                              .v2 = rq->v2,
                              .answer = ERR_NONE};
         error = end(&s, t, &how);
+    } else if (outcome == ERR_INVALID_TXN_STATE || (outcome == ERR_NONE && !rq->v2)) {
+        confirm(&s, t, rq, (enum err)outcome);
     } else if (outcome == ERR_NONE) {
         txn_reply_identity(&s, rq, &t->data);
     } else {

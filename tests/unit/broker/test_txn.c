@@ -284,6 +284,22 @@ START_TEST(second_protocol_ends_transactions)
 }
 END_TEST
 
+/* The producer's next transaction is open at the successor: here it looks like one that has ended.
+ */
+START_TEST(a_deposed_coordinator_does_not_decide_a_commit)
+{
+    for (int16_t level = 1; level <= 2; level++) {
+        struct txf *f = in_state(level, TXN_STATE_COMPLETE_COMMIT);
+        bool v2 = level == 2;
+        f->hold = true;
+        txf_end(f, (struct txf_who){100, v2}, true, v2);
+        txf_decide(f, ERR_NOT_LEADER_OR_FOLLOWER);
+        ck_assert_int_eq(txf_answer(f, f->tokens - 1).error, ERR_NOT_COORDINATOR);
+        txf_free(f);
+    }
+}
+END_TEST
+
 /* KAFKA-18464: the client knows its new epoch before all is done. */
 START_TEST(an_abort_right_behind_a_commit_waits)
 {
@@ -578,6 +594,7 @@ int main(void)
     tcase_add_test(tc, partitions_are_asked_for);
     tcase_add_test(tc, first_protocol_ends_transactions);
     tcase_add_test(tc, second_protocol_ends_transactions);
+    tcase_add_test(tc, a_deposed_coordinator_does_not_decide_a_commit);
     tcase_add_test(tc, an_abort_right_behind_a_commit_waits);
     tcase_add_test(tc, a_late_request_never_touches_the_next_transaction);
     tcase_add_test(tc, behind_the_last_epoch_comes_another_producer_id);
