@@ -272,7 +272,8 @@ static bool lacks_a_dir(const struct sim_machine *m)
     for (const char *at = settings_str(m->settings, "log.dirs"); *at != '\0'; at++) {
         dirs += *at == ',' ? 1 : 0;
     }
-    return m->broker != NULL && broker != NULL && !broker->fenced && broker->log_dirs.count < dirs;
+    return m->broker != NULL && broker != NULL && !broker->fenced &&
+           broker->epoch == broker_server_epoch(m->broker) && broker->log_dirs.count < dirs;
 }
 
 void sim_replace_all(struct sim_world *world)
