@@ -232,7 +232,9 @@ static void tell_claim(struct node *node)
 
 static void tell_fatal(struct node *node)
 {
-    if (node->broken && node->broken_why != NULL) {
+    /* A full disk is no failure. It only ends the handover of a node that was told to leave. */
+    bool leaves_full = node->shutdown_done != NULL && node->broken_error == ERR_NO_SPACE;
+    if (node->broken && node->broken_why != NULL && !leaves_full) {
         const char *why = node->broken_why;
         node->broken_why = NULL;
         TELL(node, on_fatal, node->broken_error, why);
