@@ -327,7 +327,9 @@ void sim_machine_start(struct sim_machine *m)
     }
     sim_host_leave();
     m->has_reserve |= e == ERR_NONE;
-    if (e != ERR_NONE) {
+    if (m->end == SIM_END_KILLED || m->end == SIM_END_POWER) {
+        sim_machine_settle(m); /* in a disk call of its start: it has not given up */
+    } else if (e != ERR_NONE) {
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
