@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "daemon/daemon.h"
+#include "store/disk_reserve.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
@@ -303,12 +304,23 @@ void sim_machine_restart_later(struct sim_machine *m)
     }
 }
 
+/* X-STARTING: a full disk excuses a start only if there is no reserve yet, or none left. */
+static bool has_reserve_left(const struct sim_machine *m)
+{
+    struct store_stat file;
+    sim_disk_observe(m->disk, true);
+    enum err e = store_fs_stat(sim_disk_store(m->disk), "/data/" STORE_DISK_RESERVE_FILE, &file);
+    sim_disk_observe(m->disk, false);
+    return m->has_reserve && (e != ERR_NONE || file.size > 0);
+}
+
 void sim_machine_start(struct sim_machine *m)
 {
     if (sim_machine_is_up(m) || m->replacing) {
         return;
     }
     struct buf why = {0};
+    bool had_reserve = has_reserve_left(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
     m->end = SIM_END_NOT;
@@ -333,7 +345,7 @@ void sim_machine_start(struct sim_machine *m)
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
-        if (!m->nameless && (e != ERR_NO_SPACE || m->has_reserve)) {
+        if (!m->nameless && (e != ERR_NO_SPACE || had_reserve)) {
             check_reason_to_end(m, buf_slice(&why));
         }
         sim_machine_crash(m, SIM_CRASH_KILL);
