@@ -354,6 +354,16 @@ void sim_machine_start(struct sim_machine *m)
     buf_fini(&why);
 }
 
+static void after_crash(struct sim_machine *m, enum sim_crash how)
+{
+    sim_disk_crash(m->disk, how == SIM_CRASH_POWER ? SIM_DISK_POWER : SIM_DISK_KILL);
+    m->tainted =
+        m->tainted || (m->kind == SIM_BROKER && how == SIM_CRASH_POWER && !m->world->flushed);
+    m->doomed = false;
+    m->paused = false;
+    m->restart_us = INT64_MAX;
+}
+
 void sim_machine_crash(struct sim_machine *m, enum sim_crash how)
 {
     if (!sim_machine_is_up(m)) {
@@ -364,12 +374,7 @@ void sim_machine_crash(struct sim_machine *m, enum sim_crash how)
         sim_host_crash(m->host, how);
     }
     free_process(m);
-    sim_disk_crash(m->disk, how == SIM_CRASH_POWER ? SIM_DISK_POWER : SIM_DISK_KILL);
-    m->tainted =
-        m->tainted || (m->kind == SIM_BROKER && how == SIM_CRASH_POWER && !m->world->flushed);
-    m->doomed = false;
-    m->paused = false;
-    m->restart_us = INT64_MAX;
+    after_crash(m, how);
 }
 
 static void on_stopped(void *arg)
@@ -408,6 +413,10 @@ void sim_machine_settle(struct sim_machine *m)
         return;
     case SIM_END_STOPPED:
         free_process(m);
+        if (m->end == SIM_END_KILLED || m->end == SIM_END_POWER) {
+            after_crash(m, m->halt_how); /* in one of its last disk calls */
+            break;
+        }
         if (sim_disk_open_count(m->disk) > 0) {
             sim_fail(m->world, "NoLeaks: files are open after an orderly end", "%s: %u", m->name,
                      sim_disk_open_count(m->disk));
