@@ -146,13 +146,13 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
     }
 }
 
-/* With no eligible replica left, the election waits for the last leader, whose log may be gone. */
-static bool awaits_damaged_leader(const struct sim_checks *checks, const struct check_partition *p,
+/* With no eligible replica left, the election waits for the last leader, whose log may be gone. The
+ * metadata does not name a last leader that has come back with a new disk. */
+static bool awaits_damaged_leader(const struct check_partition *p,
                                   const struct metadata_partition *state)
 {
-    struct metadata_ids last = metadata_last_known_elr(state);
-    return check_candidate_count(state) == 0 && last.count == 1 &&
-           has_bad_disk(p, sim_machine_of_node(checks->world, last.items[0]));
+    return check_candidate_count(state) == 0 && p->last_leader != NULL &&
+           has_bad_disk(p, p->last_leader);
 }
 
 /* ---- events ---- */
@@ -162,6 +162,9 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
 {
     struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
     note_joiners(checks, p, d);
+    if (d->after->leader >= 0) {
+        p->last_leader = sim_machine_of_node(checks->world, d->after->leader);
+    }
     if (d->before == NULL) {
         return;
     }
@@ -178,7 +181,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     /* X-OPERATOR: nobody but an operator may take such a partition further. */
     if (all_candidates(checks, p, has_bad_disk)) {
         check_give_up(checks, p, CHECK_ABANDONED, "X-ALL-LOSSY");
-    } else if (awaits_damaged_leader(checks, p, d->after)) {
+    } else if (awaits_damaged_leader(p, d->after)) {
         check_give_up(checks, p, CHECK_ABANDONED, "X-OPERATOR");
     }
 }

@@ -73,6 +73,7 @@ struct check_partition {
     struct uuid topic_id;
     int32_t index;
     enum check_standing standing;
+    const struct sim_machine *last_leader; /* NULL: it never had one */
     struct check_log log; /* it lacks batches that were deleted before a check saw them */
     struct check_replica replicas[SIM_MACHINES_MAX];
     int64_t deleted_to;   /* what clients asked to delete, or retention has */
