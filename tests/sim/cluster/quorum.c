@@ -146,8 +146,9 @@ static void decide(struct keeper *k,
     k->whole = are_all_voters(k, p);
     for (int32_t i = 0; i < p->observers_count; i++) {
         int32_t id = p->observers[i].replica_id;
-        if (!sim_machine_of_node(k->worker.client->world, id)->votes ||
-            !is_alive(p, p->observers[i].last_fetch_timestamp)) {
+        const struct sim_machine *m = sim_machine_of_node(k->worker.client->world, id);
+        /* An observer may be damaged whatever the voters have lost: it must not become one. */
+        if (!m->votes || m->unsound || !is_alive(p, p->observers[i].last_fetch_timestamp)) {
             continue;
         }
         for (int32_t n = 0; n < voters; n++) {
