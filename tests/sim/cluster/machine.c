@@ -304,14 +304,15 @@ void sim_machine_restart_later(struct sim_machine *m)
     }
 }
 
-/* X-STARTING: a full disk excuses a start only if there is no reserve yet, or none left. */
-static bool has_reserve_left(const struct sim_machine *m)
+/* X-STARTING: a full disk excuses a start only without a reserve. It may not have been made yet, be
+ * used up, or have gone in a power cut: it is not synced. */
+static bool has_reserve(const struct sim_machine *m)
 {
     struct store_stat file;
     sim_disk_observe(m->disk, true);
     enum err e = store_fs_stat(sim_disk_store(m->disk), "/data/" STORE_DISK_RESERVE_FILE, &file);
     sim_disk_observe(m->disk, false);
-    return m->has_reserve && (e != ERR_NONE || file.size > 0);
+    return e == ERR_NONE && file.size > 0;
 }
 
 void sim_machine_start(struct sim_machine *m)
@@ -320,7 +321,7 @@ void sim_machine_start(struct sim_machine *m)
         return;
     }
     struct buf why = {0};
-    bool had_reserve = has_reserve_left(m);
+    bool had_reserve = has_reserve(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
     m->end = SIM_END_NOT;
@@ -338,7 +339,6 @@ void sim_machine_start(struct sim_machine *m)
         start_server(m);
     }
     sim_host_leave();
-    m->has_reserve |= e == ERR_NONE;
     if (m->end == SIM_END_KILLED || m->end == SIM_END_POWER) {
         sim_machine_settle(m); /* in a disk call of its start: it has not given up */
     } else if (e != ERR_NONE) {

@@ -205,7 +205,6 @@ static void renew(struct sim_machine *m)
     m->unsound = false;
     m->replacing = false;
     m->renewed = true;
-    m->has_reserve = false;
     m->disks_replaced++;
     m->replaced_at_offset = metadata_image_offset(sim_checks_image(m->world->checks));
     m->tainted = m->kind == SIM_BROKER;

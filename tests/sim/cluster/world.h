@@ -84,8 +84,7 @@ struct sim_machine {
     bool unsound;   /* bits of it have rotted, or cannot be read: it may refuse to start */
     bool replacing; /* it stays down until it may be given a new disk */
     struct uuid old_directory; /* a voter: that of its disk before; zero: it was none */
-    bool renewed;     /* its disk is new, and it has not got everything from the others yet */
-    bool has_reserve; /* a process has started on this disk, and set space aside for a full one */
+    bool renewed; /* its disk is new, and it has not got everything from the others yet */
     uint32_t disks_replaced;
     int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
     uint64_t disk_errors;          /* sim_disk_struck() when they were last counted */
