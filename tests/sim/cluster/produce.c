@@ -33,6 +33,8 @@ struct batch {
     struct buf bytes; /* the same each time that it is sent */
     bool failed;      /* an attempt has */
     bool followed;    /* a later batch was sent before this one was acknowledged */
+    int32_t sent_to;  /* the broker of the last attempt */
+    bool overtakes;   /* that attempt was made while an earlier batch was in flight to another */
 };
 
 struct partition {
@@ -289,7 +291,7 @@ static void batch_refused(struct batch *b, enum err e)
 {
     struct partition *p = b->partition;
     bool out_of_order = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    if (err_class(e) == ERR_CLASS_RETRY || (out_of_order && !is_first(b))) {
+    if (err_class(e) == ERR_CLASS_RETRY || (out_of_order && (!is_first(b) || b->overtakes))) {
         b->failed = true;
         for (int32_t i = 0; i < b->count; i++) {
             sim_ledger_retried(ledger_of(p), b->first_value + i);
@@ -359,6 +361,9 @@ static void send_batch(struct partition *p, struct batch *b, const struct sim_le
     request.timeout_ms = PRODUCE_TIMEOUT_MS;
     request.topic_data = &topic;
     request.topic_data_count = 1;
+    const struct batch *before = is_first(b) ? NULL : LIST_ENTRY(b->link.prev, struct batch, link);
+    b->overtakes = before != NULL && (before->sent_to != leader->id || before->overtakes);
+    b->sent_to = leader->id;
     p->in_flight++;
     log_debug(&producer->worker.client->machine->log, "produce", "sent",
               "partition=%s-%d sequence=%d count=%d to=%d", producer->topic, p->index, b->sequence,
