@@ -173,6 +173,23 @@ static struct wire_builder_options options_of(const struct wire_batch *batch, in
                                          .level = WIRE_LEVEL_DEFAULT};
 }
 
+/* A replica that copies the log learns from its batches where leader epochs begin. Without the
+ * first one it would, as a leader, let a follower keep records that were never committed. */
+static bool begins_epoch(const struct clean_filter *filter, const struct wire_batch *batch)
+{
+    return batch->leader_epoch > filter->leader_epoch;
+}
+
+/* Of no producer and no transaction, so that it brings neither back. */
+static struct wire_batch anonymous(struct wire_batch batch)
+{
+    batch.producer_id = -1;
+    batch.producer_epoch = -1;
+    batch.base_sequence = -1;
+    batch.attributes &= (int16_t) ~(WIRE_BATCH_TRANSACTIONAL | WIRE_BATCH_CONTROL);
+    return batch;
+}
+
 static struct slice write_empty(const struct wire_batch *batch, struct buf *out)
 {
     struct wire_builder_options options = options_of(batch, -1);
@@ -244,6 +261,9 @@ enum err clean_filter_batch(const struct clean_filter *filter, const struct wire
     }
     if (stays_empty(filter, batch)) {
         kept->bytes = write_empty(batch, out);
+    } else if (begins_epoch(filter, batch)) {
+        struct wire_batch place = anonymous(*batch);
+        kept->bytes = write_empty(&place, out);
     }
     return ERR_NONE;
 }

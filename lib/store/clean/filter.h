@@ -26,6 +26,7 @@ struct clean_filter {
     const struct clean_producer *producers; /* by id */
     size_t producers_count;
     int64_t high_watermark;
+    int32_t leader_epoch; /* the highest of the batches before; at first 0 */
     int64_t now_ms;
     int64_t delete_retention_ms;
     bool replicas_lag; /* another replica may not have them yet: no tombstone or marker goes */

@@ -30,7 +30,7 @@ static void open_log(struct world *w)
 
 static struct world begin(void)
 {
-    struct world w = {.disk = fault_fs_new(1), .epoch = 1};
+    struct world w = {.disk = fault_fs_new(1)};
     fault_fs_set_time(w.disk, WRITTEN_MS);
     open_log(&w);
     return w;
@@ -332,6 +332,7 @@ END_TEST
 START_TEST(epochs_begin_where_they_did_after_a_crash)
 {
     struct world w = begin();
+    w.epoch = 1;
     put(&w, 0, "a", 10);
     w.epoch = 2;
     put(&w, 1, "b", 10);
@@ -339,10 +340,14 @@ START_TEST(epochs_begin_where_they_did_after_a_crash)
     w.epoch = 3;
     put(&w, 2, "b", 10);
     put(&w, 3, "b", 10);
+    put(&w, 4, "b", 10);
     roll(&w);
     ck_assert_int_eq(store_log_flush(w.log), ERR_NONE);
     clean(&w);
-    ck_assert_int_eq(next_batch(&w, 1), 3);
+    /* The first batch of each epoch stays, for replicas that copy the log. */
+    ck_assert_int_eq(next_batch(&w, 1), 1);
+    ck_assert_int_eq(next_batch(&w, 2), 2);
+    ck_assert_int_eq(next_batch(&w, 3), 4);
     store_log_abandon(w.log);
     store_files_free(w.files);
     fault_fs_crash(w.disk, FAULT_CRASH_PROCESS);

@@ -358,7 +358,7 @@ static void check_replica(struct reading *r)
         check_model_producers(r->m, r->partition, r->view);
     }
     replica->checked_to = max_i64(replica->checked_to, state->high_watermark);
-    /* A copy of a compacted log lacks the first batches of some epochs. */
+    /* A copy of a compacted log may lack the first batches of epoch 0. */
     if (!r->partition->compacted && !store_log_is_offline(log) &&
         !check_epochs_true(&r->partition->log, log, state->high_watermark, &start)) {
         bad(r, "EpochsAreTrue: a replica does not know where a leader epoch began", start);
