@@ -286,7 +286,7 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
                                            .facts = facts_of(produce, records),
                                            .refusal.arena = &produce->req->arena};
     TRY(check_codec(produce, records));
-    TRY(produce_txn_guard(produce->txn, index, records, &part->append.guard));
+    TRY(produce_txn_guard(produce->txn, index, r, records, &part->append.guard));
     produce->appending++;
     enum err e = replica_append(r, &part->append);
     if (e != ERR_NONE) {

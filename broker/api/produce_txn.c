@@ -16,6 +16,7 @@ struct guarded {
     uint64_t guard;
     enum err error; /* not led here when the request came: it has no guard, even if it is by now */
     int asked;      /* which of the ask's partitions; −1: none */
+    int32_t leader_epoch; /* in which it was asked */
 };
 
 /* The requests of a connection that wait, in broker->produce_lines. The first has asked its
@@ -78,6 +79,7 @@ static void look_at(struct produce_txn *txn, struct guarded *out, struct replica
         txn->ask.producer_id = batch->producer_id;
         txn->ask.producer_epoch = batch->producer_epoch;
         out->asked = (int)txn->ask.count;
+        out->leader_epoch = r->part.state.leader_epoch;
         /* The replica may be gone when the question is sent. */
         struct slice topic = arena_dup(&txn->req->arena, slice_str(r->topic));
         txn->wanted[txn->ask.count++] = (struct txn_partition){topic, r->index};
@@ -248,8 +250,8 @@ static bool is_transactional(struct slice records)
            (load_u16(records.data + WIRE_BATCH_CRC_FROM) & WIRE_BATCH_TRANSACTIONAL) != 0;
 }
 
-enum err produce_txn_guard(const struct produce_txn *txn, int i, struct slice records,
-                           uint64_t *guard)
+enum err produce_txn_guard(const struct produce_txn *txn, int i, const struct replica *r,
+                           struct slice records, uint64_t *guard)
 {
     *guard = PRODUCER_GUARD_NONE;
     if (txn == NULL) {
@@ -261,5 +263,8 @@ enum err produce_txn_guard(const struct produce_txn *txn, int i, struct slice re
     if (partition->asked < 0) {
         return partition->error;
     }
-    return client_error(txn->req->header.api_version, txn->ask.errors[partition->asked]);
+    TRY(client_error(txn->req->header.api_version, txn->ask.errors[partition->asked]));
+    /* As a follower in between it may have truncated its log, which drops all guards. */
+    return r->part.state.leader_epoch == partition->leader_epoch ? ERR_NONE
+                                                                 : ERR_NOT_LEADER_OR_FOLLOWER;
 }

@@ -25,7 +25,7 @@ bool produce_txn_begin(struct broker *broker, struct net_request *req, net_fn *r
 
 /* What came of partition `i`, counted in the order of the request, which has `records`; `*guard` is
  * for the append. Errors: what the client is told. */
-enum err produce_txn_guard(const struct produce_txn *txn, int i, struct slice records,
-                           uint64_t *guard) MUST_USE;
+enum err produce_txn_guard(const struct produce_txn *txn, int i, const struct replica *r,
+                           struct slice records, uint64_t *guard) MUST_USE;
 
 #endif

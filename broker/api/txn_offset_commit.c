@@ -23,7 +23,8 @@ struct txn_commit {
     struct txn_partition partition;
     enum err answer;
     uint64_t guard;
-    ANSWER *refused; /* partitions that there are not, one a topic */
+    int32_t leader_epoch; /* in which it got the guard */
+    ANSWER *refused;      /* partitions that there are not, one a topic */
     int32_t refused_count;
 };
 
@@ -139,7 +140,9 @@ static void submit(struct txn_commit *commit, enum err e)
     const struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
     struct producer_batch batch = batch_of(request);
     if (e == ERR_NONE && r != NULL) {
-        e = replica_has_marker_queued(r, batch.producer_id)
+        /* As a follower in between it may have truncated its log, which drops all guards. */
+        bool led_anew = r->part.state.leader_epoch != commit->leader_epoch;
+        e = led_anew || replica_has_marker_queued(r, batch.producer_id)
                 ? ERR_NETWORK_EXCEPTION /* the client retries, as without a coordinator */
                 : producer_check_offsets(&r->producers, &batch, commit->guard);
     }
@@ -203,6 +206,7 @@ void broker_api_txn_offset_commit(void *broker, struct net_request *req)
     check_topics(commit, request);
     commit->token.reply = commit->refused_count > 0 ? reply : NULL;
     struct replica *r = broker_groups_replica(commit->broker->groups, request->group_id);
+    commit->leader_epoch = r == NULL ? -1 : r->part.state.leader_epoch;
     if (r != NULL && request->producer_id >= 0) {
         commit->guard = guard_of(commit, r);
     }
