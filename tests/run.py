@@ -184,7 +184,7 @@ def main() -> None:
         print("\n".join(test.name for test in tests))
         return
     if not words:
-        print("SKIPPED  planted mistakes, foreign clients, more seeds: make night", flush=True)
+        print("SKIPPED  injected bugs, other clients, more seeds: make night", flush=True)
     start = time.monotonic()
     Runner(tests).run()
     if len(tests) > 1:
