@@ -135,7 +135,7 @@ class Cluster:
                 self.running.append(self.start(number, node.command, stderr=log))
 
     def volume(self, place: str) -> str:
-        return f"{isolate.SCRATCH}/volume-{place}"
+        return isolate.scratch(f"volume-{place}")
 
     def start(self, number: int, command: list[str], **how: Any) -> subprocess.Popen[str]:
         place, root, mounted = self.places[number], self.image.root, self.nodes[number].volume
@@ -176,7 +176,7 @@ class Cluster:
 
 def body(archive: str) -> int:
     began = time.monotonic()
-    image = Image(archive, isolate.SCRATCH)
+    image = Image(archive, isolate.scratch())
     network = Network()
     for title, nodes in ("compose", from_compose(image)), ("manifests", from_manifests()):
         cluster = Cluster(image, network, title, list(nodes))
