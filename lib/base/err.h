@@ -147,7 +147,13 @@ enum err_class { ERR_CLASS_OK, ERR_CLASS_RETRY, ERR_CLASS_CLIENT, ERR_CLASS_FATA
     X(VOTER_NOT_FOUND, 127, 127, CLIENT, "voter not found") \
     X(INVALID_REGULAR_EXPRESSION, 128, 128, CLIENT, "invalid regular expression") \
     X(REBOOTSTRAP_REQUIRED, 129, 129, CLIENT, "rebootstrap required") \
+    X(STREAMS_INVALID_TOPOLOGY, 130, 130, CLIENT, "streams invalid topology") \
+    X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, 131, CLIENT, "streams invalid topology epoch") \
+    X(STREAMS_TOPOLOGY_FENCED, 132, 132, CLIENT, "streams topology fenced") \
+    X(SHARE_SESSION_LIMIT_REACHED, 133, 133, RETRY, "share session limit reached") \
     X(GROUP_DELETION_FAILED, 134, 134, CLIENT, "group deletion failed") \
+    X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135, 135, CLIENT, \
+      "streams topology description update failed") \
     X(CONTROLLER_ID_NOT_REGISTERED, 136, 136, CLIENT, "controller id not registered") \
     X(IO, 1000, 56, FATAL, "the disk failed") \
     X(NO_SPACE, 1001, 56, RETRY, "no space left on the device") \

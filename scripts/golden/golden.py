@@ -12,6 +12,7 @@ import argparse
 import glob
 import gzip
 import os
+import re
 import subprocess
 import sys
 
@@ -73,6 +74,9 @@ def main():
         for line in encode(release, wanted, seed):
             name, version, _ = line.split(" ") if line.count(" ") == 2 else (*line.split(), "")
             fresh.setdefault((name, int(version)), []).append(line)
+        if release == "4.4.0":  # it gave these records tagged fields, in the same version
+            made = {key: lines for key, lines in made.items()
+                    if not re.fullmatch("(Share|Streams).*Value", key[0])}
         made = {**fresh, **made}
     missing = [f"{name} {version}" for name, (first, last) in wanted.items()
                for version in range(first, last + 1) if (name, version) not in made]

@@ -137,6 +137,7 @@ message ShareGroupTargetAssignmentMetadataKey 12
 
 message ShareGroupTargetAssignmentMetadataValue 0 flexible 0+
     AssignmentEpoch int32
+    AssignmentTimestamp int64 tag 0 ignorable
 
 message ShareGroupTargetAssignmentMemberKey 13
     GroupId string
@@ -181,6 +182,12 @@ message StreamsGroupMetadataKey 17
 message StreamsGroupMetadataValue 0 flexible 0+
     Epoch int32
     MetadataHash int64
+    ValidatedTopologyEpoch int32 tag 0 default -1
+    LastAssignmentConfigs []struct nullable tag 1
+        Key string
+        Value string
+    StoredDescriptionTopologyEpoch int32 tag 2 default -1
+    FailedDescriptionTopologyEpoch int32 tag 3 default -1
 
 message StreamsGroupMemberMetadataKey 19
     GroupId string
@@ -194,7 +201,7 @@ message StreamsGroupMemberMetadataValue 0 flexible 0+
     RebalanceTimeoutMs int32 default -1
     TopologyEpoch int32
     ProcessId string
-    UserEndpoint struct nullable
+    UserEndpoint struct nullable default null
         Host string
         Port uint16
     ClientTags []struct
@@ -206,6 +213,7 @@ message StreamsGroupTargetAssignmentMetadataKey 20
 
 message StreamsGroupTargetAssignmentMetadataValue 0 flexible 0+
     AssignmentEpoch int32
+    AssignmentTimestamp int64 tag 0 ignorable
 
 message StreamsGroupTargetAssignmentMemberKey 21
     GroupId string
@@ -233,21 +241,27 @@ message StreamsGroupCurrentMemberAssignmentValue 0 flexible 0+
     ActiveTasks []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
     StandbyTasks []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
     WarmupTasks []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
     ActiveTasksPendingRevocation []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
     StandbyTasksPendingRevocation []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
     WarmupTasksPendingRevocation []struct
         SubtopologyId string
         Partitions []int32
+        AssignmentEpochs []int32 nullable tag 0
 
 message StreamsGroupTopologyKey 23
     GroupId string
@@ -263,16 +277,16 @@ message StreamsGroupTopologyValue 0 flexible 0+
             Partitions int32
             ReplicationFactor int16
             TopicConfigs []struct
-                Key string
-                Value string
+                key string
+                value string
         RepartitionSinkTopics []string
         RepartitionSourceTopics []struct
             Name string
             Partitions int32
             ReplicationFactor int16
             TopicConfigs []struct
-                Key string
-                Value string
+                key string
+                value string
         CopartitionGroups []struct
             SourceTopics []int16
             SourceTopicRegex []int16

@@ -12,6 +12,7 @@ message ShareSnapshotValue 0 flexible 0+
     StateEpoch int32
     LeaderEpoch int32
     StartOffset int64
+    DeliveryCompleteCount int32 tag 0 default -1
     CreateTimestamp int64
     WriteTimestamp int64
     StateBatches []struct
@@ -29,6 +30,7 @@ message ShareUpdateValue 0 flexible 0+
     SnapshotEpoch int32
     LeaderEpoch int32
     StartOffset int64
+    DeliveryCompleteCount int32 tag 0 default -1
     StateBatches []struct
         FirstOffset int64
         LastOffset int64

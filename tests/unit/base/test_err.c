@@ -40,7 +40,7 @@ START_TEST(kafkas_codes_go_out_as_they_are)
             count++;
         }
     }
-    ck_assert_msg(count == 133, "-1 to 128, and what we say of the later ones");
+    ck_assert_msg(count == 138, "-1 to 136");
 }
 END_TEST
 

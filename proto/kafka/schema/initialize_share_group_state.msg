@@ -1,0 +1,18 @@
+api 83 InitializeShareGroupState
+
+request 0 flexible 0+
+    GroupId string
+    Topics []struct
+        TopicId uuid
+        Partitions []struct
+            Partition int32
+            StateEpoch int32
+            StartOffset int64
+
+response 0 flexible 0+
+    Results []struct
+        TopicId uuid
+        Partitions []struct
+            Partition int32
+            ErrorCode int16
+            ErrorMessage string nullable default null

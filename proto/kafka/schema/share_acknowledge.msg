@@ -1,0 +1,35 @@
+api 79 ShareAcknowledge
+
+request 1-2 flexible 0+
+    GroupId string nullable default null
+    MemberId string nullable
+    ShareSessionEpoch int32
+    IsRenewAck bool 2+
+    Topics []struct
+        TopicId uuid
+        Partitions []struct
+            PartitionIndex int32
+            AcknowledgementBatches []struct
+                FirstOffset int64
+                LastOffset int64
+                AcknowledgeTypes []int8
+
+response 1-2 flexible 0+
+    ThrottleTimeMs int32
+    ErrorCode int16
+    ErrorMessage string nullable default null
+    AcquisitionLockTimeoutMs int32 2+ ignorable
+    Responses []struct
+        TopicId uuid
+        Partitions []struct
+            PartitionIndex int32
+            ErrorCode int16
+            ErrorMessage string nullable default null
+            CurrentLeader struct
+                LeaderId int32
+                LeaderEpoch int32
+    NodeEndpoints []struct
+        NodeId int32
+        Host string
+        Port int32
+        Rack string nullable default null

@@ -1,0 +1,108 @@
+api 89 StreamsGroupDescribe
+
+request 0-1 flexible 0+
+    GroupIds []string
+    IncludeAuthorizedOperations bool
+    IncludeTopologyDescription bool 1+
+
+response 0-1 flexible 0+
+    ThrottleTimeMs int32
+    Groups []struct
+        ErrorCode int16
+        ErrorMessage string nullable default null
+        GroupId string
+        GroupState string
+        GroupEpoch int32
+        AssignmentEpoch int32
+        Topology struct nullable default null
+            Epoch int32
+            Subtopologies []struct nullable default null
+                SubtopologyId string
+                SourceTopics []string
+                RepartitionSinkTopics []string
+                StateChangelogTopics []struct
+                    Name string
+                    Partitions int32
+                    ReplicationFactor int16
+                    TopicConfigs []struct
+                        Key string
+                        Value string
+                RepartitionSourceTopics []struct
+                    Name string
+                    Partitions int32
+                    ReplicationFactor int16
+                    TopicConfigs []struct
+                        Key string
+                        Value string
+        Members []struct
+            MemberId string
+            MemberEpoch int32
+            InstanceId string nullable default null
+            RackId string nullable default null
+            ClientId string
+            ClientHost string
+            TopologyEpoch int32
+            ProcessId string
+            UserEndpoint struct nullable default null
+                Host string
+                Port uint16
+            ClientTags []struct
+                Key string
+                Value string
+            TaskOffsets []struct
+                SubtopologyId string
+                Partition int32
+                Offset int64
+            TaskEndOffsets []struct
+                SubtopologyId string
+                Partition int32
+                Offset int64
+            Assignment struct
+                ActiveTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+                StandbyTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+                WarmupTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+            TargetAssignment struct
+                ActiveTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+                StandbyTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+                WarmupTasks []struct
+                    SubtopologyId string
+                    Partitions []int32
+            IsClassic bool
+        AuthorizedOperations int32 default -2147483648
+        TopologyDescription struct 1+ nullable default null
+            Subtopologies []struct
+                SubtopologyId string
+                Nodes []struct
+                    Name string
+                    NodeType int8
+                    SourceTopics []string
+                    SinkTopic string nullable default null
+                    Stores []string
+                    Successors []string
+            GlobalStores []struct
+                Source struct
+                    Name string
+                    NodeType int8
+                    SourceTopics []string
+                    SinkTopic string nullable default null
+                    Stores []string
+                    Successors []string
+                Processor struct
+                    Name string
+                    NodeType int8
+                    SourceTopics []string
+                    SinkTopic string nullable default null
+                    Stores []string
+                    Successors []string
+        TopologyDescriptionStatus int8 1+
+        AssignorName string 1+ nullable default null ignorable

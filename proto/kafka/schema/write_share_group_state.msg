@@ -1,0 +1,25 @@
+api 85 WriteShareGroupState
+
+request 0-1 flexible 0+
+    GroupId string
+    Topics []struct
+        TopicId uuid
+        Partitions []struct
+            Partition int32
+            StateEpoch int32
+            LeaderEpoch int32
+            StartOffset int64
+            DeliveryCompleteCount int32 1+ default -1 ignorable
+            StateBatches []struct
+                FirstOffset int64
+                LastOffset int64
+                DeliveryState int8
+                DeliveryCount int16
+
+response 0-1 flexible 0+
+    Results []struct
+        TopicId uuid
+        Partitions []struct
+            Partition int32
+            ErrorCode int16
+            ErrorMessage string nullable default null
