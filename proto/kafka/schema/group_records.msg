@@ -183,7 +183,7 @@ message StreamsGroupMetadataValue 0 flexible 0+
     Epoch int32
     MetadataHash int64
     ValidatedTopologyEpoch int32 tag 0 default -1
-    LastAssignmentConfigs []struct nullable tag 1
+    LastAssignmentConfigs []struct nullable tag 1 as StreamsKeyValue
         Key string
         Value string
     StoredDescriptionTopologyEpoch int32 tag 2 default -1
@@ -201,10 +201,10 @@ message StreamsGroupMemberMetadataValue 0 flexible 0+
     RebalanceTimeoutMs int32 default -1
     TopologyEpoch int32
     ProcessId string
-    UserEndpoint struct nullable default null
+    UserEndpoint struct nullable default null as StreamsEndpoint
         Host string
         Port uint16
-    ClientTags []struct
+    ClientTags []struct as StreamsKeyValue
         Key string
         Value string
 
@@ -220,13 +220,13 @@ message StreamsGroupTargetAssignmentMemberKey 21
     MemberId string
 
 message StreamsGroupTargetAssignmentMemberValue 0 flexible 0+
-    ActiveTasks []struct
+    ActiveTasks []struct as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    StandbyTasks []struct
+    StandbyTasks []struct as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    WarmupTasks []struct
+    WarmupTasks []struct as StreamsTasks
         SubtopologyId string
         Partitions []int32
 
@@ -238,27 +238,27 @@ message StreamsGroupCurrentMemberAssignmentValue 0 flexible 0+
     MemberEpoch int32
     PreviousMemberEpoch int32
     State int8
-    ActiveTasks []struct
+    ActiveTasks []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
-    StandbyTasks []struct
+    StandbyTasks []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
-    WarmupTasks []struct
+    WarmupTasks []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
-    ActiveTasksPendingRevocation []struct
+    ActiveTasksPendingRevocation []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
-    StandbyTasksPendingRevocation []struct
+    StandbyTasksPendingRevocation []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
-    WarmupTasksPendingRevocation []struct
+    WarmupTasksPendingRevocation []struct as StreamsHeldTasks
         SubtopologyId string
         Partitions []int32
         AssignmentEpochs []int32 nullable tag 0
@@ -268,26 +268,26 @@ message StreamsGroupTopologyKey 23
 
 message StreamsGroupTopologyValue 0 flexible 0+
     Epoch int32
-    Subtopologies []struct
+    Subtopologies []struct as StreamsSubtopology
         SubtopologyId string
         SourceTopics []string
         SourceTopicRegex []string
-        StateChangelogTopics []struct
+        StateChangelogTopics []struct as StreamsTopicInfo
             Name string
             Partitions int32
             ReplicationFactor int16
-            TopicConfigs []struct
+            TopicConfigs []struct as StreamsKeyValue
                 key string
                 value string
         RepartitionSinkTopics []string
-        RepartitionSourceTopics []struct
+        RepartitionSourceTopics []struct as StreamsTopicInfo
             Name string
             Partitions int32
             ReplicationFactor int16
-            TopicConfigs []struct
+            TopicConfigs []struct as StreamsKeyValue
                 key string
                 value string
-        CopartitionGroups []struct
+        CopartitionGroups []struct as StreamsCopartitionGroup
             SourceTopics []int16
             SourceTopicRegex []int16
             RepartitionSourceTopics []int16

@@ -16,25 +16,25 @@ response 0-1 flexible 0+
         AssignmentEpoch int32
         Topology struct nullable default null
             Epoch int32
-            Subtopologies []struct nullable default null
+            Subtopologies []struct nullable default null as StreamsDescribedSubtopology
                 SubtopologyId string
                 SourceTopics []string
                 RepartitionSinkTopics []string
-                StateChangelogTopics []struct
+                StateChangelogTopics []struct as StreamsTopicInfo
                     Name string
                     Partitions int32
                     ReplicationFactor int16
-                    TopicConfigs []struct
+                    TopicConfigs []struct as StreamsKeyValue
                         Key string
                         Value string
-                RepartitionSourceTopics []struct
+                RepartitionSourceTopics []struct as StreamsTopicInfo
                     Name string
                     Partitions int32
                     ReplicationFactor int16
-                    TopicConfigs []struct
+                    TopicConfigs []struct as StreamsKeyValue
                         Key string
                         Value string
-        Members []struct
+        Members []struct as StreamsDescribedMember
             MemberId string
             MemberEpoch int32
             InstanceId string nullable default null
@@ -43,38 +43,38 @@ response 0-1 flexible 0+
             ClientHost string
             TopologyEpoch int32
             ProcessId string
-            UserEndpoint struct nullable default null
+            UserEndpoint struct nullable default null as StreamsEndpoint
                 Host string
                 Port uint16
-            ClientTags []struct
+            ClientTags []struct as StreamsKeyValue
                 Key string
                 Value string
-            TaskOffsets []struct
+            TaskOffsets []struct as StreamsTaskOffset
                 SubtopologyId string
                 Partition int32
                 Offset int64
-            TaskEndOffsets []struct
+            TaskEndOffsets []struct as StreamsTaskOffset
                 SubtopologyId string
                 Partition int32
                 Offset int64
-            Assignment struct
-                ActiveTasks []struct
+            Assignment struct as StreamsAssignment
+                ActiveTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
-                StandbyTasks []struct
+                StandbyTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
-                WarmupTasks []struct
+                WarmupTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
-            TargetAssignment struct
-                ActiveTasks []struct
+            TargetAssignment struct as StreamsAssignment
+                ActiveTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
-                StandbyTasks []struct
+                StandbyTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
-                WarmupTasks []struct
+                WarmupTasks []struct as StreamsTasks
                     SubtopologyId string
                     Partitions []int32
             IsClassic bool

@@ -10,50 +10,50 @@ request 0-1 flexible 0+
     RebalanceTimeoutMs int32 default -1
     Topology struct nullable default null
         Epoch int32
-        Subtopologies []struct
+        Subtopologies []struct as StreamsSubtopology
             SubtopologyId string
             SourceTopics []string
             SourceTopicRegex []string
-            StateChangelogTopics []struct
+            StateChangelogTopics []struct as StreamsTopicInfo
                 Name string
                 Partitions int32
                 ReplicationFactor int16
-                TopicConfigs []struct
+                TopicConfigs []struct as StreamsKeyValue
                     Key string
                     Value string
             RepartitionSinkTopics []string
-            RepartitionSourceTopics []struct
+            RepartitionSourceTopics []struct as StreamsTopicInfo
                 Name string
                 Partitions int32
                 ReplicationFactor int16
-                TopicConfigs []struct
+                TopicConfigs []struct as StreamsKeyValue
                     Key string
                     Value string
-            CopartitionGroups []struct
+            CopartitionGroups []struct as StreamsCopartitionGroup
                 SourceTopics []int16
                 SourceTopicRegex []int16
                 RepartitionSourceTopics []int16
-    ActiveTasks []struct nullable default null
+    ActiveTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    StandbyTasks []struct nullable default null
+    StandbyTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    WarmupTasks []struct nullable default null
+    WarmupTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
     ProcessId string nullable default null
-    UserEndpoint struct nullable default null
+    UserEndpoint struct nullable default null as StreamsEndpoint
         Host string
         Port uint16
-    ClientTags []struct nullable default null
+    ClientTags []struct nullable default null as StreamsKeyValue
         Key string
         Value string
-    TaskOffsets []struct nullable default null
+    TaskOffsets []struct nullable default null as StreamsTaskOffset
         SubtopologyId string
         Partition int32
         Offset int64
-    TaskEndOffsets []struct nullable default null
+    TaskEndOffsets []struct nullable default null as StreamsTaskOffset
         SubtopologyId string
         Partition int32
         Offset int64
@@ -69,27 +69,27 @@ response 0-1 flexible 0+
     AcceptableRecoveryLagLegacy int32 0
     TaskOffsetIntervalMs int32
     AcceptableRecoveryLag int64 1+ default -1 ignorable
-    Status []struct nullable
+    Status []struct nullable as StreamsStatus
         StatusCode int8
         StatusDetail string
-    ActiveTasks []struct nullable default null
+    ActiveTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    StandbyTasks []struct nullable default null
+    StandbyTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
-    WarmupTasks []struct nullable default null
+    WarmupTasks []struct nullable default null as StreamsTasks
         SubtopologyId string
         Partitions []int32
     TopologyDescriptionRequired bool 1+
     EndpointInformationEpoch int32
-    PartitionsByUserEndpoint []struct nullable default null
-        UserEndpoint struct
+    PartitionsByUserEndpoint []struct nullable default null as StreamsEndpointPartitions
+        UserEndpoint struct as StreamsEndpoint
             Host string
             Port uint16
-        ActivePartitions []struct
+        ActivePartitions []struct as StreamsTopicPartitions
             Topic string
             Partitions []int32
-        StandbyPartitions []struct
+        StandbyPartitions []struct as StreamsTopicPartitions
             Topic string
             Partitions []int32
