@@ -75,6 +75,7 @@ class Machines:
         self.root, self.host, self.owner = f"/site-{network}", f"127.0.{network}.1", owner
         self.settings_dir = f"{self.dir}/new"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.log_starts: dict[str, int] = {}  # where the latest process began in a unit's log
         self.commands: list[Command] = []
         self.locks: dict[int, list[IO[bytes]]] = {}
         self.enabled: set[tuple[int, str]] = set()
@@ -178,13 +179,14 @@ class Machines:
     def runs(self, unit: str) -> bool:
         return unit in self.processes and self.processes[unit].poll() is None
 
+    def listens(self, n: int) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex((self.host, 9190 + n)) == 0
+
     def craft_serves(self) -> bool:
-        """A broker of craft opens its listener only when it serves."""
-        for n in self.brokers:
-            with socket.socket() as probe:
-                if probe.connect_ex((self.host, 9190 + n)) == 0:
-                    return True
-        return False
+        """A broker binds its port when it starts, and accepts clients once it is unfenced."""
+        return any("lifecycle: unfenced" in self.log_since_start(f"craft-broker@{n}")
+                   for n in self.brokers if self.listens(n))
 
     def start(self, unit: str) -> None:
         if self.runs(unit):
@@ -192,6 +194,7 @@ class Machines:
         program, node = unit.split("@")
         settings = f"{self.settings_dir}/{program.removeprefix('craft-')}-{node}.properties"
         with open(f"{self.dir}/{unit}.log", "ab") as log:
+            self.log_starts[unit] = log.tell()
             self.processes[unit] = subprocess.Popen(
                 [f"{BIN}/{program}", "--config", settings], stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, user=self.owner, group=self.owner)
@@ -204,6 +207,11 @@ class Machines:
     def log_text(self, unit: str) -> str:
         with open(f"{self.dir}/{unit}.log", encoding="utf-8", errors="replace") as file:
             return file.read()
+
+    def log_since_start(self, unit: str) -> str:
+        with open(f"{self.dir}/{unit}.log", "rb") as file:
+            file.seek(self.log_starts[unit])
+            return file.read().decode(errors="replace")
 
     # ---- systemd ----
     def systemctl(self, n: int, verb: str, unit: str) -> int:

@@ -240,8 +240,17 @@ def a_command_fails(site: Machines) -> None:
         site.failing = {(2, verb, unit)}
         all_go_back(site, f"systemctl {verb} {unit}")
     site.failing = set()
+    # Apache Kafka may return on one machine while craft-broker still waits on the other.
+    release = site.held[1, "stop", "craft-broker@1"] = threading.Event()
+    launch = hold(site, "start", "nothing")
     first = site.migrate(1, "run")
-    second = site.migrate(2, "run", "--start-craft true --stop-craft false --give-up-after 1")
+    second = site.migrate(2, "run", "--start-craft 'systemctl start nothing || true' "
+                                    "--stop-craft false --give-up-after 1")
+    second.wait_for("starting craft")
+    wait_for(lambda: site.listens(1), 120, "craft-broker@1 has bound its port")
+    launch.set()
+    wait_for(lambda: 2 in site.locks, 120, "Apache Kafka runs again on 2")
+    release.set()
     assert BACK in first.end(FAILED) and "machine of broker 2" in second.end(FAILED)
     site.assert_kafka()
 
@@ -318,6 +327,7 @@ def a_controller_misses_the_decision(site: Machines) -> None:
     for command in commands:
         command.end()
     site.assert_craft()
+    assert site.craft_serves()
 
 
 def the_log_is_closed_for_the_rollback(site: Machines) -> None:
