@@ -64,6 +64,11 @@ enum metadata_stage metadata_migration_stage(const struct metadata_image *image)
     return METADATA_STAGE_NONE;
 }
 
+const char *metadata_migration_stage_name(const struct metadata_image *image)
+{
+    return stage_names[metadata_migration_stage(image)];
+}
+
 struct slice metadata_migration_attempt(const struct metadata_image *image)
 {
     return value_of(image, "attempt");

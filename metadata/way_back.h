@@ -31,7 +31,8 @@ enum metadata_stage {
 };
 
 enum metadata_stage metadata_migration_stage(const struct metadata_image *image);
-struct slice metadata_migration_attempt(const struct metadata_image *image); /* null: none */
+const char *metadata_migration_stage_name(const struct metadata_image *image); /* NULL: none */
+struct slice metadata_migration_attempt(const struct metadata_image *image);   /* null: none */
 
 /* Both are stored as settings of the resource type METADATA_CONFIG_MIGRATION. */
 struct metadata_record metadata_stage_record(enum metadata_stage stage);

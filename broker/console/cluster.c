@@ -95,9 +95,12 @@ static void put_migration(struct buf *out, const struct metadata_image *image)
     }
     buf_printf(out,
                ",\"migration\":{\"kafkaEncoding\":%s,\"replicas\":%" PRId64
-               ",\"migratingReplicas\":%" PRId64 "}",
+               ",\"migratingReplicas\":%" PRId64,
                metadata_format_encoding(image) == METADATA_ENCODING_OURS ? "false" : "true",
                replicas, migrating);
+    const char *stage = metadata_migration_stage_name(image);
+    put_text(out, "stage", stage == NULL ? SLICE_NULL : slice_str(stage));
+    buf_put_str(out, "}");
 }
 
 void console_say_cluster(void *arg, struct net_http_request *req)

@@ -13,7 +13,10 @@ import signal
 import subprocess
 import sys
 import threading
+import urllib.request
+from typing import Any
 
+from browser import Browser, is_installed
 from cli_lib import FAILED, craft
 from lib import BIN, DIR, Skip, case, enter_own_network, main, wait_for
 from machines import NEW, Machines, cable
@@ -26,6 +29,7 @@ KAFKA_ID, CRAFT_ID = 64001, 64002
 INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, CLUSTER_AUTHORIZATION_FAILED = 42, 104, 31
 DESCRIBE, STORE, START, FINALIZE, ROLL_BACK, RESET = range(6)
 COPIED, ROLLING_BACK, FINALIZED, WAITING = range(1, 5)
+CONSOLE_PORT = 9404
 ATTEMPT = "AAAAAAAAAAAAAAAAAAAAZA"
 BACK = "went back to Apache Kafka"
 
@@ -330,6 +334,20 @@ def a_controller_misses_the_decision(site: Machines) -> None:
     assert site.craft_serves()
 
 
+def the_console_shows_the_stage(site: Machines) -> None:
+    origin = f"http://{site.host}:{CONSOLE_PORT}"
+
+    def migration() -> Any:
+        with urllib.request.urlopen(f"{origin}/console/cluster", timeout=30) as response:
+            return json.load(response)["migration"]
+    wait_for(lambda: migration()["migratingReplicas"] == 0, 60, "all replicas are taken over")
+    assert migration()["stage"] == "copied", migration()
+    if is_installed():
+        with Browser(origin) as browser:
+            browser.open("/operations", "craft migrate rollback is possible")
+            assert "100 %" in browser.text()
+
+
 def the_log_is_closed_for_the_rollback(site: Machines) -> None:
     request = functools.partial(migrate_request, site, site.host, 9300,
                                 Attempt=site.znode("/controller")["craftMigration"])
@@ -385,8 +403,9 @@ def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
 def after_the_decision_the_cluster_is_crafts() -> None:
     with Machines(server(), 6) as site:
         site.prepare()
-        for check in (a_controller_misses_the_decision, the_log_is_closed_for_the_rollback,
-                      no_unclean_election_while_kafka_starts,
+        add_line(site, "broker-1", f"craft.http.listener={site.host}:{CONSOLE_PORT}")
+        for check in (a_controller_misses_the_decision, the_console_shows_the_stage,
+                      the_log_is_closed_for_the_rollback, no_unclean_election_while_kafka_starts,
                       a_feature_is_raised_during_the_rollback):
             check(site)
 
