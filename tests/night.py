@@ -68,6 +68,7 @@ SEARCHES = [
     Search("busy-cores", ["make", "bench-burn"]),
     Search("full-speed", ["/usr/bin/python3", "tests/e2e/test_full_speed.py"],
            env={"CRAFT_FULL_SPEED_S": "3600", "CRAFT_BIN": "build/opt/bin"}),
+    Search("many-topics", ["/usr/bin/python3", "tests/e2e/test_many_topics.py"]),
     Search("large-log", ["make", "bench-large-log"]),
     Search("exactly-once", ["/usr/bin/python3", "tests/e2e/test_exactly_once.py"],
            env={"CRAFT_EXACTLY_ONCE_S": "600", "CRAFT_BIN": "build/opt/bin"}),

@@ -24,8 +24,8 @@ CLIENTS_TIMEOUT_S = 1200  # they are fetched and built in other languages
 MEASURING = {"test_burn", "test_faults", "test_moves", "test_topics"}
 # Those that compute, or start hundreds of programs; the others mostly wait.
 BUSY = {"test_attack", "test_console", "test_names", "test_cluster_sh"}
-# Those that only show something after minutes.
-LONG = {"test_full_speed"}
+# Those that only show something after minutes, or at a size that would disturb the others.
+LONG = {"test_full_speed", "test_many_topics"}
 
 
 @dataclass

@@ -3,11 +3,14 @@ from __future__ import annotations
 
 import importlib.util
 import os
+import re
 import shutil
 from typing import Any
 
-from lib import wait_for
+from lib import Cluster, wait_for
 
+HOST = "127.0.0.1"
+LISTENER = f"craft.http.listener={HOST}:0"
 DEADLINE_S = 60
 TABS_MAX = 400
 KEYS = {"TAB": "\ue004", "ENTER": "\ue007", "SPACE": "\ue00d", "BACKSPACE": "\ue003",
@@ -19,6 +22,16 @@ FOCUSED_NAME = """const e = document.activeElement;
 def is_installed() -> bool:
     return all([shutil.which("chromium"), shutil.which("chromedriver"),
                 importlib.util.find_spec("selenium")])
+
+
+def port(cluster: Cluster, node: str) -> str:
+    """The nodes choose their ports, and say so."""
+    return re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
+
+
+def place(cluster: Cluster, node: str, at: str = HOST) -> str:
+    scheme = "https" if " protocol=https" in cluster.log_text(node) else "http"
+    return f"{scheme}://{at}:{port(cluster, node)}"
 
 
 class Browser:
@@ -75,6 +88,15 @@ class Browser:
     def overflows(self) -> bool:
         return bool(self.driver.execute_script(
             "const e = document.documentElement; return e.scrollWidth > e.clientWidth"))
+
+    def cost(self) -> list[int]:
+        """The requests for data in the page's first refresh, and the elements in the document."""
+        found: list[int] = self.driver.execute_script("""
+            const calls = performance.getEntriesByType("resource")
+                .filter((entry) => entry.initiatorType === "fetch");
+            const second = calls.findIndex((call, i) => i > 0 && call.name === calls[0].name);
+            return [second < 0 ? calls.length : second, document.querySelectorAll("*").length]""")
+        return found
 
     def rows(self, table: str) -> list[list[str]]:
         """The texts of the cells of the table with that label."""

@@ -1,7 +1,6 @@
 """The console in a real browser, which `scripts/deps.sh browser` installs."""
 import json
 import os
-import re
 import ssl
 import subprocess
 import sys
@@ -14,26 +13,12 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 import txn
-from browser import Browser, is_installed
+from browser import HOST, LISTENER, Browser, is_installed, place
 from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
                  produce_all, read_all, unique, wait_for)
 
-LISTENER = "craft.http.listener=127.0.0.1:0"
 JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates"]
-
-
-def port(cluster: Cluster, node: str) -> str:
-    """The nodes choose their ports, and say so."""
-    return re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
-
-
-HOST = "127.0.0.1"
 OTHER_HOST = "192.0.2.1"  # of this machine, too, but not its loopback
-
-
-def place(cluster: Cluster, node: str, at: str = HOST) -> str:
-    scheme = "https" if " protocol=https" in cluster.log_text(node) else "http"
-    return f"{scheme}://{at}:{port(cluster, node)}"
 
 
 def trust(cluster: Cluster) -> ssl.SSLContext | None:
