@@ -1,46 +1,13 @@
 /* OffsetCommit and TxnOffsetCommit: checked against the group, written, answered at commit. */
-#include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
+#include "broker/group/type.h"
 
 /* The first versions with GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH; before, ILLEGAL_GENERATION
  * says both in a transaction (KIP-848, KIP-1319). */
 enum { COMMIT_V_GROUP_ID_NOT_FOUND = 9, TXN_COMMIT_V_GROUP_ID_NOT_FOUND = 6 };
 
-struct committer {
-    struct slice group_id;
-    struct slice member_id;
-    struct slice instance_id;
-    int32_t generation;
-    int16_t version;
-    bool transactional;
-    int64_t expire_ms; /* of its offsets; -1: as the group's retention has it */
-    /* Its epoch is behind: each partition is looked at, and refused with this error. */
-    const struct consumer_member *late;
-    enum err late_error;
-};
-
-/* A member that has not heard of the newest epoch yet may commit what has been its own since. */
-static enum err validate_consumer(const struct consumer_group *cg, struct committer *c)
+enum err group_classic_check_commit(const struct group *g, struct group_committer *c)
 {
-    const struct consumer_member *m = consumer_member_find(cg, c->member_id);
-    enum err e = consumer_offsets_allowed(cg, c->member_id, c->generation);
-    if (e == ERR_NONE || m == NULL || c->generation < 0 || c->generation > m->epoch) {
-        return e;
-    }
-    c->late = m;
-    c->late_error = e;
-    return ERR_NONE;
-}
-
-static enum err validate_in_group(const struct group *g, struct committer *c)
-{
-    if (g->state == GROUP_STATE_DEAD) {
-        return ERR_COORDINATOR_NOT_AVAILABLE;
-    }
-    if (g->consumer != NULL) {
-        bool nameless = c->transactional && c->generation < 0 && c->member_id.len == 0;
-        return nameless ? ERR_NONE : validate_consumer(g->consumer, c);
-    }
     if (c->generation < 0 && g->state == GROUP_STATE_EMPTY) {
         /* An administrator, or a consumer that uses the group only to store offsets. */
         return ERR_NONE;
@@ -61,12 +28,21 @@ static enum err validate_in_group(const struct group *g, struct committer *c)
                : ERR_NONE;
 }
 
-static enum err told(const struct committer *c, bool knows, enum err e)
+static enum err validate_in_group(const struct group *g, struct group_committer *c)
+{
+    if (g->state == GROUP_STATE_DEAD) {
+        return ERR_COORDINATOR_NOT_AVAILABLE;
+    }
+    const struct group_type *type = group_type_of(g);
+    return type->has_offsets ? type->check_commit(g, c) : ERR_GROUP_ID_NOT_FOUND;
+}
+
+static enum err told(const struct group_committer *c, bool knows, enum err e)
 {
     return e == ERR_STALE_MEMBER_EPOCH && c->transactional && !knows ? ERR_ILLEGAL_GENERATION : e;
 }
 
-static enum err validate(struct step *s, struct committer *c)
+static enum err validate(struct step *s, struct group_committer *c)
 {
     struct group *g = group_find(s->shard, c->group_id);
     bool knows = c->version >=
@@ -83,7 +59,7 @@ static enum err validate(struct step *s, struct committer *c)
 }
 
 /* A commit is as good as a heartbeat, while the group is Stable or waits for joins. */
-static void maintain_session(struct step *s, const struct committer *c)
+static void maintain_session(struct step *s, const struct group_committer *c)
 {
     struct group *g = group_find(s->shard, c->group_id);
     if (g != NULL &&
@@ -97,12 +73,14 @@ static void maintain_session(struct step *s, const struct committer *c)
 
 /* Adds the record, or says why not. */
 static enum err commit_one(struct step *s, struct group_pending_append *p,
-                           const struct committer *who, const struct group_key *key,
+                           const struct group_committer *who, const struct group_key *key,
                            struct group_offset_value value)
 {
-    if (who->late != NULL &&
-        !consumer_member_reads(who->late, who->generation, key->topic, key->partition)) {
-        return who->late_error;
+    if (who->late != NULL) {
+        const struct group_type *type = group_type_of(group_find(s->shard, who->group_id));
+        if (!type->may_commit(who, key->topic, key->partition)) {
+            return who->late_error;
+        }
     }
     if (value.metadata.len > (size_t)s->shard->config.offset_metadata_max_bytes) {
         return ERR_OFFSET_METADATA_TOO_LARGE;
@@ -124,7 +102,7 @@ static int64_t expiry_ms(const struct step *s, int64_t retention_ms)
 }
 
 static void commit_topic(struct step *s, struct group_pending_append *p,
-                         const struct committer *who,
+                         const struct group_committer *who,
                          const struct wire_offset_commit_request_topics *from,
                          struct wire_offset_commit_response_topics *to)
 {
@@ -156,12 +134,12 @@ static void commit_topic(struct step *s, struct group_pending_append *p,
 void group_offset_commit_handle(struct step *s, const struct group_request *rq)
 {
     const struct wire_offset_commit_request *body = rq->body;
-    struct committer who = {.group_id = body->group_id,
-                            .member_id = body->member_id,
-                            .instance_id = body->group_instance_id,
-                            .generation = body->generation_id_or_member_epoch,
-                            .version = rq->version,
-                            .expire_ms = expiry_ms(s, body->retention_time_ms)};
+    struct group_committer who = {.group_id = body->group_id,
+                                  .member_id = body->member_id,
+                                  .instance_id = body->group_instance_id,
+                                  .generation = body->generation_id_or_member_epoch,
+                                  .version = rq->version,
+                                  .expire_ms = expiry_ms(s, body->retention_time_ms)};
     enum err error = validate(s, &who);
     if (error != ERR_NONE) {
         group_reply_now(s, rq, group_refusal_body(rq, error, &s->out->arena));
@@ -183,7 +161,7 @@ void group_offset_commit_handle(struct step *s, const struct group_request *rq)
 /* ---- TxnOffsetCommit ---- */
 
 static void txn_commit_topic(struct step *s, struct group_pending_append *p,
-                             const struct committer *who,
+                             const struct group_committer *who,
                              const struct wire_txn_offset_commit_request_topics *from,
                              struct wire_txn_offset_commit_response_topics *to)
 {
@@ -213,13 +191,13 @@ static void txn_commit_topic(struct step *s, struct group_pending_append *p,
 void group_txn_offset_commit_handle(struct step *s, const struct group_request *rq)
 {
     const struct wire_txn_offset_commit_request *body = rq->body;
-    struct committer who = {.group_id = body->group_id,
-                            .member_id = body->member_id,
-                            .instance_id = body->group_instance_id,
-                            .generation = body->generation_id,
-                            .version = rq->version,
-                            .transactional = true,
-                            .expire_ms = -1};
+    struct group_committer who = {.group_id = body->group_id,
+                                  .member_id = body->member_id,
+                                  .instance_id = body->group_instance_id,
+                                  .generation = body->generation_id,
+                                  .version = rq->version,
+                                  .transactional = true,
+                                  .expire_ms = -1};
     enum err error = ERR_NONE;
     if (body->group_id.len == 0) {
         error = ERR_INVALID_GROUP_ID;

@@ -1,5 +1,5 @@
 /* DescribeGroups and ListGroups. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 
 enum { DESCRIBE_V_NOT_FOUND = 6 }; /* KIP-1043 */
 
@@ -47,7 +47,7 @@ void group_shard_describe(const struct group_shard *shard, struct slice group_id
         return;
     }
     const struct group *g = group_find(shard, group_id);
-    if (g == NULL || g->state == GROUP_STATE_DEAD || g->consumer != NULL) {
+    if (g == NULL || g->state == GROUP_STATE_DEAD || g->type != GROUP_TYPE_CLASSIC) {
         describe_nothing(out, version);
         return;
     }
@@ -102,18 +102,16 @@ enum err group_shard_list(const struct group_shard *shard,
     *groups = ARENA_ARRAY(arena, shard->groups.count, struct wire_list_groups_response_groups);
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        bool dead = g->state == GROUP_STATE_DEAD;
-        const char *state = g->consumer != NULL && !dead ? consumer_group_state(g->consumer)
-                                                         : group_state_name(g->state);
-        const char *type = g->consumer != NULL ? "consumer" : "classic";
+        const char *state = group_listed_state(g);
+        const char *type = group_type_of(g)->name;
         if (!passes(request->types_filter, request->types_filter_count, type) ||
             !passes(request->states_filter, request->states_filter_count, state)) {
             continue;
         }
         struct wire_list_groups_response_groups *to = &(*groups)[(*groups_count)++];
         to->group_id = arena_dup(arena, g->id);
-        to->protocol_type =
-            g->consumer != NULL ? slice_str("consumer") : text_or_empty(g->protocol_type, arena);
+        to->protocol_type = g->type != GROUP_TYPE_CLASSIC ? slice_str(type)
+                                                          : text_or_empty(g->protocol_type, arena);
         to->group_state = slice_str(state);
         to->group_type = slice_str(type);
     }

@@ -1,12 +1,7 @@
 /* What a reload restores, as text. */
-#include "broker/group/consumer/consumer.h"
-
 #include <stdlib.h>
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
+#include "broker/group/type.h"
 
 static void put_hex(struct buf *out, struct slice bytes)
 {
@@ -15,116 +10,88 @@ static void put_hex(struct buf *out, struct slice bytes)
     }
 }
 
-struct lines {
-    struct buf text; /* the line being made */
-    char **at;
-    size_t count;
-    size_t cap;
-};
-
-static void end_line(struct lines *l)
-{
-    if (l->count == l->cap) {
-        l->cap = max_size(16, l->cap * 2);
-        l->at = mem_realloc(l->at, l->cap * sizeof(char *));
-    }
-    l->at[l->count++] = slice_dup_str(buf_slice(&l->text));
-    buf_reset(&l->text);
-}
-
-static void dump_members(struct lines *l, const struct group *g)
+static void dump_members(struct buf *out, const struct group *g)
 {
     size_t at = 0;
     for (const struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
-        buf_printf(&l->text,
+        buf_printf(out,
                    "member %.*s of %.*s instance=%.*s client=%.*s host=%.*s session=%d "
                    "rebalance=%d subscription=",
                    SLICE_ARG(m->id), SLICE_ARG(g->id), SLICE_ARG(m->instance_id),
                    SLICE_ARG(m->client_id), SLICE_ARG(m->client_host), m->session_timeout_ms,
                    m->rebalance_timeout_ms);
-        put_hex(&l->text, group_protocols_metadata(m->protocols, g->protocol_name));
-        buf_put_str(&l->text, " assignment=");
-        put_hex(&l->text, m->assignment);
-        end_line(l);
+        put_hex(out, group_protocols_metadata(m->protocols, g->protocol_name));
+        buf_put_str(out, " assignment=");
+        put_hex(out, m->assignment);
+        buf_put_str(out, "\n");
     }
 }
 
-static void dump_offsets(struct lines *l, const struct group *g)
+static void dump_offsets(struct buf *out, const struct group *g)
 {
     size_t at = 0;
     for (const struct group_topic *t; (t = map_next(&g->topics, &at)) != NULL;) {
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&t->offsets, &o_at)) != NULL;) {
             if (o->committed) {
-                buf_printf(&l->text,
+                buf_printf(out,
                            "offset %.*s %.*s-%d = %" PRId64 " epoch=%d metadata=%.*s "
                            "commit=%" PRId64 " expire=%" PRId64,
                            SLICE_ARG(g->id), SLICE_ARG(t->name), o->partition, o->offset,
                            o->leader_epoch, SLICE_ARG(o->metadata), o->commit_ms, o->expire_ms);
-                end_line(l);
+                buf_put_str(out, "\n");
             }
         }
     }
 }
 
-static void dump_set(struct lines *l, const char *what, const struct consumer_set *set)
+void group_classic_dump(const struct group *g, struct buf *out)
 {
-    buf_printf(&l->text, " %s=", what);
-    for (size_t i = 0; i < set->count; i++) {
-        buf_printf(&l->text, "%s-%" PRId64 ",", uuid_text(set->at[i].topic).text, set->at[i].index);
+    if (g->persisted) {
+        buf_printf(out, "group %.*s state=%s generation=%d type=%.*s protocol=%.*s leader=%.*s\n",
+                   SLICE_ARG(g->id), group_state_name(g->state), g->generation,
+                   SLICE_ARG(g->protocol_type), SLICE_ARG(g->protocol_name),
+                   SLICE_ARG(g->leader == NULL ? SLICE_NULL : g->leader->id));
+        dump_members(out, g);
     }
 }
 
-static void dump_consumer_group(struct lines *l, const struct consumer_group *cg)
+static int by_bytes(const void *a, const void *b)
 {
-    buf_printf(&l->text, "group %.*s state=%s epoch=%d target_epoch=%d hash=%" PRId64,
-               SLICE_ARG(cg->group->id), consumer_group_state(cg), cg->epoch, cg->target_epoch,
-               cg->metadata_hash);
-    end_line(l);
-    size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
-        buf_printf(&l->text,
-                   "member %.*s of %.*s instance=%.*s rack=%.*s client=%.*s host=%.*s "
-                   "rebalance=%d regex=%.*s assignor=%.*s classic=%d epoch=%d previous=%d state=%d",
-                   SLICE_ARG(m->id), SLICE_ARG(cg->group->id), SLICE_ARG(m->instance_id),
-                   SLICE_ARG(m->rack_id), SLICE_ARG(m->client_id), SLICE_ARG(m->client_host),
-                   m->rebalance_timeout_ms, SLICE_ARG(m->regex), SLICE_ARG(m->assignor),
-                   m->classic_protocols != NULL, m->epoch, m->previous_epoch, (int)m->state);
-        for (size_t i = 0; i < m->topics_count; i++) {
-            buf_printf(&l->text, " reads=%.*s", SLICE_ARG(m->topics[i]));
-        }
-        dump_set(l, "assigned", &m->assigned);
-        dump_set(l, "revoking", &m->revoking);
-        dump_set(l, "target", &m->target);
-        end_line(l);
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+static void put_sorted_lines(struct buf *out, struct slice text)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        count += text.data[i] == '\n';
     }
+    if (count == 0) {
+        return;
+    }
+    struct slice *lines = mem_zalloc(count, sizeof *lines);
+    for (size_t i = 0, start = 0, line = 0; i < text.len; i++) {
+        if (text.data[i] == '\n') {
+            lines[line++] = slice_of(text.data + start, i - start);
+            start = i + 1;
+        }
+    }
+    qsort(lines, count, sizeof *lines, by_bytes);
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(out, "%.*s\n", SLICE_ARG(lines[i]));
+    }
+    mem_free(lines);
 }
 
 void group_shard_dump(const struct group_shard *shard, struct buf *out)
 {
-    struct lines l = {0};
+    struct buf text = {0};
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        if (g->consumer != NULL) {
-            dump_consumer_group(&l, g->consumer);
-        } else if (g->persisted) {
-            buf_printf(&l.text,
-                       "group %.*s state=%s generation=%d type=%.*s protocol=%.*s leader=%.*s",
-                       SLICE_ARG(g->id), group_state_name(g->state), g->generation,
-                       SLICE_ARG(g->protocol_type), SLICE_ARG(g->protocol_name),
-                       SLICE_ARG(g->leader == NULL ? SLICE_NULL : g->leader->id));
-            end_line(&l);
-            dump_members(&l, g);
-        }
-        dump_offsets(&l, g);
+        group_type_of(g)->dump(g, &text);
+        dump_offsets(&text, g);
     }
-    if (l.count > 0) {
-        qsort(l.at, l.count, sizeof(char *), by_text);
-    }
-    for (size_t i = 0; i < l.count; i++) {
-        buf_printf(out, "%s\n", l.at[i]);
-        mem_free(l.at[i]);
-    }
-    mem_free(l.at);
-    buf_fini(&l.text);
+    put_sorted_lines(out, buf_slice(&text));
+    buf_fini(&text);
 }

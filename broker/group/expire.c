@@ -1,5 +1,5 @@
 /* Retention of offsets (KIP-211): what nobody needs any more is forgotten, then its group. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 #include "broker/group/records.h"
 
 void group_expire_schedule(struct step *s)
@@ -41,7 +41,7 @@ static bool expire_offsets(struct tombstones *t, const struct group *g)
     bool nothing_left = true;
     size_t t_at = 0;
     for (const struct group_topic *topic; (topic = map_next(&g->topics, &t_at)) != NULL;) {
-        bool kept = !possible || group_subscriptions_include(g, topic->name);
+        bool kept = !possible || group_type_of(g)->subscribes(g, topic->name);
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&topic->offsets, &o_at)) != NULL;) {
             if (kept || o->pending > 0 || !is_expired(t->s, o, since_ms)) {
@@ -63,7 +63,7 @@ void group_expire_run(struct step *s)
     struct tombstones t = {.s = s};
     size_t at = 0;
     for (struct group *g; (g = map_next(&s->shard->groups, &at)) != NULL;) {
-        if (g->state == GROUP_STATE_DEAD) {
+        if (g->state == GROUP_STATE_DEAD || !group_type_of(g)->has_offsets) {
             continue;
         }
         if (expire_offsets(&t, g) && group_has_no_members(g) && g->pending.count == 0) {

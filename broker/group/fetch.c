@@ -1,5 +1,5 @@
 /* OffsetFetch: what is committed, for one group; and the form of versions below 8. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 
 enum { FETCH_V_GROUP_ERROR = 2 }; /* an error of the whole group has a place of its own */
 
@@ -90,6 +90,19 @@ static void fetch_all(const struct group *g, bool require_stable, struct arena *
     }
 }
 
+static enum err check_fetch(const struct group *g,
+                            const struct wire_offset_fetch_request_groups *request)
+{
+    const struct group_type *type = group_type_of(g);
+    if (!type->has_offsets) {
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
+    bool names_member = request->member_id.len > 0 || request->member_epoch >= 0;
+    return names_member && type->check_fetch != NULL
+               ? type->check_fetch(g, request->member_id, request->member_epoch)
+               : ERR_NONE;
+}
+
 void group_shard_offset_fetch(const struct group_shard *shard,
                               const struct wire_offset_fetch_request_groups *request,
                               bool require_stable, struct arena *arena,
@@ -105,14 +118,10 @@ void group_shard_offset_fetch(const struct group_shard *shard,
     if (g != NULL && g->state == GROUP_STATE_DEAD) {
         g = NULL;
     }
-    if (g != NULL && g->consumer != NULL &&
-        (request->member_id.len > 0 || request->member_epoch >= 0)) {
-        enum err error =
-            consumer_offsets_allowed(g->consumer, request->member_id, request->member_epoch);
-        if (error != ERR_NONE) {
-            out->error_code = err_wire(error);
-            return;
-        }
+    enum err error = g == NULL ? ERR_NONE : check_fetch(g, request);
+    if (error != ERR_NONE) {
+        out->error_code = err_wire(error);
+        return;
     }
     if (request->topics_count >= 0) {
         fetch_asked(g, request, require_stable, arena, out);

@@ -1,5 +1,5 @@
 /* One group: its states, and how it comes and goes. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 
 /* ---- states ---- */
 
@@ -64,8 +64,21 @@ struct group *group_find_or_create(struct group_shard *shard, struct slice id)
 
 bool group_has_no_members(const struct group *g)
 {
-    return g->state == GROUP_STATE_EMPTY &&
-           (g->consumer == NULL || g->consumer->members.count == 0);
+    return g->state == GROUP_STATE_EMPTY && group_type_of(g)->members(g) == 0;
+}
+
+const char *group_listed_state(const struct group *g)
+{
+    return g->state == GROUP_STATE_DEAD ? group_state_name(g->state) : group_type_of(g)->state(g);
+}
+
+void group_set_type(struct group *g, enum group_type_id type)
+{
+    ASSERT((g->type == GROUP_TYPE_CLASSIC) != (type == GROUP_TYPE_CLASSIC));
+    ASSERT(g->members.count == 0);
+    g->type = type;
+    g->rewrite = false;
+    g->last_append = 0;
 }
 
 void group_make_blank(struct group *g)
@@ -92,6 +105,9 @@ void group_free(struct group *g)
     struct group_timers *timers = &g->shard->timers;
     group_timer_cancel(timers, &g->join_timer);
     group_timer_cancel(timers, &g->sync_timer);
+    if (g->type != GROUP_TYPE_CLASSIC) {
+        group_type_of(g)->free(g);
+    }
     size_t at = 0;
     for (struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
         group_protocols_count(g, m->protocols, -1);
@@ -100,9 +116,6 @@ void group_free(struct group *g)
     at = 0;
     for (struct group_pending_member *p; (p = map_next(&g->pending, &at)) != NULL;) {
         group_pending_member_remove(p);
-    }
-    if (g->consumer != NULL) {
-        consumer_group_free(g->consumer);
     }
     if (g->lost != NULL) {
         group_append_free(g->lost);
@@ -126,5 +139,22 @@ void group_maybe_forget(struct group *g)
         ASSERT(g->members.count == 0);
         map_remove(&g->shard->groups, g->id);
         group_free(g);
+    }
+}
+
+struct group *group_replay_claim(const struct group_replay *r, enum group_type_id type)
+{
+    struct group *g = group_find_or_create(r->shard, r->group_id);
+    bool blank = g->type == GROUP_TYPE_CLASSIC && g->members.count == 0;
+    return blank || g->type == type ? g : NULL;
+}
+
+void group_replay_remove(const struct group_replay *r, enum group_type_id type)
+{
+    struct group *g = group_find(r->shard, r->group_id);
+    if (g != NULL && g->type == type) {
+        group_type_of(g)->free(g);
+        g->persisted = false;
+        group_maybe_forget(g);
     }
 }

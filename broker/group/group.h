@@ -251,7 +251,8 @@ int32_t group_partition_for(struct slice group_id, int32_t partitions);
 /* Every group of the shard, and every offset that one has committed; borrowed for the call. */
 struct group_view {
     struct slice id;
-    const char *state; /* as ListGroups names it */
+    const char *type; /* these two as ListGroups names them */
+    const char *state;
     size_t members;
 };
 struct group_committed {

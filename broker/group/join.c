@@ -333,13 +333,15 @@ void group_join_handle(struct step *s, const struct group_request *rq)
         join_error(&j, j.body->member_id, ERR_UNKNOWN_MEMBER_ID);
         return;
     }
-    if (j.g->consumer != NULL && group_has_no_members(j.g)) {
-        consumer_forget_empty_consumer(s, j.g);
+    if (group_type_of(j.g)->yields_to_classic && group_has_no_members(j.g)) {
+        group_change_to_classic(s, j.g);
     }
     if (j.g->state == GROUP_STATE_DEAD) {
         join_error(&j, j.body->member_id, ERR_COORDINATOR_NOT_AVAILABLE);
     } else if (j.g->consumer != NULL) {
         consumer_classic_join(s, rq, j.g);
+    } else if (j.g->type != GROUP_TYPE_CLASSIC) {
+        join_error(&j, slice_str(""), ERR_INCONSISTENT_GROUP_PROTOCOL);
     } else if (!has_room(&j)) {
         turn_away(&j);
     } else if (unknown) {

@@ -18,6 +18,7 @@
 
 struct consumer_group;
 struct group_key;
+struct group_type;
 struct metadata_image;
 
 /* A new member cannot send heartbeats before its JoinGroup is answered, and its connection is not
@@ -42,6 +43,13 @@ enum group_state {
     GROUP_STATE_DEAD, /* its tombstone is being written */
 };
 enum { GROUP_STATES = 5 };
+
+/* See type.h. */
+enum group_type_id {
+    GROUP_TYPE_CLASSIC,
+    GROUP_TYPE_CONSUMER,
+    GROUP_TYPE_COUNT,
+};
 
 /* A request that waits for its answer. */
 struct group_parked {
@@ -135,9 +143,12 @@ struct group {
     struct group_timer join_timer;
     struct group_timer sync_timer;
     struct map topics; /* struct group_topic by name */
-    /* Of a consumer group, else NULL. Then there are no `members` above, and `state` is Empty, or
-     * Dead as for every group; the state that is told is the consumer group's own. */
+    enum group_type_id type;
+    /* The state of each other type; NULL unless the group has that type. */
     struct consumer_group *consumer;
+    /* Of the other types (change.h): */
+    bool rewrite;                      /* a batch was lost: memory is ahead of the log */
+    uint64_t last_append;              /* id of the group's newest uncommitted batch; 0: none */
     struct group_pending_append *lost; /* tombstones of lost batches; NULL: none */
 };
 
@@ -158,6 +169,7 @@ enum group_shard_phase { GROUP_SHARD_LOADING, GROUP_SHARD_ACTIVE, GROUP_SHARD_UN
 
 struct group_shard {
     struct group_config config;
+    const struct group_type *const *types; /* by enum group_type_id */
     const struct log *log;
     enum group_shard_phase phase;
     struct prng prng;
@@ -190,6 +202,11 @@ struct step {
 
 struct slice group_own(struct slice s);
 void group_disown(struct slice *s);
+void group_own_replace(struct slice *field, struct slice value);
+/* Replaces the array with the names, sorted and each once; true if that differs from what it had.
+ */
+bool group_own_names(struct slice **items, size_t *items_count, const struct slice *names,
+                     size_t count);
 /* All of them, and the array. */
 void group_disown_array(struct slice **items, size_t *count);
 
@@ -278,7 +295,7 @@ void group_maybe_forget(struct group *g);
 void group_free(struct group *g);
 /* Everything but its offsets, which have records of their own: no member, no protocol. */
 void group_make_blank(struct group *g);
-/* Nobody is a member, of either protocol. */
+/* Nobody is a member, whatever the type. */
 bool group_has_no_members(const struct group *g);
 void group_become(struct step *s, struct group *g, enum group_state state);
 const char *group_state_name(enum group_state state);

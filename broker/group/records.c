@@ -8,25 +8,27 @@
 /* Versions. Value 3 of both came with Kafka 2.1 and 2.3 and is what Kafka still writes; value 4 is
  * flexible and reserved for a later time (KIP-915). */
 enum {
-    KEY_GROUP = 2,
-    KEY_CONSUMER_FIRST = 3,
-    KEY_CONSUMER_LAST = 8,
-    KEY_CONSUMER_REGEX = 16,
     VALUE_OFFSET = 3,
     VALUE_OFFSET_EXPIRES = 1, /* the only one with an explicit expiry */
 };
 
 /* What we encode came in through the same limits, so that it cannot fail. */
-struct slice group_records_encode(const struct wire_message *m, int16_t version, const void *in,
-                                  struct arena *arena)
+static struct slice encode_as(const struct wire_message *m, int16_t prefix, int16_t version,
+                              const void *in, struct arena *arena)
 {
     struct buf out = {0};
-    buf_put_i16(&out, version);
+    buf_put_i16(&out, prefix);
     enum err error = wire_encode(m, version, in, &out);
     ASSERT(error == ERR_NONE);
     struct slice bytes = arena_dup(arena, buf_slice(&out));
     buf_fini(&out);
     return bytes;
+}
+
+struct slice group_records_encode(const struct wire_message *m, int16_t version, const void *in,
+                                  struct arena *arena)
+{
+    return encode_as(m, version, version, in, arena);
 }
 
 enum err group_records_decode(const struct wire_message *m, struct slice bytes, struct arena *arena,
@@ -52,12 +54,6 @@ enum err group_records_decode_key(const struct wire_message *m, struct slice byt
 
 /* ---- keys ---- */
 
-static bool is_of_consumer_group(int16_t version)
-{
-    return (version >= KEY_CONSUMER_FIRST && version <= KEY_CONSUMER_LAST) ||
-           version == KEY_CONSUMER_REGEX;
-}
-
 enum err group_records_key(struct slice key, struct arena *arena, struct group_key *out)
 {
     *out = (struct group_key){.kind = GROUP_KEY_OTHER};
@@ -71,16 +67,29 @@ enum err group_records_key(struct slice key, struct arena *arena, struct group_k
         TRY(group_records_decode(&wire_msg_offset_commit_key, key, arena, &k));
         *out = (struct group_key){
             .kind = GROUP_KEY_OFFSET, .group = k.group, .topic = k.topic, .partition = k.partition};
-    } else if (version == KEY_GROUP) {
+    } else if (version == GROUP_CLASSIC_KEY) {
         struct wire_group_metadata_key k;
         TRY(group_records_decode(&wire_msg_group_metadata_key, key, arena, &k));
-        *out = (struct group_key){.kind = GROUP_KEY_GROUP, .group = k.group};
-    } else if (is_of_consumer_group(version)) {
-        struct wire_consumer_group_metadata_key k; /* all of them begin with the group's id */
-        TRY(group_records_decode_key(&wire_msg_consumer_group_metadata_key, key, arena, &k));
-        *out = (struct group_key){.kind = GROUP_KEY_CONSUMER, .group = k.group_id, .type = version};
+        *out = (struct group_key){.kind = GROUP_KEY_GROUP, .group = k.group, .type = version};
+    } else {
+        /* All known keys begin with the group's id; one of a later release may not. */
+        struct wire_consumer_group_metadata_key k;
+        enum err e =
+            group_records_decode_key(&wire_msg_consumer_group_metadata_key, key, arena, &k);
+        out->group = e == ERR_NONE ? k.group_id : SLICE_NULL;
+        out->type = version;
     }
     return ERR_NONE;
+}
+
+struct slice group_records_typed_key(int16_t type, struct slice group_id, struct slice member_id,
+                                     struct arena *arena)
+{
+    struct wire_consumer_group_member_metadata_key k = {group_id, member_id};
+    const struct wire_message *form = slice_is_null(member_id)
+                                          ? &wire_msg_consumer_group_metadata_key
+                                          : &wire_msg_consumer_group_member_metadata_key;
+    return encode_as(form, type, wire_version_min(form), &k, arena);
 }
 
 static struct slice encode_offset_key(const struct group_key *key, struct arena *arena)
@@ -92,7 +101,7 @@ static struct slice encode_offset_key(const struct group_key *key, struct arena 
 static struct slice encode_group_key(struct slice group_id, struct arena *arena)
 {
     struct wire_group_metadata_key k = {group_id};
-    return group_records_encode(&wire_msg_group_metadata_key, KEY_GROUP, &k, arena);
+    return group_records_encode(&wire_msg_group_metadata_key, GROUP_CLASSIC_KEY, &k, arena);
 }
 
 /* ---- offsets ---- */

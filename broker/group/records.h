@@ -16,8 +16,7 @@ struct wire_message;
 enum group_key_kind {
     GROUP_KEY_OFFSET,
     GROUP_KEY_GROUP,
-    GROUP_KEY_CONSUMER, /* of a consumer group: consumer/records.c */
-    GROUP_KEY_OTHER,    /* of a kind that is not ours: share and streams groups */
+    GROUP_KEY_OTHER, /* of another type of group (type.h), or unknown */
 };
 
 /* The types of keys of commits are those up to this one; 0 and 1 are the same. */
@@ -32,11 +31,10 @@ struct group_key {
     struct slice group;
     struct slice topic; /* OFFSET */
     int32_t partition;  /* OFFSET */
-    int16_t type;       /* CONSUMER: the key's version */
+    int16_t type;       /* GROUP, OTHER: the key's version */
 };
 
-/* The tombstone with which a consumer group ends: that of its epoch. */
-enum { GROUP_CONSUMER_KEY_EPOCH = 3 };
+enum { GROUP_CLASSIC_KEY = 2 };
 
 struct group_offset_value {
     int64_t offset;
@@ -62,6 +60,10 @@ enum err MUST_USE group_records_decode(const struct wire_message *m, struct slic
 /* A key, whose version says its type, read in the form of `m`. Errors: CORRUPT. */
 enum err MUST_USE group_records_decode_key(const struct wire_message *m, struct slice bytes,
                                            struct arena *arena, void *out);
+
+/* The key of a record of another type of group; `member_id` null: of the whole group. */
+struct slice group_records_typed_key(int16_t type, struct slice group_id, struct slice member_id,
+                                     struct arena *arena);
 
 /* Made in `arena`. */
 struct shard_record group_records_offset(const struct group_key *key,

@@ -1,7 +1,7 @@
 /* One record of the log becomes state: at load every one, later those of offsets and tombstones
  * when they commit. */
-#include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
+#include "broker/group/type.h"
 
 static enum err replay_offset(struct group_shard *shard, const struct group_key *key,
                               uint64_t sequence, struct slice value)
@@ -76,7 +76,7 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
 {
     if (slice_is_null(record.value)) {
         struct group *g = group_find(shard, key->group);
-        if (g != NULL && g->consumer == NULL) {
+        if (g != NULL && g->type == GROUP_TYPE_CLASSIC) {
             group_make_blank(g);
             group_maybe_forget(g);
         }
@@ -90,13 +90,44 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
         shard->has_read_instance_ids |= load_u16(record.value.data) >= GROUP_VALUE_INSTANCE_IDS;
     }
     struct group *g = error == ERR_NONE ? group_find_or_create(shard, key->group) : NULL;
-    if (g != NULL && g->consumer == NULL) {
+    if (g != NULL && g->type == GROUP_TYPE_CLASSIC) {
         apply_group_value(g, &value);
     } else if (g != NULL) {
         error = ERR_CORRUPT; /* two protocols at once */
     }
     arena_fini(&arena);
     return error;
+}
+
+static enum err replay_as(struct group_shard *shard, const struct group_record_type *type,
+                          struct shard_record record)
+{
+    struct group_replay r = {.shard = shard, .value = record.value};
+    /* The keys of all types have one of these two forms. */
+    struct wire_consumer_group_member_metadata_key key = {0};
+    const struct wire_message *form = type->of_member ? &wire_msg_consumer_group_member_metadata_key
+                                                      : &wire_msg_consumer_group_metadata_key;
+    enum err error = group_records_decode_key(form, record.key, &r.arena, &key);
+    if (error == ERR_NONE) {
+        r.group_id = key.group_id;
+        r.member_id = key.member_id;
+        error = type->replay(&r);
+    }
+    arena_fini(&r.arena);
+    return error;
+}
+
+static enum err replay_other(struct group_shard *shard, int16_t key, struct shard_record record)
+{
+    for (size_t i = 0; i < GROUP_TYPE_COUNT; i++) {
+        const struct group_record_type *type = shard->types[i]->records;
+        for (; type != NULL && type->replay != NULL; type++) {
+            if (type->key == key) {
+                return replay_as(shard, type, record);
+            }
+        }
+    }
+    return ERR_NONE;
 }
 
 enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uint64_t sequence,
@@ -107,8 +138,8 @@ enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uin
     enum err error = group_records_key(record.key, &arena, &key);
     if (error == ERR_NONE && key.kind == GROUP_KEY_GROUP) {
         error = replay_group(shard, &key, record);
-    } else if (error == ERR_NONE && key.kind == GROUP_KEY_CONSUMER) {
-        error = consumer_replay(shard, key.type, record);
+    } else if (error == ERR_NONE && key.kind == GROUP_KEY_OTHER) {
+        error = replay_other(shard, key.type, record);
     } else if (error == ERR_NONE && key.kind == GROUP_KEY_OFFSET) {
         if (producer_id >= 0 && !slice_is_null(record.value)) {
             error = group_txn_hold(shard, producer_id, sequence, record);

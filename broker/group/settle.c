@@ -1,14 +1,6 @@
 /* The fate of an append is known: what its records say becomes true, or never was. */
-#include "broker/group/private.h"
 #include "broker/group/records.h"
-
-/* The last tombstone of a group. */
-static bool ends_group(const struct group_key *key, struct slice value)
-{
-    return slice_is_null(value) &&
-           (key->kind == GROUP_KEY_GROUP ||
-            (key->kind == GROUP_KEY_CONSUMER && key->type == GROUP_CONSUMER_KEY_EPOCH));
-}
+#include "broker/group/type.h"
 
 /* A tombstone of a group was decided while the group was Empty and kept it Dead since; or it was
  * that of the protocol which the group has left. */
@@ -16,7 +8,7 @@ static void settle_group_tombstone(struct step *s, struct group_pending_append *
                                    const struct group_key *key, enum err error)
 {
     struct group *g = group_find(s->shard, key->group);
-    if (g == NULL || g->state != GROUP_STATE_DEAD) {
+    if (g == NULL || g->state != GROUP_STATE_DEAD || key->type != group_type_of(g)->last_key) {
         return;
     }
     group_become(s, g, GROUP_STATE_EMPTY);
@@ -37,7 +29,7 @@ static void settle(struct step *s, struct group_pending_append *p, enum err erro
         struct group_key key;
         enum err read = group_records_key(record.key, &p->arena, &key);
         ASSERT(read == ERR_NONE);
-        if (ends_group(&key, record.value)) {
+        if (key.kind != GROUP_KEY_OFFSET && slice_is_null(record.value)) {
             settle_group_tombstone(s, p, i, &key, error);
         } else if (key.kind == GROUP_KEY_OFFSET && error == ERR_NONE) {
             read = group_replay_record(s->shard, p->effect.producer_id, p->sequence + i, record);

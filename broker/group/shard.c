@@ -1,5 +1,6 @@
 /* The shard: its life, and its events handed on. */
 #include "broker/group/consumer/consumer.h"
+#include "broker/group/types.h"
 #include "metadata/image/image.h"
 
 struct group_config group_config_defaults(void)
@@ -32,6 +33,7 @@ struct group_shard *group_shard_new(const struct group_config *config, const str
 {
     struct group_shard *shard = MEM_NEW(struct group_shard);
     shard->config = *config;
+    shard->types = GROUP_TYPES;
     shard->log = log;
     shard->phase = GROUP_SHARD_LOADING;
     prng_init(&shard->prng, config->seed);
@@ -70,17 +72,7 @@ void group_shard_loaded(struct group_shard *shard, struct group_time now, struct
     shard->phase = GROUP_SHARD_ACTIVE;
     size_t at = 0;
     for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        size_t m_at = 0;
-        for (struct group_member *m; (m = map_next(&g->members, &m_at)) != NULL;) {
-            group_member_touch(&s, m);
-        }
-        if (g->consumer != NULL) {
-            consumer_group_loaded(&s, g->consumer);
-        }
-        if (g->members.count > (size_t)shard->config.max_size) {
-            /* The limit was lowered: give members a chance to commit, then join again. */
-            group_rebalance_prepare(&s, g, "the loaded group is over group.max.size");
-        }
+        group_type_of(g)->loaded(&s, g);
     }
     group_expire_schedule(&s);
     log_debug(shard->log, "group", "loaded", "groups=%zu offsets=%zu", shard->groups.count,
@@ -94,9 +86,8 @@ void group_shard_unload(struct group_shard *shard, struct group_effects *out)
     group_append_unload_all(&s);
     size_t at = 0;
     for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        size_t m_at = 0;
-        for (struct group_member *m; (m = map_next(&g->members, &m_at)) != NULL;) {
-            group_member_refuse(&s, m, m->id, ERR_NOT_COORDINATOR);
+        if (group_type_of(g)->unload != NULL) {
+            group_type_of(g)->unload(&s, g);
         }
     }
     ASSERT(shard->parked == 0);
@@ -152,7 +143,8 @@ static void run_timer(struct step *s, struct group_timer *timer)
         group_expire_run(s);
         break;
     case GROUP_TIMER_CONSUMER_SESSION:
-        consumer_member_session_expired(s, container_of(timer, struct consumer_member, session));
+        consumer_member_session_expired(s,
+                                        container_of(timer, struct consumer_member, base.session));
         break;
     case GROUP_TIMER_CONSUMER_REBALANCE:
         consumer_member_rebalance_expired(s,
@@ -256,6 +248,6 @@ void group_shard_stats(const struct group_shard *shard, struct group_shard_stats
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
         out->groups_by_state[g->state]++;
-        out->members += g->members.count + (g->consumer == NULL ? 0 : g->consumer->members.count);
+        out->members += group_type_of(g)->members(g);
     }
 }

@@ -1,6 +1,6 @@
 /* Tombstones of offsets and groups, and the requests that ask for them: DeleteGroups, OffsetDelete,
  * topics that are gone. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 #include "broker/group/records.h"
 
 static struct group_pending_append *room(struct tombstones *t)
@@ -38,11 +38,7 @@ static void tombstone_all_offsets(struct tombstones *t, const struct group *g)
 
 static void append_group_tombstone(struct step *s, struct group_pending_append *p, struct group *g)
 {
-    if (g->consumer != NULL) {
-        consumer_tombstones_group(g->id, p);
-    } else {
-        group_append_record(p, group_records_group_tombstone(g->id, &p->arena));
-    }
+    group_type_of(g)->tombstones(g, p);
     group_lost_write(g, p); /* behind the one that settles the group's fate */
     group_become(s, g, GROUP_STATE_DEAD);
 }
@@ -101,7 +97,7 @@ void group_delete_groups_handle(struct step *s, const struct group_request *rq)
 
 static enum err may_delete_offsets(const struct group *g)
 {
-    if (g == NULL || g->state == GROUP_STATE_DEAD) {
+    if (g == NULL || g->state == GROUP_STATE_DEAD || !group_type_of(g)->has_offsets) {
         return ERR_GROUP_ID_NOT_FOUND;
     }
     /* Of a consumer group one knows what its members read; of others only that they may. */
@@ -113,7 +109,7 @@ static void delete_topic_offsets(struct group_pending_append *p, const struct gr
                                  struct wire_offset_delete_response_topics *to)
 {
     size_t count = (size_t)max_i64(from->partitions_count, 0);
-    bool subscribed = group_subscriptions_include(g, from->name);
+    bool subscribed = group_type_of(g)->subscribes(g, from->name);
     to->name = arena_dup(&p->arena, from->name);
     to->partitions =
         ARENA_ARRAY(&p->arena, count, struct wire_offset_delete_response_topics_partitions);

@@ -1,5 +1,5 @@
 /* The invariants, as code. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 
 struct tokens {
     size_t joins;
@@ -75,12 +75,8 @@ static void verify_offsets(const struct group *g, size_t *committed)
     }
 }
 
-static void verify_group(const struct group *g, struct tokens *all)
+size_t group_classic_verify(const struct group *g)
 {
-    if (g->consumer != NULL) {
-        consumer_group_verify(g->consumer);
-        return;
-    }
     struct tokens t = {0};
     size_t statics = 0;
     size_t missing = 0;
@@ -102,8 +98,7 @@ static void verify_group(const struct group *g, struct tokens *all)
     /* A blank group is forgotten. */
     ASSERT(g->state != GROUP_STATE_EMPTY || g->persisted || g->pending.count > 0 ||
            g->topics.count > 0);
-    all->joins += t.joins;
-    all->syncs += t.syncs;
+    return t.joins + t.syncs;
 }
 
 void group_shard_verify(const struct group_shard *shard)
@@ -112,15 +107,14 @@ void group_shard_verify(const struct group_shard *shard)
     if (shard->phase != GROUP_SHARD_ACTIVE) {
         return;
     }
-    struct tokens t = {0};
+    size_t tokens = 0;
     size_t committed = 0;
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        verify_group(g, &t);
+        tokens += group_type_of(g)->verify(g);
         verify_offsets(g, &committed);
     }
     ASSERT(committed == shard->offsets_count);
-    size_t tokens = t.joins + t.syncs;
     LIST_EACH(node, &shard->appends)
     {
         struct group_pending_append *p = LIST_ENTRY(node, struct group_pending_append, node);

@@ -1,13 +1,13 @@
 /* All groups and what they have committed, for those who watch them. */
-#include "broker/group/consumer/consumer.h"
+#include "broker/group/type.h"
 
 static struct group_view view_of(const struct group *g)
 {
-    bool consumer = g->consumer != NULL && g->state != GROUP_STATE_DEAD;
-    return (struct group_view){
-        .id = g->id,
-        .state = consumer ? consumer_group_state(g->consumer) : group_state_name(g->state),
-        .members = g->consumer != NULL ? g->consumer->members.count : g->members.count};
+    const struct group_type *type = group_type_of(g);
+    return (struct group_view){.id = g->id,
+                               .type = type->name,
+                               .state = group_listed_state(g),
+                               .members = type->members(g)};
 }
 
 static void visit_offsets(const struct group *g, const struct group_visitor *visitor)

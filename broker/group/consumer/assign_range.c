@@ -12,7 +12,7 @@ static int by_name(const void *a, const void *b)
 }
 
 static void assign_topic(struct consumer_subscriber **readers, size_t count,
-                         const struct consumer_topic *topic)
+                         const struct group_known_topic *topic)
 {
     int32_t each = topic->partitions / (int32_t)count;
     int32_t extra = topic->partitions % (int32_t)count;
@@ -20,7 +20,7 @@ static void assign_topic(struct consumer_subscriber **readers, size_t count,
     for (size_t i = 0; i < count; i++) {
         int32_t end = next + each + ((int32_t)i < extra);
         for (; next < end; next++) {
-            consumer_set_add(&readers[i]->target, topic->id, next);
+            group_set_add(&readers[i]->target, topic->id, next);
         }
     }
 }
@@ -29,7 +29,8 @@ void consumer_assign_range(struct consumer_subscriber *members, size_t count)
 {
     struct arena arena = {0};
     size_t topics_count;
-    struct consumer_topic *topics = consumer_topics_of_all(members, count, &arena, &topics_count);
+    struct group_known_topic *topics =
+        consumer_topics_of_all(members, count, &arena, &topics_count);
     struct consumer_subscriber **readers = ARENA_ARRAY(&arena, count, struct consumer_subscriber *);
     for (size_t t = 0; t < topics_count; t++) {
         size_t readers_count = 0;

@@ -17,7 +17,7 @@ struct uniform {
     struct consumer_subscriber *members;
     size_t count;
     size_t *load; /* partitions of each member */
-    struct consumer_topic *topics;
+    struct group_known_topic *topics;
     size_t topics_count;
     int32_t **readers; /* of each topic: members */
     size_t *readers_count;
@@ -57,13 +57,13 @@ static void init(struct uniform *u, struct consumer_subscriber *members, size_t 
 }
 
 static int slot_cmp(const struct uniform *u, const struct slot *slot,
-                    const struct consumer_partition *p)
+                    const struct group_partition *p)
 {
-    struct consumer_partition own = {u->topics[slot->topic].id, slot->index};
-    return consumer_partition_cmp(&own, p);
+    struct group_partition own = {u->topics[slot->topic].id, slot->index};
+    return group_partition_cmp(&own, p);
 }
 
-static struct slot *find_slot(const struct uniform *u, const struct consumer_partition *p)
+static struct slot *find_slot(const struct uniform *u, const struct group_partition *p)
 {
     size_t low = 0;
     size_t high = u->slots_count;
@@ -86,7 +86,7 @@ static struct slot *find_slot(const struct uniform *u, const struct consumer_par
 static void keep(struct uniform *u)
 {
     for (size_t i = 0; i < u->count; i++) {
-        const struct consumer_set *before = u->members[i].before;
+        const struct group_set *before = u->members[i].before;
         for (size_t k = 0; k < before->count; k++) {
             struct slot *slot = find_slot(u, &before->at[k]);
             if (slot != NULL && slot->owner == NOBODY &&
@@ -217,7 +217,7 @@ void consumer_assign_uniform(struct consumer_subscriber *members, size_t count)
     }
     for (size_t i = 0; i < u.slots_count; i++) {
         const struct slot *slot = &u.slots[i];
-        consumer_set_add(&members[slot->owner].target, u.topics[slot->topic].id, slot->index);
+        group_set_add(&members[slot->owner].target, u.topics[slot->topic].id, slot->index);
     }
     arena_fini(&u.arena);
 }

@@ -15,7 +15,7 @@ static enum err find_classic(const struct consumer_group *cg, struct slice membe
         if (own == NULL) {
             return ERR_UNKNOWN_MEMBER_ID;
         }
-        if (!slice_eq(own->id, member_id)) {
+        if (!slice_eq(own->base.id, member_id)) {
             return ERR_FENCED_INSTANCE_ID;
         }
     }
@@ -40,8 +40,8 @@ static bool fits(const struct consumer_group *cg, const struct wire_join_group_r
     for (int32_t i = 0; i < body->protocols_count; i++) {
         bool all = true;
         size_t at = 0;
-        for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
-            bool has = m->classic_protocols == NULL || slice_eq(m->id, body->member_id);
+        for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
+            bool has = m->classic_protocols == NULL || slice_eq(m->base.id, body->member_id);
             for (size_t k = 0; !has && k < m->classic_protocols->count; k++) {
                 has = slice_eq(m->classic_protocols->at[k].name, body->protocols[i].name);
             }
@@ -59,11 +59,11 @@ static bool update_member(struct consumer_change *c, const struct group_request 
                           struct consumer_member *m)
 {
     const struct wire_join_group_request *body = rq->body;
-    bool changed = m->epoch == CONSUMER_EPOCH_JOIN && m->target.count == 0; /* it is new */
-    consumer_member_set_text(&m->client_id,
-                             slice_is_null(rq->client_id) ? slice_str("") : rq->client_id);
-    consumer_member_set_text(&m->client_host, rq->client_host);
-    consumer_member_set_text(&m->rack_id, subscription->rack_id);
+    bool changed = m->base.epoch == GROUP_EPOCH_JOIN && m->target.count == 0; /* it is new */
+    group_own_replace(&m->base.client_id,
+                      slice_is_null(rq->client_id) ? slice_str("") : rq->client_id);
+    group_own_replace(&m->base.client_host, rq->client_host);
+    group_own_replace(&m->base.rack_id, subscription->rack_id);
     m->rebalance_timeout_ms =
         rq->version == 0 ? body->session_timeout_ms : body->rebalance_timeout_ms;
     m->classic_session_timeout_ms = body->session_timeout_ms;
@@ -82,11 +82,11 @@ static void answer_join(struct consumer_change *c, const struct group_request *r
 {
     struct arena *arena = &c->append->arena;
     struct wire_join_group_response *r = ARENA_NEW(arena, struct wire_join_group_response);
-    r->generation_id = m->epoch;
+    r->generation_id = m->base.epoch;
     r->protocol_type = slice_str("consumer");
     r->protocol_name = arena_dup(arena, m->classic_protocols->at[0].name);
     r->leader = slice_str(""); /* nobody: the coordinator assigns */
-    r->member_id = arena_dup(arena, m->id);
+    r->member_id = arena_dup(arena, m->base.id);
     /* It may have taken the place of the last member of the new protocol. */
     consumer_change_maybe_downgrade(c);
     consumer_change_finish(c, rq, r);
@@ -98,7 +98,7 @@ static void join(struct step *s, const struct group_request *rq, struct group *g
     const struct wire_join_group_request *body = rq->body;
     struct consumer_change c;
     consumer_change_begin(&c, s, g);
-    struct consumer_set owned = consumer_owned_of(subscription, s->shard);
+    struct group_set owned = consumer_owned_of(subscription, s->shard);
     struct consumer_joiner j = {
         .member_id = body->member_id.len > 0 ? body->member_id
                                              : group_member_new_id(s, rq, body->group_instance_id),
@@ -119,7 +119,7 @@ static void join(struct step *s, const struct group_request *rq, struct group *g
         consumer_member_await(s, m, CONSUMER_AWAIT_SYNC);
         answer_join(&c, rq, m);
     }
-    consumer_set_free(&owned);
+    group_set_free(&owned);
 }
 
 void consumer_classic_join(struct step *s, const struct group_request *rq, struct group *g)
@@ -152,13 +152,13 @@ void consumer_classic_join(struct step *s, const struct group_request *rq, struc
 /* A newer epoch waits for it, unless it is giving up partitions for the present one. */
 static bool must_rejoin(const struct consumer_member *m)
 {
-    return m->group->epoch > m->epoch && m->state != CONSUMER_MEMBER_UNREVOKED;
+    return m->group->epoch > m->base.epoch && m->state != CONSUMER_MEMBER_UNREVOKED;
 }
 
 static enum err check_sync(const struct wire_sync_group_request *body,
                            const struct consumer_member *m)
 {
-    if (body->generation_id != m->epoch) {
+    if (body->generation_id != m->base.epoch) {
         return ERR_ILLEGAL_GENERATION;
     }
     if ((body->protocol_type.len > 0 && !slice_eq_str(body->protocol_type, "consumer")) ||
@@ -201,8 +201,8 @@ void consumer_classic_sync(struct step *s, const struct group_request *rq, struc
 static bool can_take_more(const struct consumer_member *m)
 {
     for (size_t i = 0; i < m->target.count; i++) {
-        const struct consumer_partition *p = &m->target.at[i];
-        if (!consumer_set_has(&m->assigned, p) && map_get(&m->group->owners, MAP_KEY(*p)) != NULL) {
+        const struct group_partition *p = &m->target.at[i];
+        if (!group_set_has(&m->assigned, p) && map_get(&m->group->owners, MAP_KEY(*p)) != NULL) {
             return false;
         }
     }
@@ -214,7 +214,7 @@ void consumer_classic_heartbeat(struct step *s, const struct group_request *rq, 
     const struct wire_heartbeat_request *body = rq->body;
     struct consumer_member *m;
     enum err error = find_classic(g->consumer, body->member_id, body->group_instance_id, &m);
-    if (error == ERR_NONE && body->generation_id != m->epoch) {
+    if (error == ERR_NONE && body->generation_id != m->base.epoch) {
         error = ERR_ILLEGAL_GENERATION;
     }
     if (error != ERR_NONE) {
@@ -222,7 +222,7 @@ void consumer_classic_heartbeat(struct step *s, const struct group_request *rq, 
         return;
     }
     consumer_member_touch(s, m);
-    if (m->epoch < g->consumer->epoch || m->state == CONSUMER_MEMBER_UNREVOKED ||
+    if (m->base.epoch < g->consumer->epoch || m->state == CONSUMER_MEMBER_UNREVOKED ||
         (m->state == CONSUMER_MEMBER_UNRELEASED && can_take_more(m))) {
         consumer_member_await(s, m, CONSUMER_AWAIT_JOIN);
         refuse(s, rq, ERR_REBALANCE_IN_PROGRESS);
@@ -239,7 +239,7 @@ static enum err leave_one(struct consumer_change *c,
     struct consumer_member *m = consumer_member_find(c->cg, who->member_id);
     if (!slice_is_null(who->group_instance_id)) {
         m = consumer_member_of_instance(c->cg, who->group_instance_id);
-        if (m != NULL && who->member_id.len > 0 && !slice_eq(m->id, who->member_id)) {
+        if (m != NULL && who->member_id.len > 0 && !slice_eq(m->base.id, who->member_id)) {
             return ERR_FENCED_INSTANCE_ID;
         }
     }
@@ -247,7 +247,7 @@ static enum err leave_one(struct consumer_change *c,
         return ERR_UNKNOWN_MEMBER_ID;
     }
     log_info(c->s->shard->log, "group", "member leaves", "group=%.*s member=%.*s reason=\"%.*s\"",
-             SLICE_ARG(c->cg->group->id), SLICE_ARG(m->id), SLICE_ARG(who->reason));
+             SLICE_ARG(c->cg->group->id), SLICE_ARG(m->base.id), SLICE_ARG(who->reason));
     consumer_change_remove(c, m);
     return ERR_NONE;
 }

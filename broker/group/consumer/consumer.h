@@ -13,60 +13,20 @@
  * No partition is ever given to a member while another one may still read it: `owners` has every
  * partition that is assigned to a member or being revoked from it.
  *
- * Memory changes at once, the records are written in one batch (change.c), the answer waits until
- * they are committed. An answer without records waits for the group's last batch on its way, as it
- * may tell what that batch says. If a batch fails, memory is ahead of the log: the whole group is
- * written with the next change or answer, so that no member is told of an epoch or a partition that
- * another coordinator would not know of.
+ * Records are written and responses sent as broker/group/change.h describes.
  *
  * Members of the classic protocol live in such a group, too, while its members are migrated
  * (classic.c); convert.c changes the protocol of a whole group. */
 #ifndef BROKER_GROUP_CONSUMER_CONSUMER_H
 #define BROKER_GROUP_CONSUMER_CONSUMER_H
 
-#include "base/uuid.h"
-#include "broker/group/private.h"
-
-/* ---- sets of partitions (partitions.c) ---- */
-
-/* No padding: its bytes are a key. */
-struct consumer_partition {
-    struct uuid topic;
-    int64_t index;
-};
-
-/* Sorted, each once. Zeroed: empty. Owned: consumer_set_free(). */
-struct consumer_set {
-    struct consumer_partition *at;
-    size_t count;
-    size_t cap;
-};
-
-int consumer_partition_cmp(const void *a, const void *b);
-/* Adds at the end; consumer_set_sort() must follow before any other use. */
-void consumer_set_add(struct consumer_set *set, struct uuid topic, int32_t index);
-void consumer_set_sort(struct consumer_set *set);
-void consumer_set_free(struct consumer_set *set);
-bool consumer_set_has(const struct consumer_set *set, const struct consumer_partition *p);
-bool consumer_set_eq(const struct consumer_set *a, const struct consumer_set *b);
-/* Is all of `part` in `whole`? */
-bool consumer_set_within(const struct consumer_set *part, const struct consumer_set *whole);
-/* Has something of the other? */
-bool consumer_set_meets(const struct consumer_set *a, const struct consumer_set *b);
-struct consumer_set consumer_set_copy(const struct consumer_set *set);
-struct consumer_set consumer_set_and(const struct consumer_set *a, const struct consumer_set *b);
-struct consumer_set consumer_set_or(const struct consumer_set *a, const struct consumer_set *b);
-struct consumer_set consumer_set_minus(const struct consumer_set *a, const struct consumer_set *b);
-/* How many of one topic follow from `at` on. */
-size_t consumer_set_run(const struct consumer_set *set, size_t at);
+#include "broker/group/change.h"
+#include "broker/group/roster.h"
+#include "broker/group/set.h"
+#include "broker/group/topics.h"
+#include "broker/group/type.h"
 
 /* ---- members and groups ---- */
-
-enum {
-    CONSUMER_EPOCH_JOIN = 0,
-    CONSUMER_EPOCH_LEAVE = -1,
-    CONSUMER_EPOCH_STATIC_LEAVE = -2, /* a static member that means to come back */
-};
 
 /* The numbers are Kafka's, on disk. */
 enum consumer_member_state {
@@ -80,12 +40,8 @@ enum consumer_member_state {
 enum consumer_awaited { CONSUMER_AWAIT_REVOKE, CONSUMER_AWAIT_JOIN, CONSUMER_AWAIT_SYNC };
 
 struct consumer_member {
+    struct group_roster_member base;
     struct consumer_group *group;
-    struct slice id;
-    struct slice instance_id; /* null: dynamic */
-    struct slice rack_id;     /* null: none */
-    struct slice client_id;
-    struct slice client_host;
     int32_t rebalance_timeout_ms;
     struct slice *topics; /* subscribed by name, sorted, each once */
     size_t topics_count;
@@ -94,13 +50,10 @@ struct consumer_member {
     /* Of a member that speaks the classic protocol; else NULL. */
     struct group_protocols *classic_protocols;
     int32_t classic_session_timeout_ms;
-    int32_t epoch;
-    int32_t previous_epoch;
     enum consumer_member_state state;
-    struct consumer_set assigned;
-    struct consumer_set revoking; /* told to give up, not confirmed yet */
-    struct consumer_set target;
-    struct group_timer session;
+    struct group_set assigned;
+    struct group_set revoking; /* told to give up, not confirmed yet */
+    struct group_set target;
     struct group_timer rebalance;
     enum consumer_awaited awaited;
     int32_t awaited_epoch; /* of the member or the group when `rebalance` was armed */
@@ -116,7 +69,7 @@ struct consumer_regex {
 };
 
 struct consumer_owner {
-    struct consumer_partition partition;
+    struct group_partition partition;
     struct consumer_member *member;
     int32_t since; /* epoch with which the member got it */
 };
@@ -127,12 +80,9 @@ struct consumer_group {
     int32_t target_epoch;
     int64_t metadata_hash;  /* of the topics subscribed to, for the group epoch */
     uint64_t metadata_seen; /* shard->metadata_serial that the hash was compared with */
-    struct map members;     /* by id */
-    struct map statics;     /* by instance id */
-    struct map owners;      /* struct consumer_owner by partition */
-    struct map regexes;     /* struct consumer_regex by text */
-    bool rewrite;           /* a batch was lost: memory is ahead of the log */
-    uint64_t last_append;   /* id of the group's newest batch on its way; 0: none */
+    struct group_roster roster;
+    struct map owners;  /* struct consumer_owner by partition */
+    struct map regexes; /* struct consumer_regex by text */
 };
 
 /* settings.c. In ms: the group's own setting (consumer.session.timeout.ms …) within the broker's
@@ -161,14 +111,12 @@ void consumer_member_add(struct consumer_group *cg, struct consumer_member *m);
 /* Takes it out and frees it; its partitions are free. */
 void consumer_member_remove(struct consumer_member *m);
 /* Replaces what the member has; keeps `owners` true. */
-void consumer_member_set_partitions(struct consumer_member *m, struct consumer_set take_assigned,
-                                    struct consumer_set take_revoking);
+void consumer_member_set_partitions(struct consumer_member *m, struct group_set take_assigned,
+                                    struct group_set take_revoking);
 /* With which epoch did the member get the partition, that it has? -1: it has it not. */
-int32_t consumer_member_since(const struct consumer_member *m, const struct consumer_partition *p);
-void consumer_member_set_since(struct consumer_member *m, const struct consumer_partition *p,
+int32_t consumer_member_since(const struct consumer_member *m, const struct group_partition *p);
+void consumer_member_set_since(struct consumer_member *m, const struct group_partition *p,
                                int32_t epoch);
-void consumer_member_set_epoch(struct consumer_member *m, int32_t epoch);
-void consumer_member_set_text(struct slice *field, struct slice value);
 /* Sorts and removes what comes twice; true if that differs from what it had. */
 bool consumer_member_set_topics(struct consumer_member *m, const struct slice *names, size_t count);
 /* Takes the new regular expression, counted in the group; null: none. True if it differs. */
@@ -211,27 +159,23 @@ bool consumer_subscriptions_changed(struct consumer_group *cg);
 /* INVALID_REGULAR_EXPRESSION with a text made in `arena`. */
 enum err consumer_regex_check(struct slice regex, struct arena *arena, struct slice *why);
 /* The topics of a member that exist, each once, sorted by id. */
-struct consumer_topic {
-    struct uuid id;
-    int32_t partitions;
-};
-struct consumer_topic *consumer_member_topics(const struct consumer_member *m, struct arena *arena,
-                                              size_t *count);
+struct group_known_topic *consumer_member_topics(const struct consumer_member *m,
+                                                 struct arena *arena, size_t *count);
 
 /* target.c: computes the target for the group's epoch, writes what changed. */
 void consumer_target_update(struct consumer_change *c);
 
 /* reconcile.c: one step of the member towards its target. `owned` NULL: the member did not say what
  * it owns. True if anything changed. */
-bool consumer_reconcile(struct consumer_member *m, const struct consumer_set *owned);
+bool consumer_reconcile(struct consumer_member *m, const struct group_set *owned);
 
 /* assign_uniform.c, assign_range.c. Members are in the order of their ids. */
 struct consumer_subscriber {
-    struct slice name;                   /* instance id, else member id */
-    const struct consumer_topic *topics; /* sorted by id */
+    struct slice name;                      /* instance id, else member id */
+    const struct group_known_topic *topics; /* sorted by id */
     size_t topics_count;
-    const struct consumer_set *before; /* the former target */
-    struct consumer_set target;        /* out: filled, not sorted */
+    const struct group_set *before; /* the former target */
+    struct group_set target;        /* out: filled, not sorted */
 };
 struct consumer_assignor {
     const char *name;
@@ -242,8 +186,8 @@ void consumer_assign_range(struct consumer_subscriber *members, size_t count);
 /* NULL: no such. Names as in configurations ("uniform", or the class name that Kafka takes too). */
 const struct consumer_assignor *consumer_assignor_find(struct slice name);
 /* Every topic of the members once, sorted by id. */
-struct consumer_topic *consumer_topics_of_all(const struct consumer_subscriber *members,
-                                              size_t count, struct arena *arena, size_t *topics);
+struct group_known_topic *consumer_topics_of_all(const struct consumer_subscriber *members,
+                                                 size_t count, struct arena *arena, size_t *topics);
 bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic);
 
 /* ---- records (records.c): written in `arena`, applied at load ---- */
@@ -258,9 +202,8 @@ struct shard_record consumer_record_current(const struct consumer_member *m, str
 void consumer_tombstones_member(const struct consumer_member *m, struct group_pending_append *p);
 void consumer_tombstones_group(struct slice group_id, struct group_pending_append *p);
 void consumer_record_all(const struct consumer_group *cg, struct group_pending_append *p);
-/* replay.c. `type` is the version of the key. Errors: CORRUPT. */
-enum err MUST_USE consumer_replay(struct group_shard *shard, int16_t type,
-                                  struct shard_record record);
+/* replay.c */
+extern const struct group_record_type CONSUMER_RECORDS[];
 
 /* ---- requests ---- */
 
@@ -277,16 +220,16 @@ struct consumer_joiner {
     struct slice member_id;
     struct slice instance_id; /* null: dynamic */
     int32_t epoch;
-    const struct consumer_set *owned; /* NULL: not said */
-    bool joins;                       /* may be made */
-    bool classic;                     /* by JoinGroup, which has no epoch */
+    const struct group_set *owned; /* NULL: not said */
+    bool joins;                    /* may be made */
+    bool classic;                  /* by JoinGroup, which has no epoch */
 };
 enum err consumer_member_admit(struct consumer_change *c, const struct consumer_joiner *j,
                                struct consumer_member **out, struct slice *why);
 
 /* The steps after a member's subscription: epoch, target, reconciliation, with their records. */
 void consumer_change_advance(struct consumer_change *c, struct consumer_member *m,
-                             const struct consumer_set *owned, bool bump);
+                             const struct group_set *owned, bool bump);
 
 /* classic.c: members of the classic protocol in a group that has consumer members. */
 void consumer_classic_join(struct step *s, const struct group_request *rq, struct group *g);
@@ -307,21 +250,20 @@ bool consumer_member_reads(const struct consumer_member *m, int32_t epoch, struc
 enum err MUST_USE consumer_read_subscription(struct slice bytes, struct arena *arena,
                                              struct wire_consumer_protocol_subscription *out);
 enum err MUST_USE consumer_read_assignment(struct slice bytes, const struct group_shard *shard,
-                                           struct consumer_set *out);
-struct consumer_set
-consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
-                  const struct group_shard *shard);
+                                           struct group_set *out);
+struct group_set consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
+                                   const struct group_shard *shard);
 /* In the version that the member's own bytes have. */
 struct slice consumer_write_assignment(const struct consumer_member *m, struct arena *arena);
 
 /* convert.c: a classic group takes its first member of the new protocol. Errors:
  * GROUP_ID_NOT_FOUND. */
 enum err MUST_USE consumer_upgrade(struct consumer_change *c, struct group *g, struct slice *why);
-/* A group without members forgets the protocol it had. */
-void consumer_forget_empty_classic(struct consumer_change *c, struct group *g);
-void consumer_forget_empty_consumer(struct step *s, struct group *g);
 
 /* verify.c */
 void consumer_group_verify(const struct consumer_group *cg);
+
+/* type.c */
+extern const struct group_type CONSUMER_TYPE;
 
 #endif

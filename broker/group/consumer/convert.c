@@ -3,28 +3,6 @@
 #include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
 
-/* ---- without members ---- */
-
-void consumer_forget_empty_classic(struct consumer_change *c, struct group *g)
-{
-    ASSERT(g->members.count == 0);
-    group_lost_take(g, c->append);
-    if (g->persisted) {
-        group_append_record(c->append, group_records_group_tombstone(g->id, &c->append->arena));
-    }
-    group_make_blank(g);
-}
-
-void consumer_forget_empty_consumer(struct step *s, struct group *g)
-{
-    ASSERT(g->consumer->members.count == 0);
-    struct group_pending_append *p = group_append_new(s->shard);
-    group_lost_take(g, p);
-    consumer_tombstones_group(g->id, p);
-    consumer_group_free(g->consumer);
-    group_append_submit(s, p);
-}
-
 /* ---- up ---- */
 
 static enum err take_subscription(struct consumer_member *m, const struct group_shard *shard,
@@ -39,7 +17,7 @@ static enum err take_subscription(struct consumer_member *m, const struct group_
     if (e == ERR_NONE) {
         consumer_member_set_topics(m, subscription.topics,
                                    (size_t)max_i64(subscription.topics_count, 0));
-        consumer_member_set_text(&m->rack_id, subscription.rack_id);
+        group_own_replace(&m->base.rack_id, subscription.rack_id);
     }
     arena_fini(&arena);
     return e;
@@ -53,14 +31,14 @@ static struct consumer_member *copy_member(const struct group_member *from)
         consumer_member_free(m);
         return NULL;
     }
-    consumer_member_set_text(&m->instance_id, from->instance_id);
-    consumer_member_set_text(&m->client_id, from->client_id);
-    consumer_member_set_text(&m->client_host, from->client_host);
+    group_own_replace(&m->base.instance_id, from->instance_id);
+    group_own_replace(&m->base.client_id, from->client_id);
+    group_own_replace(&m->base.client_host, from->client_host);
     m->rebalance_timeout_ms = from->rebalance_timeout_ms;
     m->classic_session_timeout_ms = from->session_timeout_ms;
     m->classic_protocols = group_protocols_clone(from->protocols);
-    m->epoch = from->group->generation;
-    m->previous_epoch = m->epoch;
+    m->base.epoch = from->group->generation;
+    m->base.previous_epoch = m->base.epoch;
     m->state = CONSUMER_MEMBER_STABLE;
     return m;
 }
@@ -128,8 +106,8 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct sli
     cg->target_epoch = generation;
     for (size_t i = 0; i < members; i++) {
         consumer_member_add(cg, copies[i]);
-        consumer_member_set_partitions(copies[i], consumer_set_copy(&copies[i]->target),
-                                       (struct consumer_set){0});
+        consumer_member_set_partitions(copies[i], group_set_copy(&copies[i]->target),
+                                       (struct group_set){0});
         consumer_member_touch(c->s, copies[i]);
     }
     consumer_record_all(cg, c->append);
@@ -142,21 +120,21 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct sli
 static bool all_classic(const struct consumer_group *cg)
 {
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         if (m->classic_protocols == NULL) {
             return false;
         }
     }
-    return cg->members.count > 0;
+    return cg->roster.members.count > 0;
 }
 
 static struct group_member *copy_back(const struct consumer_member *from, struct arena *arena)
 {
     struct group_member *m = MEM_NEW(struct group_member);
-    m->id = group_own(from->id);
-    m->instance_id = group_own(from->instance_id);
-    m->client_id = group_own(from->client_id);
-    m->client_host = group_own(from->client_host);
+    m->id = group_own(from->base.id);
+    m->instance_id = group_own(from->base.instance_id);
+    m->client_id = group_own(from->base.client_id);
+    m->client_host = group_own(from->base.client_host);
     m->rebalance_timeout_ms = from->rebalance_timeout_ms;
     m->session_timeout_ms = from->classic_session_timeout_ms;
     m->protocols = group_protocols_clone(from->classic_protocols);
@@ -200,8 +178,8 @@ static int32_t newest_epoch(const struct consumer_group *cg)
 {
     int32_t newest = 0;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
-        newest = (int32_t)max_i64(newest, m->epoch);
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
+        newest = (int32_t)max_i64(newest, m->base.epoch);
     }
     return newest;
 }
@@ -211,16 +189,17 @@ void consumer_change_maybe_downgrade(struct consumer_change *c)
     struct consumer_group *cg = c->cg;
     struct group *g = cg->group;
     if (!c->s->shard->config.consumer_downgrade || !all_classic(cg) ||
-        cg->members.count > (size_t)c->s->shard->config.max_size) {
+        cg->roster.members.count > (size_t)c->s->shard->config.max_size) {
         return;
     }
     log_info(c->s->shard->log, "group", "changes to the classic protocol",
-             "group=%.*s epoch=%d members=%zu", SLICE_ARG(g->id), cg->epoch, cg->members.count);
+             "group=%.*s epoch=%d members=%zu", SLICE_ARG(g->id), cg->epoch,
+             cg->roster.members.count);
     group_lost_take(g, c->append);
-    struct group_member **copies = mem_zalloc(cg->members.count, sizeof *copies);
+    struct group_member **copies = mem_zalloc(cg->roster.members.count, sizeof *copies);
     size_t count = 0;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         consumer_tombstones_member(m, c->append);
         copies[count++] = copy_back(m, &c->append->arena);
     }

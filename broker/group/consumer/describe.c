@@ -15,14 +15,14 @@ enum { MEMBER_TYPE_CLASSIC = 0, MEMBER_TYPE_CONSUMER = 1 };
 /* The assignment and the target have structures of the same form. */
 _Static_assert(sizeof(TOPIC) == sizeof(TARGET_TOPIC), "one form");
 
-static TOPIC *describe_set(const struct consumer_set *set, const struct metadata_image *image,
+static TOPIC *describe_set(const struct group_set *set, const struct metadata_image *image,
                            struct arena *arena, int32_t *count)
 {
     TOPIC *topics = ARENA_ARRAY(arena, set->count, TOPIC);
     *count = 0;
     size_t run;
     for (size_t at = 0; at < set->count; at += run) {
-        run = consumer_set_run(set, at);
+        run = group_set_run(set, at);
         const struct metadata_topic *t =
             image == NULL ? NULL : metadata_topic_by_id(image, set->at[at].topic);
         if (t == NULL) {
@@ -42,22 +42,22 @@ static TOPIC *describe_set(const struct consumer_set *set, const struct metadata
 static void describe_member(const struct consumer_member *m, struct arena *arena, MEMBER *to)
 {
     const struct metadata_image *image = m->group->group->shard->image;
-    to->member_id = arena_dup(arena, m->id);
-    to->instance_id = arena_dup(arena, m->instance_id);
-    to->rack_id = arena_dup(arena, m->rack_id);
-    to->member_epoch = m->epoch;
-    to->client_id = arena_dup(arena, m->client_id);
-    to->client_host = arena_dup(arena, m->client_host);
+    to->member_id = arena_dup(arena, m->base.id);
+    to->instance_id = arena_dup(arena, m->base.instance_id);
+    to->rack_id = arena_dup(arena, m->base.rack_id);
+    to->member_epoch = m->base.epoch;
+    to->client_id = arena_dup(arena, m->base.client_id);
+    to->client_host = arena_dup(arena, m->base.client_host);
     to->subscribed_topic_names = ARENA_ARRAY(arena, m->topics_count, struct slice);
     for (size_t i = 0; i < m->topics_count; i++) {
         to->subscribed_topic_names[i] = arena_dup(arena, m->topics[i]);
     }
     to->subscribed_topic_names_count = (int32_t)m->topics_count;
     to->subscribed_topic_regex = arena_dup(arena, m->regex);
-    struct consumer_set has = consumer_set_or(&m->assigned, &m->revoking);
+    struct group_set has = group_set_or(&m->assigned, &m->revoking);
     to->assignment.topic_partitions =
         describe_set(&has, image, arena, &to->assignment.topic_partitions_count);
-    consumer_set_free(&has);
+    group_set_free(&has);
     to->target_assignment.topic_partitions = (void *)describe_set(
         &m->target, image, arena, &to->target_assignment.topic_partitions_count);
     to->member_type = m->classic_protocols != NULL ? MEMBER_TYPE_CLASSIC : MEMBER_TYPE_CONSUMER;
@@ -89,9 +89,9 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
     out->group_epoch = cg->epoch;
     out->assignment_epoch = cg->target_epoch;
     out->assignor_name = arena_dup(arena, consumer_group_assignor(cg));
-    out->members = ARENA_ARRAY(arena, cg->members.count, MEMBER);
+    out->members = ARENA_ARRAY(arena, cg->roster.members.count, MEMBER);
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         describe_member(m, arena, &out->members[out->members_count++]);
     }
 }

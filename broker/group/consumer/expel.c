@@ -5,7 +5,7 @@ static void expel(struct step *s, struct consumer_member *m, const char *why)
 {
     struct group *g = m->group->group;
     log_info(s->shard->log, "group", why, "group=%.*s member=%.*s epoch=%d", SLICE_ARG(g->id),
-             SLICE_ARG(m->id), m->epoch);
+             SLICE_ARG(m->base.id), m->base.epoch);
     struct consumer_change c;
     consumer_change_begin(&c, s, g);
     consumer_change_remove(&c, m);
@@ -20,8 +20,8 @@ void consumer_member_session_expired(struct step *s, struct consumer_member *m)
 
 void consumer_member_rebalance_expired(struct step *s, struct consumer_member *m)
 {
-    bool late = m->awaited == CONSUMER_AWAIT_JOIN ? m->epoch < m->group->epoch
-                                                  : m->awaited_epoch == m->epoch;
+    bool late = m->awaited == CONSUMER_AWAIT_JOIN ? m->base.epoch < m->group->epoch
+                                                  : m->awaited_epoch == m->base.epoch;
     if (late) {
         expel(s, m, "member is too slow to rebalance");
     }

@@ -4,8 +4,7 @@
 
 struct consumer_group *consumer_group_new(struct group *g)
 {
-    ASSERT(g->consumer == NULL);
-    ASSERT(g->members.count == 0);
+    group_set_type(g, GROUP_TYPE_CONSUMER);
     struct consumer_group *cg = MEM_NEW(struct consumer_group);
     cg->group = g;
     g->consumer = cg;
@@ -15,23 +14,23 @@ struct consumer_group *consumer_group_new(struct group *g)
 void consumer_group_free(struct consumer_group *cg)
 {
     size_t at = 0;
-    for (struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         consumer_member_remove(m);
     }
     ASSERT(cg->owners.count == 0);
     ASSERT(cg->regexes.count == 0);
-    map_fini(&cg->members);
-    map_fini(&cg->statics);
+    group_roster_fini(&cg->roster);
     map_fini(&cg->owners);
     map_fini(&cg->regexes);
     cg->group->consumer = NULL;
+    group_set_type(cg->group, GROUP_TYPE_CLASSIC);
     mem_free(cg);
 }
 
 void consumer_group_loaded(struct step *s, struct consumer_group *cg)
 {
     size_t at = 0;
-    for (struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         consumer_member_touch(s, m);
         if (m->state == CONSUMER_MEMBER_UNREVOKED && m->classic_protocols == NULL) {
             consumer_member_await(s, m, CONSUMER_AWAIT_REVOKE);
@@ -41,14 +40,14 @@ void consumer_group_loaded(struct step *s, struct consumer_group *cg)
 
 const char *consumer_group_state(const struct consumer_group *cg)
 {
-    if (cg->members.count == 0) {
+    if (cg->roster.members.count == 0) {
         return "Empty";
     }
     if (cg->epoch > cg->target_epoch) {
         return "Assigning";
     }
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         if (!consumer_member_is_reconciled(m)) {
             return "Reconciling";
         }
@@ -60,7 +59,7 @@ static size_t votes(const struct consumer_group *cg, struct slice assignor)
 {
     size_t count = 0;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         count += !slice_is_null(m->assignor) && slice_eq(m->assignor, assignor);
     }
     return count;
@@ -71,7 +70,7 @@ struct slice consumer_group_assignor(const struct consumer_group *cg)
     struct slice best = slice_str(cg->group->shard->config.consumer_assignor);
     size_t best_votes = 0;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         if (!slice_is_null(m->assignor) && !slice_eq(m->assignor, best)) {
             size_t count = votes(cg, m->assignor);
             if (count > max_size(best_votes, votes(cg, best))) {
@@ -96,7 +95,7 @@ static bool has(const struct slice *names, size_t count, struct slice name)
 bool consumer_group_subscribes(const struct consumer_group *cg, struct slice topic)
 {
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         if (has(m->topics, m->topics_count, topic)) {
             return true;
         }
@@ -113,14 +112,14 @@ bool consumer_group_subscribes(const struct consumer_group *cg, struct slice top
 enum err consumer_offsets_allowed(const struct consumer_group *cg, struct slice member_id,
                                   int32_t epoch)
 {
-    if (epoch < 0 && cg->members.count == 0) {
+    if (epoch < 0 && cg->roster.members.count == 0) {
         return ERR_NONE; /* an administrator */
     }
     const struct consumer_member *m = consumer_member_find(cg, member_id);
     if (m == NULL) {
         return ERR_UNKNOWN_MEMBER_ID;
     }
-    if (epoch == m->epoch) {
+    if (epoch == m->base.epoch) {
         return ERR_NONE;
     }
     return m->classic_protocols != NULL ? ERR_ILLEGAL_GENERATION : ERR_STALE_MEMBER_EPOCH;
@@ -134,7 +133,7 @@ bool consumer_member_reads(const struct consumer_member *m, int32_t epoch, struc
     if (t == NULL) {
         return false;
     }
-    struct consumer_partition p = {t->id, partition};
+    struct group_partition p = {t->id, partition};
     int32_t since = consumer_member_since(m, &p);
     return since >= 0 && since <= epoch;
 }

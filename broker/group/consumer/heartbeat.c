@@ -26,14 +26,14 @@ static void refuse(struct consumer_change *c, const struct group_request *rq, en
 #define TOPIC struct wire_consumer_group_heartbeat_response_assignment_topic_partitions
 
 static struct wire_consumer_group_heartbeat_response_assignment *
-assignment_of(const struct consumer_set *set, struct arena *arena)
+assignment_of(const struct group_set *set, struct arena *arena)
 {
     struct wire_consumer_group_heartbeat_response_assignment *a =
         ARENA_NEW(arena, struct wire_consumer_group_heartbeat_response_assignment);
     a->topic_partitions = ARENA_ARRAY(arena, set->count, TOPIC);
     size_t run;
     for (size_t at = 0; at < set->count; at += run) {
-        run = consumer_set_run(set, at);
+        run = group_set_run(set, at);
         TOPIC *to = &a->topic_partitions[a->topic_partitions_count++];
         to->topic_id = set->at[at].topic;
         to->partitions = ARENA_ARRAY(arena, run, int32_t);
@@ -93,15 +93,14 @@ static enum err check_epoch(const struct group_request *rq, struct slice *why)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
     const char *text = NULL;
-    if (body->member_epoch == CONSUMER_EPOCH_JOIN) {
+    if (body->member_epoch == GROUP_EPOCH_JOIN) {
         return check_join(rq, why);
     }
-    if (body->member_epoch < CONSUMER_EPOCH_STATIC_LEAVE) {
+    if (body->member_epoch < GROUP_EPOCH_STATIC_LEAVE) {
         text = "MemberEpoch is invalid.";
     } else if (body->member_id.len == 0) {
         text = "MemberId can't be empty.";
-    } else if (body->member_epoch == CONSUMER_EPOCH_STATIC_LEAVE &&
-               slice_is_null(body->instance_id)) {
+    } else if (body->member_epoch == GROUP_EPOCH_STATIC_LEAVE && slice_is_null(body->instance_id)) {
         text = "InstanceId can't be null.";
     }
     *why = text == NULL ? SLICE_NULL : slice_str(text);
@@ -154,8 +153,13 @@ static enum err open_group(struct consumer_change *c,
     if (g != NULL && g->state == GROUP_STATE_DEAD) {
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }
+    if (g != NULL && g->type != GROUP_TYPE_CLASSIC && g->type != GROUP_TYPE_CONSUMER) {
+        *why = slice_str(arena_printf(&c->append->arena, "Group %.*s is not a consumer group.",
+                                      SLICE_ARG(g->id)));
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
     if (g == NULL || g->consumer == NULL) {
-        if (body->member_epoch != CONSUMER_EPOCH_JOIN) {
+        if (body->member_epoch != GROUP_EPOCH_JOIN) {
             *why = slice_str(arena_printf(&c->append->arena, "Consumer group %.*s not found.",
                                           SLICE_ARG(body->group_id)));
             return ERR_GROUP_ID_NOT_FOUND;
@@ -164,7 +168,7 @@ static enum err open_group(struct consumer_change *c,
         if (g->members.count > 0) {
             TRY(consumer_upgrade(c, g, why));
         } else {
-            consumer_forget_empty_classic(c, g);
+            group_change_replace_classic(c->append, g);
             consumer_group_new(g);
         }
     }
@@ -180,16 +184,14 @@ static bool update_member(struct consumer_change *c, const struct group_request 
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
     struct shard_record before = consumer_record_member(m, &c->append->arena);
-    bool joins = body->member_epoch == CONSUMER_EPOCH_JOIN;
-    bool changed = m->epoch == CONSUMER_EPOCH_JOIN && m->target.count == 0; /* it is new */
-    consumer_member_set_text(&m->client_id,
-                             slice_is_null(rq->client_id) ? slice_str("") : rq->client_id);
-    consumer_member_set_text(&m->client_host, rq->client_host);
+    bool joins = body->member_epoch == GROUP_EPOCH_JOIN;
+    bool changed = m->base.epoch == GROUP_EPOCH_JOIN && m->target.count == 0; /* it is new */
+    group_roster_member_set_client(&m->base, rq);
     if (joins || !slice_is_null(body->rack_id)) {
-        consumer_member_set_text(&m->rack_id, body->rack_id);
+        group_own_replace(&m->base.rack_id, body->rack_id);
     }
     if (joins || !slice_is_null(body->server_assignor)) {
-        consumer_member_set_text(&m->assignor, body->server_assignor);
+        group_own_replace(&m->assignor, body->server_assignor);
     }
     if (body->rebalance_timeout_ms >= 0) {
         m->rebalance_timeout_ms = body->rebalance_timeout_ms;
@@ -213,23 +215,23 @@ static bool update_member(struct consumer_change *c, const struct group_request 
     return changed;
 }
 
-static struct consumer_set read_owned(const struct wire_consumer_group_heartbeat_request *body)
+static struct group_set read_owned(const struct wire_consumer_group_heartbeat_request *body)
 {
-    struct consumer_set set = {0};
+    struct group_set set = {0};
     for (int32_t i = 0; i < body->topic_partitions_count; i++) {
         for (int32_t k = 0; k < body->topic_partitions[i].partitions_count; k++) {
-            consumer_set_add(&set, body->topic_partitions[i].topic_id,
-                             body->topic_partitions[i].partitions[k]);
+            group_set_add(&set, body->topic_partitions[i].topic_id,
+                          body->topic_partitions[i].partitions[k]);
         }
     }
-    consumer_set_sort(&set);
+    group_set_sort(&set);
     return set;
 }
 
 /* A member that tells everything wants to be told everything. */
 static bool is_full(const struct wire_consumer_group_heartbeat_request *body)
 {
-    return body->member_epoch == CONSUMER_EPOCH_JOIN ||
+    return body->member_epoch == GROUP_EPOCH_JOIN ||
            (body->rebalance_timeout_ms >= 0 && body->topic_partitions_count >= 0 &&
             (body->subscribed_topic_names_count >= 0 ||
              !slice_is_null(body->subscribed_topic_regex)));
@@ -241,23 +243,24 @@ static const struct consumer_assignor *preferred(const struct consumer_group *cg
 }
 
 static void stay(struct consumer_change *c, const struct group_request *rq,
-                 struct consumer_member *m, const struct consumer_set *owned)
+                 struct consumer_member *m, const struct group_set *owned)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
-    struct consumer_set before = consumer_set_copy(&m->assigned);
+    struct group_set before = group_set_copy(&m->assigned);
     bool bump = update_member(c, rq, m);
     bump = bump || (c->preferred != NULL && c->preferred != preferred(c->cg));
-    if (m->epoch == CONSUMER_EPOCH_STATIC_LEAVE) {
-        consumer_member_set_epoch(m, CONSUMER_EPOCH_JOIN); /* it is back, under the same id */
+    if (m->base.epoch == GROUP_EPOCH_STATIC_LEAVE) {
+        group_roster_member_set_epoch(&m->base,
+                                      GROUP_EPOCH_JOIN); /* it is back, under the same id */
     }
     consumer_change_advance(c, m, owned, bump);
     consumer_member_touch(c->s, m);
-    struct wire_consumer_group_heartbeat_response *r = new_response(c, m->id, m->epoch);
+    struct wire_consumer_group_heartbeat_response *r = new_response(c, m->base.id, m->base.epoch);
     r->heartbeat_interval_ms = consumer_group_heartbeat_interval(c->cg);
-    if (is_full(body) || !consumer_set_eq(&before, &m->assigned)) {
+    if (is_full(body) || !group_set_eq(&before, &m->assigned)) {
         r->assignment = assignment_of(&m->assigned, &c->append->arena);
     }
-    consumer_set_free(&before);
+    group_set_free(&before);
     consumer_change_finish(c, rq, r);
 }
 
@@ -277,8 +280,8 @@ static struct slice new_member_id(struct step *s, struct arena *arena)
 static void join_or_stay(struct consumer_change *c, const struct group_request *rq)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
-    struct consumer_set owned = read_owned(body);
-    bool joins = body->member_epoch == CONSUMER_EPOCH_JOIN;
+    struct group_set owned = read_owned(body);
+    bool joins = body->member_epoch == GROUP_EPOCH_JOIN;
     struct consumer_joiner j = {
         .member_id =
             body->member_id.len > 0 ? body->member_id : new_member_id(c->s, &c->append->arena),
@@ -296,7 +299,7 @@ static void join_or_stay(struct consumer_change *c, const struct group_request *
     } else {
         refuse(c, rq, error, why);
     }
-    consumer_set_free(&owned);
+    group_set_free(&owned);
 }
 
 /* ---- leaving ---- */
@@ -305,9 +308,8 @@ static enum err find_leaver(struct consumer_change *c,
                             const struct wire_consumer_group_heartbeat_request *body,
                             struct consumer_member **out, struct slice *why)
 {
-    struct consumer_joiner j = {.member_id = body->member_id,
-                                .instance_id = body->instance_id,
-                                .epoch = CONSUMER_EPOCH_JOIN};
+    struct consumer_joiner j = {
+        .member_id = body->member_id, .instance_id = body->instance_id, .epoch = GROUP_EPOCH_JOIN};
     return consumer_member_admit(c, &j, out, why);
 }
 
@@ -322,13 +324,12 @@ static void leave(struct consumer_change *c, const struct group_request *rq)
         return;
     }
     log_info(c->s->shard->log, "group", "member leaves", "group=%.*s member=%.*s for_a_while=%s",
-             SLICE_ARG(c->cg->group->id), SLICE_ARG(m->id),
-             body->member_epoch == CONSUMER_EPOCH_STATIC_LEAVE ? "true" : "false");
-    if (body->member_epoch == CONSUMER_EPOCH_STATIC_LEAVE) {
-        consumer_member_set_epoch(m, CONSUMER_EPOCH_STATIC_LEAVE);
+             SLICE_ARG(c->cg->group->id), SLICE_ARG(m->base.id),
+             body->member_epoch == GROUP_EPOCH_STATIC_LEAVE ? "true" : "false");
+    if (body->member_epoch == GROUP_EPOCH_STATIC_LEAVE) {
+        group_roster_member_set_epoch(&m->base, GROUP_EPOCH_STATIC_LEAVE);
         m->state = CONSUMER_MEMBER_STABLE;
-        consumer_member_set_partitions(m, consumer_set_copy(&m->assigned),
-                                       (struct consumer_set){0});
+        consumer_member_set_partitions(m, group_set_copy(&m->assigned), (struct group_set){0});
         group_timer_cancel(&c->s->shard->timers, &m->rebalance);
         consumer_change_current(c, m);
     } else {

@@ -24,20 +24,20 @@ enum err consumer_read_subscription(struct slice bytes, struct arena *arena,
     return read(&wire_msg_consumer_protocol_subscription, bytes, arena, out);
 }
 
-static void add_by_name(struct consumer_set *set, const struct group_shard *shard,
-                        struct slice topic, const int32_t *partitions, int32_t count)
+static void add_by_name(struct group_set *set, const struct group_shard *shard, struct slice topic,
+                        const int32_t *partitions, int32_t count)
 {
     const struct metadata_topic *t =
         shard->image == NULL ? NULL : metadata_topic_by_name(shard->image, topic);
     for (int32_t i = 0; t != NULL && i < count; i++) {
-        consumer_set_add(set, t->id, partitions[i]);
+        group_set_add(set, t->id, partitions[i]);
     }
 }
 
 enum err consumer_read_assignment(struct slice bytes, const struct group_shard *shard,
-                                  struct consumer_set *out)
+                                  struct group_set *out)
 {
-    *out = (struct consumer_set){0};
+    *out = (struct group_set){0};
     if (bytes.len == 0) {
         return ERR_NONE; /* the leader forgot it */
     }
@@ -48,36 +48,35 @@ enum err consumer_read_assignment(struct slice bytes, const struct group_shard *
         add_by_name(out, shard, a.assigned_partitions[i].topic, a.assigned_partitions[i].partitions,
                     a.assigned_partitions[i].partitions_count);
     }
-    consumer_set_sort(out);
+    group_set_sort(out);
     arena_fini(&arena);
     return e;
 }
 
-struct consumer_set
-consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
-                  const struct group_shard *shard)
+struct group_set consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
+                                   const struct group_shard *shard)
 {
-    struct consumer_set set = {0};
+    struct group_set set = {0};
     for (int32_t i = 0; i < subscription->owned_partitions_count; i++) {
         add_by_name(&set, shard, subscription->owned_partitions[i].topic,
                     subscription->owned_partitions[i].partitions,
                     subscription->owned_partitions[i].partitions_count);
     }
-    consumer_set_sort(&set);
+    group_set_sort(&set);
     return set;
 }
 
 struct slice consumer_write_assignment(const struct consumer_member *m, struct arena *arena)
 {
     const struct metadata_image *image = m->group->group->shard->image;
-    const struct consumer_set *set = &m->assigned;
+    const struct group_set *set = &m->assigned;
     struct wire_consumer_protocol_assignment a;
     wire_init(&wire_msg_consumer_protocol_assignment, &a);
     a.assigned_partitions = ARENA_ARRAY(
         arena, set->count, struct wire_consumer_protocol_assignment_assigned_partitions);
     size_t run;
     for (size_t at = 0; at < set->count; at += run) {
-        run = consumer_set_run(set, at);
+        run = group_set_run(set, at);
         const struct metadata_topic *t =
             image == NULL ? NULL : metadata_topic_by_id(image, set->at[at].topic);
         if (t == NULL) {

@@ -13,18 +13,14 @@ enum {
     VALUE = 0,
 };
 
-static struct slice group_key(const struct wire_message *m, int16_t version, struct slice group_id,
-                              struct arena *arena)
+static struct slice group_key(int16_t type, struct slice group_id, struct arena *arena)
 {
-    struct wire_consumer_group_metadata_key k = {group_id};
-    return group_records_encode(m, version, &k, arena);
+    return group_records_typed_key(type, group_id, SLICE_NULL, arena);
 }
 
-static struct slice member_key(const struct wire_message *m, int16_t version,
-                               const struct consumer_member *member, struct arena *arena)
+static struct slice member_key(int16_t type, const struct consumer_member *m, struct arena *arena)
 {
-    struct wire_consumer_group_member_metadata_key k = {member->group->group->id, member->id};
-    return group_records_encode(m, version, &k, arena);
+    return group_records_typed_key(type, m->group->group->id, m->base.id, arena);
 }
 
 #define TOPICS wire_consumer_group_target_assignment_member_value_topic_partitions
@@ -38,14 +34,14 @@ _Static_assert(
                wire_consumer_group_current_member_assignment_value_partitions_pending_revocation),
     "one form");
 
-static struct TOPICS *topics_of(const struct consumer_set *set, struct arena *arena,
+static struct TOPICS *topics_of(const struct group_set *set, struct arena *arena,
                                 int32_t *topics_count)
 {
     struct TOPICS *topics = ARENA_ARRAY(arena, set->count, struct TOPICS);
     int32_t count = 0;
     size_t run;
     for (size_t at = 0; at < set->count; at += run) {
-        run = consumer_set_run(set, at);
+        run = group_set_run(set, at);
         int32_t *partitions = ARENA_ARRAY(arena, run, int32_t);
         for (size_t i = 0; i < run; i++) {
             partitions[i] = (int32_t)set->at[at + i].index;
@@ -60,7 +56,7 @@ struct shard_record consumer_record_group(const struct consumer_group *cg, struc
 {
     struct wire_consumer_group_metadata_value v = {cg->epoch, cg->metadata_hash};
     return (struct shard_record){
-        group_key(&wire_msg_consumer_group_metadata_key, KEY_GROUP, cg->group->id, arena),
+        group_key(KEY_GROUP, cg->group->id, arena),
         group_records_encode(&wire_msg_consumer_group_metadata_value, VALUE, &v, arena)};
 }
 
@@ -86,10 +82,10 @@ static void fill_classic(const struct consumer_member *m,
 struct shard_record consumer_record_member(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_member_metadata_value v = {
-        .instance_id = m->instance_id,
-        .rack_id = m->rack_id,
-        .client_id = m->client_id,
-        .client_host = m->client_host,
+        .instance_id = m->base.instance_id,
+        .rack_id = m->base.rack_id,
+        .client_id = m->base.client_id,
+        .client_host = m->base.client_host,
         .subscribed_topic_names = m->topics,
         .subscribed_topic_names_count = (int32_t)m->topics_count,
         .subscribed_topic_regex = m->regex,
@@ -100,7 +96,7 @@ struct shard_record consumer_record_member(const struct consumer_member *m, stru
         fill_classic(m, &v, arena);
     }
     return (struct shard_record){
-        member_key(&wire_msg_consumer_group_member_metadata_key, KEY_MEMBER, m, arena),
+        member_key(KEY_MEMBER, m, arena),
         group_records_encode(&wire_msg_consumer_group_member_metadata_value, VALUE, &v, arena)};
 }
 
@@ -110,8 +106,7 @@ struct shard_record consumer_record_target_epoch(const struct consumer_group *cg
     struct wire_consumer_group_target_assignment_metadata_value v = {.assignment_epoch =
                                                                          cg->target_epoch};
     return (struct shard_record){
-        group_key(&wire_msg_consumer_group_target_assignment_metadata_key, KEY_TARGET_EPOCH,
-                  cg->group->id, arena),
+        group_key(KEY_TARGET_EPOCH, cg->group->id, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value, VALUE, &v,
                              arena)};
 }
@@ -121,12 +116,12 @@ struct shard_record consumer_record_target(const struct consumer_member *m, stru
     struct wire_consumer_group_target_assignment_member_value v = {0};
     v.topic_partitions = topics_of(&m->target, arena, &v.topic_partitions_count);
     return (struct shard_record){
-        member_key(&wire_msg_consumer_group_target_assignment_member_key, KEY_TARGET, m, arena),
+        member_key(KEY_TARGET, m, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_member_value, VALUE, &v,
                              arena)};
 }
 
-static struct HELD *held_of(const struct consumer_member *m, const struct consumer_set *set,
+static struct HELD *held_of(const struct consumer_member *m, const struct group_set *set,
                             struct arena *arena, int32_t *count)
 {
     const struct TOPICS *topics = topics_of(set, arena, count);
@@ -148,15 +143,15 @@ static struct HELD *held_of(const struct consumer_member *m, const struct consum
 struct shard_record consumer_record_current(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_current_member_assignment_value v = {
-        .member_epoch = m->epoch,
-        .previous_member_epoch = m->previous_epoch,
+        .member_epoch = m->base.epoch,
+        .previous_member_epoch = m->base.previous_epoch,
         .state = (int8_t)m->state,
     };
     v.assigned_partitions = held_of(m, &m->assigned, arena, &v.assigned_partitions_count);
     v.partitions_pending_revocation =
         (void *)held_of(m, &m->revoking, arena, &v.partitions_pending_revocation_count);
     return (struct shard_record){
-        member_key(&wire_msg_consumer_group_current_member_assignment_key, KEY_CURRENT, m, arena),
+        member_key(KEY_CURRENT, m, arena),
         group_records_encode(&wire_msg_consumer_group_current_member_assignment_value, VALUE, &v,
                              arena)};
 }
@@ -165,9 +160,9 @@ void consumer_tombstones_member(const struct consumer_member *m, struct group_pe
 {
     struct arena *arena = &p->arena;
     struct slice keys[] = {
-        member_key(&wire_msg_consumer_group_current_member_assignment_key, KEY_CURRENT, m, arena),
-        member_key(&wire_msg_consumer_group_target_assignment_member_key, KEY_TARGET, m, arena),
-        member_key(&wire_msg_consumer_group_member_metadata_key, KEY_MEMBER, m, arena),
+        member_key(KEY_CURRENT, m, arena),
+        member_key(KEY_TARGET, m, arena),
+        member_key(KEY_MEMBER, m, arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
         group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
@@ -177,9 +172,8 @@ void consumer_tombstones_member(const struct consumer_member *m, struct group_pe
 void consumer_tombstones_group(struct slice group_id, struct group_pending_append *p)
 {
     struct slice keys[] = {
-        group_key(&wire_msg_consumer_group_target_assignment_metadata_key, KEY_TARGET_EPOCH,
-                  group_id, &p->arena),
-        group_key(&wire_msg_consumer_group_metadata_key, KEY_GROUP, group_id, &p->arena),
+        group_key(KEY_TARGET_EPOCH, group_id, &p->arena),
+        group_key(KEY_GROUP, group_id, &p->arena),
     };
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
         group_append_record(p, (struct shard_record){keys[i], SLICE_NULL});
@@ -190,17 +184,17 @@ void consumer_record_all(const struct consumer_group *cg, struct group_pending_a
 {
     struct arena *arena = &p->arena;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         group_append_record(p, consumer_record_member(m, arena));
     }
     group_append_record(p, consumer_record_group(cg, arena));
     at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         group_append_record(p, consumer_record_target(m, arena));
     }
     group_append_record(p, consumer_record_target_epoch(cg, arena));
     at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL;) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
         group_append_record(p, consumer_record_current(m, arena));
     }
 }

@@ -4,30 +4,22 @@
 #include "broker/group/records.h"
 #include "proto/kafka/wire.h"
 
-struct replay {
-    struct group_shard *shard;
-    struct arena arena;
-    struct slice group_id;
-    struct slice member_id; /* null: a record of the whole group */
-    struct slice value;     /* null: a tombstone */
-};
-
-static struct consumer_group *find_or_create(struct replay *r)
+static struct consumer_group *find_or_create(struct group_replay *r)
 {
-    struct group *g = group_find_or_create(r->shard, r->group_id);
-    if (g->consumer == NULL && g->members.count == 0) {
-        consumer_group_new(g);
+    struct group *g = group_replay_claim(r, GROUP_TYPE_CONSUMER);
+    if (g == NULL) {
+        return NULL;
     }
-    return g->consumer; /* NULL: the group is of the classic protocol */
+    return g->consumer != NULL ? g->consumer : consumer_group_new(g);
 }
 
-static struct consumer_group *find(const struct replay *r)
+static struct consumer_group *find(const struct group_replay *r)
 {
     const struct group *g = group_find(r->shard, r->group_id);
     return g == NULL ? NULL : g->consumer;
 }
 
-static struct consumer_member *find_or_create_member(struct replay *r)
+static struct consumer_member *find_or_create_member(struct group_replay *r)
 {
     struct consumer_group *cg = find_or_create(r);
     if (cg == NULL) {
@@ -41,7 +33,7 @@ static struct consumer_member *find_or_create_member(struct replay *r)
     return m;
 }
 
-static struct consumer_member *find_member(const struct replay *r)
+static struct consumer_member *find_member(const struct group_replay *r)
 {
     const struct consumer_group *cg = find(r);
     return cg == NULL ? NULL : consumer_member_find(cg, r->member_id);
@@ -49,16 +41,10 @@ static struct consumer_member *find_member(const struct replay *r)
 
 /* ---- the group ---- */
 
-static enum err replay_group(struct replay *r)
+static enum err replay_group(struct group_replay *r)
 {
     if (slice_is_null(r->value)) {
-        struct consumer_group *cg = find(r);
-        if (cg != NULL) {
-            struct group *g = cg->group;
-            consumer_group_free(cg);
-            g->persisted = false;
-            group_maybe_forget(g);
-        }
+        group_replay_remove(r, GROUP_TYPE_CONSUMER);
         return ERR_NONE;
     }
     struct wire_consumer_group_metadata_value v;
@@ -73,7 +59,7 @@ static enum err replay_group(struct replay *r)
     return ERR_NONE;
 }
 
-static enum err replay_target_epoch(struct replay *r)
+static enum err replay_target_epoch(struct group_replay *r)
 {
     if (slice_is_null(r->value)) {
         if (find(r) != NULL) {
@@ -93,18 +79,6 @@ static enum err replay_target_epoch(struct replay *r)
 }
 
 /* ---- its members ---- */
-
-static void set_instance(struct consumer_member *m, struct slice instance_id)
-{
-    struct map *statics = &m->group->statics;
-    if (!slice_is_null(m->instance_id) && map_get(statics, m->instance_id) == m) {
-        map_remove(statics, m->instance_id);
-    }
-    consumer_member_set_text(&m->instance_id, instance_id);
-    if (!slice_is_null(m->instance_id)) {
-        map_put(statics, m->instance_id, m);
-    }
-}
 
 static void
 set_classic(struct consumer_member *m,
@@ -127,7 +101,7 @@ set_classic(struct consumer_member *m,
     mem_free(join.protocols);
 }
 
-static enum err replay_member(struct replay *r)
+static enum err replay_member(struct group_replay *r)
 {
     struct consumer_member *m;
     if (slice_is_null(r->value)) {
@@ -144,11 +118,11 @@ static enum err replay_member(struct replay *r)
     if (m == NULL) {
         return ERR_CORRUPT;
     }
-    set_instance(m, v.instance_id);
-    consumer_member_set_text(&m->rack_id, v.rack_id);
-    consumer_member_set_text(&m->client_id, v.client_id);
-    consumer_member_set_text(&m->client_host, v.client_host);
-    consumer_member_set_text(&m->assignor, v.server_assignor);
+    group_roster_set_instance(&m->group->roster, &m->base, v.instance_id);
+    group_own_replace(&m->base.rack_id, v.rack_id);
+    group_own_replace(&m->base.client_id, v.client_id);
+    group_own_replace(&m->base.client_host, v.client_host);
+    group_own_replace(&m->assignor, v.server_assignor);
     consumer_member_set_topics(m, v.subscribed_topic_names, (size_t)v.subscribed_topic_names_count);
     consumer_member_set_regex(m, v.subscribed_topic_regex.len == 0 ? SLICE_NULL
                                                                    : v.subscribed_topic_regex);
@@ -157,21 +131,21 @@ static enum err replay_member(struct replay *r)
     return ERR_NONE;
 }
 
-static struct consumer_set read_target(
+static struct group_set read_target(
     const struct wire_consumer_group_target_assignment_member_value_topic_partitions *topics,
     int32_t count)
 {
-    struct consumer_set set = {0};
+    struct group_set set = {0};
     for (int32_t i = 0; i < count; i++) {
         for (int32_t k = 0; k < topics[i].partitions_count; k++) {
-            consumer_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
+            group_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
         }
     }
-    consumer_set_sort(&set);
+    group_set_sort(&set);
     return set;
 }
 
-static enum err replay_target(struct replay *r)
+static enum err replay_target(struct group_replay *r)
 {
     struct wire_consumer_group_target_assignment_member_value v = {0};
     struct consumer_member *m;
@@ -185,7 +159,7 @@ static enum err replay_target(struct replay *r)
     if (m == NULL) {
         return slice_is_null(r->value) ? ERR_NONE : ERR_CORRUPT;
     }
-    consumer_set_free(&m->target);
+    group_set_free(&m->target);
     m->target = read_target(v.topic_partitions, v.topic_partitions_count);
     return ERR_NONE;
 }
@@ -193,15 +167,15 @@ static enum err replay_target(struct replay *r)
 /* Two lists of the same form (records.c). */
 #define HELD wire_consumer_group_current_member_assignment_value_assigned_partitions
 
-static struct consumer_set read_held(const struct HELD *topics, int32_t count)
+static struct group_set read_held(const struct HELD *topics, int32_t count)
 {
-    struct consumer_set set = {0};
+    struct group_set set = {0};
     for (int32_t i = 0; i < count; i++) {
         for (int32_t k = 0; k < topics[i].partitions_count; k++) {
-            consumer_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
+            group_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
         }
     }
-    consumer_set_sort(&set);
+    group_set_sort(&set);
     return set;
 }
 
@@ -210,9 +184,9 @@ static void read_since(struct consumer_member *m, const struct HELD *topics, int
 {
     for (int32_t i = 0; i < count; i++) {
         for (int32_t k = 0; k < topics[i].partitions_count; k++) {
-            struct consumer_partition p = {topics[i].topic_id, topics[i].partitions[k]};
+            struct group_partition p = {topics[i].topic_id, topics[i].partitions[k]};
             bool says = k < topics[i].assignment_epochs_count;
-            consumer_member_set_since(m, &p, says ? topics[i].assignment_epochs[k] : m->epoch);
+            consumer_member_set_since(m, &p, says ? topics[i].assignment_epochs[k] : m->base.epoch);
         }
     }
 }
@@ -229,10 +203,10 @@ static enum consumer_member_state read_state(int8_t state)
     }
 }
 
-static enum err replay_current(struct replay *r)
+static enum err replay_current(struct group_replay *r)
 {
     struct wire_consumer_group_current_member_assignment_value v = {
-        .member_epoch = CONSUMER_EPOCH_LEAVE, .previous_member_epoch = CONSUMER_EPOCH_LEAVE};
+        .member_epoch = GROUP_EPOCH_LEAVE, .previous_member_epoch = GROUP_EPOCH_LEAVE};
     struct consumer_member *m;
     if (slice_is_null(r->value)) {
         m = find_member(r);
@@ -244,8 +218,8 @@ static enum err replay_current(struct replay *r)
     if (m == NULL) {
         return slice_is_null(r->value) ? ERR_NONE : ERR_CORRUPT;
     }
-    m->epoch = v.member_epoch;
-    m->previous_epoch = v.previous_member_epoch;
+    m->base.epoch = v.member_epoch;
+    m->base.previous_epoch = v.previous_member_epoch;
     m->state = read_state(v.state);
     const struct HELD *revoking = (const void *)v.partitions_pending_revocation;
     consumer_member_set_partitions(m, read_held(v.assigned_partitions, v.assigned_partitions_count),
@@ -255,36 +229,9 @@ static enum err replay_current(struct replay *r)
     return ERR_NONE;
 }
 
-static const struct {
-    int16_t type;
-    bool of_member;
-    enum err (*replay)(struct replay *r);
-} KINDS[] = {
-    {3, false, replay_group}, {5, true, replay_member},  {6, false, replay_target_epoch},
-    {7, true, replay_target}, {8, true, replay_current},
-};
-
 /* Other types (4: what topics looked like, 16: what expressions meant) say nothing that is not
  * found out anew. */
-enum err consumer_replay(struct group_shard *shard, int16_t type, struct shard_record record)
-{
-    for (size_t i = 0; i < ARRAY_LEN(KINDS); i++) {
-        if (KINDS[i].type != type) {
-            continue;
-        }
-        struct replay r = {.shard = shard, .member_id = SLICE_NULL, .value = record.value};
-        struct wire_consumer_group_member_metadata_key key = {0};
-        const struct wire_message *form = KINDS[i].of_member
-                                              ? &wire_msg_consumer_group_member_metadata_key
-                                              : &wire_msg_consumer_group_metadata_key;
-        enum err error = group_records_decode_key(form, record.key, &r.arena, &key);
-        if (error == ERR_NONE) {
-            r.group_id = key.group_id;
-            r.member_id = key.member_id;
-            error = KINDS[i].replay(&r);
-        }
-        arena_fini(&r.arena);
-        return error;
-    }
-    return ERR_NONE;
-}
+const struct group_record_type CONSUMER_RECORDS[] = {
+    {3, false, replay_group}, {5, true, replay_member},  {6, false, replay_target_epoch},
+    {7, true, replay_target}, {8, true, replay_current}, {0},
+};

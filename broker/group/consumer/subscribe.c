@@ -60,79 +60,46 @@ static void resolve(struct consumer_regex *r, const struct group_shard *shard)
 
 /* ---- topics ---- */
 
-static int by_id(const void *a, const void *b)
-{
-    return uuid_cmp(((const struct consumer_topic *)a)->id, ((const struct consumer_topic *)b)->id);
-}
-
-static size_t sort_topics(struct consumer_topic *topics, size_t count)
-{
-    if (count == 0) {
-        return 0;
-    }
-    qsort(topics, count, sizeof *topics, by_id);
-    size_t kept = 1;
-    for (size_t i = 1; i < count; i++) {
-        if (!uuid_eq(topics[kept - 1].id, topics[i].id)) {
-            topics[kept++] = topics[i];
-        }
-    }
-    return kept;
-}
-
-static void add_topics(const struct group_shard *shard, const struct slice *names,
-                       size_t names_count, struct consumer_topic *out, size_t *count)
-{
-    for (size_t i = 0; i < names_count; i++) {
-        const struct metadata_topic *t = metadata_topic_by_name(shard->image, names[i]);
-        if (t != NULL) {
-            out[(*count)++] = (struct consumer_topic){t->id, t->partition_count};
-        }
-    }
-}
-
-struct consumer_topic *consumer_member_topics(const struct consumer_member *m, struct arena *arena,
-                                              size_t *count)
+struct group_known_topic *consumer_member_topics(const struct consumer_member *m,
+                                                 struct arena *arena, size_t *count)
 {
     const struct group_shard *shard = m->group->group->shard;
     const struct consumer_regex *r =
         slice_is_null(m->regex) ? NULL : map_get(&m->group->regexes, m->regex);
     size_t room = m->topics_count + (r == NULL ? 0 : r->topics_count);
-    struct consumer_topic *topics = ARENA_ARRAY(arena, room, struct consumer_topic);
+    struct group_known_topic *topics = ARENA_ARRAY(arena, room, struct group_known_topic);
     *count = 0;
-    if (shard->image != NULL) {
-        add_topics(shard, m->topics, m->topics_count, topics, count);
-        if (r != NULL) {
-            add_topics(shard, r->topics, r->topics_count, topics, count);
-        }
+    group_topics_add(shard, m->topics, m->topics_count, topics, count);
+    if (r != NULL) {
+        group_topics_add(shard, r->topics, r->topics_count, topics, count);
     }
-    *count = sort_topics(topics, *count);
+    *count = group_topics_sort(topics, *count);
     return topics;
 }
 
-struct consumer_topic *consumer_topics_of_all(const struct consumer_subscriber *members,
-                                              size_t count, struct arena *arena, size_t *topics)
+struct group_known_topic *consumer_topics_of_all(const struct consumer_subscriber *members,
+                                                 size_t count, struct arena *arena, size_t *topics)
 {
     size_t room = 0;
     for (size_t i = 0; i < count; i++) {
         room += members[i].topics_count;
     }
-    struct consumer_topic *all = ARENA_ARRAY(arena, room, struct consumer_topic);
+    struct group_known_topic *all = ARENA_ARRAY(arena, room, struct group_known_topic);
     size_t at = 0;
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < members[i].topics_count; k++) {
             all[at++] = members[i].topics[k];
         }
     }
-    *topics = sort_topics(all, at);
+    *topics = group_topics_sort(all, at);
     return all;
 }
 
 bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic)
 {
-    struct consumer_topic key = {.id = topic};
+    struct group_known_topic key = {.id = topic};
     return m->topics_count > 0 &&
-           bsearch(&key, m->topics, m->topics_count, sizeof key, by_id) != NULL;
+           bsearch(&key, m->topics, m->topics_count, sizeof key, group_known_topic_cmp) != NULL;
 }
 
 /* Of every topic that anybody reads, once, whatever order the members are in. */
@@ -140,24 +107,19 @@ static int64_t hash_of_all(const struct consumer_group *cg)
 {
     struct arena arena = {0};
     struct consumer_subscriber *members =
-        ARENA_ARRAY(&arena, cg->members.count, struct consumer_subscriber);
+        ARENA_ARRAY(&arena, cg->roster.members.count, struct consumer_subscriber);
     size_t count = 0;
     size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->members, &at)) != NULL; count++) {
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;
+         count++) {
         members[count].topics = consumer_member_topics(m, &arena, &members[count].topics_count);
     }
     size_t topics_count;
-    struct consumer_topic *topics = consumer_topics_of_all(members, count, &arena, &topics_count);
-    uint64_t sum = 0;
-    for (size_t i = 0; i < topics_count; i++) {
-        struct {
-            struct uuid id;
-            uint64_t partitions;
-        } key = {topics[i].id, (uint64_t)topics[i].partitions};
-        sum += map_hash(MAP_KEY(key));
-    }
+    struct group_known_topic *topics =
+        consumer_topics_of_all(members, count, &arena, &topics_count);
+    int64_t hash = group_topics_hash(topics, topics_count);
     arena_fini(&arena);
-    return (int64_t)sum;
+    return hash;
 }
 
 bool consumer_subscriptions_changed(struct consumer_group *cg)

@@ -1,0 +1,116 @@
+/* Consumer groups as a type of group (broker/group/type.h). */
+#include "broker/group/consumer/consumer.h"
+
+static const char *state(const struct group *g)
+{
+    return consumer_group_state(g->consumer);
+}
+
+static size_t members(const struct group *g)
+{
+    return g->consumer->roster.members.count;
+}
+
+static void loaded(struct step *s, struct group *g)
+{
+    consumer_group_loaded(s, g->consumer);
+}
+
+static void free_group(struct group *g)
+{
+    consumer_group_free(g->consumer);
+}
+
+static void record_all(const struct group *g, struct group_pending_append *p)
+{
+    consumer_record_all(g->consumer, p);
+}
+
+static void tombstones(const struct group *g, struct group_pending_append *p)
+{
+    consumer_tombstones_group(g->id, p);
+}
+
+static bool subscribes(const struct group *g, struct slice topic)
+{
+    return consumer_group_subscribes(g->consumer, topic);
+}
+
+/* A member that has not heard of the newest epoch yet may commit what has been its own since. */
+static enum err check_commit(const struct group *g, struct group_committer *c)
+{
+    if (c->transactional && c->generation < 0 && c->member_id.len == 0) {
+        return ERR_NONE;
+    }
+    const struct consumer_member *m = consumer_member_find(g->consumer, c->member_id);
+    enum err e = consumer_offsets_allowed(g->consumer, c->member_id, c->generation);
+    if (e == ERR_NONE || m == NULL || c->generation < 0 || c->generation > m->base.epoch) {
+        return e;
+    }
+    c->late = m;
+    c->late_error = e;
+    return ERR_NONE;
+}
+
+static bool may_commit(const struct group_committer *c, struct slice topic, int32_t partition)
+{
+    return consumer_member_reads(c->late, c->generation, topic, partition);
+}
+
+static enum err check_fetch(const struct group *g, struct slice member_id, int32_t epoch)
+{
+    return consumer_offsets_allowed(g->consumer, member_id, epoch);
+}
+
+static size_t verify(const struct group *g)
+{
+    consumer_group_verify(g->consumer);
+    return 0;
+}
+
+static void dump(const struct group *g, struct buf *out)
+{
+    const struct consumer_group *cg = g->consumer;
+    buf_printf(out, "group %.*s state=%s epoch=%d target_epoch=%d hash=%" PRId64,
+               SLICE_ARG(cg->group->id), consumer_group_state(cg), cg->epoch, cg->target_epoch,
+               cg->metadata_hash);
+    buf_put_str(out, "\n");
+    size_t at = 0;
+    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
+        buf_printf(out,
+                   "member %.*s of %.*s instance=%.*s rack=%.*s client=%.*s host=%.*s "
+                   "rebalance=%d regex=%.*s assignor=%.*s classic=%d epoch=%d previous=%d state=%d",
+                   SLICE_ARG(m->base.id), SLICE_ARG(cg->group->id), SLICE_ARG(m->base.instance_id),
+                   SLICE_ARG(m->base.rack_id), SLICE_ARG(m->base.client_id),
+                   SLICE_ARG(m->base.client_host), m->rebalance_timeout_ms, SLICE_ARG(m->regex),
+                   SLICE_ARG(m->assignor), m->classic_protocols != NULL, m->base.epoch,
+                   m->base.previous_epoch, (int)m->state);
+        for (size_t i = 0; i < m->topics_count; i++) {
+            buf_printf(out, " reads=%.*s", SLICE_ARG(m->topics[i]));
+        }
+        group_set_dump(&m->assigned, "assigned", out);
+        group_set_dump(&m->revoking, "revoking", out);
+        group_set_dump(&m->target, "target", out);
+        buf_put_str(out, "\n");
+    }
+}
+
+const struct group_type CONSUMER_TYPE = {
+    .name = "consumer",
+    .records = CONSUMER_RECORDS,
+    .last_key = 3,
+    .has_offsets = true,
+    .yields_to_classic = true,
+    .state = state,
+    .members = members,
+    .loaded = loaded,
+    .free = free_group,
+    .record_all = record_all,
+    .tombstones = tombstones,
+    .subscribes = subscribes,
+    .check_commit = check_commit,
+    .may_commit = may_commit,
+    .check_fetch = check_fetch,
+    .verify = verify,
+    .dump = dump,
+};

@@ -1,0 +1,134 @@
+/* Sorted sets of partitions. */
+#include "broker/group/set.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+int group_partition_cmp(const void *a, const void *b)
+{
+    const struct group_partition *x = a;
+    const struct group_partition *y = b;
+    int by_topic = uuid_cmp(x->topic, y->topic);
+    if (by_topic != 0) {
+        return by_topic;
+    }
+    return x->index == y->index ? 0 : x->index < y->index ? -1 : 1;
+}
+
+void group_set_add(struct group_set *set, struct uuid topic, int32_t index)
+{
+    if (set->count == set->cap) {
+        set->cap = max_size(8, set->cap * 2);
+        set->at = mem_realloc(set->at, set->cap * sizeof *set->at);
+    }
+    set->at[set->count++] = (struct group_partition){topic, index};
+}
+
+void group_set_sort(struct group_set *set)
+{
+    if (set->count < 2) {
+        return;
+    }
+    qsort(set->at, set->count, sizeof *set->at, group_partition_cmp);
+    size_t kept = 1;
+    for (size_t i = 1; i < set->count; i++) {
+        if (group_partition_cmp(&set->at[kept - 1], &set->at[i]) != 0) {
+            set->at[kept++] = set->at[i];
+        }
+    }
+    set->count = kept;
+}
+
+void group_set_free(struct group_set *set)
+{
+    mem_free(set->at);
+    *set = (struct group_set){0};
+}
+
+bool group_set_has(const struct group_set *set, const struct group_partition *p)
+{
+    return set->count > 0 &&
+           bsearch(p, set->at, set->count, sizeof *set->at, group_partition_cmp) != NULL;
+}
+
+bool group_set_within(const struct group_set *part, const struct group_set *whole)
+{
+    for (size_t i = 0; i < part->count; i++) {
+        if (!group_set_has(whole, &part->at[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool group_set_eq(const struct group_set *a, const struct group_set *b)
+{
+    return a->count == b->count && group_set_within(a, b);
+}
+
+bool group_set_meets(const struct group_set *a, const struct group_set *b)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        if (group_set_has(b, &a->at[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Those of `a` that are in `b`, or those that are not. */
+static struct group_set filter(const struct group_set *a, const struct group_set *b, bool present)
+{
+    struct group_set out = {0};
+    for (size_t i = 0; i < a->count; i++) {
+        if (group_set_has(b, &a->at[i]) == present) {
+            group_set_add(&out, a->at[i].topic, (int32_t)a->at[i].index);
+        }
+    }
+    return out;
+}
+
+struct group_set group_set_copy(const struct group_set *set)
+{
+    return filter(set, set, true);
+}
+
+struct group_set group_set_and(const struct group_set *a, const struct group_set *b)
+{
+    return filter(a, b, true);
+}
+
+struct group_set group_set_or(const struct group_set *a, const struct group_set *b)
+{
+    struct group_set out = group_set_copy(a);
+    for (size_t i = 0; i < b->count; i++) {
+        if (!group_set_has(a, &b->at[i])) {
+            group_set_add(&out, b->at[i].topic, (int32_t)b->at[i].index);
+        }
+    }
+    group_set_sort(&out);
+    return out;
+}
+
+struct group_set group_set_minus(const struct group_set *a, const struct group_set *b)
+{
+    return filter(a, b, false);
+}
+
+size_t group_set_run(const struct group_set *set, size_t at)
+{
+    size_t end = at;
+    while (end < set->count && uuid_eq(set->at[end].topic, set->at[at].topic)) {
+        end++;
+    }
+    return end - at;
+}
+
+void group_set_dump(const struct group_set *set, const char *name, struct buf *out)
+{
+    buf_printf(out, " %s=", name);
+    for (size_t i = 0; i < set->count; i++) {
+        buf_printf(out, "%s-%" PRId64 ",", uuid_text(set->at[i].topic).text, set->at[i].index);
+    }
+}

@@ -1,0 +1,109 @@
+/* The types of group, and what the rest of the shard needs of each.
+ *
+ * A group id has one type at a time. `struct group` holds what all types have (the id, offsets, the
+ * Dead state) and the members of a classic group; every other type keeps its state in a structure
+ * and a folder of its own. Such a group is Empty or Dead as far as `group->state` is concerned.
+ *
+ * A new type is a row of GROUP_TYPES (types.c), plus rows for its requests and timers in shard.c
+ * and refuse.c. */
+#ifndef BROKER_GROUP_TYPE_H
+#define BROKER_GROUP_TYPE_H
+
+#include "broker/group/private.h"
+
+/* The sender of an OffsetCommit or TxnOffsetCommit. */
+struct group_committer {
+    struct slice group_id;
+    struct slice member_id;
+    struct slice instance_id;
+    int32_t generation; /* or member epoch */
+    int16_t version;
+    bool transactional;
+    int64_t expire_ms; /* of its offsets; -1: as the group's retention has it */
+    /* Set by check_commit to the type's member if its epoch is behind: then each partition needs
+     * may_commit, and is otherwise refused with `late_error`. */
+    const void *late;
+    enum err late_error;
+};
+
+/* One record that is being replayed. */
+struct group_replay {
+    struct group_shard *shard;
+    struct arena arena;
+    struct slice group_id;
+    struct slice member_id; /* null: a record of the whole group */
+    struct slice value;     /* null: a tombstone */
+};
+
+/* A type of record whose key is a group id, or a group id and a member id. After compaction the
+ * keys come in any order, so each record must create what it is about. */
+struct group_record_type {
+    int16_t key;
+    bool of_member;
+    enum err (*replay)(struct group_replay *r); /* Errors: CORRUPT */
+};
+
+struct group_type {
+    const char *name; /* in ListGroups; also the protocol type, except for classic groups */
+    /* Ends with a zeroed row. Records of types that no row has are skipped. */
+    const struct group_record_type *records;
+    /* The key whose tombstone removes the group. When a deletion commits, only this tombstone is
+     * replayed. */
+    int16_t last_key;
+    /* Without offsets: offset requests get GROUP_ID_NOT_FOUND, and the group never expires. */
+    bool has_offsets;
+    /* Without members it is replaced by a classic group at a JoinGroup. */
+    bool yields_to_classic;
+
+    const char *(*state)(const struct group *g); /* as ListGroups names it; not called when Dead */
+    size_t (*members)(const struct group *g);
+    /* The shard has been loaded: sessions begin. */
+    void (*loaded)(struct step *s, struct group *g);
+    /* Refuses the requests that the group holds with NOT_COORDINATOR. NULL: it holds none. */
+    void (*unload)(struct step *s, struct group *g);
+    /* Frees the type's structure and cancels its timers; the group is classic afterwards. */
+    void (*free)(struct group *g);
+
+    /* Adds all records of the group, after a batch was lost (change.h). */
+    void (*record_all)(const struct group *g, struct group_pending_append *p);
+    /* Adds the tombstones of a group without members. */
+    void (*tombstones)(const struct group *g, struct group_pending_append *p);
+
+    /* These four only with has_offsets. Offsets of subscribed topics neither expire nor can be
+     * deleted. */
+    bool (*subscribes)(const struct group *g, struct slice topic);
+    enum err (*check_commit)(const struct group *g, struct group_committer *c);
+    bool (*may_commit)(const struct group_committer *c, struct slice topic, int32_t partition);
+    /* For an OffsetFetch that names a member. NULL: anyone may fetch. */
+    enum err (*check_fetch)(const struct group *g, struct slice member_id, int32_t epoch);
+
+    /* Asserts the invariants; returns the number of requests that the group holds. */
+    size_t (*verify)(const struct group *g);
+    /* What a reload restores, in lines that end with a newline, in any order. */
+    void (*dump)(const struct group *g, struct buf *out);
+};
+
+static inline const struct group_type *group_type_of(const struct group *g)
+{
+    return g->shard->types[g->type];
+}
+
+/* As ListGroups names it. */
+const char *group_listed_state(const struct group *g);
+
+/* For a type's constructor and destructor. A group changes from or to classic only. */
+void group_set_type(struct group *g, enum group_type_id type);
+
+/* For replay: the record's group, if it has that type or is classic without members (then the
+ * caller gives it the type); created if it is missing. NULL: the log has two types at once. */
+struct group *group_replay_claim(const struct group_replay *r, enum group_type_id type);
+
+/* For replay: the tombstone of `last_key`. Does nothing to a group of another type. */
+void group_replay_remove(const struct group_replay *r, enum group_type_id type);
+
+/* The classic type's functions. */
+enum err group_classic_check_commit(const struct group *g, struct group_committer *c);
+size_t group_classic_verify(const struct group *g);
+void group_classic_dump(const struct group *g, struct buf *out);
+
+#endif
