@@ -46,6 +46,8 @@ struct broker_producer_ids;
 struct broker_publisher;
 struct broker_replicas;
 struct broker_sessions;
+struct broker_share_asks;
+struct broker_share_states;
 struct broker_telemetry;
 struct broker_console;
 struct broker_peers;
@@ -146,13 +148,15 @@ struct broker {
     struct broker_peers *peers;
     struct broker_txns *txns;
     struct broker_txn_asks *txn_asks;
+    struct broker_share_states *share_states;
+    struct broker_share_asks *share_asks;
     struct map clients;       /* of clients/client.h: what is known of some, by connection */
     struct map produce_lines; /* of api/produce_txn.h: who waits for a coordinator, by connection */
     struct broker_telemetry *telemetry; /* of clients; NULL: they are asked for none */
     struct broker_console *console;     /* NULL: craft.http.listener is not set */
 };
 
-/* __consumer_offsets and __transaction_state: written by coordinators only. */
+/* __consumer_offsets, __transaction_state and __share_group_state: written by coordinators only. */
 bool broker_topic_is_internal(struct slice name);
 
 /* The view for effective settings: this broker's file and the newest image. */

@@ -4,9 +4,11 @@
 #include "daemon/migration.h"
 #include "metadata/metadata.h"
 
-/* Groups of KIP-848, transactions of KIP-890, ISRs that shrink to nothing (KIP-966). */
+/* Groups of KIP-848, transactions of KIP-890, ISRs that shrink to nothing (KIP-966), share groups,
+ * streams groups. */
 const char *const migrate_features[] = {
-    METADATA_GROUP_FEATURE "=0", METADATA_TRANSACTION_FEATURE "=0", METADATA_ELR_FEATURE "=0"};
+    METADATA_GROUP_FEATURE "=0", METADATA_TRANSACTION_FEATURE "=0", METADATA_ELR_FEATURE "=0",
+    METADATA_SHARE_FEATURE "=0", METADATA_STREAMS_FEATURE "=0"};
 _Static_assert(ARRAY_LEN(migrate_features) == MIGRATE_FEATURES, "the header says how many");
 
 enum err migrate_levels_read(const struct settings *settings, struct migrate_levels *out,

@@ -294,16 +294,6 @@ static struct group_config read_config(const struct settings *s)
         (int64_t)settings_int(s, "offsets.retention.minutes") * MS_PER_MINUTE;
     config.offsets_retention_check_ms = settings_long(s, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(s, "offsets.commit.timeout.ms");
-    config.consumer_session_timeout_ms = settings_int(s, "group.consumer.session.timeout.ms");
-    config.consumer_heartbeat_interval_ms = settings_int(s, "group.consumer.heartbeat.interval.ms");
-    config.consumer_min_session_timeout_ms =
-        settings_int(s, "group.consumer.min.session.timeout.ms");
-    config.consumer_max_session_timeout_ms =
-        settings_int(s, "group.consumer.max.session.timeout.ms");
-    config.consumer_min_heartbeat_interval_ms =
-        settings_int(s, "group.consumer.min.heartbeat.interval.ms");
-    config.consumer_max_heartbeat_interval_ms =
-        settings_int(s, "group.consumer.max.heartbeat.interval.ms");
     config.consumer_max_size = settings_int(s, "group.consumer.max.size");
     read_assignors(s, &config);
     read_migration_policy(s, &config);
@@ -315,6 +305,8 @@ struct broker_groups *broker_groups_new(struct broker *broker)
     struct broker_groups *groups = MEM_NEW(struct broker_groups);
     groups->hosts = (struct shard_hosts){.type = &group_type, .broker = broker};
     groups->config = read_config(broker->settings);
+    groups->config.settings = broker->given;
+    groups->config.broker_id = broker->id;
     return groups;
 }
 

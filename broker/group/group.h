@@ -49,6 +49,7 @@
 
 struct group_shard;
 struct metadata_image;
+struct settings;
 struct wire_consumer_group_describe_response_groups;
 struct wire_describe_groups_response_groups;
 struct wire_list_groups_request;
@@ -74,14 +75,12 @@ struct group_config {
     int64_t offsets_retention_ms;       /* offsets.retention.minutes × 60,000 */
     int64_t offsets_retention_check_ms; /* offsets.retention.check.interval.ms */
     int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
+    /* What groups take unless they have settings of their own: the broker's static settings
+     * (borrowed; NULL: the defaults), and its id, for the dynamic ones. */
+    const struct settings *settings;
+    int32_t broker_id;
     /* Consumer groups: */
-    int32_t consumer_session_timeout_ms;        /* group.consumer.session.timeout.ms */
-    int32_t consumer_heartbeat_interval_ms;     /* group.consumer.heartbeat.interval.ms */
-    int32_t consumer_min_session_timeout_ms;    /* group.consumer.min.session.timeout.ms */
-    int32_t consumer_max_session_timeout_ms;    /* group.consumer.max.session.timeout.ms */
-    int32_t consumer_min_heartbeat_interval_ms; /* group.consumer.min.heartbeat.interval.ms */
-    int32_t consumer_max_heartbeat_interval_ms; /* group.consumer.max.heartbeat.interval.ms */
-    int32_t consumer_max_size;                  /* group.consumer.max.size */
+    int32_t consumer_max_size;     /* group.consumer.max.size */
     const char *consumer_assignor; /* the first of group.consumer.assignors: "uniform", "range" */
     bool has_one_assignor;         /* members may not ask for the other one */
     bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */

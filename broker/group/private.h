@@ -239,6 +239,10 @@ struct group_pending_append {
     void *extra;
 };
 
+/* settings.c: for metadata/settings/group.h, and its settings_group_int() for a group. */
+struct settings_view group_settings_view(const struct group_shard *shard);
+int32_t group_setting(const struct group *g, const char *name);
+
 /* append.c */
 struct group_pending_append *group_append_new(struct group_shard *shard);
 /* Adds a record, made by records.h in p->arena. */

@@ -116,8 +116,7 @@ static bool is_of_releases(const char *feature)
            strcmp(feature, METADATA_ENCODING_FEATURE) != 0;
 }
 
-/* Every feature that we know, as a cluster of that release has it. Kafka's tool names share groups
- * and others, too, which the controllers here refuse. */
+/* Every feature that we know, as a cluster of that release has it. */
 static void add_release(struct cli *cli, struct changes *changes)
 {
     struct metadata_supported known;

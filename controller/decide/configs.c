@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
+#include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 
@@ -231,32 +232,17 @@ static enum err new_value(const struct decide_input *in, const struct resource *
     return ERR_NONE;
 }
 
-/* A group's own times keep within what the servers allow: the brokers would cut them silently. */
-static enum err check_group_time(const struct decide_input *in, struct slice name,
-                                 struct slice value, struct slice *why)
+/* A group's own numbers keep within what the servers allow: the brokers would cap them silently. */
+static enum err check_group_bounds(const struct decide_input *in, struct slice name,
+                                   struct slice value, struct slice *why)
 {
-    static const struct {
-        const char *name;
-        const char *min;
-        const char *max;
-    } rows[] = {{"consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms",
-                 "group.consumer.max.session.timeout.ms"},
-                {"consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms",
-                 "group.consumer.max.heartbeat.interval.ms"}};
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        if (!slice_eq_str(name, rows[i].name)) {
-            continue;
-        }
-        /* decide_config_check() has found it to be a number of 32 bits. */
-        int64_t ms = strtoll(arena_str(in->arena, value), NULL, 10);
-        bool is_low = ms < settings_int(in->settings, rows[i].min);
-        if (is_low || ms > settings_int(in->settings, rows[i].max)) {
-            *why = decide_text(in->arena, "%s must be %s than or equal to %s", rows[i].name,
-                               is_low ? "greater" : "less", is_low ? rows[i].min : rows[i].max);
-            return ERR_INVALID_CONFIG;
-        }
+    struct buf message = {0};
+    enum err e = settings_group_check_bounds(in->settings, name, value, &message);
+    if (e != ERR_NONE) {
+        *why = arena_dup(in->arena, buf_slice(&message));
     }
-    return ERR_NONE;
+    buf_fini(&message);
+    return e;
 }
 
 /* A certificate is renewed by naming its file again: the record tells the broker to read it
@@ -285,7 +271,7 @@ static enum err alter_key(const struct decide_input *in, const struct resource *
     if (!slice_is_null(value) && !slice_eq(value, now)) {
         TRY(check_level(in, resource, a->name, why));
         TRY(decide_config_check(in, resource->scope, a->name, value, why));
-        TRY(resource->scope == SETTINGS_GROUP ? check_group_time(in, a->name, value, why)
+        TRY(resource->scope == SETTINGS_GROUP ? check_group_bounds(in, a->name, value, why)
                                               : ERR_NONE);
     }
     decision_add(out, METADATA_RECORD_CONFIG)->config =

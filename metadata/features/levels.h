@@ -29,7 +29,10 @@ enum {
      * 72b5ae2, which supports those up to 25, would stop at their records. So they have Kafka's
      * levels where records are in Kafka's encoding, which that release cannot read at all. */
     METADATA_LEVEL_SECURITY = METADATA_LEVEL_4_1_IV0,
+    METADATA_LEVEL_4_2_IV0 = 28, /* share groups are for production (KIP-932) */
+    METADATA_LEVEL_4_2_IV1 = 29, /* streams groups are (KIP-1071) */
     METADATA_LEVEL_4_3_IV0 = 30, /* cordoned log directories (KIP-1066) */
+    METADATA_LEVEL_4_4_IV0 = 31, /* dead letters of share groups (KIP-1191) */
     METADATA_LEVEL_4_4_IV1 = 32, /* networks as hosts of ACLs (KIP-1276) */
     METADATA_LEVEL_4_4_IV2 = 33, /* controllers can be unregistered (KIP-1312) */
     METADATA_LEVEL_NEWEST = METADATA_LEVEL_4_4_IV2,

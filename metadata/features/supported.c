@@ -8,7 +8,8 @@
 
 /* metadata.version 7 is 3.3-IV3, the first for production; 33 is 4.4-IV2. group.version 1 is the
  * protocol of KIP-848, transaction.version 2 that of KIP-890, eligible.leader.replicas.version 1
- * the elections of KIP-966. A quorum begins at the kraft.version, and in the encoding, that it was
+ * the elections of KIP-966, share.version 1 share groups and 2 their dead letters, streams.version
+ * 1 the groups of KIP-1071. A quorum begins at the kraft.version, and in the encoding, that it was
  * formatted with. */
 static const struct metadata_supported_feature all[] = {
     {METADATA_VERSION_FEATURE, METADATA_LEVEL_3_3_IV3, METADATA_LEVEL_NEWEST,
@@ -16,6 +17,8 @@ static const struct metadata_supported_feature all[] = {
     {METADATA_GROUP_FEATURE, 0, 1, 1},
     {METADATA_TRANSACTION_FEATURE, 0, 2, 2},
     {METADATA_ELR_FEATURE, 0, 1, 1},
+    {METADATA_SHARE_FEATURE, 0, 2, -1},
+    {METADATA_STREAMS_FEATURE, 0, 1, -1},
     {METADATA_KRAFT_FEATURE, 0, METADATA_KRAFT_VERSION_MAX, 0},
     {METADATA_ENCODING_FEATURE, METADATA_ENCODING_KAFKA, METADATA_ENCODING_OURS, 0},
 };
@@ -30,6 +33,9 @@ static const struct {
     {METADATA_GROUP_FEATURE, 1, METADATA_LEVEL_4_0_IV0},
     {METADATA_TRANSACTION_FEATURE, 2, METADATA_LEVEL_4_0_IV2},
     {METADATA_ELR_FEATURE, 1, METADATA_LEVEL_4_1_IV0},
+    {METADATA_SHARE_FEATURE, 1, METADATA_LEVEL_4_2_IV0},
+    {METADATA_SHARE_FEATURE, 2, METADATA_LEVEL_4_4_IV0},
+    {METADATA_STREAMS_FEATURE, 1, METADATA_LEVEL_4_2_IV1},
 };
 
 int16_t metadata_feature_default(const char *name, int16_t metadata_version)
@@ -73,6 +79,9 @@ int16_t metadata_supported_initial(const struct metadata_supported *supported,
 {
     const struct metadata_supported_feature *version =
         metadata_supported_find(supported, slice_str(METADATA_VERSION_FEATURE));
+    if (row->initial < 0) {
+        return (int16_t)min_i64(row->max, metadata_feature_default(row->name, version->initial));
+    }
     bool is_elr = strcmp(row->name, METADATA_ELR_FEATURE) == 0;
     return is_elr && version->initial < METADATA_LEVEL_4_0_IV1 ? 0 : row->initial;
 }
@@ -120,14 +129,6 @@ enum err metadata_supported_read(struct metadata_supported *out, const struct se
     return e;
 }
 
-/* Features of Apache Kafka that we do not have, and whose levels change nothing in the records that
- * we read. A log may tell of a time when they were on. While they are, controllers refuse to
- * register a node without them. */
-static bool is_harmless(struct slice name)
-{
-    return slice_eq_str(name, "share.version") || slice_eq_str(name, "streams.version");
-}
-
 enum err metadata_supported_check(const struct metadata_supported *supported,
                                   const struct metadata_image *image, struct buf *why)
 {
@@ -136,8 +137,7 @@ enum err metadata_supported_check(const struct metadata_supported *supported,
     while ((feature = metadata_feature_next(&it)) != NULL) {
         const struct metadata_supported_feature *row =
             metadata_supported_find(supported, feature->name);
-        bool is_supported = row == NULL ? is_harmless(feature->name)
-                                        : feature->level >= row->min && feature->level <= row->max;
+        bool is_supported = row != NULL && feature->level >= row->min && feature->level <= row->max;
         if (!is_supported) {
             buf_printf(why,
                        "the cluster has finalized level %d of the feature %.*s, but this release "

@@ -20,6 +20,8 @@ struct settings;
 #define METADATA_GROUP_FEATURE "group.version"
 #define METADATA_TRANSACTION_FEATURE "transaction.version"
 #define METADATA_ELR_FEATURE "eligible.leader.replicas.version"
+#define METADATA_SHARE_FEATURE "share.version"
+#define METADATA_STREAMS_FEATURE "streams.version"
 /* A feature of the quorum: its level is no record of the metadata, but whether the voters are
  * records of the log (KIP-853). */
 #define METADATA_KRAFT_FEATURE "kraft.version"
@@ -30,7 +32,7 @@ struct metadata_supported_feature {
     const char *name;
     int16_t min;
     int16_t max;
-    int16_t initial; /* level of a new cluster */
+    int16_t initial; /* level of a new cluster; -1: the default of its metadata.version */
 };
 
 enum { METADATA_SUPPORTED_MAX = 8 };

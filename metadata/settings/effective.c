@@ -90,7 +90,8 @@ static void add_servers(struct builder *b)
                     b->servers[i]);
     }
     for (size_t i = 0; i < b->server_count && !is_done(b); i++) {
-        const char *text = settings_given(b->view->settings, b->servers[i]);
+        const struct settings *given = b->view->settings;
+        const char *text = given == NULL ? NULL : settings_given(given, b->servers[i]);
         if (text != NULL) {
             add(b, SETTINGS_SOURCE_STATIC, b->servers[i], text);
         }
@@ -147,14 +148,28 @@ struct settings_chain settings_chain(const struct settings_view *view, enum sett
     return b.chain;
 }
 
+static struct settings_effective strongest(const struct settings_view *view,
+                                           enum settings_scope scope, struct slice resource,
+                                           const char *name, struct arena *arena)
+{
+    struct builder b = builder_of(view, scope, name, arena);
+    b.wanted = 1;
+    build(&b, scope, resource);
+    return b.chain.links[0];
+}
+
 struct settings_effective settings_topic_effective(const struct settings_view *view,
                                                    struct slice topic, const char *name,
                                                    struct arena *arena)
 {
-    struct builder b = builder_of(view, SETTINGS_TOPIC, name, arena);
-    b.wanted = 1;
-    build(&b, SETTINGS_TOPIC, topic);
-    return b.chain.links[0];
+    return strongest(view, SETTINGS_TOPIC, topic, name, arena);
+}
+
+struct settings_effective settings_group_effective(const struct settings_view *view,
+                                                   struct slice group, const char *name,
+                                                   struct arena *arena)
+{
+    return strongest(view, SETTINGS_GROUP, group, name, arena);
 }
 
 /* ---- typed ---- */

@@ -18,11 +18,13 @@
  *     "@voters"                  items id@host:port
  *     "@servers"                 items host:port
  *     "@throttled"               "*", or items partition:broker
- *     "@counts"                  items host:number */
+ *     "@counts"                  items host:number
+ *     "@reset"                   latest, earliest or by_duration:…
+ *     "@topic"                   empty, or the name of a topic that is not internal */
 #ifndef METADATA_SETTINGS_ROWS_H
 #define METADATA_SETTINGS_ROWS_H
 
-#include "metadata/settings/settings.h"
+#include "metadata/settings/group.h"
 
 #define SETTING_ROW(n, t, d, r, m, f, text, is_internal, acts) \
     { \
@@ -83,6 +85,13 @@ const char *settings_given(const struct settings *s, const struct setting *row);
 /* A whole number as Java reads it. */
 bool settings_parse_long(struct slice text, int64_t *out);
 bool settings_parse_double(struct slice text, double *out);
+
+bool settings_parse_offset_reset(struct slice text, struct settings_offset_reset *out);
+
+/* As settings_topic_effective(); the bounds are not applied. */
+struct settings_effective settings_group_effective(const struct settings_view *view,
+                                                   struct slice group, const char *name,
+                                                   struct arena *arena);
 
 /* `value` of the setting `from` in the unit of `to`: hours and minutes become milliseconds. */
 int64_t settings_scale(int64_t value, const char *from, const char *to);

@@ -139,10 +139,6 @@ static void note_value(struct settings *s, const struct setting *row,
     if (line->written == NULL && !row->internal && settings_has_placeholder(value)) {
         note(s, line, "has ${…:…} of no alias in config.providers; that text itself is the value");
     }
-    if (strcmp(row->name, "group.coordinator.rebalance.protocols") == 0 &&
-        (settings_list_has(value, "share") || settings_list_has(value, "streams"))) {
-        note(s, line, "names share or streams, which craft does not offer");
-    }
 }
 
 /* `value` is the line's, but may have a NUL, which is refused. */

@@ -14,7 +14,6 @@
 #define NO_TIME_DIFFERENCE \
     "it was removed in Apache Kafka 4, so timestamps would not be checked. Set " \
     "[log.]message.timestamp.before.max.ms and [log.]message.timestamp.after.max.ms"
-#define NO_DEAD_LETTERS "craft has no share groups, so nothing would reach a dead letter queue"
 #define NO_ASSERTIONS \
     "craft gets OAuth tokens by a client secret or from a file, not by a signed assertion"
 #define OTHER_LOGIN \
@@ -34,14 +33,11 @@ static const struct settings_unsupported rows[] = {
              "or the environment"},
     {"create.topic.policy.class.name", NULL,
      NO_JAVA "topics that the policy forbids would be created. Limit CREATE by ACLs"},
-    {"errors.deadletterqueue.group.enable", NULL, NO_DEAD_LETTERS},
-    {"errors.deadletterqueue.topic.name", NULL, NO_DEAD_LETTERS},
     {"group.consumer.assignors",
      "uniform,range,UniformAssignor,RangeAssignor,"
      "org.apache.kafka.coordinator.group.assignor.UniformAssignor,"
      "org.apache.kafka.coordinator.group.assignor.RangeAssignor",
      NO_JAVA "partitions would be assigned by other rules. Use uniform or range"},
-    {"group.share.enable", NULL, "craft has no share groups"},
     {"log.message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
     {"max.decompressed.message.bytes", NULL,
      "larger records would be accepted. Limit the compressed size by message.max.bytes or a "

@@ -257,6 +257,13 @@ static bool text_allowed(const struct setting *row, struct slice value)
     if (strcmp(row->range, "!") == 0) {
         return value.len > 0;
     }
+    if (strcmp(row->range, "@reset") == 0) {
+        struct settings_offset_reset reset;
+        return settings_parse_offset_reset(value, &reset);
+    }
+    if (strcmp(row->range, "@topic") == 0) {
+        return value.len < 2 || memcmp(value.data, "__", 2) != 0;
+    }
     if (row->type != SETTINGS_LIST && row->range[0] != '@') {
         return word_allowed(row->range, value);
     }
@@ -353,6 +360,10 @@ static void describe_text(const struct setting *row, struct buf *out)
         buf_put_str(out, "* or a list of partition:broker");
     } else if (strcmp(row->range, "@counts") == 0) {
         buf_put_str(out, "a list of host:number");
+    } else if (strcmp(row->range, "@reset") == 0) {
+        buf_put_str(out, "latest, earliest or by_duration:PnDTnHnMn.nS");
+    } else if (strcmp(row->range, "@topic") == 0) {
+        buf_put_str(out, "the name of a topic that does not begin with __");
     } else {
         struct slice rest = slice_str(row->range + (row->range[0] == '~' ? 1 : 0));
         struct slice part;

@@ -163,8 +163,8 @@ def features_are_upgraded(t):
              t.at("kafka-features", "upgrade", "--feature", "kraft.version=1"))
     t.expect("stay records",
              t.at("kafka-features", "downgrade", "--feature", "kraft.version=0", ok=False))
-    t.expect("1 for feature share.version. Controller 300. does not support this feature",
-             t.at("kafka-features", "upgrade", "--feature", "share.version=1", ok=False))
+    t.expect("1 for feature future.version. Controller 300. does not support this feature",
+             t.at("kafka-features", "upgrade", "--feature", "future.version=1", ok=False))
 
 
 @case

@@ -75,16 +75,12 @@ def apache_kafka_is_known() -> None:
     """What its release 4.4.0 answered, with two brokers and a controller."""
     with recorded(f"{HERE}/apache-4.4.0.json.xz") as ports:
         servers = "--bootstrap-server", f"127.0.0.1:{ports[0]}"
-        out, _ = craft("migrate", "plan", "--format", "json", *servers, status=FAILED)
+        out, _ = craft("migrate", "plan", "--format", "json", *servers)
         found = json.loads(out)
         assert [(node["id"], node["runs"]) for node in found["nodes"]] == \
             [(1, "Apache Kafka"), (2, "Apache Kafka"), (3001, "Apache Kafka")], found
-        stops = {about["about"]: about["text"] for about in found["findings"]
-                 if about["severity"] == "stop"}
-        assert set(stops) == {"share.version", "streams.version"}, stops
-        assert f"craft feature downgrade share.version=0 {' '.join(servers)}" in \
-            stops["share.version"], stops
-        assert "craft migrate finalize" not in found["next"] and not found["isSafe"], found
+        assert not [about for about in found["findings"] if about["severity"] == "stop"], found
+        assert "craft migrate finalize" not in found["next"] and found["isSafe"], found
         assert "is Apache Kafka's" in craft("migrate", "finalize", "--yes", *servers,
                                             status=FAILED)[1]
 

@@ -11,8 +11,9 @@ from quorum_lib import Controller, free_port, lonely
 
 NEWEST = 33
 ELR = "eligible.leader.replicas.version"
+SHARE, STREAMS = "share.version", "streams.version"
 ENCODING = "craft.metadata.encoding"
-OLD = f"metadata.version=24,group.version=0,transaction.version=0,{ELR}=0"
+OLD = f"metadata.version=24,group.version=0,transaction.version=0,{ELR}=0,{SHARE}=0,{STREAMS}=0"
 
 
 def set_release(cluster, features_max):
@@ -133,7 +134,7 @@ def and_back(cluster):
     change(cluster, "upgrade", "metadata.version=24", status=1)
     change(cluster, "downgrade", "metadata.version=24", "--unsafe", status=1)
     change(cluster, "downgrade", "metadata.version=24", "group.version=0", "transaction.version=0",
-           f"{ELR}=0")
+           f"{ELR}=0", f"{SHARE}=0", f"{STREAMS}=0")
     for node in cluster.nodes:
         log_dir = os.path.join(cluster.dir, node, "__cluster_metadata-0")
         wait_for(lambda: any(re.match(r"0*[1-9]\d*-\d+\.checkpoint$", name)
@@ -151,7 +152,7 @@ def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
     alone = Controller(lonely("levels"), 1, "alone")
     for words, said in {
             ("--release-version", "4.5-IV0"): "metadata.version can be 7 (3.3-IV3) to 33 (4.4-IV2)",
-            ("--feature", "share.version=1"): "does not have the feature share.version",
+            ("--feature", "future.version=1"): "does not have the feature future.version",
             ("--feature", "kraft.version=0"): "is for static voters",
             ("--release-version", "3.8"): "need metadata.version 21"}.items():
         status, _, err = alone.try_format("--standalone", *words)
@@ -165,13 +166,14 @@ def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
     try:
         wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
                                       "transaction.version": 0, ELR: 0, "kraft.version": 1,
-                                      ENCODING: 1}, 20,
+                                      SHARE: 0, STREAMS: 0, ENCODING: 1}, 20,
                  "the levels of 3.9")
         status, _, err = cluster.craft("feature", "upgrade", "--latest",
                                        "--bootstrap-controller", alone.address)
         assert status == 0, err
         assert levels() == {"metadata.version": NEWEST, "group.version": 1,
-                            "transaction.version": 2, ELR: 1, "kraft.version": 1, ENCODING: 1}
+                            "transaction.version": 2, ELR: 1, "kraft.version": 1,
+                            SHARE: 2, STREAMS: 1, ENCODING: 1}
     finally:
         alone.stop()
 

@@ -85,11 +85,6 @@ struct consumer_group {
     struct map regexes; /* struct consumer_regex by text */
 };
 
-/* settings.c. In ms: the group's own setting (consumer.session.timeout.ms …) within the broker's
- * bounds, else the broker's. */
-int32_t consumer_group_session_timeout(const struct consumer_group *cg);
-int32_t consumer_group_heartbeat_interval(const struct consumer_group *cg);
-
 /* group.c */
 struct consumer_group *consumer_group_new(struct group *g);
 void consumer_group_free(struct consumer_group *cg);

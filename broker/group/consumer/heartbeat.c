@@ -256,7 +256,7 @@ static void stay(struct consumer_change *c, const struct group_request *rq,
     consumer_change_advance(c, m, owned, bump);
     consumer_member_touch(c->s, m);
     struct wire_consumer_group_heartbeat_response *r = new_response(c, m->base.id, m->base.epoch);
-    r->heartbeat_interval_ms = consumer_group_heartbeat_interval(c->cg);
+    r->heartbeat_interval_ms = group_setting(c->cg->group, "consumer.heartbeat.interval.ms");
     if (is_full(body) || !group_set_eq(&before, &m->assigned)) {
         r->assignment = assignment_of(&m->assigned, &c->append->arena);
     }

@@ -165,8 +165,9 @@ void consumer_member_remove(struct consumer_member *m)
 
 void consumer_member_touch(struct step *s, struct consumer_member *m)
 {
-    int32_t timeout_ms = m->classic_protocols != NULL ? m->classic_session_timeout_ms
-                                                      : consumer_group_session_timeout(m->group);
+    int32_t timeout_ms = m->classic_protocols != NULL
+                             ? m->classic_session_timeout_ms
+                             : group_setting(m->group->group, "consumer.session.timeout.ms");
     group_timer_arm(&s->shard->timers, &m->base.session, GROUP_TIMER_CONSUMER_SESSION,
                     s->now.mono_ms + timeout_ms);
 }

@@ -17,7 +17,7 @@ response 0 flexible 0+
             ErrorMessage string nullable default null
             StateEpoch int32
             StartOffset int64
-            StateBatches []struct
+            StateBatches []struct as StateBatch
                 FirstOffset int64
                 LastOffset int64
                 DeliveryState int8

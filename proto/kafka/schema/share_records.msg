@@ -15,7 +15,7 @@ message ShareSnapshotValue 0 flexible 0+
     DeliveryCompleteCount int32 tag 0 default -1
     CreateTimestamp int64
     WriteTimestamp int64
-    StateBatches []struct
+    StateBatches []struct as StateBatch
         FirstOffset int64
         LastOffset int64
         DeliveryState int8
@@ -31,7 +31,7 @@ message ShareUpdateValue 0 flexible 0+
     LeaderEpoch int32
     StartOffset int64
     DeliveryCompleteCount int32 tag 0 default -1
-    StateBatches []struct
+    StateBatches []struct as StateBatch
         FirstOffset int64
         LastOffset int64
         DeliveryState int8

@@ -10,7 +10,7 @@ request 0-1 flexible 0+
             LeaderEpoch int32
             StartOffset int64
             DeliveryCompleteCount int32 1+ default -1 ignorable
-            StateBatches []struct
+            StateBatches []struct as StateBatch
                 FirstOffset int64
                 LastOffset int64
                 DeliveryState int8

@@ -587,7 +587,7 @@ START_TEST(what_was_lost_is_told_to_nobody)
     consumers(f, c, 2);
     fix_settle_consumers(c, 2);
     int32_t epoch = c[0].epoch;
-    fix_pass(f, f->config.consumer_session_timeout_ms - 1000);
+    fix_pass(f, 45000 - 1000);
     ck_assert_int_eq(fix_beat(&c[0]), 0);
     f->hold = true;
     fix_pass(f, 2000);

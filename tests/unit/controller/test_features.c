@@ -198,8 +198,8 @@ START_TEST(unknown_features_are_at_level_0)
 {
     struct world w;
     world_init(&w, 1);
-    ck_assert_int_eq(try_update(&w, (struct update){"share.version", 0, UPGRADE, 0, false}), 0);
-    ck_assert_int_eq(try_update(&w, (struct update){"share.version", 0, SAFE, 0, false}), 0);
+    ck_assert_int_eq(try_update(&w, (struct update){"future.version", 0, UPGRADE, 0, false}), 0);
+    ck_assert_int_eq(try_update(&w, (struct update){"future.version", 0, SAFE, 0, false}), 0);
     ck_assert_uint_eq(w.decision.count, 0);
     world_fini(&w);
 }

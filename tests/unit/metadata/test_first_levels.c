@@ -35,7 +35,7 @@ START_TEST(nothing_said_is_nothing_written)
     /* Neither of them is a record. */
     ck_assert_int_eq(metadata_first_levels_feature(&levels, slice_str("kraft.version=1"), &why),
                      ERR_NONE);
-    ck_assert_int_eq(metadata_first_levels_feature(&levels, slice_str("share.version=0"), &why),
+    ck_assert_int_eq(metadata_first_levels_feature(&levels, slice_str("future.version=0"), &why),
                      ERR_NONE);
     ck_assert_uint_eq(metadata_first_levels_records(&levels, records), 0);
     ck_assert_int_eq(levels.kraft_version, 1);
@@ -112,8 +112,8 @@ START_TEST(what_is_not_here_is_refused)
     refused("25", NULL, "is not supported");
     refused("", NULL, "is not supported");
     refused("3.2", NULL, "is not supported");
-    refused(NULL, "share.version=1",
-            "does not have the feature share.version; it has metadata.version, group.version");
+    refused(NULL, "future.version=1",
+            "does not have the feature future.version; it has metadata.version, group.version");
     refused(NULL, "transaction.version=3", "transaction.version can be 0 to 2");
     refused(NULL, "group.version=2", "group.version can be 0 to 1");
     refused(NULL, "metadata.version=6", "can be 7 (3.3-IV3) to 33 (4.4-IV2)");

@@ -14,18 +14,20 @@ static const char *const harmless[] = {
     "controlled.shutdown.*retr*", "controller.socket.timeout.ms", "queued.max.requests",
     "replica.socket.*", "socket.connection.setup.*", "early.start.listeners",
     /* They trade CPU time and disk space; clients see the same records. */
-    "compression.*.level", "offsets.topic.compression.codec", "*preallocate",
+    "compression.*.level", "*.topic.compression.codec", "*preallocate",
     /* A node that cannot register keeps trying, and is not ready meanwhile. */
     "initial.broker.registration.timeout.ms", "server.max.startup.time.ms",
     /* They configure a feature whose switch is refused, or whose requests are. */
     "remote.*", "log.remote.*", "*local.retention.*", "follower.fetch.last.tiered.offset.enable",
-    "group.share.*", "share.*", "group.streams.*", "streams.*", "errors.deadletterqueue.*",
-    "unstable.*",
+    "group.streams.topology.description.plugin.class", "unstable.*",
+    /* Clients depend on no assignor's choice, and the one that Kafka ships is used. */
+    "group.share.assignors", "group.streams.assignors", "streams.assignor.name",
     /* Apache Kafka 4 has dropped them, and they neither admit nor refuse a client or a record. */
     "zookeeper.*", "password.encoder.*", "broker.id.generation.enable", "reserved.broker.max.id",
     "control.plane.listener.name", "inter.broker.protocol.version", "*message.format.version",
     "*message.downconversion.enable", "leader.imbalance.per.broker.percentage",
-    "eligible.leader.replicas.enable", "group.coordinator.new.enable",
+    "eligible.leader.replicas.enable", "group.coordinator.new.enable", "group.share.enable",
+    "group.share.max.groups", "share.fetch.max.fetch.records",
     /* Metrics are at /metrics. */
     "metric.reporters", "metrics.*", "kafka.metrics.*",
     /* When the node renews its own tickets and tokens; OpenSSL's random numbers. */

@@ -39,7 +39,7 @@ START_TEST(what_is_not_supported_is_told)
                      ERR_UNSUPPORTED);
     ck_assert_int_eq(check(&supported, "metadata.version", 6, "level 6"), ERR_UNSUPPORTED);
     ck_assert_int_eq(check(&supported, "from.tomorrow", 1, "from.tomorrow"), ERR_UNSUPPORTED);
-    ck_assert_int_eq(check(&supported, "share.version", 2, ""), ERR_NONE); /* Kafka's, once */
+    ck_assert_int_eq(check(&supported, "share.version", 3, "supports 0 to 2"), ERR_UNSUPPORTED);
 }
 END_TEST
 

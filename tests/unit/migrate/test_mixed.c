@@ -77,8 +77,10 @@ static const struct {
     {"metadata.version", 5, "craft feature upgrade metadata.version=7 -b here"},
     {"group.version", 1, NULL},
     {"group.version", 0, NULL},
-    {"share.version", 0, NULL},
-    {"share.version", 1, "craft feature downgrade share.version=0 -b here"},
+    {"share.version", 2, NULL},
+    {"streams.version", 1, NULL},
+    {"future.version", 0, NULL},
+    {"future.version", 1, "craft feature downgrade future.version=0 -b here"},
 };
 
 START_TEST(features_that_craft_has)
