@@ -94,6 +94,16 @@ static void add(struct added *added, struct txn_request *request)
     }
 }
 
+static void confirmed(struct txn_token *token, const struct txn_reply *reply)
+{
+    struct added *added = container_of(token, struct added, token);
+    if (reply->error != ERR_NONE) {
+        set_all(added, reply->error);
+    }
+    added->fill(added);
+    answered(added->adding);
+}
+
 static void ask(struct added *added, struct txn_request *request)
 {
     const struct txn_shard *shard = broker_txns_shard(added->adding->broker->txns, request->id);
@@ -102,6 +112,15 @@ static void ask(struct added *added, struct txn_request *request)
     enum err e = shard == NULL ? ERR_NOT_COORDINATOR : txn_shard_ask(shard, request, added->errors);
     if (e != ERR_NONE) {
         set_all(added, e);
+    }
+    for (size_t i = 0; i < added->count; i++) {
+        if (txn_error_is_final(added->errors[i])) {
+            added->token.reply = confirmed;
+            request->token = &added->token;
+            added->adding->waiting++;
+            broker_txns_submit(added->adding->broker->txns, txn_shard_confirm, request);
+            return;
+        }
     }
     added->fill(added);
 }

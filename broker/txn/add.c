@@ -52,7 +52,7 @@ void txn_shard_add(struct txn_shard *shard, const struct txn_request *rq, struct
     struct txn *t = NULL;
     enum err error = check(shard, rq, &t);
     if (error != ERR_NONE) {
-        txn_reply_now(&s, rq, error);
+        txn_refuse(&s, rq, error);
     } else if (t->data.state == TXN_STATE_ONGOING && has_all(t, rq)) {
         txn_reply_identity(&s, rq, &t->data);
     } else {

@@ -22,12 +22,6 @@ static struct txn_reply refusal(void *token, enum err error)
         .token = token, .error = error, .producer_id = -1, .producer_epoch = -1};
 }
 
-void txn_reply_now(struct step *s, const struct txn_request *rq, enum err error)
-{
-    struct txn_reply reply = refusal(rq->token, error);
-    add_reply(s, &reply);
-}
-
 /* Who the producer is from now on. */
 static struct txn_reply identity(void *token, const struct txn_data *data)
 {
@@ -36,12 +30,6 @@ static struct txn_reply identity(void *token, const struct txn_data *data)
                               .error = ERR_NONE,
                               .producer_id = another ? data->next_id : data->producer_id,
                               .producer_epoch = another ? 0 : data->producer_epoch};
-}
-
-void txn_reply_identity(struct step *s, const struct txn_request *rq, const struct txn_data *data)
-{
-    struct txn_reply reply = identity(rq->token, data);
-    add_reply(s, &reply);
 }
 
 /* What a client is told when an append failed. */
@@ -131,7 +119,56 @@ void txn_change_forget(struct step *s, struct txn **txns, size_t count)
     add_append(s, c, records, count);
 }
 
-/* ---- their fate ---- */
+/* ---- responses that change nothing ---- */
+
+/* A coordinator that has not learned of its successor decides from an old state. So `reply` waits
+ * for an append, which such a one cannot commit: a tombstone of the empty id, which nobody has. */
+static void confirm(struct step *s, struct txn_reply reply)
+{
+    struct shard_record *record = ARENA_NEW(&s->out->arena, struct shard_record);
+    struct txn_change *c = MEM_NEW(struct txn_change);
+    *record = txn_record_tombstone(slice_str(""), &s->out->arena);
+    c->answers = true;
+    c->reply = reply;
+    add_append(s, c, record, 1);
+}
+
+bool txn_error_is_final(enum err error)
+{
+    return error == ERR_INVALID_PRODUCER_ID_MAPPING || error == ERR_PRODUCER_FENCED ||
+           error == ERR_INVALID_TXN_STATE || error == ERR_TRANSACTION_ABORTABLE;
+}
+
+void txn_refuse(struct step *s, const struct txn_request *rq, enum err error)
+{
+    struct txn_reply reply = refusal(rq->token, error);
+    if (txn_error_is_final(error)) {
+        confirm(s, reply);
+    } else {
+        add_reply(s, &reply);
+    }
+}
+
+/* In the first protocol an old state may be that of an earlier transaction with the same epoch. */
+void txn_reply_identity(struct step *s, const struct txn_request *rq, const struct txn_data *data)
+{
+    struct txn_reply reply = identity(rq->token, data);
+    if (rq->v2) {
+        add_reply(s, &reply);
+    } else {
+        confirm(s, reply);
+    }
+}
+
+void txn_shard_confirm(struct txn_shard *shard, const struct txn_request *rq, struct txn_time now,
+                       struct txn_effects *out)
+{
+    struct step s = {shard, now, out};
+    ASSERT(shard->phase == TXN_PHASE_ACTIVE);
+    confirm(&s, refusal(rq->token, ERR_NONE));
+}
+
+/* ---- the fate of changes ---- */
 
 static void answer(struct step *s, struct txn_change *c, enum err error)
 {
@@ -186,6 +223,8 @@ static void finish(struct step *s, struct txn_change *c, enum err error)
         } else {
             fail(s, c, error);
         }
+    } else {
+        answer(s, c, error);
     }
     txn_change_drop(c);
 }

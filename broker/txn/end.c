@@ -116,17 +116,6 @@ static int decide_second(const struct txn *t, const struct txn_request *rq)
     return SECOND[t->data.state][rq->commit][repeated];
 }
 
-/* A coordinator that has not learned of its successor takes the producer's open transaction for one
- * that has ended, if both have the same epoch. So it responds only after it has written the state
- * again, which a deposed one cannot. */
-static void confirm(struct step *s, struct txn *t, const struct txn_request *rq, enum err response)
-{
-    struct txn_change *c = txn_change_new(s, t, t->data.state);
-    c->next.previous_id = t->data.previous_id;
-    c->next.next_id = t->data.next_id;
-    txn_change_submit(s, c, rq, response);
-}
-
 void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct txn_time now,
                    struct txn_effects *out)
 {
@@ -134,7 +123,7 @@ void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct
     enum err error = txn_shard_error(shard);
     struct txn *t = error == ERR_NONE ? txn_find(shard, rq->id) : NULL;
     if (t == NULL) {
-        txn_reply_now(&s, rq, error == ERR_NONE ? ERR_INVALID_PRODUCER_ID_MAPPING : error);
+        txn_refuse(&s, rq, error == ERR_NONE ? ERR_INVALID_PRODUCER_ID_MAPPING : error);
         return;
     }
     int outcome = rq->v2 ? decide_second(t, rq) : decide_first(t, rq);
@@ -146,14 +135,12 @@ void txn_shard_end(struct txn_shard *shard, const struct txn_request *rq, struct
                              .v2 = rq->v2,
                              .answer = ERR_NONE};
         error = end(&s, t, &how);
-    } else if (outcome == ERR_INVALID_TXN_STATE || (outcome == ERR_NONE && !rq->v2)) {
-        confirm(&s, t, rq, (enum err)outcome);
     } else if (outcome == ERR_NONE) {
         txn_reply_identity(&s, rq, &t->data);
     } else {
         error = (enum err)outcome;
     }
     if (error != ERR_NONE) {
-        txn_reply_now(&s, rq, error);
+        txn_refuse(&s, rq, error);
     }
 }

@@ -72,6 +72,6 @@ void txn_shard_init(struct txn_shard *shard, const struct txn_request *rq, struc
         }
     }
     if (error != ERR_NONE) {
-        txn_reply_now(&s, rq, error);
+        txn_refuse(&s, rq, error);
     }
 }

@@ -41,7 +41,8 @@ struct txn {
     struct list in_unfinished; /* of shard->unfinished: Complete* could not be written */
 };
 
-/* A change that the log has not confirmed: the next state of one id, or the end of several. */
+/* A change that the log has not confirmed: the next state of one id, the end of several, or
+ * nothing but a response that waits for the log. */
 struct txn_change {
     struct list node; /* of shard->changes, in the order of appends */
     uint64_t append_id;
@@ -91,7 +92,7 @@ void txn_settle(struct txn_shard *shard, struct txn *t, int64_t open_since_ms);
 
 /* ---- change.c ---- */
 
-void txn_reply_now(struct step *s, const struct txn_request *rq, enum err error);
+void txn_refuse(struct step *s, const struct txn_request *rq, enum err error);
 void txn_reply_identity(struct step *s, const struct txn_request *rq, const struct txn_data *data);
 /* The next state of `t`: as it is, but for `state` and the time. The caller changes change->next
  * and submits or drops it. */

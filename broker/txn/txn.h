@@ -33,7 +33,10 @@
  *
  * Decide, record, replay, answer at commit: a transactional id has at most one change on its way,
  * and its state in memory changes when the record has committed, to what that record says. So a
- * change that failed leaves nothing behind, and memory is what a reload would give. */
+ * change that failed leaves nothing behind, and memory is what a reload would give.
+ *
+ * A shard may have a successor that it has not learned of. So an error that ends a transaction, and
+ * the response to a repeated request of the first protocol, wait for an append as well. */
 #ifndef BROKER_TXN_TXN_H
 #define BROKER_TXN_TXN_H
 
@@ -172,6 +175,13 @@ void txn_shard_end(struct txn_shard *shard, const struct txn_request *request, s
  * TRANSACTION_ABORTABLE for one that is not. Errors of the whole as above. */
 enum err txn_shard_ask(const struct txn_shard *shard, const struct txn_request *request,
                        enum err *each) MUST_USE;
+
+/* Does this error end the client's transaction? If txn_shard_ask() gave one, the driver passes it
+ * on only after txn_shard_confirm() has replied NONE: the shard had no successor at that moment.
+ * Errors: NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE. */
+bool txn_error_is_final(enum err error);
+void txn_shard_confirm(struct txn_shard *shard, const struct txn_request *request,
+                       struct txn_time now, struct txn_effects *out);
 
 /* The fate of an append. An unknown id is ignored (the shard was unloaded). */
 void txn_shard_append_done(struct txn_shard *shard, uint64_t append_id, enum err error,

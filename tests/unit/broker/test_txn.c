@@ -300,6 +300,29 @@ START_TEST(a_deposed_coordinator_does_not_decide_a_commit)
 }
 END_TEST
 
+/* The successor may have given the producer another id or epoch, or added the partition. */
+START_TEST(a_deposed_coordinator_ends_no_transaction_by_an_error)
+{
+    struct txf *f = in_state(1, TXN_STATE_ONGOING);
+    size_t first = f->tokens;
+    f->hold = true;
+    const struct txf_who newer[] = {{100, 1}, {101, 0}};
+    for (size_t i = 0; i < ARRAY_LEN(newer); i++) {
+        txf_add(f, newer[i], 0, false);
+        txf_end(f, newer[i], true, false);
+    }
+    txf_init(f, newer[1]);
+    txf_add(f, (struct txf_who){100, 0}, 0, false); /* may be of the next transaction */
+    ck_assert(txn_error_is_final(txf_ask(f, (struct txf_who){100, 0}, 9)));
+    txf_send(f, txn_shard_confirm, (struct txn_request){.id = slice_str("tx")});
+    txf_decide(f, ERR_NOT_LEADER_OR_FOLLOWER);
+    for (size_t token = first; token < f->tokens; token++) {
+        ck_assert_int_eq(txf_answer(f, token).error, ERR_NOT_COORDINATOR);
+    }
+    txf_free(f);
+}
+END_TEST
+
 /* KAFKA-18464: the client knows its new epoch before all is done. */
 START_TEST(an_abort_right_behind_a_commit_waits)
 {
@@ -595,6 +618,7 @@ int main(void)
     tcase_add_test(tc, first_protocol_ends_transactions);
     tcase_add_test(tc, second_protocol_ends_transactions);
     tcase_add_test(tc, a_deposed_coordinator_does_not_decide_a_commit);
+    tcase_add_test(tc, a_deposed_coordinator_ends_no_transaction_by_an_error);
     tcase_add_test(tc, an_abort_right_behind_a_commit_waits);
     tcase_add_test(tc, a_late_request_never_touches_the_next_transaction);
     tcase_add_test(tc, behind_the_last_epoch_comes_another_producer_id);
