@@ -33,8 +33,10 @@ static enum err check_sequence(const struct producer *producer, const struct pro
     if (batch->producer_epoch > producer->epoch) {
         return batch->first_sequence == 0 ? ERR_NONE : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
-    /* A marker has begun the epoch: nothing of it was written before. */
     const struct producer_batch *last = last_batch(producer);
+    if (last == NULL && !producer->marker_began_epoch) {
+        return ERR_NONE; /* it had expired, and a late marker says nothing of its sequence */
+    }
     int32_t expected = last == NULL ? 0 : producer_sequence_add(last->last_sequence, 1);
     return batch->first_sequence == expected ? ERR_NONE : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
@@ -151,6 +153,7 @@ void producer_restore(struct producers *ps, const struct producer_entry *entry, 
     if (entry->coordinator_epoch >= 0) {
         /* Where its last marker is nobody knows any more. */
         producers_extend_txns(ps, entry->snapshot_offset);
+        ps->markers_unknown_below = entry->snapshot_offset;
     }
     if (entry->txn_first_offset >= 0) {
         producer_write_txn(ps, producer, entry->txn_first_offset, last->last_offset);
@@ -189,6 +192,7 @@ void producers_clear(struct producers *ps)
 {
     size_t at = 0;
     ps->compacted_below = 0;
+    ps->markers_unknown_below = 0;
     producers_expire_guards(ps, INT64_MAX);
     producers_clear_txns(ps);
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {

@@ -36,6 +36,7 @@ struct producer_txn {
 struct producer {
     int64_t id;
     int16_t epoch;
+    bool marker_began_epoch; /* so its first batch has sequence 0; not in snapshots */
     int batches_count;
     int32_t coordinator_epoch;                       /* of its last marker; −1: none */
     struct producer_txn *txn;                        /* open; NULL: none */
@@ -54,6 +55,9 @@ struct producers {
     struct producer_txns *txns; /* NULL: there never was one */
     uint64_t next_guard;
     int64_t compacted_below; /* compaction has removed batches below this offset */
+    /* A snapshot was loaded that does not say where its markers are: any transaction that has ended
+     * below this offset may be unstable until the high watermark is there. */
+    int64_t markers_unknown_below;
 };
 
 void producers_fini(struct producers *ps);

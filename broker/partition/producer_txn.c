@@ -113,8 +113,9 @@ enum err producer_check_txn(const struct producers *ps, const struct producer *p
     }
     const struct producer_guard *g = guard_of(ps, batch->producer_id);
     TRY(check_guard(g, guard));
+    bool is_first = producer == NULL || producer->batches_count == 0;
     bool gap = g != NULL && (batch->first_sequence > g->lowest_sequence ||
-                             (g->v2 && producer == NULL && batch->first_sequence != 0));
+                             (g->v2 && is_first && batch->first_sequence != 0));
     return gap ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE;
 }
 
@@ -266,6 +267,7 @@ void producer_end(struct producers *ps, const struct producer_marker *marker, in
     txns->end = max_i64(txns->end, marker->offset + 1);
     end_guard(ps, marker);
     if (marker->producer_epoch > producer->epoch) {
+        producer->marker_began_epoch = producer->epoch >= 0;
         producer->epoch = marker->producer_epoch;
         producer->batches_count = 0;
     }

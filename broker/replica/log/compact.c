@@ -39,6 +39,9 @@ enum err replica_compact_range(struct replica *r, struct clean_range *range)
     if (store_log_active_base(r->log) <= max_i64(r->compaction.done_to, r->part.log_start_offset)) {
         return ERR_NONE; /* as most logs are: no setting needs to be looked up */
     }
+    if (r->part.high_watermark < r->producers.markers_unknown_below) {
+        return ERR_NONE; /* a record must not replace another before its marker is replicated */
+    }
     if (store_log_has_journaled_closed_segment(r->log)) {
         broker_journal_checkpoint(r->dir); /* a later round will take that segment */
     }

@@ -153,6 +153,29 @@ START_TEST(nobody_compacts_without_a_thread)
 }
 END_TEST
 
+/* The snapshot knows of a marker that may be above the high watermark. If the transaction's records
+ * replaced older ones now, a truncation of that marker would leave consumers with neither. */
+START_TEST(a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated)
+{
+    struct replica_fixture f;
+    begin(&f);
+    const struct producer_entry entry = {
+        .last = {.producer_id = 77, .first_sequence = -1, .last_sequence = -1},
+        .txn_first_offset = -1,
+        .snapshot_offset = END + 1};
+    producer_restore(&f.r->producers, &entry, net_wall_ms(f.broker.loop));
+    broker_cleaner_start(&f.broker);
+    for (int i = 0; i < 20; i++) {
+        turn(&f);
+        ck_assert(!f.r->compaction.running);
+    }
+    ck_assert_int_eq(f.r->compaction.done_to, -1);
+    fixture_replicate(&f, END, RECORDS, 0);
+    UNTIL(&f, f.r->compaction.done_to == END);
+    end(&f);
+}
+END_TEST
+
 START_TEST(the_pace_may_change)
 {
     struct replica_fixture f;
@@ -367,9 +390,11 @@ START_TEST(a_full_disk_ends_the_round_and_no_more)
 }
 END_TEST
 
-UNIT_MAIN("cleaner", a_dirty_log_is_compacted, the_log_of_a_coordinator_is_closed_early,
-          nobody_compacts_without_a_thread, the_pace_may_change, a_round_ends_with_its_policy,
-          a_cut_ends_the_round, a_cut_lowers_what_was_compacted, a_cut_after_the_exchange_counts,
+UNIT_MAIN("cleaner", a_dirty_log_is_compacted,
+          a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated,
+          the_log_of_a_coordinator_is_closed_early, nobody_compacts_without_a_thread,
+          the_pace_may_change, a_round_ends_with_its_policy, a_cut_ends_the_round,
+          a_cut_lowers_what_was_compacted, a_cut_after_the_exchange_counts,
           a_partition_that_goes_ends_its_round, what_was_compacted_moves_with_the_log,
           a_move_ends_the_round, the_broker_stops_in_the_middle, a_damaged_log_is_left_alone,
           a_full_disk_ends_the_round_and_no_more)

@@ -157,7 +157,8 @@ START_TEST(a_snapshot_knows_the_last_batch)
 }
 END_TEST
 
-/* After a transaction marker a snapshot's producer has an epoch and no batch. */
+/* After a transaction marker a snapshot's producer has an epoch and no batch. It may have expired
+ * before that marker, so its sequence is not known. */
 START_TEST(a_snapshot_may_know_the_epoch_only)
 {
     struct producers ps = {0};
@@ -170,7 +171,7 @@ START_TEST(a_snapshot_may_know_the_epoch_only)
     struct producer_entry marker = {.last = none, .txn_first_offset = -1};
     producer_restore(&ps, &marker, 1000);
     ck_assert_int_eq(check(&ps, batch(3, 0, 1, 10)), ERR_INVALID_PRODUCER_EPOCH);
-    ck_assert_int_eq(check(&ps, batch(4, 17, 1, 10)), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(check(&ps, batch(4, 17, 1, 10)), ERR_NONE);
     ck_assert_int_eq(check(&ps, batch(4, 0, 1, 10)), ERR_NONE);
     ck_assert_int_eq(check(&ps, batch(5, 17, 1, 10)), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     producers_fini(&ps);

@@ -155,6 +155,27 @@ START_TEST(nothing_else_is_written_in_a_transaction)
 }
 END_TEST
 
+/* The marker is sent again after the producer has expired. In the first protocol its sequence goes
+ * on; in the second, and in an epoch that is known to be new, it starts at 0. */
+START_TEST(a_late_marker_does_not_reset_the_sequence)
+{
+    for (int v2 = 0; v2 <= 1; v2++) {
+        struct producers ps = {0};
+        write_by(&ps, batch_of(0, 0, 10), v2);
+        end(&ps, marker_of((int16_t)v2, 11));
+        producers_expire(&ps, 2000);
+        end(&ps, marker_of((int16_t)v2, 12));
+        struct producer_batch next = batch_of((int16_t)v2, 1, 13);
+        ck_assert_int_eq(check(&ps, next, guard(&ps, next, v2)),
+                         v2 ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE);
+        end(&ps, marker_of(2, 13));
+        next = batch_of(2, 1, 14);
+        ck_assert_int_eq(check(&ps, next, guard(&ps, next, v2)), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+        producers_fini(&ps);
+    }
+}
+END_TEST
+
 /* The sequence goes on in the first protocol and begins anew in the second. */
 START_TEST(sequences_across_transactions)
 {
@@ -354,6 +375,7 @@ int main(void)
     tcase_add_test(tc, batches_do_not_overtake_each_other);
     tcase_add_test(tc, an_old_epoch_is_told_before_anything_else);
     tcase_add_test(tc, nothing_else_is_written_in_a_transaction);
+    tcase_add_test(tc, a_late_marker_does_not_reset_the_sequence);
     tcase_add_test(tc, sequences_across_transactions);
     tcase_add_test(tc, old_markers_are_refused);
     tcase_add_test(tc, a_marker_without_its_record_ends_nothing);
