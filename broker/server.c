@@ -504,6 +504,11 @@ bool broker_server_is_serving(const struct broker_server *server)
     return server->serving;
 }
 
+bool broker_server_may_wait(const struct broker_server *server)
+{
+    return server->broker.waits != NULL;
+}
+
 int broker_server_port(const struct broker_server *server)
 {
     return broker_listening_port(&server->broker);

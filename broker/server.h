@@ -92,6 +92,9 @@ struct node *broker_server_node(const struct broker_server *server);
 /* As published to all parts; NULL before the first publication. */
 const struct metadata_image *broker_server_image(const struct broker_server *server);
 
+/* Is the main loop in one of the few calls that may wait for a disk? */
+bool broker_server_may_wait(const struct broker_server *server);
+
 /* The broker epoch; −1: not registered yet. */
 int64_t broker_server_epoch(const struct broker_server *server);
 

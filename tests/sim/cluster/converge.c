@@ -79,6 +79,20 @@ static const char *lacks_replicas(struct sim_world *world)
     return NULL;
 }
 
+/* X-STARTING excuses a node without a reserve, so it must get one whenever there is space. */
+static const char *lacks_reserves(struct sim_world *world)
+{
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        if (m->kind != SIM_CLIENT && !m->unsound &&
+            settings_long(m->settings, "craft.disk.reserve.bytes") > 0 &&
+            !sim_machine_has_reserve(m)) {
+            return "a node has no disk reserve";
+        }
+    }
+    return NULL;
+}
+
 static const char *lacks_clients(struct sim_world *world)
 {
     for (int i = 0; i < world->count; i++) {
@@ -100,7 +114,7 @@ static const char *lacks_clients(struct sim_world *world)
 static const char *lacks(struct sim_world *world)
 {
     static const char *(*const all[])(struct sim_world *) = {
-        lacks_machines, lacks_quorum, lacks_brokers, lacks_replicas, lacks_clients,
+        lacks_machines, lacks_quorum, lacks_brokers, lacks_replicas, lacks_reserves, lacks_clients,
     };
     const char *what = NULL;
     for (size_t i = 0; i < ARRAY_LEN(all) && what == NULL; i++) {

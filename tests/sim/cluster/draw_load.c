@@ -106,6 +106,11 @@ static void transactions(struct draw *d)
     }
 }
 
+static void weak_acks(struct draw *d)
+{
+    AT(d, 1000, "load client-2 acks1 topic=a %s", every(d, 10, 200).text);
+}
+
 /* Threads write those from 256 KiB on. */
 static void large_records(struct draw *d)
 {
@@ -243,7 +248,7 @@ void draw_more_loads(struct draw *d)
         {100, groups},        {35, transactions},  {10, large_records}, {30, retention},
         {25, compaction},     {8, unclean_topic},  {40, reassignments}, {40, elections},
         {30, deletions},      {40, topic_changes}, {30, log_dirs},      {70, retirement},
-        {100, voter_changes},
+        {100, voter_changes}, {20, weak_acks},
     };
     d->now_ms = 0;
     for (size_t i = 0; i < ARRAY_LEN(loads); i++) {

@@ -9,6 +9,7 @@
  *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
  *              batch to each partition
+ *     acks1    topic=NAME [every=TIMES]    acks=1, not idempotent, without retries
  *     consume  topic=NAME [rack=NAME]   reads all partitions; with a rack, from followers too
  *     group    topic=NAME group=NAME [every=TIMES] [instance=NAME]   a member of a classic
  *              group, static if it has an instance; commits what it reads
@@ -114,6 +115,7 @@ int64_t sim_load_draw_ms(struct sim_worker *w, const char *key, const char *othe
 
 extern const struct sim_load_kind sim_load_topic;
 extern const struct sim_load_kind sim_load_produce;
+extern const struct sim_load_kind sim_load_acks1;
 extern const struct sim_load_kind sim_load_consume;
 extern const struct sim_load_kind sim_load_elect;
 extern const struct sim_load_kind sim_load_feature;

@@ -304,9 +304,7 @@ void sim_machine_restart_later(struct sim_machine *m)
     }
 }
 
-/* X-STARTING: a full disk excuses a start only without a reserve. It may not have been made yet, be
- * used up, or have gone in a power cut: it is not synced. */
-static bool has_reserve(const struct sim_machine *m)
+bool sim_machine_has_reserve(const struct sim_machine *m)
 {
     struct store_stat file;
     sim_disk_observe(m->disk, true);
@@ -321,7 +319,9 @@ void sim_machine_start(struct sim_machine *m)
         return;
     }
     struct buf why = {0};
-    bool had_reserve = has_reserve(m);
+    /* X-STARTING: a full disk excuses a start only without a reserve. It may not have been made
+     * yet, be used up, or have gone in a power cut: it is not synced. */
+    bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
     m->end = SIM_END_NOT;

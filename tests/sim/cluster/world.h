@@ -167,6 +167,9 @@ static inline bool sim_machine_is_up(const struct sim_machine *m)
 /* Starts a process; a failure is noted in `refused` and tried again later. */
 void sim_machine_start(struct sim_machine *m);
 
+/* Is anything left of the disk reserve in its first directory? */
+bool sim_machine_has_reserve(const struct sim_machine *m);
+
 /* Ends the process now, between events. */
 void sim_machine_crash(struct sim_machine *m, enum sim_crash how);
 

@@ -56,9 +56,10 @@ void sim_check_event(struct sim_checks *checks, struct sim_machine *m)
 
 void sim_check_loop_syncs(const struct sim_machine *m, int64_t us)
 {
-    /* G-NO-STALL is of a node that serves. One that starts opens the copies of its moves. */
-    bool starts =
-        m->controller == NULL && m->broker != NULL && !broker_server_is_serving(m->broker);
+    /* G-NO-STALL is of a node that serves. One that starts opens the copies of its moves, and
+     * declares that wait. */
+    bool starts = m->controller == NULL && m->broker != NULL &&
+                  !broker_server_is_serving(m->broker) && broker_server_may_wait(m->broker);
     if (!starts && !m->stopping && m->end == SIM_END_NOT) {
         sim_fail(m->world, "LoopNeverWaits",
                  "%s syncs its disk for %" PRId64 " us in a turn of its loop", m->name, us);

@@ -81,6 +81,10 @@ enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid to
 
 bool sim_check_is_lost(const struct check_partition *p); /* it is not CHECK_KEPT */
 
+/* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
+bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,
+                             int32_t epoch, int64_t offset);
+
 /* A client was told that its record is at this offset. */
 void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset);
 

@@ -8,6 +8,8 @@ struct value {
     int64_t not_before; /* the end of its log when it was sent */
     int64_t after;
     int64_t sent_us;
+    int64_t leader_offset; /* acknowledged there with acks=1 … */
+    int32_t leader_epoch;  /* … by the leader of this epoch; −1: it was not */
     int32_t log;
     enum sim_fate fate;
     bool retried;
@@ -111,6 +113,7 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
     ledger->values[ledger->value_count++] = (struct value){.offset = -1,
                                                            .not_before = ledger->logs[log].end,
                                                            .after = after,
+                                                           .leader_epoch = -1,
                                                            .sent_us = record.sent_us,
                                                            .log = log};
     return record;
@@ -169,6 +172,13 @@ void sim_ledger_stored(struct sim_ledger *ledger, int64_t value, int64_t offset)
     }
     note_place(ledger, value, offset);
     sim_check_acked(ledger->world->checks, ledger->logs[log].partition, offset);
+}
+
+void sim_ledger_stored_by_leader(struct sim_ledger *ledger, int64_t value, int64_t offset,
+                                 int32_t epoch)
+{
+    ledger->values[value].leader_offset = offset;
+    ledger->values[value].leader_epoch = epoch;
 }
 
 void sim_ledger_settle(struct sim_ledger *ledger, int64_t value, enum sim_fate fate)
@@ -236,10 +246,28 @@ static void check_order(struct sim_ledger *ledger, int64_t id)
     }
 }
 
+static void settle_weak_ack(struct sim_ledger *ledger, int64_t id)
+{
+    struct value *v = &ledger->values[id];
+    struct sim_world *world = ledger->world;
+    if (v->leader_epoch < 0) {
+        return;
+    }
+    if (sim_check_epoch_reaches(world->checks, ledger->logs[v->log].partition, v->leader_epoch,
+                                v->leader_offset)) {
+        note_place(ledger, id, v->leader_offset);
+        v->fate = SIM_FATE_ACKED;
+        sim_tally(world->report, "load acks=1 kept", 1);
+    } else {
+        sim_tally(world->report, "load acks=1 may be lost", 1);
+    }
+}
+
 void sim_ledger_check_end(struct sim_ledger *ledger)
 {
     for (int64_t i = 0; i < ledger->value_count && !ledger->world->failed; i++) {
         const struct value *v = &ledger->values[i];
+        settle_weak_ack(ledger, i);
         if ((v->fate == SIM_FATE_ACKED || v->seen) &&
             sim_ledger_presence(ledger, i) == SIM_ABSENT) {
             fail(ledger, "LostWrite: a value that was acknowledged or read is not there", v->log,

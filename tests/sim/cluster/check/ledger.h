@@ -49,6 +49,11 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value);
 /* A leader says that it is replicated at that offset. That is all for a transaction's record. */
 void sim_ledger_stored(struct sim_ledger *ledger, int64_t value, int64_t offset);
 
+/* The leader of that epoch says that it has it at that offset (acks=1). It counts as acknowledged
+ * unless a later leader has replaced that part of the log (X-WEAK-ACKS). */
+void sim_ledger_stored_by_leader(struct sim_ledger *ledger, int64_t value, int64_t offset,
+                                 int32_t epoch);
+
 enum sim_fate {
     SIM_FATE_UNKNOWN,
     SIM_FATE_ACKED,

@@ -225,6 +225,15 @@ void sim_check_acked(struct sim_checks *checks, const struct check_partition *p,
     }
 }
 
+bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,
+                             int32_t epoch, int64_t offset)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    const struct check_batch *batch = check_log_find(&p->log, offset);
+    return (state != NULL && state->leader_epoch == epoch) ||
+           (batch != NULL && batch->epoch == epoch);
+}
+
 /* Is the broker counted by this leader: in its ISR, or in the one that it has asked for? */
 static bool is_counted(const struct partition *leader, int32_t id)
 {
@@ -258,20 +267,13 @@ void check_partition_commit(struct sim_checks *checks, const struct metadata_par
     }
 }
 
-/* The checks do not read the metadata log of a damaged disk: what only that node knows to be
- * committed, they learn when another node does. */
-static bool is_ahead_of_checks(const struct reading *r)
-{
-    return r->m->unsound && r->checks->nodes[r->m->index].high_watermark > r->checks->log.end;
-}
-
 static void check_leader(const struct reading *r)
 {
     const struct partition *state = r->view->state;
     const struct metadata_partition *p = check_state_of(r->checks, r->partition);
     struct check_replica *known = r->replica;
     int32_t epoch = state->state.leader_epoch;
-    if (p != NULL && epoch > p->leader_epoch && is_ahead_of_checks(r)) {
+    if (p != NULL && epoch > p->leader_epoch && check_is_ahead(r->checks, r->m)) {
         return;
     }
     if (p != NULL &&

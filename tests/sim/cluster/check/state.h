@@ -158,7 +158,11 @@ size_t check_candidate_count(const struct metadata_partition *state);
 int32_t check_candidate(const struct metadata_partition *state, size_t i);
 bool check_is_candidate(const struct metadata_partition *state, int32_t id);
 
-/* One of them whose log ends before `to`; NULL: there is none. */
+/* The checks do not read the metadata log of a damaged disk (X-DAMAGE): what only that node knows
+ * to be committed, they learn when another node does. */
+bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m);
+
+/* One of the candidates whose log ends before `to`; NULL: there is none. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to);
 

@@ -112,11 +112,27 @@ static bool may_lack(const struct sim_checks *checks, const struct sim_machine *
     return m->unsound || (m->tainted && !registered);
 }
 
+bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m)
+{
+    return m->unsound && checks->nodes[m->index].high_watermark > checks->log.end;
+}
+
+/* Then the candidates may be others than the checks know. */
+static bool is_any_ahead(const struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->world->count; i++) {
+        if (check_is_ahead(checks, &checks->world->machines[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to)
 {
     const struct metadata_partition *state = check_state_of(checks, p);
-    if (state == NULL || p->standing != CHECK_KEPT) {
+    if (state == NULL || p->standing != CHECK_KEPT || is_any_ahead(checks)) {
         return NULL;
     }
     for (size_t i = 0; i < check_candidate_count(state); i++) {
