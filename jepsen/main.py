@@ -14,7 +14,7 @@ from clients import Load
 from drivers import load
 from drivers.driver import Driver
 from features import FEATURES
-from nemesis import FAMILIES, MILD
+from nemesis import FAMILIES, MILD, rot
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, RESULTS
 from sites.site import Site
@@ -139,6 +139,9 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
              and (flag != "--subscribe" or workload in features.GROUPS)]
     flags += features.client_flags(arguments.features, arguments.seed)
     settings = dict(WORKLOADS[workload].settings)
+    if "rot" in arguments.nemesis:
+        settings |= rot.SETTINGS
+        flags += ["--expect-damage"] * ("java" not in arguments.features)  # Java's never skips it
     for name in arguments.features:
         settings |= FEATURES[name].settings
     settings |= dict(pair.split("=", 1) for pair in arguments.set)

@@ -41,7 +41,7 @@ class Entry:
 
 
 def draw(seed: int) -> list[str]:
-    """Four consecutive seeds, from a multiple of four on, have every family once."""
+    """The families are dealt out to consecutive seeds: each comes once before any comes again."""
     rounds = -(-len(FAMILIES) // FAMILIES_AT_ONCE)
     order = Random(seed // rounds).sample(list(FAMILIES), len(FAMILIES))
     rng = Random(seed)

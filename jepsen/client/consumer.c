@@ -215,6 +215,10 @@ bool consumer_poll(struct consumer *consumer, int timeout_ms, size_t max)
         if (message == NULL) {
             break;
         }
+        if (message->err == RD_KAFKA_RESP_ERR__BAD_MSG && consumer->options->expect_damage) {
+            rd_kafka_message_destroy(message);
+            return false; /* X-DAMAGE; librdkafka would skip the batch */
+        }
         take(consumer, message);
         rd_kafka_message_destroy(message);
     }

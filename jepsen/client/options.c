@@ -25,6 +25,7 @@ static const char usage[] =
     "  --static-members        consumers have a group.instance.id\n"
     "  --keyed                 records have keys, and one in three is a tombstone\n"
     "  --from-start            consumers begin at the log start, however long the log is\n"
+    "  --expect-damage         a batch that fails its CRC ends the consumer, and is no anomaly\n"
     "  --burst N               an operation has up to N records in flight; at most 16 (1)\n"
     "  --record-bytes N        values are padded, the large ones to up to N bytes (0)\n"
     "  --large-one-in N        how many of them are large (100)\n"
@@ -73,6 +74,7 @@ static const struct rule rules[] = {
     {"static-members", FLAG_ON, AT(static_members), 0},
     {"keyed", FLAG_ON, AT(keyed), 0},
     {"from-start", FLAG_ON, AT(from_start), 0},
+    {"expect-damage", FLAG_ON, AT(expect_damage), 0},
     {"producer", PAIR, AT(producer), 0},
     {"consumer", PAIR, AT(consumer), 0},
     {"topic", PAIR, AT(topic), 0},

@@ -29,6 +29,7 @@ struct options {
     bool static_members;
     bool keyed;
     bool from_start;
+    bool expect_damage;
     struct pairs producer;
     struct pairs consumer;
     struct pairs topic;

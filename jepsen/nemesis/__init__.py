@@ -10,10 +10,11 @@ from nemesis.partition import PARTITION
 from nemesis.power import POWER
 from nemesis.process import AWAY, FREEZE, KILL, PAUSE, TERM
 from nemesis.restart import RESTART
+from nemesis.rot import ROT
 from nemesis.starve import STARVE
 
 FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
-    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS)}
+    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT)}
 # During these the leaders may stay.
-MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs"}
+MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot"}

@@ -43,22 +43,28 @@ def checked_bytes(log: bytes) -> list[range]:
     return found
 
 
-def flip(node: Node, choose: list[float]) -> bool:
-    """Flips a bit of some batch of the clients; False: there is none. Only in a last segment, which
-    a killed broker checks when it starts. Older ones it trusts, as Kafka does (X-DAMAGE)."""
-    last = [max(glob.glob(f"{directory}/*.log"), default=directory)
+def segments(node: Node) -> list[list[str]]:
+    """Of each of the clients' logs, oldest first."""
+    return [sorted(glob.glob(f"{directory}/*.log"))
             for root in node.log_dirs for directory in sorted(glob.glob(f"{root}/[!_]*-*[0-9]/"))]
-    logs = [path for path in last if os.path.isfile(path) and os.path.getsize(path) > 0]
-    if not logs:
-        return False
-    with open(logs[int(choose[0] * len(logs))], "r+b") as file:
+
+
+def flip_in(path: str, choose: float) -> bool:
+    """Flips a bit of one of the segment's batches; False: there is none."""
+    with open(path, "r+b") as file:
         batches = checked_bytes(file.read())
         if batches:
-            spots = batches[int(choose[1] * len(batches))]
+            spots = batches[int(choose * len(batches))]
             spot = spots[len(spots) // 2]
             byte = os.pread(file.fileno(), 1, spot)[0]
             os.pwrite(file.fileno(), bytes([byte ^ 1]), spot)
     return bool(batches)
+
+
+def flip(node: Node, choose: list[float]) -> bool:
+    """Only in a last segment, which a killed broker checks when it starts. For others: rot.py."""
+    logs = [log[-1] for log in segments(node) if log and os.path.getsize(log[-1]) > 0]
+    return bool(logs) and flip_in(logs[int(choose[0] * len(logs))], choose[1])
 
 
 def put_back(node: Node) -> None:

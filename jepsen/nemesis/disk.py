@@ -1,5 +1,7 @@
 """Disks that are full, slow, fail or tear a write. A node that exits because its disk failed is
 started again when the fault is over."""
+import contextlib
+import os
 import signal
 from collections.abc import Callable
 from random import Random
@@ -30,6 +32,12 @@ def of_kind(kind: str) -> Callable[[Scene, Random], Value | None]:
     return draw
 
 
+def has_reserve(node: Node) -> bool:
+    with contextlib.suppress(FileNotFoundError):
+        return os.path.getsize(os.path.join(node.data, ".reserve")) > 0
+    return False
+
+
 def excuse(scene: Scene, value: Value, node: Node) -> None:
     what = value["what"]
     if what == "torn-write":
@@ -38,7 +46,7 @@ def excuse(scene: Scene, value: Value, node: Node) -> None:
         scene.excuse(value)  # X-DISK-FAILED
     elif what == "full" and not scene.driver.is_craft(node):
         scene.excuse(value)  # for Apache Kafka a full disk is a failed one
-    if what in ("dead", "full"):
+    if what == "dead" or what == "full" and not has_reserve(node):
         scene.excuse_start(value)
 
 

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SMALL_WRITE_BYTES = 64 << 10, READAHEAD_BYTES = 128 << 10 };
+enum { SMALL_WRITE_BYTES = 64 << 10, READAHEAD_BYTES = 128 << 10, PREFETCHES_KEPT = 256 };
 
 /* Takes one from a counter; false when it is at zero. */
 static int take_one(int32_t *counter)
@@ -89,8 +89,37 @@ static bool is_slow(int file)
            strstr(path, "/__cluster_metadata-0/") == NULL;
 }
 
-/* A read costs a seek, unless the kernel has read ahead for it. preadv2() with RWF_NOWAIT stays as
- * fast as the page cache. */
+/* What another thread has read lately is in the page cache for the main loop. */
+static bool is_prefetched(int file, off_t offset, size_t size)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct range {
+        ino_t inode;
+        off_t from;
+        off_t to;
+    } recent[PREFETCHES_KEPT];
+    static size_t next;
+    struct stat status;
+    if (fstat(file, &status) != 0) {
+        return false;
+    }
+    struct range range = {status.st_ino, offset, offset + (off_t)size};
+    bool found = false;
+    pthread_mutex_lock(&lock);
+    if (gettid() != getpid()) {
+        recent[next++ % PREFETCHES_KEPT] = range;
+    } else {
+        for (size_t i = 0; i < PREFETCHES_KEPT && !found; i++) {
+            found = recent[i].inode == range.inode && recent[i].from <= range.from &&
+                    range.to <= recent[i].to;
+        }
+    }
+    pthread_mutex_unlock(&lock);
+    return found;
+}
+
+/* A read costs a seek, unless the kernel has read ahead for it or it was prefetched. preadv2() with
+ * RWF_NOWAIT stays as fast as the page cache. */
 ssize_t pread(int file, void *data, size_t size, off_t offset)
 {
     static _Thread_local int last_file = -1;
@@ -100,7 +129,7 @@ ssize_t pread(int file, void *data, size_t size, off_t offset)
         file == last_file && offset > last_offset && offset <= last_offset + READAHEAD_BYTES;
     last_file = file;
     last_offset = offset;
-    if (delay_ms > 0 && !is_ahead && is_slow(file)) {
+    if (delay_ms > 0 && is_slow(file) && !is_prefetched(file, offset, size) && !is_ahead) {
         faults_delay_us(delay_ms * 1000L);
     }
     return syscall(SYS_pread64, file, data, size, offset);

@@ -12,6 +12,7 @@ from lib import BIN, DIR, ROOT, case, main, wait_for
 
 sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests")]
 import night_jepsen  # noqa: E402
+from nemesis import preload  # noqa: E402
 from sites import nodes_file, proxy  # noqa: E402
 from sites.nodes_file import Entry  # noqa: E402
 from sites.site import Unusable  # noqa: E402
@@ -120,6 +121,35 @@ while True:
         break
     peer.send(data) if ready == 0 else os.write(1, data)
 """
+
+
+READS = """
+import ctypes, os, select, sys, threading
+file = os.open(sys.executable, os.O_RDONLY)
+loop = select.epoll()
+def read(size):
+    ctypes.CDLL(None).pread(file, ctypes.create_string_buffer(size), size, ctypes.c_long(0))
+thread = threading.Thread(target=read, args=(100,))
+thread.start()
+thread.join()
+loop.poll(0)
+read(int(sys.argv[1]))
+loop.poll(0)
+"""
+
+
+@case
+def the_shim_delays_a_read_of_the_main_loop_unless_a_thread_has_prefetched_it() -> None:
+    path = os.path.join(DIR, "faults")
+    for size, stall_ms in (100, 0), (101, 20):
+        faults = bytearray(preload.SIZE)
+        faults[preload.FIELDS["read_delay_ms"][0]] = 20
+        with open(path, "wb") as file:
+            file.write(faults)
+        subprocess.run([sys.executable, "-c", READS, str(size)], check=True,
+                       env={"LD_PRELOAD": f"{PROGRAMS}/faults.so", "JEPSEN_FAULTS": path})
+        with open(path, "rb") as stored:
+            assert stored.read()[preload.FIELDS["longest_stall_ms"][0]] == stall_ms
 
 
 @case

@@ -136,9 +136,13 @@ def a_rolling_restart_excuses_nobody() -> None:
 
 
 def during_disk_fault(what: str, number: signal.Signals, age_s: float = drivers.STARTING_S,
-                      over_for_s: float = 0) -> list[str]:
+                      over_for_s: float = 0, reserve: bytes = b"") -> list[str]:
     shells = Shells()
     node = shells.up("broker-1", age_s)
+    node.disk = SimpleNamespace(path=DIR)  # type: ignore[assignment]
+    os.makedirs(node.data, exist_ok=True)
+    with open(os.path.join(node.data, ".reserve"), "wb") as file:
+        file.write(reserve)
     value = {"what": what, "nodes": [node.name]}
     nemesis = Nemesis(shells.scene)
     disk.excuse(shells.scene, value, node)
@@ -159,6 +163,7 @@ def a_failed_disk_excuses_an_exit_and_no_crash() -> None:
     assert during_disk_fault("slow", signal.SIGUSR1) == exited
     assert during_disk_fault("full", signal.SIGUSR1) == exited
     assert during_disk_fault("full", signal.SIGUSR1, age_s=-60) == []
+    assert during_disk_fault("full", signal.SIGUSR1, age_s=-60, reserve=b"left") == exited
     assert during_disk_fault("full", signal.SIGSEGV, age_s=-60) != []
     assert during_disk_fault("torn-write", signal.SIGKILL) == []
     assert during_disk_fault("torn-write", signal.SIGUSR1) == exited
@@ -258,7 +263,7 @@ def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
         drawn[java].update(names)
     assert drawn[True] == set(features.FEATURES)
     assert drawn[True] - drawn[False] == {"java", "kip-848", "mixed"}
-    asked = [words[words.index("--nemesis") + 1] for words in map(soak.draw, range(8, 12))]
+    asked = [words[words.index("--nemesis") + 1] for words in map(soak.draw, range(10, 15))]
     assert sorted(",".join(asked).split(",")) == sorted(FAMILIES)
 
 

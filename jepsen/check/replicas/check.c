@@ -81,11 +81,18 @@ static bool is_same(const struct replica *a, const struct replica *b)
            memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id) == 0;
 }
 
+/* As jepsen-client names them: t0, t1, … */
+static bool is_of_workload(const char *name, size_t topic)
+{
+    return name[0] == 't' && topic > 1 && strspn(name + 1, "0123456789") == topic - 1;
+}
+
 /* Kafka's own topics are, and those of the command line. */
 static bool is_compacted(const struct check_options *options, const struct replica *replica)
 {
     size_t topic = (size_t)(strrchr(replica->name, '-') - replica->name);
-    if (strncmp(replica->name, "__", 2) == 0 || options->compacts) {
+    if (strncmp(replica->name, "__", 2) == 0 ||
+        (options->compacts && is_of_workload(replica->name, topic))) {
         return true;
     }
     for (uint32_t i = 0; i < options->compacted_count; i++) {

@@ -7,41 +7,38 @@
 
 #define BATCH_BYTES_MAX (256u << 20)
 
-enum state { COMMITTED, OPEN, ABORTED };
-
 struct entry {
     struct slice key;
     struct slice value;
     int64_t offset;
     int64_t producer_id;
-    enum state state;
+    int64_t ended_at; /* the offset of its transaction's marker, or its own; INT64_MAX: open */
+    bool aborted;
     struct entry *earlier; /* in its open transaction */
 };
 
-/* All records of a replica below an offset. */
+/* The records of a replica, and what they amount to at the offset where the comparison ends. */
 struct content {
     struct arena arena;
     struct entry **records; /* by offset */
     uint32_t count;
-    struct map open;  /* by producer id: the newest record of its open transaction */
-    struct map last;  /* by key: the last committed record */
-    struct map later; /* by key: a record that is not below the offset */
+    uint32_t compared;   /* the first so many are below the end */
+    struct map open;     /* by producer id: the newest record of its open transaction */
+    struct map last;     /* by key: the last committed record */
+    struct map replaced; /* by key: a record committed between the end and the high watermark */
 };
 
 static void add(struct content *content, const struct wire_batch *batch,
-                const struct wire_record *record, int64_t end)
+                const struct wire_record *record)
 {
     struct entry *entry = ARENA_NEW(&content->arena, struct entry);
     *entry = (struct entry){.key = arena_dup(&content->arena, record->key),
                             .value = arena_dup(&content->arena, record->value),
                             .offset = record->offset,
-                            .producer_id = batch->producer_id};
-    if (record->offset >= end) {
-        map_put(&content->later, entry->key, entry);
-        return;
-    }
+                            .producer_id = batch->producer_id,
+                            .ended_at = record->offset};
     if (wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL)) {
-        entry->state = OPEN;
+        entry->ended_at = INT64_MAX;
         entry->earlier = map_remove(&content->open, MAP_KEY(entry->producer_id));
         map_put(&content->open, MAP_KEY(entry->producer_id), entry);
     }
@@ -58,7 +55,27 @@ static void end_transaction(struct content *content, int64_t producer_id,
     }
     for (struct entry *entry = map_remove(&content->open, MAP_KEY(producer_id)); entry != NULL;
          entry = entry->earlier) {
-        entry->state = type == WIRE_CONTROL_COMMIT ? COMMITTED : ABORTED;
+        entry->ended_at = marker->offset;
+        entry->aborted = type == WIRE_CONTROL_ABORT;
+    }
+}
+
+static void evaluate(struct content *content, int64_t end, int64_t high_watermark)
+{
+    map_fini(&content->open);
+    content->open = (struct map){0};
+    for (uint32_t i = 0; i < content->count; i++) {
+        struct entry *entry = content->records[i];
+        bool counts = !entry->aborted && !slice_is_null(entry->key);
+        content->compared += entry->offset < end;
+        if (entry->offset < end && entry->ended_at >= end) {
+            map_put(&content->open, MAP_KEY(entry->producer_id), entry);
+        }
+        if (counts && entry->ended_at < end) {
+            map_put(&content->last, entry->key, entry);
+        } else if (counts && entry->ended_at < high_watermark) {
+            map_put(&content->replaced, entry->key, entry);
+        }
     }
 }
 
@@ -73,26 +90,21 @@ static void read_all(struct content *content, const struct replica *replica, int
             wire_records_open(&records, &log.batch, BATCH_BYTES_MAX, &content->arena) == ERR_NONE;
         while (got && wire_record_next(&records, &record, &got) == ERR_NONE && got) {
             if (!wire_batch_has(&log.batch, WIRE_BATCH_CONTROL)) {
-                add(content, &log.batch, &record, end);
-            } else if (record.offset < end) {
+                add(content, &log.batch, &record);
+            } else {
                 end_transaction(content, log.batch.producer_id, &record);
             }
         }
     }
     replica_log_close(&log);
-    for (uint32_t i = 0; i < content->count; i++) {
-        struct entry *entry = content->records[i];
-        if (entry->state == COMMITTED && !slice_is_null(entry->key)) {
-            map_put(&content->last, entry->key, entry);
-        }
-    }
+    evaluate(content, end, replica->high_watermark);
 }
 
 static void content_fini(struct content *content)
 {
     map_fini(&content->open);
     map_fini(&content->last);
-    map_fini(&content->later);
+    map_fini(&content->replaced);
     mem_free(content->records);
     arena_fini(&content->arena);
 }
@@ -101,7 +113,7 @@ static void compare_offsets(struct report *report, const struct replica *replica
                             const struct content contents[2])
 {
     uint32_t at[2] = {0, 0};
-    while (at[0] < contents[0].count && at[1] < contents[1].count) {
+    while (at[0] < contents[0].compared && at[1] < contents[1].compared) {
         const struct entry *a = contents[0].records[at[0]];
         const struct entry *b = contents[1].records[at[1]];
         if (a->offset == b->offset && !(slice_eq(a->key, b->key) && slice_eq(a->value, b->value))) {
@@ -126,7 +138,8 @@ static void tell(struct report *report, const struct replica *replicas[2],
 }
 
 /* A key that has a value in the first has it from the same record in the second. A tombstone and no
- * record at all are the same. */
+ * record at all are the same. The one that lacks the newer of the two records may have replaced it
+ * by one that is committed beyond the end (X-COMPACTED). */
 static void compare_keys(struct report *report, const struct replica *replicas[2],
                          const struct content *first, const struct content *second)
 {
@@ -134,9 +147,10 @@ static void compare_keys(struct report *report, const struct replica *replicas[2
     const struct entry *entry;
     while ((entry = map_next(&first->last, &at)) != NULL) {
         const struct entry *other = map_get(&second->last, entry->key);
+        const struct content *lacks =
+            other != NULL && other->offset > entry->offset ? first : second;
         if (!slice_is_null(entry->value) && (other == NULL || other->offset != entry->offset) &&
-            map_get(&first->later, entry->key) == NULL &&
-            map_get(&second->later, entry->key) == NULL) {
+            map_get(&lacks->replaced, entry->key) == NULL) {
             tell(report, replicas, entry, "the last committed record of its key");
             return;
         }

@@ -268,6 +268,51 @@ START_TEST(compacted_logs_show_consumers_the_same)
 }
 END_TEST
 
+/* X-COMPACTED: the logs are compared below offset 2, the high watermark of the second broker. */
+START_TEST(only_a_newer_committed_record_replaces_one)
+{
+    static const struct {
+        const char *logs[2];
+        enum verdict verdict;
+    } cases[] = {
+        {{"  v", " v"}, VERDICT_VALID},
+        {{"  tC", " vtC"}, VERDICT_VALID},
+        {{" tC", "vt"}, VERDICT_VALID},
+        {{"  tA", " v"}, VERDICT_ANOMALIES},
+        {{"  t", " v"}, VERDICT_ANOMALIES},
+        {{"    v", " v"}, VERDICT_ANOMALIES}, /* beyond its own high watermark */
+        {{" vv", "  v"}, VERDICT_ANOMALIES},  /* the second does not know that it is committed */
+    };
+    struct pair pair;
+    make(&pair, "t0-1");
+    write_file(pair.roots[0], STORE_HIGH_WATERMARK_FILE, slice_str("0\n1\nt0 1 4\n"));
+    write_file(pair.roots[1], STORE_HIGH_WATERMARK_FILE, slice_str("0\n1\nt0 1 2\n"));
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        put_letters(&pair, 0, cases[i].logs[0]);
+        put_letters(&pair, 1, cases[i].logs[1]);
+        ck_assert_msg(judge_with(&pair, (struct check_options){.compacts = true}) ==
+                          cases[i].verdict,
+                      "case %zu", i);
+    }
+    fini(&pair);
+}
+END_TEST
+
+START_TEST(topics_beside_a_compacted_workload_are_compared_whole)
+{
+    struct pair pair;
+    struct buf log = {0};
+    make(&pair, "t0x-1");
+    read_segment(&pair, "t0x-1", &log);
+    wire_batch_stamp(log.data, 0, 5); /* another leader epoch, which no consumer sees */
+    write_segment(&pair, "t0x-1", buf_slice(&log));
+    ck_assert_int_eq(judge_with(&pair, (struct check_options){.compacts = true}),
+                     VERDICT_ANOMALIES);
+    buf_fini(&log);
+    fini(&pair);
+}
+END_TEST
+
 static void put_old_segment(const struct pair *pair, int broker, const char *format)
 {
     struct buf log = {0};
@@ -295,4 +340,6 @@ END_TEST
 UNIT_MAIN("jepsen-check replicas", the_same_bytes_are_valid, a_flipped_bit_is_found,
           a_log_that_ends_too_early_is_found, what_is_not_committed_may_differ,
           only_retention_takes_the_beginning_of_a_log, compacted_logs_show_consumers_the_same,
-          compacted_logs_have_the_same_last_records, messages_of_old_formats_are_compared)
+          compacted_logs_have_the_same_last_records, only_a_newer_committed_record_replaces_one,
+          topics_beside_a_compacted_workload_are_compared_whole,
+          messages_of_old_formats_are_compared)
