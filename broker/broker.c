@@ -4,7 +4,7 @@
 bool broker_topic_is_internal(struct slice name)
 {
     return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
-           slice_eq_str(name, "__share_group_state"); /* of Apache Kafka's brokers */
+           slice_eq_str(name, "__share_group_state");
 }
 
 struct settings_view broker_settings_view(const struct broker *broker)

@@ -5,14 +5,14 @@
  *
  *   api/          the handlers, one request a file
  *   clients/      listeners, fetch sessions, what is known of a client, hints of new leaders
- *   coordinator/  drives the coordinators of groups and transactions whose partitions are led here
+ *   coordinator/  drives the coordinators of groups, transactions and share state that are led here
  *   fetcher/      followers pull from their leaders
  *   cleaner/      compacts logs
  *   link/         to the controllers: the channel, registration and heartbeats, forwarded requests,
  *                 proposals of ISRs, directories of replicas, producer ids; and to other brokers
  *                 about transactions
  *   replica/      the partitions hosted here and the log directories that they are in
- *   partition/, group/, txn/   what a replica and the coordinators decide; pure
+ *   partition/, group/, txn/, share_state/   what a replica and the coordinators decide; pure
  *
  * On the ground floor is this header, on top what wires the rooms: server.h, dispatch.h (the APIs
  * served), publish.h (committed metadata → a new image → everybody below), dynamic.h (settings that

@@ -3,6 +3,7 @@
 
 #include "broker/cleaner/cleaner.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/assign.h"
@@ -18,6 +19,8 @@ static void elect(struct broker *broker, struct replica *r)
         broker_groups_elected(broker->groups, r);
     } else if (strcmp(r->topic, TXN_TOPIC) == 0) {
         broker_txns_elected(broker->txns, r);
+    } else if (strcmp(r->topic, SHARE_STATE_TOPIC) == 0) {
+        broker_share_states_elected(broker->share_states, r);
     }
 }
 
@@ -27,6 +30,8 @@ static void resign(struct broker *broker, const struct replica *r)
         broker_groups_resigned(broker->groups, r->index);
     } else if (strcmp(r->topic, TXN_TOPIC) == 0) {
         broker_txns_resigned(broker->txns, r->index);
+    } else if (strcmp(r->topic, SHARE_STATE_TOPIC) == 0) {
+        broker_share_states_resigned(broker->share_states, r->index);
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
 #include "broker/dynamic.h"
 #include "broker/fetcher/fetcher.h"
@@ -284,6 +285,9 @@ static void publish(void *arg)
     metadata_diff(before, after, &visitor);
     broker_groups_publish(broker->groups, changes.topics);
     broker_txns_publish(broker->txns);
+    if (changes.topics) {
+        broker_share_states_topics_changed(broker->share_states);
+    }
     if (changes.brokers) {
         broker_fetchers_brokers_changed(broker);
         broker_replicas_check_low(broker);

@@ -12,6 +12,8 @@
 #include "broker/clients/telemetry.h"
 #include "broker/console/console.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/share_ask.h"
+#include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txn_ask.h"
 #include "broker/coordinator/txns.h"
 #include "broker/dispatch.h"
@@ -249,6 +251,8 @@ static void new_parts(struct broker *broker)
     broker->peers = broker_peers_new(broker, "transactions");
     broker->txns = broker_txns_new(broker);
     broker->txn_asks = broker_txn_asks_new(broker);
+    broker->share_states = broker_share_states_new(broker);
+    broker->share_asks = broker_share_asks_new(broker);
     broker_fetchers_start(broker);
     broker_isr_start(broker);
     broker->assign = broker_assign_new(broker);
@@ -534,6 +538,8 @@ void broker_server_free(struct broker_server *server)
     broker_groups_free(broker->groups);
     broker_txns_free(broker->txns);
     broker_txn_asks_free(broker->txn_asks);
+    broker_share_states_free(broker->share_states);
+    broker_share_asks_free(broker->share_asks);
     broker_peers_free(broker->peers);
     broker_fetchers_free(broker);
     broker_isr_free(broker);

@@ -32,6 +32,7 @@ FLOORS = {
 # an executable know their own headers and the pure floors, not the executable around them.
 PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
         "controller/decide", "broker/partition", "broker/group", "broker/txn",
+        "broker/share_state",
         "migrate/tree"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
@@ -87,6 +88,7 @@ PUBLIC = {
     "broker/partition": "*",
     "broker/group": "*",
     "broker/txn": "*",
+    "broker/share_state": ["shard.h", "ranges.h", "messages.h"],
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/permit": "*",

@@ -30,6 +30,7 @@ void broker_api_describe_topic_partitions(void *broker, struct net_request *req)
 void broker_api_list_config_resources(void *broker, struct net_request *req);
 void broker_api_describe_quorum(void *broker, struct net_request *req);
 void broker_api_find_coordinator(void *broker, struct net_request *req);
+void broker_api_share_state(void *arg, struct net_request *req); /* 83 to 87 */
 void broker_api_init_producer_id(void *broker, struct net_request *req);
 
 /* CreateTopics, DeleteTopics, CreatePartitions, …: to the controller. */

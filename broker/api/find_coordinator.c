@@ -1,13 +1,16 @@
-/* FindCoordinator: who leads the partition of a group in __consumer_offsets, or that of a
- * transactional id in __transaction_state. */
+/* FindCoordinator: who leads the partition of a group in __consumer_offsets, of a transactional id
+ * in __transaction_state, or of a share partition in __share_group_state. */
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/share_states.h"
 #include "broker/link/forward.h"
 
-enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, FIND_VERSION_BATCHED = 4 };
+enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2 };
+enum { FIND_VERSION_BATCHED = 4, FIND_VERSION_SHARE = 6 };
 
-static const char *const topics[] = {
-    [KEY_GROUP] = "__consumer_offsets", [KEY_TRANSACTION] = "__transaction_state"};
+static const char *const topics[] = {[KEY_GROUP] = "__consumer_offsets",
+                                     [KEY_TRANSACTION] = "__transaction_state",
+                                     [KEY_SHARE] = SHARE_STATE_TOPIC};
 
 #define COORDINATOR struct wire_find_coordinator_response_coordinators
 
@@ -17,6 +20,10 @@ static enum err find_leader(struct broker *broker, const struct net_request *req
     const struct wire_find_coordinator_request *request = req->body;
     struct slice name = slice_str(topics[request->key_type]);
     const struct metadata_topic *topic = metadata_topic_by_name(broker->image, name);
+    if (topic == NULL && request->key_type == KEY_SHARE) {
+        broker_share_states_create_topic(broker);
+        return ERR_COORDINATOR_NOT_AVAILABLE;
+    }
     if (topic == NULL) {
         broker_forward_create_topic(broker->forward, name, NULL);
         return ERR_COORDINATOR_NOT_AVAILABLE;
@@ -44,8 +51,14 @@ static void find(struct broker *broker, const struct net_request *req, struct sl
     out->host = slice_str("");
     out->port = -1;
     enum err e = ERR_INVALID_REQUEST;
+    struct share_key share;
     if (request->key_type == KEY_GROUP || request->key_type == KEY_TRANSACTION) {
         e = find_leader(broker, req, key, out);
+    } else if (request->key_type == KEY_SHARE && req->header.api_version >= FIND_VERSION_SHARE &&
+               share_key_parse(key, &share)) {
+        struct arena arena = {0};
+        e = find_leader(broker, req, share_key_text(share, &arena), out);
+        arena_fini(&arena);
     }
     out->error_code = err_wire(e);
     if (e != ERR_NONE && slice_is_null(out->error_message)) {

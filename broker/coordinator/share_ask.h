@@ -14,7 +14,8 @@
 #include "broker/broker.h"
 #include "proto/kafka/share_state.h"
 
-/* A call is retried while its coordinator is missing, loading, moving or out of reach, for so long. */
+/* A call is retried while its coordinator is missing, loading, moving or out of reach, for so long.
+ */
 enum { SHARE_ASK_TIMEOUT_MS = 20000 };
 
 /* The caller keeps it, and what it points to, until `done` or broker_share_ask_cancel(). */

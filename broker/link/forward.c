@@ -275,10 +275,11 @@ struct internal_topic {
     const char *name;
     const char *partitions;
     const char *replicas;
-    struct topic_config configs[5]; /* those with a name */
+    struct topic_config configs[7]; /* those with a name */
 };
 
-/* How Kafka makes them (GroupCoordinator.groupMetadataTopicConfigs, TransactionCoordinator's). */
+/* How Kafka makes them (GroupCoordinator.groupMetadataTopicConfigs, TransactionCoordinator's). The
+ * share coordinator prunes its topic, which no default of the cluster may shorten. */
 static const struct internal_topic internal_topics[] = {
     {"__consumer_offsets",
      "offsets.topic.num.partitions",
@@ -294,6 +295,16 @@ static const struct internal_topic internal_topics[] = {
       {"unclean.leader.election.enable", "false", NULL},
       {"min.insync.replicas", NULL, "transaction.state.log.min.isr"},
       {"segment.bytes", NULL, "transaction.state.log.segment.bytes"}}},
+    {"__share_group_state",
+     "share.coordinator.state.topic.num.partitions",
+     "share.coordinator.state.topic.replication.factor",
+     {{"cleanup.policy", "delete", NULL},
+      {"compression.type", "producer", NULL},
+      {"retention.ms", "-1", NULL},
+      {"retention.bytes", "-1", NULL},
+      {"unclean.leader.election.enable", "false", NULL},
+      {"min.insync.replicas", NULL, "share.coordinator.state.topic.min.isr"},
+      {"segment.bytes", NULL, "share.coordinator.state.topic.segment.bytes"}}},
 };
 
 static void fill_configs(const struct settings *settings, const struct internal_topic *from,

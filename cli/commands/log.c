@@ -79,6 +79,7 @@ static void dump_file(struct dump *dump, const char *path)
                         is_of_topic(path, "__cluster_metadata");
     dump->is_offsets = is_of_topic(path, "__consumer_offsets");
     dump->is_transactions = is_of_topic(path, "__transaction_state");
+    dump->is_share_state = is_of_topic(path, "__share_group_state");
     kind->dump(dump);
 }
 
@@ -164,11 +165,13 @@ const struct cli_verb cli_log_dump = {
     .words = "PATH…",
     .uses = CLI_USES_FORMAT,
     .about = "Decodes the files of a log and reports corruption",
-    .more = "A PATH is a segment (.log), an index, a snapshot, a checkpoint, quorum-state,\n"
-            "meta.properties, or a directory of such files. Records of __cluster_metadata,\n"
-            "__consumer_offsets and __transaction_state are decoded. --format json prints one "
-            "object per\n"
-            "line. The exit code is 1 if anything is corrupt, and stderr says where.",
+    .more =
+        "A PATH is a segment (.log), an index, a snapshot, a checkpoint, quorum-state,\n"
+        "meta.properties, or a directory of such files. Records of __cluster_metadata,\n"
+        "__consumer_offsets, __transaction_state and __share_group_state are decoded. "
+        "--format json\n"
+        "prints one object per line. The exit code is 1 if anything is corrupt, and stderr says\n"
+        "where.",
     .examples = "craft log dump data/clicks-0\n"
                 "craft log dump data/__cluster_metadata-0/00000000000000000000.log --format json\n"
                 "craft log dump --batches data/clicks-0/00000000000000000000.log",

@@ -19,6 +19,7 @@ struct dump {
     bool is_metadata; /* of __cluster_metadata */
     bool is_offsets;  /* of __consumer_offsets */
     bool is_transactions;
+    bool is_share_state;
     bool with_records; /* not only headers of batches */
     bool with_secrets; /* values of passwords, too */
     bool is_unread;    /* nobody reads what we print: stop */

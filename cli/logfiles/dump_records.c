@@ -161,7 +161,8 @@ static void put_payload(const struct dump *dump, json_t *json, const struct wire
         return;
     }
     if ((dump->is_offsets && put_internal(json, record, wire_group_records)) ||
-        (dump->is_transactions && put_internal(json, record, wire_transaction_records))) {
+        (dump->is_transactions && put_internal(json, record, wire_transaction_records)) ||
+        (dump->is_share_state && put_internal(json, record, wire_share_records))) {
         return;
     }
     json_object_set_new(json, "key", record_json_bytes(record->key));

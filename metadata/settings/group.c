@@ -10,7 +10,10 @@ struct bounds {
     const char *max;
 };
 
-#define BOUNDS(type, what) {type "." what, "group." type ".min." what, "group." type ".max." what}
+#define BOUNDS(type, what) \
+    { \
+        type "." what, "group." type ".min." what, "group." type ".max." what \
+    }
 
 static const struct bounds all_bounds[] = {
     BOUNDS("consumer", "assignment.interval.ms"),
@@ -52,9 +55,9 @@ static int64_t bound(const struct settings *s, const char *name)
     if (name == NULL) {
         return 0;
     }
-    return s != NULL
-               ? settings_int(s, name)
-               : number_of(slice_str(settings_find(SETTINGS_SERVER, slice_str(name))->default_text));
+    return s != NULL ? settings_int(s, name)
+                     : number_of(slice_str(
+                           settings_find(SETTINGS_SERVER, slice_str(name))->default_text));
 }
 
 int64_t settings_group_long(const struct settings_view *view, struct slice group, const char *name)
@@ -87,7 +90,8 @@ const char *settings_group_str(const struct settings_view *view, struct slice gr
 bool settings_group_bool(const struct settings_view *view, struct slice group, const char *name)
 {
     struct arena arena = {0};
-    bool value = settings_list_has(slice_str(settings_group_str(view, group, name, &arena)), "true");
+    bool value =
+        settings_list_has(slice_str(settings_group_str(view, group, name, &arena)), "true");
     arena_fini(&arena);
     return value;
 }

@@ -5,8 +5,8 @@
  *     settings_group_int(&view, group_id, "share.record.lock.duration.ms")
  *
  * `name` must be a setting of groups of that type (asserted). A view without `settings` has the
- * broker's defaults. Each call makes several lookups, so a hot path keeps the values until the image
- * changes. */
+ * broker's defaults. Each call makes several lookups, so a hot path keeps the values until the
+ * image changes. */
 #ifndef METADATA_SETTINGS_GROUP_H
 #define METADATA_SETTINGS_GROUP_H
 

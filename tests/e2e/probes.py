@@ -294,6 +294,12 @@ PROBES = [
         ProducerId=n.producer_id, ProducerEpoch=n.producer_epoch,
         Topics=[dict(Name=n.doomed_topic, PartitionIndexes=[0])])])),
 
+    # ---- the share coordinator ----
+    *(Probe(api, "", CLUSTER, lambda n: dict(GroupId=n.doomed_group, Topics=[
+        dict(TopicId=n.topic_id, Partitions=[dict(Partition=0)])]))
+      for api in ("InitializeShareGroupState", "ReadShareGroupState", "WriteShareGroupState",
+                  "DeleteShareGroupState", "ReadShareGroupStateSummary")),
+
     # ---- settings ----
     *config_probes("topic", TOPIC, 2, lambda n: n.topic, ("retention.ms", "-1")),
     *config_probes("broker", CLUSTER, 4, lambda n: "1", ("log.cleaner.backoff.ms", "20000")),

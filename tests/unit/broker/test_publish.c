@@ -2,6 +2,7 @@
 #include "tests/unit/broker/test_replica_fixture.h"
 
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
 #include "broker/link/assign.h"
 #include "broker/link/channel.h"
@@ -92,6 +93,7 @@ static void start(struct told *t)
     b->lifecycle = broker_lifecycle_new(b);
     b->groups = broker_groups_new(b);
     b->txns = broker_txns_new(b);
+    b->share_states = broker_share_states_new(b);
     b->publisher = broker_publisher_new(b);
     metadata_image_unref(b->image);
     b->image = before;
@@ -108,6 +110,7 @@ static void stop(struct told *t)
     broker_publisher_free(b->publisher);
     b->image = image;
     broker_txns_free(b->txns);
+    broker_share_states_free(b->share_states);
     broker_groups_free(b->groups);
     broker_lifecycle_free(b->lifecycle);
     broker_assign_free(b->assign);

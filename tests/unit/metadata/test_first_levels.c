@@ -69,6 +69,28 @@ START_TEST(releases_have_their_levels)
 }
 END_TEST
 
+/* A cluster that is formatted for older nodes must not begin with what they lack. */
+START_TEST(share_and_streams_groups_follow_the_metadata_version)
+{
+    static const struct {
+        const char *feature;
+        int16_t share;
+        int16_t streams;
+    } cases[] = {{"group.version=1", 2, 1},     {"metadata.version=31", 2, 1},
+                 {"metadata.version=29", 1, 1}, {"metadata.version=28", 1, 0},
+                 {"metadata.version=27", 0, 0}, {"share.version=1", 1, 1}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct metadata_first_levels levels;
+        struct buf why = {0};
+        init(&levels);
+        ck_assert_int_eq(metadata_first_levels_feature(&levels, slice_str(cases[i].feature), &why),
+                         ERR_NONE);
+        ck_assert_int_eq(written(&levels, "share.version"), cases[i].share);
+        ck_assert_int_eq(written(&levels, "streams.version"), cases[i].streams);
+    }
+}
+END_TEST
+
 START_TEST(features_are_set_one_by_one)
 {
     struct metadata_first_levels levels;
@@ -127,4 +149,5 @@ START_TEST(what_is_not_here_is_refused)
 END_TEST
 
 UNIT_MAIN("first levels", nothing_said_is_nothing_written, releases_have_their_levels,
-          features_are_set_one_by_one, what_is_not_here_is_refused)
+          share_and_streams_groups_follow_the_metadata_version, features_are_set_one_by_one,
+          what_is_not_here_is_refused)
