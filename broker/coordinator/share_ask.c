@@ -242,7 +242,7 @@ static void gather(struct request *request)
     LIST_EACH(node, &request->to->waiting)
     {
         struct share_ask *ask = LIST_ENTRY(node, struct share_ask, node);
-        bool fits = ask->call == first->call && slice_eq(ask->key.group, first->key.group);
+        bool fits = ask->call == first->call && slice_cmp(ask->key.group, first->key.group) == 0;
         struct part *part = fits ? join_part(request, ask) : NULL;
         if (part == NULL) {
             continue;

@@ -36,7 +36,8 @@ class Key:
         self.text = f"{self.group}:{base64.urlsafe_b64encode(self.topic_id).decode()[:22]}:0"
 
     def coordinator(self) -> str:
-        node = wait_for(lambda: max(find(self.cluster, self.text)["NodeId"], 0), 60, "a coordinator")
+        node = wait_for(lambda: max(find(self.cluster, self.text)["NodeId"], 0), 60,
+                        "a coordinator")
         return f"broker-{node}"
 
     def call_at(self, node: str, call: str, **fields: Any) -> Any:
@@ -107,7 +108,8 @@ def state_outlives_its_coordinator(cluster: Cluster) -> None:
     # One replica is fewer than the topic's min.insync.replicas.
     last = key.coordinator()
     cluster.stop(next(node for node in cluster.brokers if node not in (first, last)))
-    wait_for(lambda: len(cluster.metadata(STATE_TOPIC).partitions[0].isrs) == 1, 60, "an ISR of one")
+    wait_for(lambda: len(cluster.metadata(STATE_TOPIC).partitions[0].isrs) == 1, 60,
+             "an ISR of one")
     assert key.call_at(last, "Write", StateEpoch=4, LeaderEpoch=2,
                        StartOffset=9)["ErrorCode"] == COORDINATOR_NOT_AVAILABLE
     summary = key.call("Summary")

@@ -293,6 +293,11 @@ START_TEST(a_reset_forgets_all_and_a_retry_nothing)
 }
 END_TEST
 
+static void expect_hex(struct slice bytes, const char *hex)
+{
+    ck_assert_int_eq(slice_cmp(bytes, unhex(&f.arena, hex)), 0);
+}
+
 /* The value is what Apache Kafka 4.4 wrote when the offsets 0 and 1 were accepted. */
 START_TEST(records_are_those_of_kafka)
 {
@@ -304,11 +309,10 @@ START_TEST(records_are_those_of_kafka)
     "000167" \
     "00000000000000070000000000000007" \
     "00000001"
-    ck_assert(slice_eq(f.log[1].key, unhex(&f.arena, "0001" KEY)));
-    ck_assert(slice_eq(f.log[1].value,
-                       unhex(&f.arena, "00000000000000000000000000000000000002000000000000000000000"
-                                       "000000000010200010001000400000002")));
-    ck_assert(slice_eq(f.log[2].key, unhex(&f.arena, "0000" KEY)));
+    expect_hex(f.log[1].key, "0001" KEY);
+    expect_hex(f.log[1].value, "00000000000000000000000000000000000002000000000000000000000"
+                               "000000000010200010001000400000002");
+    expect_hex(f.log[2].key, "0000" KEY);
     ck_assert(slice_is_null(f.log[2].value));
 
     struct shard_record cut = {f.log[0].key, slice_of(f.log[0].value.data, 20)};

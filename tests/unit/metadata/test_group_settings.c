@@ -11,10 +11,10 @@ static void put(struct settings_view *view, int8_t type, const char *name, const
 {
     struct metadata_image *before = (struct metadata_image *)view->image;
     struct metadata_delta *delta = metadata_delta_begin(before);
-    struct metadata_record record = {
-        .type = METADATA_RECORD_CONFIG,
-        .config = {type, slice_str(type == METADATA_CONFIG_GROUP ? "g" : ""), slice_str(name),
-                   slice_str(value)}};
+    struct metadata_record record = {.type = METADATA_RECORD_CONFIG,
+                                     .config = {type,
+                                                slice_str(type == METADATA_CONFIG_GROUP ? "g" : ""),
+                                                slice_str(name), slice_str(value)}};
     ck_assert_int_eq(metadata_delta_replay(delta, metadata_image_offset(before) + 1, &record),
                      ERR_NONE);
     view->image = metadata_delta_finish(delta);
