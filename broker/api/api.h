@@ -61,6 +61,11 @@ void broker_api_consumer_group_describe(void *broker, struct net_request *req);
 void broker_api_describe_groups(void *broker, struct net_request *req);
 void broker_api_list_groups(void *broker, struct net_request *req);
 
+/* ShareGroupHeartbeat, AlterShareGroupOffsets, DeleteShareGroupOffsets. */
+void broker_api_share_group(void *broker, struct net_request *req);
+void broker_api_share_group_describe(void *broker, struct net_request *req);
+void broker_api_describe_share_group_offsets(void *broker, struct net_request *req);
+
 /* Transactions, as their producers see them ... */
 void broker_api_add_partitions_to_txn(void *broker, struct net_request *req);
 void broker_api_add_offsets_to_txn(void *broker, struct net_request *req);

@@ -1,4 +1,5 @@
-/* DeleteGroups: a request for each shard that has some of the groups; their answers are joined. */
+/* DeleteGroups: a request for each shard that has some of the groups; their answers are joined.
+ * A share group has a request of its own. */
 #include "broker/api/api.h"
 #include "broker/coordinator/groups.h"
 
@@ -11,6 +12,7 @@ struct group_deletion_part {
     struct group_token token;
     struct group_deletion *deletion;
     struct group_shard *shard; /* NULL: none */
+    bool alone;
     struct wire_delete_groups_request request;
 };
 
@@ -54,10 +56,11 @@ static void reply(struct group_token *token, const void *body)
 }
 
 static struct group_deletion_part *part_of(struct group_deletion *deletion,
-                                           struct group_shard *shard)
+                                           struct group_shard *shard, struct slice name)
 {
-    for (int i = 0; i < deletion->parts_count; i++) {
-        if (deletion->parts[i].shard == shard) {
+    bool alone = shard != NULL && group_shard_deletes_alone(shard, name);
+    for (int i = 0; !alone && i < deletion->parts_count; i++) {
+        if (deletion->parts[i].shard == shard && !deletion->parts[i].alone) {
             return &deletion->parts[i];
         }
     }
@@ -65,6 +68,7 @@ static struct group_deletion_part *part_of(struct group_deletion *deletion,
     part->token = (struct group_token){deletion->req, reply};
     part->deletion = deletion;
     part->shard = shard;
+    part->alone = alone;
     return part;
 }
 
@@ -89,7 +93,7 @@ static void split(struct broker *broker, struct group_deletion *deletion, const 
     struct group_deletion_part **of =
         ARENA_ARRAY(arena, (size_t)count, struct group_deletion_part *);
     for (int32_t i = 0; i < count; i++) {
-        of[i] = part_of(deletion, broker_groups_shard(broker->groups, names[i]));
+        of[i] = part_of(deletion, broker_groups_shard(broker->groups, names[i]), names[i]);
         of[i]->request.groups_names_count++;
     }
     for (int i = 0; i < deletion->parts_count; i++) {
@@ -114,8 +118,7 @@ void broker_api_delete_groups(void *arg, struct net_request *req)
     wire_init(wire_response(WIRE_API_DELETE_GROUPS), &deletion->response);
     deletion->response.results =
         wire_new_array(&wire_msg_delete_groups_response_results, &req->arena, count);
-    size_t parts_max = min_size((size_t)count, broker_groups_count(broker->groups) + 1);
-    deletion->parts = ARENA_ARRAY(&req->arena, parts_max, struct group_deletion_part);
+    deletion->parts = ARENA_ARRAY(&req->arena, (size_t)count, struct group_deletion_part);
     split(broker, deletion, request->groups_names, count);
     int parts = deletion->parts_count; /* `deletion` is gone after the last answer */
     deletion->waiting = parts;

@@ -2,6 +2,7 @@
 #include "broker/coordinator/groups.h"
 
 #include "base/mem.h"
+#include "broker/coordinator/group_share_calls.h"
 #include "broker/coordinator/host.h"
 #include "broker/group/records.h"
 #include "broker/permit.h"
@@ -14,7 +15,8 @@ enum { MS_PER_MINUTE = 60000 };
 struct broker_groups {
     struct shard_hosts hosts;
     struct group_config config;
-    int64_t acls_offset; /* of the image that shards have */
+    int64_t acls_offset;     /* of the image that shards have */
+    struct list share_calls; /* see group_share_calls.h */
 };
 
 static struct group_time group_now(const struct broker *broker)
@@ -183,14 +185,23 @@ static const struct shard_append *appends(const void *out)
     return ((const struct group_effects *)out)->appends;
 }
 
+static struct list *share_calls_of(const struct shard_host *host)
+{
+    return &container_of(host->hosts, struct broker_groups, hosts)->share_calls;
+}
+
 static void deliver(struct shard_host *host, void *out)
 {
-    (void)host;
+    const struct group_share_call *call = ((const struct group_effects *)out)->share_calls;
+    for (; call != NULL; call = call->next) {
+        group_share_calls_start(share_calls_of(host), host, call);
+    }
     send_replies(out);
 }
 
 static void free_host(struct shard_host *host)
 {
+    group_share_calls_cancel(share_calls_of(host), host);
     group_shard_free(host->shard);
     mem_free(host);
 }
@@ -295,6 +306,7 @@ static struct group_config read_config(const struct settings *s)
     config.offsets_retention_check_ms = settings_long(s, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(s, "offsets.commit.timeout.ms");
     config.consumer_max_size = settings_int(s, "group.consumer.max.size");
+    config.share_max_size = settings_int(s, "group.share.max.size");
     read_assignors(s, &config);
     read_migration_policy(s, &config);
     return config;
@@ -304,6 +316,7 @@ struct broker_groups *broker_groups_new(struct broker *broker)
 {
     struct broker_groups *groups = MEM_NEW(struct broker_groups);
     groups->hosts = (struct shard_hosts){.type = &group_type, .broker = broker};
+    list_init(&groups->share_calls);
     groups->config = read_config(broker->settings);
     groups->config.settings = broker->given;
     groups->config.broker_id = broker->id;

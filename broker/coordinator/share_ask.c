@@ -27,6 +27,7 @@ struct broker_share_asks {
     struct broker *broker;
     struct broker_peers *peers;
     struct map by_broker; /* struct coordinator */
+    struct list open;     /* every struct share_ask that is not done */
 };
 
 /* Another broker. */
@@ -372,6 +373,7 @@ void broker_share_ask(struct broker *broker, struct share_ask *ask)
     ask->slot = NULL;
     ask->began_ms = net_now_ms(broker->loop);
     list_init(&ask->node);
+    list_add_tail(&ask->asks->open, &ask->open);
     net_timer_init(&ask->retry, broker->loop, on_retry, ask);
     attempt(ask);
 }
@@ -385,6 +387,7 @@ void broker_share_ask_cancel(struct share_ask *ask)
         *ask->slot = NULL;
     }
     list_remove(&ask->node);
+    list_remove(&ask->open);
     net_timer_stop(&ask->retry);
     ask->slot = NULL;
     ask->asks = NULL;
@@ -396,6 +399,7 @@ struct broker_share_asks *broker_share_asks_new(struct broker *broker)
 {
     struct broker_share_asks *asks = MEM_NEW(struct broker_share_asks);
     asks->broker = broker;
+    list_init(&asks->open);
     asks->peers = broker_peers_new(broker, "share-state");
     return asks;
 }
@@ -404,6 +408,10 @@ void broker_share_asks_free(struct broker_share_asks *asks)
 {
     if (asks == NULL) {
         return;
+    }
+    while (!list_empty(&asks->open)) {
+        finish(LIST_ENTRY(asks->open.next, struct share_ask, open), ERR_COORDINATOR_NOT_AVAILABLE,
+               &SHARE_STATE_NONE);
     }
     size_t at = 0;
     for (struct coordinator *to; (to = map_next(&asks->by_broker, &at)) != NULL;) {

@@ -31,6 +31,7 @@ struct share_ask {
     void (*done)(struct share_ask *ask, enum err e, const struct share_state *state);
     /* private */
     struct list node;
+    struct list open;
     struct share_ask **slot; /* where the request that carries it points to it */
     int64_t began_ms;
     struct net_timer retry;
@@ -39,7 +40,7 @@ struct share_ask {
 
 struct broker_share_asks *broker_share_asks_new(struct broker *broker);
 
-/* No call may be waiting any more. */
+/* Calls that are still open fail with COORDINATOR_NOT_AVAILABLE, and must not be made again. */
 void broker_share_asks_free(struct broker_share_asks *asks);
 
 void broker_share_ask(struct broker *broker, struct share_ask *ask);

@@ -1,6 +1,6 @@
 /* The group coordinator as a pure step machine; one `struct group_shard` for each partition of
- * `__consumer_offsets` that this broker leads. Groups are classic, or consumer groups (KIP-848,
- * consumer/), and may change from one to the other while they run.
+ * `__consumer_offsets` that this broker leads. A group has one of several types (type.h):
+ * classic, consumer (KIP-848, consumer/) or share (KIP-932, share/).
  *
  * PURE: no clock, no socket, no disk, no global. Events go in, effects come out; the driver obeys
  * the effects. Single-threaded: the driver serialises the calls on one shard.
@@ -29,8 +29,10 @@
  *      with the same `out`: what it adds comes behind what is there, and must be appended there.
  *   2. Send out->replies (any order): encode `body`, the response structure of `api_key`, at
  *      `version`. Each token is answered exactly once.
- *   3. group_effects_clear(&out).
- *   4. Arrange that group_shard_tick() is called at group_shard_deadline().
+ *   3. Copy and start out->share_calls; report each with group_shard_share_done(), or cancel it
+ * when the shard is unloaded.
+ *   4. group_effects_clear(&out).
+ *   5. Arrange that group_shard_tick() is called at group_shard_deadline().
  *
  * Decide, record, replay, answer at commit: committed offsets change only when their record has
  * committed, by replaying that very record, so memory is what a reload would give. Memberships,
@@ -46,18 +48,21 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "proto/kafka/shard_append.h"
+#include "proto/kafka/share_state.h"
 
 struct group_shard;
 struct metadata_image;
 struct settings;
 struct wire_consumer_group_describe_response_groups;
 struct wire_describe_groups_response_groups;
+struct wire_describe_share_group_offsets_request_groups;
 struct wire_list_groups_request;
 struct wire_list_groups_response_groups;
 struct wire_offset_fetch_request;
 struct wire_offset_fetch_request_groups;
 struct wire_offset_fetch_response;
 struct wire_offset_fetch_response_groups;
+struct wire_share_group_describe_response_groups;
 
 /* Two clocks: timers run on the monotonic one, so that a step of the wall clock expires nobody;
  * records carry the wall clock. */
@@ -85,6 +90,7 @@ struct group_config {
     bool has_one_assignor;         /* members may not ask for the other one */
     bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
     bool consumer_downgrade;       /* BIDIRECTIONAL, DOWNGRADE */
+    int32_t share_max_size;        /* group.share.max.size */
     bool from_zookeeper;           /* the log may go back to a release on ZooKeeper */
     bool guarded;                  /* there is an authorizer */
     /* For member ids. From the system's random generator, another one for every shard made: ids
@@ -105,11 +111,29 @@ struct group_reply {
     const void *body; /* struct wire_…_response of api_key */
 };
 
+struct group_share_partition {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t start_offset; /* to initialize with; -1: the partition's leader chooses it */
+    enum err error;       /* set by the driver */
+};
+
+/* One call to the share coordinator for each of some partitions; there is at least one. */
+struct group_share_call {
+    struct group_share_call *next;
+    enum share_call call; /* INITIALIZE or DELETE */
+    struct slice group;
+    int32_t state_epoch;
+    struct group_share_partition *partitions;
+    size_t partitions_count;
+};
+
 /* `struct group_effects out = {0};` … group_effects_clear(&out). Steps only add, so one structure
  * can gather several steps. Everything it points to lives until it is cleared. */
 struct group_effects {
     struct shard_append *appends;
     struct group_reply *replies;
+    struct group_share_call *share_calls;
     struct arena arena;
     /* private */
     struct shard_append *appends_last;
@@ -163,7 +187,8 @@ struct group_request {
 };
 
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat, OffsetCommit,
- * TxnOffsetCommit, OffsetDelete, DeleteGroups; another api_key is a bug of the caller (asserted).
+ * TxnOffsetCommit, OffsetDelete, DeleteGroups, ShareGroupHeartbeat, AlterShareGroupOffsets,
+ * DeleteShareGroupOffsets; another api_key is a bug of the caller (asserted).
  * The answer may come in this call's effects or in those of a later event.
  *
  * The caller has already: checked the version, authorised, left out topics that are not authorised
@@ -176,6 +201,10 @@ struct group_request {
  * not leave), after unload NOT_COORDINATOR. */
 void group_shard_request(struct group_shard *shard, const struct group_request *request,
                          struct group_time now, struct group_effects *out);
+
+/* True if this group must be the only one in its DeleteGroups request (asserted): the response for
+ * a share group also waits for the share coordinator. */
+bool group_shard_deletes_alone(const struct group_shard *shard, struct slice group_id);
 
 /* Answers a request of these APIs with one error for all of it, in the form its version wants. For
  * the driver: no shard here (NOT_COORDINATOR), no authorisation, and so on. */
@@ -190,6 +219,10 @@ int64_t group_shard_deadline(const struct group_shard *shard);
 /* The fate of an append, see above. An unknown id is ignored (the shard was unloaded). */
 void group_shard_append_done(struct group_shard *shard, uint64_t append_id, enum err error,
                              struct group_time now, struct group_effects *out);
+
+/* Every partition of a call has its result. Once for each call. */
+void group_shard_share_done(struct group_shard *shard, const struct group_share_call *call,
+                            struct group_time now, struct group_effects *out);
 
 /* The topics that there are, for consumer groups; takes a reference. Allowed in every phase.
  * topics_changed: since the last image a topic has come, gone, or got partitions; groups look at
@@ -216,6 +249,17 @@ void group_shard_describe(const struct group_shard *shard, struct slice group_id
 void group_shard_describe_consumer(const struct group_shard *shard, struct slice group_id,
                                    struct arena *arena,
                                    struct wire_consumer_group_describe_response_groups *out);
+
+/* The same for ShareGroupDescribe. */
+void group_shard_describe_share(const struct group_shard *shard, struct slice group_id,
+                                struct arena *arena,
+                                struct wire_share_group_describe_response_groups *out);
+
+/* Sets group->topics to the partitions that have share state; to none if there is no such share
+ * group. Errors: COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR. */
+enum err MUST_USE
+group_shard_share_partitions(const struct group_shard *shard, struct arena *arena,
+                             struct wire_describe_share_group_offsets_request_groups *group);
 
 /* Groups of this shard that pass the request's filters (states and types, case-insensitive).
  * Errors: COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR (the caller skips the shard). */

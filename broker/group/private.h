@@ -20,6 +20,7 @@ struct consumer_group;
 struct group_key;
 struct group_type;
 struct metadata_image;
+struct share_group;
 
 /* A new member cannot send heartbeats before its JoinGroup is answered, and its connection is not
  * read meanwhile; so its first join ends after this time, whatever its session timeout. */
@@ -48,6 +49,7 @@ enum { GROUP_STATES = 5 };
 enum group_type_id {
     GROUP_TYPE_CLASSIC,
     GROUP_TYPE_CONSUMER,
+    GROUP_TYPE_SHARE,
     GROUP_TYPE_COUNT,
 };
 
@@ -146,6 +148,7 @@ struct group {
     enum group_type_id type;
     /* The state of each other type; NULL unless the group has that type. */
     struct consumer_group *consumer;
+    struct share_group *share;
     /* Of the other types (change.h): */
     bool rewrite;                      /* a batch was lost: memory is ahead of the log */
     uint64_t last_append;              /* id of the group's newest uncommitted batch; 0: none */
@@ -413,7 +416,7 @@ void group_txn_offset_commit_handle(struct step *s, const struct group_request *
 void group_offset_delete_handle(struct step *s, const struct group_request *rq);
 void group_delete_groups_handle(struct step *s, const struct group_request *rq);
 /* The error in the form of the request's API; owned by `arena`. */
-const void *group_refusal_body(const struct group_request *rq, enum err error, struct arena *arena);
+void *group_refusal_body(const struct group_request *rq, enum err error, struct arena *arena);
 /* `body`, a response of a request that writes, with every NONE replaced by the error. */
 void group_refusal_spoil(int16_t api_key, void *body, enum err error);
 

@@ -1,7 +1,8 @@
 /* One error for a whole request, in the form its API and version want. */
 #include "broker/group/private.h"
+#include "proto/kafka/field.h"
 
-static const void *refuse_join(const struct group_request *rq, int16_t code, struct arena *arena)
+static void *refuse_join(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     const struct wire_join_group_request *body = rq->body;
     struct wire_join_group_response *r = ARENA_NEW(arena, struct wire_join_group_response);
@@ -13,7 +14,7 @@ static const void *refuse_join(const struct group_request *rq, int16_t code, str
     return r;
 }
 
-static const void *refuse_sync(const struct group_request *rq, int16_t code, struct arena *arena)
+static void *refuse_sync(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     (void)rq;
     struct wire_sync_group_response *r = ARENA_NEW(arena, struct wire_sync_group_response);
@@ -22,8 +23,7 @@ static const void *refuse_sync(const struct group_request *rq, int16_t code, str
     return r;
 }
 
-static const void *refuse_heartbeat(const struct group_request *rq, int16_t code,
-                                    struct arena *arena)
+static void *refuse_heartbeat(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     (void)rq;
     struct wire_heartbeat_response *r = ARENA_NEW(arena, struct wire_heartbeat_response);
@@ -31,7 +31,7 @@ static const void *refuse_heartbeat(const struct group_request *rq, int16_t code
     return r;
 }
 
-static const void *refuse_leave(const struct group_request *rq, int16_t code, struct arena *arena)
+static void *refuse_leave(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     (void)rq;
     struct wire_leave_group_response *r = ARENA_NEW(arena, struct wire_leave_group_response);
@@ -39,7 +39,7 @@ static const void *refuse_leave(const struct group_request *rq, int16_t code, st
     return r;
 }
 
-static const void *refuse_commit(const struct group_request *rq, int16_t code, struct arena *arena)
+static void *refuse_commit(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     const struct wire_offset_commit_request *body = rq->body;
     struct wire_offset_commit_response *r = ARENA_NEW(arena, struct wire_offset_commit_response);
@@ -61,8 +61,7 @@ static const void *refuse_commit(const struct group_request *rq, int16_t code, s
     return r;
 }
 
-static const void *refuse_txn_commit(const struct group_request *rq, int16_t code,
-                                     struct arena *arena)
+static void *refuse_txn_commit(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     const struct wire_txn_offset_commit_request *body = rq->body;
     struct wire_txn_offset_commit_response *r =
@@ -85,8 +84,7 @@ static const void *refuse_txn_commit(const struct group_request *rq, int16_t cod
     return r;
 }
 
-static const void *refuse_delete_groups(const struct group_request *rq, int16_t code,
-                                        struct arena *arena)
+static void *refuse_delete_groups(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     const struct wire_delete_groups_request *body = rq->body;
     struct wire_delete_groups_response *r = ARENA_NEW(arena, struct wire_delete_groups_response);
@@ -100,8 +98,7 @@ static const void *refuse_delete_groups(const struct group_request *rq, int16_t 
     return r;
 }
 
-static const void *refuse_offset_delete(const struct group_request *rq, int16_t code,
-                                        struct arena *arena)
+static void *refuse_offset_delete(const struct group_request *rq, int16_t code, struct arena *arena)
 {
     (void)rq;
     struct wire_offset_delete_response *r = ARENA_NEW(arena, struct wire_offset_delete_response);
@@ -109,8 +106,8 @@ static const void *refuse_offset_delete(const struct group_request *rq, int16_t 
     return r;
 }
 
-static const void *refuse_consumer_heartbeat(const struct group_request *rq, int16_t code,
-                                             struct arena *arena)
+static void *refuse_consumer_heartbeat(const struct group_request *rq, int16_t code,
+                                       struct arena *arena)
 {
     (void)rq;
     struct wire_consumer_group_heartbeat_response *r =
@@ -121,9 +118,18 @@ static const void *refuse_consumer_heartbeat(const struct group_request *rq, int
     return r;
 }
 
+/* For a response that needs nothing but its ErrorCode. */
+static void *refuse_plainly(const struct group_request *rq, int16_t code, struct arena *arena)
+{
+    const struct wire_message *form = wire_response(rq->api_key);
+    void *r = wire_new(form, arena);
+    *(int16_t *)wire_field_at(form, r, "ErrorCode") = code;
+    return r;
+}
+
 static const struct {
     enum wire_api api;
-    const void *(*refuse)(const struct group_request *rq, int16_t code, struct arena *arena);
+    void *(*refuse)(const struct group_request *rq, int16_t code, struct arena *arena);
 } REFUSALS[] = {
     {WIRE_API_OFFSET_COMMIT, refuse_commit},
     {WIRE_API_JOIN_GROUP, refuse_join},
@@ -134,9 +140,12 @@ static const struct {
     {WIRE_API_DELETE_GROUPS, refuse_delete_groups},
     {WIRE_API_OFFSET_DELETE, refuse_offset_delete},
     {WIRE_API_CONSUMER_GROUP_HEARTBEAT, refuse_consumer_heartbeat},
+    {WIRE_API_SHARE_GROUP_HEARTBEAT, refuse_plainly},
+    {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, refuse_plainly},
+    {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, refuse_plainly},
 };
 
-const void *group_refusal_body(const struct group_request *rq, enum err error, struct arena *arena)
+void *group_refusal_body(const struct group_request *rq, enum err error, struct arena *arena)
 {
     for (size_t i = 0; i < ARRAY_LEN(REFUSALS); i++) {
         if (REFUSALS[i].api == (enum wire_api)rq->api_key) {
@@ -217,6 +226,24 @@ static void spoil_consumer_heartbeat(void *body, int16_t error)
     spoil(&r->error_code, error);
 }
 
+static void spoil_share_heartbeat(void *body, int16_t error)
+{
+    *(struct wire_share_group_heartbeat_response *)body =
+        (struct wire_share_group_heartbeat_response){.error_code = error};
+}
+
+static void spoil_alter_share_offsets(void *body, int16_t error)
+{
+    *(struct wire_alter_share_group_offsets_response *)body =
+        (struct wire_alter_share_group_offsets_response){.error_code = error};
+}
+
+static void spoil_delete_share_offsets(void *body, int16_t error)
+{
+    *(struct wire_delete_share_group_offsets_response *)body =
+        (struct wire_delete_share_group_offsets_response){.error_code = error};
+}
+
 static const struct {
     enum wire_api api;
     void (*spoil)(void *body, int16_t error);
@@ -229,6 +256,9 @@ static const struct {
     {WIRE_API_SYNC_GROUP, spoil_sync},
     {WIRE_API_LEAVE_GROUP, spoil_leave},
     {WIRE_API_CONSUMER_GROUP_HEARTBEAT, spoil_consumer_heartbeat},
+    {WIRE_API_SHARE_GROUP_HEARTBEAT, spoil_share_heartbeat},
+    {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, spoil_alter_share_offsets},
+    {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, spoil_delete_share_offsets},
 };
 
 void group_refusal_spoil(int16_t api_key, void *body, enum err error)

@@ -28,10 +28,16 @@ void group_roster_member_set_epoch(struct group_roster_member *m, int32_t epoch)
     m->epoch = epoch;
 }
 
-void group_roster_member_set_client(struct group_roster_member *m, const struct group_request *rq)
+bool group_roster_member_set_client(struct group_roster_member *m, const struct group_request *rq)
 {
-    group_own_replace(&m->client_id, slice_is_null(rq->client_id) ? slice_str("") : rq->client_id);
+    struct slice client_id = slice_is_null(rq->client_id) ? slice_str("") : rq->client_id;
+    if (slice_cmp(m->client_id, client_id) == 0 &&
+        slice_cmp(m->client_host, rq->client_host) == 0) {
+        return false;
+    }
+    group_own_replace(&m->client_id, client_id);
     group_own_replace(&m->client_host, rq->client_host);
+    return true;
 }
 
 /* ---- the roster ---- */

@@ -33,8 +33,8 @@ void group_roster_member_init(struct group_roster_member *m, struct slice id);
 /* It must not be in a roster. */
 void group_roster_member_fini(struct group_roster_member *m);
 void group_roster_member_set_epoch(struct group_roster_member *m, int32_t epoch);
-/* Takes the client id and host of the request. */
-void group_roster_member_set_client(struct group_roster_member *m, const struct group_request *rq);
+/* Takes the client id and host of the request; true if they have changed. */
+bool group_roster_member_set_client(struct group_roster_member *m, const struct group_request *rq);
 
 /* It must be empty. */
 void group_roster_fini(struct group_roster *roster);

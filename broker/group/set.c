@@ -125,6 +125,66 @@ size_t group_set_run(const struct group_set *set, size_t at)
     return end - at;
 }
 
+bool group_set_replace(struct group_set *set, struct group_set take)
+{
+    bool differ = !group_set_eq(set, &take);
+    group_set_free(set);
+    *set = take;
+    return differ;
+}
+
+static int by_topic(const void *topic, const void *partition)
+{
+    return uuid_cmp(*(const struct uuid *)topic,
+                    ((const struct group_partition *)partition)->topic);
+}
+
+bool group_set_has_topic(const struct group_set *set, struct uuid topic)
+{
+    return set->count > 0 &&
+           bsearch(&topic, set->at, set->count, sizeof *set->at, by_topic) != NULL;
+}
+
+void group_set_remove_topic(struct group_set *set, struct uuid topic)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        if (!uuid_eq(set->at[i].topic, topic)) {
+            set->at[kept++] = set->at[i];
+        }
+    }
+    set->count = kept;
+}
+
+void *group_set_to_wire(const struct group_set *set, struct arena *arena, int32_t *count)
+{
+    struct group_set_topic *topics = ARENA_ARRAY(arena, set->count, struct group_set_topic);
+    *count = 0;
+    size_t run = 0;
+    for (size_t at = 0; at < set->count; at += run) {
+        run = group_set_run(set, at);
+        int32_t *partitions = ARENA_ARRAY(arena, run, int32_t);
+        for (size_t i = 0; i < run; i++) {
+            partitions[i] = (int32_t)set->at[at + i].index;
+        }
+        topics[(*count)++] = (struct group_set_topic){set->at[at].topic, partitions, (int32_t)run};
+    }
+    return topics;
+}
+
+struct group_set group_set_from_wire(const void *list, int32_t count)
+{
+    const struct group_set_topic *topics = list;
+    struct group_set set = {0};
+    for (int32_t i = 0; i < count; i++) {
+        for (int32_t k = 0; k < topics[i].partitions_count; k++) {
+            group_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
+        }
+    }
+    group_set_sort(&set);
+    return set;
+}
+
 void group_set_dump(const struct group_set *set, const char *name, struct buf *out)
 {
     buf_printf(out, " %s=", name);

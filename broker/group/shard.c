@@ -1,5 +1,6 @@
 /* The shard: its life, and its events handed on. */
 #include "broker/group/consumer/consumer.h"
+#include "broker/group/share/share.h"
 #include "broker/group/types.h"
 #include "metadata/image/image.h"
 
@@ -18,6 +19,7 @@ struct group_config group_config_defaults(void)
         .consumer_assignor = "uniform",
         .consumer_upgrade = true,
         .consumer_downgrade = true,
+        .share_max_size = 200,
     };
 }
 
@@ -144,6 +146,12 @@ static void run_timer(struct step *s, struct group_timer *timer)
         consumer_member_rebalance_expired(s,
                                           container_of(timer, struct consumer_member, rebalance));
         break;
+    case GROUP_TIMER_SHARE_SESSION:
+        share_member_session_expired(s, container_of(timer, struct share_member, base.session));
+        break;
+    case GROUP_TIMER_SHARE_MAINTAIN:
+        share_group_maintain(s, container_of(timer, struct share_group, maintain));
+        break;
     }
 }
 
@@ -181,6 +189,9 @@ static const struct {
     {WIRE_API_DELETE_GROUPS, group_delete_groups_handle},
     {WIRE_API_OFFSET_DELETE, group_offset_delete_handle},
     {WIRE_API_CONSUMER_GROUP_HEARTBEAT, consumer_heartbeat_handle},
+    {WIRE_API_SHARE_GROUP_HEARTBEAT, share_group_heartbeat_handle},
+    {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, share_group_alter_offsets_handle},
+    {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, share_group_delete_offsets_handle},
 };
 
 bool group_shard_is_active(const struct group_shard *shard)

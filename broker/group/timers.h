@@ -16,6 +16,8 @@ enum group_timer_kind {
     GROUP_TIMER_EXPIRY,             /* look for offsets to forget */
     GROUP_TIMER_CONSUMER_SESSION,   /* of a member of a consumer group */
     GROUP_TIMER_CONSUMER_REBALANCE, /* it takes too long for a step of a rebalance */
+    GROUP_TIMER_SHARE_SESSION,      /* of a member of a share group */
+    GROUP_TIMER_SHARE_MAINTAIN,     /* a share group looks for state to initialize or delete */
 };
 
 /* Zeroed: not armed. */

@@ -63,7 +63,14 @@ static enum err may_delete(const struct group *g)
     if (g == NULL || g->state == GROUP_STATE_DEAD) {
         return ERR_GROUP_ID_NOT_FOUND;
     }
+    ASSERT(group_type_of(g)->delete_alone == NULL);
     return group_has_no_members(g) ? ERR_NONE : ERR_NON_EMPTY_GROUP;
+}
+
+bool group_shard_deletes_alone(const struct group_shard *shard, struct slice group_id)
+{
+    const struct group *g = group_find(shard, group_id);
+    return g != NULL && g->state != GROUP_STATE_DEAD && group_type_of(g)->delete_alone != NULL;
 }
 
 /* The answer waits for the last append; those before it are in the log before it. */
@@ -71,6 +78,11 @@ void group_delete_groups_handle(struct step *s, const struct group_request *rq)
 {
     const struct wire_delete_groups_request *body = rq->body;
     size_t count = (size_t)max_i64(body->groups_names_count, 0);
+    if (count == 1 && group_shard_deletes_alone(s->shard, body->groups_names[0])) {
+        struct group *g = group_find(s->shard, body->groups_names[0]);
+        group_type_of(g)->delete_alone(s, g, rq);
+        return;
+    }
     struct group_pending_append *answering = group_append_new(s->shard);
     struct wire_delete_groups_response *r =
         ARENA_NEW(&answering->arena, struct wire_delete_groups_response);
@@ -161,7 +173,10 @@ void group_shard_topics_deleted(struct group_shard *shard, const struct slice *t
     struct step s = {shard, now, out};
     struct tombstones t = {.s = &s};
     size_t at = 0;
-    for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
+    for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
+        if (group_type_of(g)->topics_deleted != NULL) {
+            group_type_of(g)->topics_deleted(&s, g);
+        }
         for (size_t i = 0; i < topics_count; i++) {
             const struct group_topic *topic = map_get(&g->topics, topics[i]);
             size_t o_at = 0;

@@ -63,6 +63,10 @@ struct group_type {
     void (*unload)(struct step *s, struct group *g);
     /* Frees the type's structure and cancels its timers; the group is classic afterwards. */
     void (*free)(struct group *g);
+    /* Some topic has been deleted; the shard may not have the new image yet. May be NULL. */
+    void (*topics_deleted)(struct step *s, struct group *g);
+    /* Handles a DeleteGroups that names only this group. NULL: its tombstones are all it takes. */
+    void (*delete_alone)(struct step *s, struct group *g, const struct group_request *rq);
 
     /* Adds all records of the group, after a batch was lost (change.h). */
     void (*record_all)(const struct group *g, struct group_pending_append *p);

@@ -3,6 +3,7 @@
 
 #include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
+#include "broker/group/share/share.h"
 
 static const char *classic_state(const struct group *g)
 {
@@ -59,4 +60,5 @@ static const struct group_type CLASSIC_TYPE = {
 const struct group_type *const GROUP_TYPES[GROUP_TYPE_COUNT] = {
     [GROUP_TYPE_CLASSIC] = &CLASSIC_TYPE,
     [GROUP_TYPE_CONSUMER] = &CONSUMER_TYPE,
+    [GROUP_TYPE_SHARE] = &SHARE_GROUP_TYPE,
 };

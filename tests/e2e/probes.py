@@ -45,6 +45,8 @@ class Names:
     classic: str = "secret-classic"  # has one member
     member: str = ""
     consumers: str = "secret-consumers"  # a consumer group with one member
+    sharers: str = "secret-sharers"  # a share group with one member
+    idle_sharers: str = "secret-idle-sharers"  # has state and no members
     txn: str = "secret-txn"  # has an open transaction
     idle_txn: str = "secret-idle-txn"
     producer_id: int = -1
@@ -61,7 +63,7 @@ class Names:
 
 
 NAMED = ("topic", "doomed_topic", "group", "doomed_group", "classic", "consumers", "txn",
-         "idle_txn", "user")
+         "idle_txn", "user", "sharers", "idle_sharers")
 
 
 @dataclass(frozen=True)
@@ -143,6 +145,15 @@ def join(n: Names) -> Body:
 def sync(n: Names) -> Body:
     return dict(GroupId=n.classic, GenerationId=1, MemberId=n.member, ProtocolType="connect",
                 ProtocolName="p", Assignments=[dict(MemberId=n.member, Assignment=b"a")])
+
+
+def share(n: Names) -> Body:
+    return dict(GroupId=n.sharers, MemberId="sharer", SubscribedTopicNames=[n.topic])
+
+
+def share_offsets(n: Names) -> Body:
+    return dict(GroupId=n.idle_sharers, Topics=[
+        dict(TopicName=n.topic, Partitions=[dict(PartitionIndex=0, StartOffset=0)])])
 
 
 def subscribe(n: Names, **to: Any) -> Body:
@@ -277,6 +288,19 @@ PROBES = [
           lambda n: dict(GroupIds=[n.consumers], IncludeAuthorizedOperations=True), reveals=True),
     Probe("ConsumerGroupHeartbeat", "", GROUP,
           lambda n: subscribe(n, SubscribedTopicNames=[n.topic])),
+
+    # ---- share groups ----
+    Probe("ShareGroupHeartbeat", "", GROUP, share),
+    Probe("ShareGroupDescribe", "", GROUP,
+          lambda n: dict(GroupIds=[n.sharers], IncludeAuthorizedOperations=True), reveals=True),
+    Probe("DescribeShareGroupOffsets", "", GROUP, lambda n: dict(Groups=[dict(
+        GroupId=n.sharers, Topics=[dict(TopicName=n.topic, Partitions=[0])])]), reveals=True),
+    Probe("DescribeShareGroupOffsets", "all", GROUP,
+          lambda n: dict(Groups=[dict(GroupId=n.sharers, Topics=None)]), reveals=True),
+    Probe("AlterShareGroupOffsets", "", GROUP, share_offsets, reveals=True),
+    Probe("DeleteShareGroupOffsets", "", GROUP,
+          lambda n: dict(GroupId=n.idle_sharers, Topics=[dict(TopicName=n.topic)]), reveals=True,
+          removes=True),
 
     # ---- transactions ----
     Probe("InitProducerId", "idempotent", CLUSTER, lambda n: dict(TransactionalId=None)),
@@ -454,6 +478,8 @@ class Scene:
         self.must("ConsumerGroupHeartbeat", 1,
                   subscribe(self.names, SubscribedTopicNames=[Names.topic]),
                   lambda r: bool(r["Assignment"] and r["Assignment"]["TopicPartitions"]))
+        self.must("ShareGroupHeartbeat", 1, share(self.names),
+                  lambda r: bool(r["Assignment"]["TopicPartitions"]))
 
     def add_transactions(self) -> None:
         for txn in Names.idle_txn, Names.txn:
@@ -482,6 +508,7 @@ class Scene:
         n = replace(self.names, doomed_topic_id=self.node.create_topic(Names.doomed_topic))
         self.must("Produce", 9, produce(replace(n, topic=n.doomed_topic)))
         self.must("OffsetCommit", 8, dict(GroupId=n.doomed_group, Topics=offsets(n)))
+        self.must("AlterShareGroupOffsets", 0, share_offsets(n))
         self.names = n
 
     def revealed(self, probe: Probe, version: int, body: Body, response: Body) -> set[str]:
@@ -499,4 +526,5 @@ STILL: dict[str, Any] = {
     "metadata.max.idle.interval.ms": 0, "transaction.max.timeout.ms": TXN_TIMEOUT_MS,
     "group.consumer.session.timeout.ms": 3600000,
     "group.consumer.max.session.timeout.ms": 3600000,
+    "group.share.session.timeout.ms": 3600000, "group.share.max.session.timeout.ms": 3600000,
     "log.retention.ms": -1, "auto.leader.rebalance.enable": "false"}

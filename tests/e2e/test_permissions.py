@@ -12,9 +12,10 @@ from typing import Any
 
 from guarded import Body, Forwarded, Guarded, Session
 from lib import ROOT, Cluster, case, main, wait_for
-from probes import (DENIALS, INVALID_REQUEST, METADATA_LOG, NAMED, PROBES, STILL, TOKEN_NOT_FOUND,
-                    TOPIC, UNKNOWN_TOPIC_ID, SOME_ID, Names, Probe, Scene, add_partitions, errors,
-                    fetch, leaves, list_offsets, metadata, offset_fetch, produce, quorum, served)
+from probes import (DENIALS, GROUP, INVALID_REQUEST, METADATA_LOG, NAMED, PROBES, STILL,
+                    TOKEN_NOT_FOUND, TOPIC, UNKNOWN_TOPIC_ID, SOME_ID, Names, Probe, Scene,
+                    add_partitions, errors, fetch, leaves, list_offsets, metadata, offset_fetch,
+                    produce, quorum, served)
 from wire import Connection, request
 
 UNKNOWN_TOPIC, INVALID_TOPIC, NOT_CONTROLLER, NOT_ATTEMPTED, THROTTLED = 3, 17, 41, 55, 89
@@ -180,6 +181,28 @@ def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
 
 
 @case
+def share_groups_need_rights_on_their_topics() -> None:
+    with Guarded("share", ["groups", "reader", "describer"], STILL) as node:
+        names = Scene(node).names
+        node.add_acls([("groups", ("ALL", "GROUP", "*")),
+                       ("describer", ("ALL", "GROUP", "*")),
+                       ("describer", ("DESCRIBE", "TOPIC", "*")),
+                       ("reader", ("READ", "GROUP", "*")), ("reader", ("READ", "TOPIC", "*"))])
+        # By probe: the error of each of the three users.
+        expected = {"ShareGroupHeartbeat": (TOPIC, 0, 0), "ShareGroupDescribe": (TOPIC, 0, 0),
+                    "DescribeShareGroupOffsets": (TOPIC, 0, 0),
+                    "DescribeShareGroupOffsets (all)": (0, 0, 0),
+                    "AlterShareGroupOffsets": (TOPIC, TOPIC, 0),
+                    "DeleteShareGroupOffsets": (TOPIC, TOPIC, GROUP)}
+        for probe in (p for p in PROBES if str(p) in expected):
+            version = served(node.broker("admin"))[probe.api][-1]
+            for user, error in zip(("groups", "describer", "reader"), expected[str(probe)]):
+                response = node.broker(user).call(probe.api, version, **probe.body(names))
+                assert errors(response) == {error} - {0}, (str(probe), user, response)
+                assert user != "groups" or names.topic_id not in dict(leaves(response)).values()
+
+
+@case
 def a_standby_sends_a_forwarded_describe_quorum_on_to_the_active_controller() -> None:
     cluster = Cluster("standby", 2, 1)
     cluster.start()
@@ -196,7 +219,6 @@ def a_standby_sends_a_forwarded_describe_quorum_on_to_the_active_controller() ->
 def no_client_writes_to_an_internal_topic() -> None:
     with Guarded("internal", ["alice"], STILL) as node:
         names = Scene(node).names
-        node.create_topic("__share_group_state")
         node.allow("alice", ("ALL", "TOPIC", "*"), ("ALL", "TRANSACTIONAL_ID", "*"))
         before = state(node)
         for user in "alice", "admin":

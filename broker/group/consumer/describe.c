@@ -1,47 +1,19 @@
 /* ConsumerGroupDescribe. */
 #include "broker/group/consumer/consumer.h"
-#include "metadata/image/image.h"
 
 #define GROUP struct wire_consumer_group_describe_response_groups
 #define MEMBER struct wire_consumer_group_describe_response_groups_members
-#define TOPIC \
-    struct wire_consumer_group_describe_response_groups_members_assignment_topic_partitions
 
 enum { MEMBER_TYPE_CLASSIC = 0, MEMBER_TYPE_CONSUMER = 1 };
 
-#define TARGET_TOPIC \
-    struct wire_consumer_group_describe_response_groups_members_target_assignment_topic_partitions
-
-/* The assignment and the target have structures of the same form. */
-_Static_assert(sizeof(TOPIC) == sizeof(TARGET_TOPIC), "one form");
-
-static TOPIC *describe_set(const struct group_set *set, const struct metadata_image *image,
-                           struct arena *arena, int32_t *count)
-{
-    TOPIC *topics = ARENA_ARRAY(arena, set->count, TOPIC);
-    *count = 0;
-    size_t run;
-    for (size_t at = 0; at < set->count; at += run) {
-        run = group_set_run(set, at);
-        const struct metadata_topic *t =
-            image == NULL ? NULL : metadata_topic_by_id(image, set->at[at].topic);
-        if (t == NULL) {
-            continue; /* deleted, and not noticed by the group yet */
-        }
-        TOPIC *to = &topics[(*count)++];
-        to->topic_id = t->id;
-        to->topic_name = arena_dup(arena, t->name);
-        to->partitions = ARENA_ARRAY(arena, run, int32_t);
-        for (size_t i = 0; i < run; i++) {
-            to->partitions[to->partitions_count++] = (int32_t)set->at[at + i].index;
-        }
-    }
-    return topics;
-}
+GROUP_TOPICS_WIRE_FORM(
+    wire_consumer_group_describe_response_groups_members_assignment_topic_partitions);
+GROUP_TOPICS_WIRE_FORM(
+    wire_consumer_group_describe_response_groups_members_target_assignment_topic_partitions);
 
 static void describe_member(const struct consumer_member *m, struct arena *arena, MEMBER *to)
 {
-    const struct metadata_image *image = m->group->group->shard->image;
+    const struct group_shard *shard = m->group->group->shard;
     to->member_id = arena_dup(arena, m->base.id);
     to->instance_id = arena_dup(arena, m->base.instance_id);
     to->rack_id = arena_dup(arena, m->base.rack_id);
@@ -56,10 +28,10 @@ static void describe_member(const struct consumer_member *m, struct arena *arena
     to->subscribed_topic_regex = arena_dup(arena, m->regex);
     struct group_set has = group_set_or(&m->assigned, &m->revoking);
     to->assignment.topic_partitions =
-        describe_set(&has, image, arena, &to->assignment.topic_partitions_count);
+        group_topics_describe(shard, &has, arena, &to->assignment.topic_partitions_count);
     group_set_free(&has);
-    to->target_assignment.topic_partitions = (void *)describe_set(
-        &m->target, image, arena, &to->target_assignment.topic_partitions_count);
+    to->target_assignment.topic_partitions = group_topics_describe(
+        shard, &m->target, arena, &to->target_assignment.topic_partitions_count);
     to->member_type = m->classic_protocols != NULL ? MEMBER_TYPE_CLASSIC : MEMBER_TYPE_CONSUMER;
 }
 

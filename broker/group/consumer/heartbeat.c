@@ -23,24 +23,15 @@ static void refuse(struct consumer_change *c, const struct group_request *rq, en
     consumer_change_drop(c);
 }
 
-#define TOPIC struct wire_consumer_group_heartbeat_response_assignment_topic_partitions
+GROUP_SET_WIRE_FORM(wire_consumer_group_heartbeat_request_topic_partitions);
+GROUP_SET_WIRE_FORM(wire_consumer_group_heartbeat_response_assignment_topic_partitions);
 
 static struct wire_consumer_group_heartbeat_response_assignment *
 assignment_of(const struct group_set *set, struct arena *arena)
 {
     struct wire_consumer_group_heartbeat_response_assignment *a =
         ARENA_NEW(arena, struct wire_consumer_group_heartbeat_response_assignment);
-    a->topic_partitions = ARENA_ARRAY(arena, set->count, TOPIC);
-    size_t run;
-    for (size_t at = 0; at < set->count; at += run) {
-        run = group_set_run(set, at);
-        TOPIC *to = &a->topic_partitions[a->topic_partitions_count++];
-        to->topic_id = set->at[at].topic;
-        to->partitions = ARENA_ARRAY(arena, run, int32_t);
-        for (size_t i = 0; i < run; i++) {
-            to->partitions[to->partitions_count++] = (int32_t)set->at[at + i].index;
-        }
-    }
+    a->topic_partitions = group_set_to_wire(set, arena, &a->topic_partitions_count);
     return a;
 }
 
@@ -215,19 +206,6 @@ static bool update_member(struct consumer_change *c, const struct group_request 
     return changed;
 }
 
-static struct group_set read_owned(const struct wire_consumer_group_heartbeat_request *body)
-{
-    struct group_set set = {0};
-    for (int32_t i = 0; i < body->topic_partitions_count; i++) {
-        for (int32_t k = 0; k < body->topic_partitions[i].partitions_count; k++) {
-            group_set_add(&set, body->topic_partitions[i].topic_id,
-                          body->topic_partitions[i].partitions[k]);
-        }
-    }
-    group_set_sort(&set);
-    return set;
-}
-
 /* A member that tells everything wants to be told everything. */
 static bool is_full(const struct wire_consumer_group_heartbeat_request *body)
 {
@@ -280,7 +258,8 @@ static struct slice new_member_id(struct step *s, struct arena *arena)
 static void join_or_stay(struct consumer_change *c, const struct group_request *rq)
 {
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
-    struct group_set owned = read_owned(body);
+    struct group_set owned =
+        group_set_from_wire(body->topic_partitions, body->topic_partitions_count);
     bool joins = body->member_epoch == GROUP_EPOCH_JOIN;
     struct consumer_joiner j = {
         .member_id =

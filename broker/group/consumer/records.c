@@ -23,7 +23,7 @@ static struct slice member_key(int16_t type, const struct consumer_member *m, st
     return group_records_typed_key(type, m->group->group->id, m->base.id, arena);
 }
 
-#define TOPICS wire_consumer_group_target_assignment_member_value_topic_partitions
+GROUP_SET_WIRE_FORM(wire_consumer_group_target_assignment_member_value_topic_partitions);
 
 /* What is assigned to a member and what it is to give up have structures of the same form. */
 #define HELD wire_consumer_group_current_member_assignment_value_assigned_partitions
@@ -33,24 +33,6 @@ _Static_assert(
         sizeof(struct
                wire_consumer_group_current_member_assignment_value_partitions_pending_revocation),
     "one form");
-
-static struct TOPICS *topics_of(const struct group_set *set, struct arena *arena,
-                                int32_t *topics_count)
-{
-    struct TOPICS *topics = ARENA_ARRAY(arena, set->count, struct TOPICS);
-    int32_t count = 0;
-    size_t run;
-    for (size_t at = 0; at < set->count; at += run) {
-        run = group_set_run(set, at);
-        int32_t *partitions = ARENA_ARRAY(arena, run, int32_t);
-        for (size_t i = 0; i < run; i++) {
-            partitions[i] = (int32_t)set->at[at + i].index;
-        }
-        topics[count++] = (struct TOPICS){set->at[at].topic, partitions, (int32_t)run};
-    }
-    *topics_count = count;
-    return topics;
-}
 
 struct shard_record consumer_record_group(const struct consumer_group *cg, struct arena *arena)
 {
@@ -114,7 +96,7 @@ struct shard_record consumer_record_target_epoch(const struct consumer_group *cg
 struct shard_record consumer_record_target(const struct consumer_member *m, struct arena *arena)
 {
     struct wire_consumer_group_target_assignment_member_value v = {0};
-    v.topic_partitions = topics_of(&m->target, arena, &v.topic_partitions_count);
+    v.topic_partitions = group_set_to_wire(&m->target, arena, &v.topic_partitions_count);
     return (struct shard_record){
         member_key(KEY_TARGET, m, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_member_value, VALUE, &v,
@@ -124,7 +106,7 @@ struct shard_record consumer_record_target(const struct consumer_member *m, stru
 static struct HELD *held_of(const struct consumer_member *m, const struct group_set *set,
                             struct arena *arena, int32_t *count)
 {
-    const struct TOPICS *topics = topics_of(set, arena, count);
+    const struct group_set_topic *topics = group_set_to_wire(set, arena, count);
     struct HELD *held = ARENA_ARRAY(arena, (size_t)*count, struct HELD);
     size_t at = 0;
     for (int32_t t = 0; t < *count; t++) {

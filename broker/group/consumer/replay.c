@@ -131,20 +131,6 @@ static enum err replay_member(struct group_replay *r)
     return ERR_NONE;
 }
 
-static struct group_set read_target(
-    const struct wire_consumer_group_target_assignment_member_value_topic_partitions *topics,
-    int32_t count)
-{
-    struct group_set set = {0};
-    for (int32_t i = 0; i < count; i++) {
-        for (int32_t k = 0; k < topics[i].partitions_count; k++) {
-            group_set_add(&set, topics[i].topic_id, topics[i].partitions[k]);
-        }
-    }
-    group_set_sort(&set);
-    return set;
-}
-
 static enum err replay_target(struct group_replay *r)
 {
     struct wire_consumer_group_target_assignment_member_value v = {0};
@@ -160,7 +146,7 @@ static enum err replay_target(struct group_replay *r)
         return slice_is_null(r->value) ? ERR_NONE : ERR_CORRUPT;
     }
     group_set_free(&m->target);
-    m->target = read_target(v.topic_partitions, v.topic_partitions_count);
+    m->target = group_set_from_wire(v.topic_partitions, v.topic_partitions_count);
     return ERR_NONE;
 }
 

@@ -97,9 +97,7 @@ struct group_known_topic *consumer_topics_of_all(const struct consumer_subscribe
 
 bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic)
 {
-    struct group_known_topic key = {.id = topic};
-    return m->topics_count > 0 &&
-           bsearch(&key, m->topics, m->topics_count, sizeof key, group_known_topic_cmp) != NULL;
+    return group_topics_have(m->topics, m->topics_count, topic);
 }
 
 /* Of every topic that anybody reads, once, whatever order the members are in. */

@@ -1,5 +1,6 @@
 /* Answers that have to be looked at: what their handlers found is the client's only in part. */
 #include "security/acl/pass.h"
+#include "proto/kafka/field.h"
 #include "proto/kafka/wire.h"
 
 static bool may(struct acl_guard *guard, const struct acl_request *r, int8_t operation,
@@ -30,20 +31,21 @@ static void finish_create_topics(struct acl_guard *guard, const struct acl_reque
     }
 }
 
-#define MEMBER struct wire_consumer_group_describe_response_groups_members
-
-static bool may_know_member(struct acl_guard *guard, const struct acl_request *r,
-                            const MEMBER *member)
+/* `name` is an assignment of a member: a list of topics by name. */
+static bool may_know_assignment(struct acl_guard *guard, const struct acl_request *r,
+                                const struct wire_message *form, void *member, const char *name)
 {
-    for (int32_t i = 0; i < member->assignment.topic_partitions_count; i++) {
-        if (!may(guard, r, METADATA_OPERATION_DESCRIBE,
-                 member->assignment.topic_partitions[i].topic_name)) {
-            return false;
-        }
+    if (!wire_field_has(form, name, r->version)) {
+        return true;
     }
-    for (int32_t i = 0; i < member->target_assignment.topic_partitions_count; i++) {
+    const struct wire_message *assignment = wire_field_items(form, name);
+    const struct wire_message *topic = wire_field_items(assignment, "TopicPartitions");
+    int32_t count;
+    char *at =
+        wire_field_list(assignment, wire_field_at(form, member, name), "TopicPartitions", &count);
+    for (int32_t i = 0; i < count; i++, at += wire_size(topic)) {
         if (!may(guard, r, METADATA_OPERATION_DESCRIBE,
-                 member->target_assignment.topic_partitions[i].topic_name)) {
+                 *(struct slice *)wire_field_at(topic, at, "TopicName"))) {
             return false;
         }
     }
@@ -51,32 +53,42 @@ static bool may_know_member(struct acl_guard *guard, const struct acl_request *r
 }
 
 static bool may_know_members(struct acl_guard *guard, const struct acl_request *r,
-                             const struct wire_consumer_group_describe_response_groups *group)
+                             const struct wire_message *form, void *group)
 {
-    for (int32_t i = 0; i < group->members_count; i++) {
-        if (!may_know_member(guard, r, &group->members[i])) {
+    const struct wire_message *member = wire_field_items(form, "Members");
+    int32_t count;
+    char *at = wire_field_list(form, group, "Members", &count);
+    for (int32_t i = 0; i < count; i++, at += wire_size(member)) {
+        if (!may_know_assignment(guard, r, member, at, "Assignment") ||
+            !may_know_assignment(guard, r, member, at, "TargetAssignment")) {
             return false;
         }
     }
     return true;
 }
 
+/* ConsumerGroupDescribe and ShareGroupDescribe. */
 static void finish_group_describe(struct acl_guard *guard, const struct acl_request *r,
-                                  struct wire_consumer_group_describe_response *response)
+                                  void *response)
 {
-    size_t bytes = (size_t)response->groups_count * sizeof *response->groups;
-    struct wire_consumer_group_describe_response_groups *groups = arena_alloc(r->arena, bytes);
-    if (response->groups_count > 0) {
-        memcpy(groups, response->groups, bytes);
+    const struct wire_message *whole = wire_response(r->api);
+    const struct wire_message *form = wire_field_items(whole, "Groups");
+    int32_t count;
+    const char *groups = wire_field_list(whole, response, "Groups", &count);
+    if (count <= 0) {
+        return;
     }
-    response->groups = groups;
-    for (int32_t i = 0; i < response->groups_count; i++) {
-        if (groups[i].error_code == ERR_NONE && !may_know_members(guard, r, &groups[i])) {
-            struct slice id = groups[i].group_id;
-            wire_init(&wire_msg_consumer_group_describe_response_groups, &groups[i]);
-            groups[i].group_id = id;
-            groups[i].error_code = ERR_TOPIC_AUTHORIZATION_FAILED;
-            groups[i].error_message = slice_str(
+    size_t bytes = (size_t)count * wire_size(form);
+    char *at = memcpy(arena_alloc(r->arena, bytes), groups, bytes);
+    wire_field_set_list(whole, response, "Groups", at, count);
+    for (int32_t i = 0; i < count; i++, at += wire_size(form)) {
+        if (!may_know_members(guard, r, form, at)) {
+            struct slice *id = wire_field_at(form, at, "GroupId");
+            struct slice kept = *id;
+            wire_init(form, at);
+            *id = kept;
+            *(int16_t *)wire_field_at(form, at, "ErrorCode") = ERR_TOPIC_AUTHORIZATION_FAILED;
+            *(struct slice *)wire_field_at(form, at, "ErrorMessage") = slice_str(
                 "The group has described topic(s) that the client is not authorized to describe.");
         }
     }
@@ -87,7 +99,8 @@ void acl_finish(struct acl_guard *guard, const struct acl_request *r, void *resp
     if (r->api == WIRE_API_CREATE_TOPICS) {
         finish_create_topics(guard, r, response);
     } else {
-        ASSERT(r->api == WIRE_API_CONSUMER_GROUP_DESCRIBE);
+        ASSERT(r->api == WIRE_API_CONSUMER_GROUP_DESCRIBE ||
+               r->api == WIRE_API_SHARE_GROUP_DESCRIBE);
         finish_group_describe(guard, r, response);
     }
 }

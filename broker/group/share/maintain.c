@@ -1,0 +1,69 @@
+/* The work of a share group that no request asks for: forgetting deleted topics, finishing
+ * deletions, and initializing the state of subscribed partitions. */
+#include "broker/group/share/share.h"
+
+enum { DEAD_RECHECK_MS = 1000 };
+
+/* True if some topic is being deleted. */
+static bool forget_deleted_topics(struct step *s, struct share_group *sg)
+{
+    struct group_change c = group_change_begin(s, sg->group->id);
+    c.g = sg->group;
+    size_t before = sg->topics.count;
+    bool deleting = false;
+    size_t at = 0;
+    for (struct share_group_topic *t; (t = map_next(&sg->topics, &at)) != NULL;) {
+        if (group_topic_by_id(s->shard, t->id) == NULL) {
+            share_group_topic_remove(sg, t);
+        } else {
+            deleting = deleting || t->deleting;
+        }
+    }
+    if (sg->topics.count < before) {
+        share_group_record_states(sg, c.append);
+    }
+    group_change_finish(&c, NULL, NULL);
+    return deleting;
+}
+
+/* A topic that is new to the group starts where share.auto.offset.reset says. A partition that was
+ * added later starts at 0, or its first records would be skipped. So that a retry does not mistake
+ * one for the other, a topic's partitions count as initialized only all together. */
+static void initialize(struct group_change outcome, const struct group_set *missing)
+{
+    const struct share_group *sg = outcome.g->share;
+    struct share_group_job *job =
+        share_group_job_new(outcome, SHARE_CALL_INITIALIZE, missing->count);
+    size_t run = 0;
+    for (size_t at = 0; at < missing->count; at += run) {
+        run = group_set_run(missing, at);
+        bool known = group_set_has_topic(&sg->initialized, missing->at[at].topic);
+        for (size_t i = at; i < at + run; i++) {
+            job->partitions[job->partitions_count++] =
+                (struct group_share_partition){.topic_id = missing->at[i].topic,
+                                               .partition = (int32_t)missing->at[i].index,
+                                               .start_offset = known ? 0 : -1};
+        }
+    }
+    share_group_job_start(job, NULL);
+}
+
+void share_group_maintain(struct step *s, struct share_group *sg)
+{
+    if (sg->group->state == GROUP_STATE_DEAD || s->shard->image == NULL) {
+        share_group_schedule(s, sg, DEAD_RECHECK_MS);
+        return;
+    }
+    bool deleting = forget_deleted_topics(s, sg);
+    struct group_set missing = share_group_missing(sg);
+    struct group_change outcome = group_change_begin(s, sg->group->id);
+    outcome.g = sg->group;
+    if (missing.count > 0) {
+        initialize(outcome, &missing);
+    } else if (deleting) {
+        share_group_job_start(share_group_job_new_deletion(outcome), NULL);
+    } else {
+        group_append_discard(s, outcome.append);
+    }
+    group_set_free(&missing);
+}

@@ -1,0 +1,135 @@
+/* The records of share groups, in Kafka's format. */
+#include "broker/group/records.h"
+
+#include "broker/group/share/share.h"
+
+#define STATES(what) struct wire_share_group_state_partition_metadata_value##what
+
+GROUP_SET_WIRE_FORM(wire_share_group_target_assignment_member_value_topic_partitions);
+GROUP_SET_WIRE_FORM(wire_share_group_current_member_assignment_value_assigned_partitions);
+GROUP_TOPICS_WIRE_FORM(wire_share_group_state_partition_metadata_value_initializing_topics);
+GROUP_TOPICS_WIRE_FORM(wire_share_group_state_partition_metadata_value_initialized_topics);
+
+static struct slice group_key(int16_t type, const struct group *g, struct group_pending_append *p)
+{
+    return group_records_typed_key(type, g->id, SLICE_NULL, &p->arena);
+}
+
+static struct slice member_key(int16_t type, const struct share_member *m,
+                               struct group_pending_append *p)
+{
+    return group_records_typed_key(type, m->group->group->id, m->base.id, &p->arena);
+}
+
+static void add(struct group_pending_append *p, struct slice key, const struct wire_message *form,
+                const void *value)
+{
+    group_append_record(
+        p, (struct shard_record){key, group_records_encode(form, 0, value, &p->arena)});
+}
+
+void share_group_record_epoch(const struct share_group *sg, struct group_pending_append *p)
+{
+    struct wire_share_group_metadata_value v = {.epoch = sg->epoch,
+                                                .metadata_hash = sg->metadata_hash};
+    add(p, group_key(SHARE_KEY_GROUP, sg->group, p), &wire_msg_share_group_metadata_value, &v);
+}
+
+void share_group_record_target_epoch(const struct share_group *sg, struct group_pending_append *p)
+{
+    struct wire_share_group_target_assignment_metadata_value v = {
+        .assignment_epoch = sg->target_epoch, .assignment_timestamp = sg->assigned_ms};
+    add(p, group_key(SHARE_KEY_TARGET_EPOCH, sg->group, p),
+        &wire_msg_share_group_target_assignment_metadata_value, &v);
+}
+
+/* With the names that the group has stored: a topic may be gone from the metadata. */
+static void *named(const struct share_group *sg, const struct group_set *set, struct arena *arena,
+                   int32_t *count)
+{
+    const struct group_set_topic *topics = group_set_to_wire(set, arena, count);
+    struct group_named_topic *out = ARENA_ARRAY(arena, (size_t)*count, struct group_named_topic);
+    for (int32_t i = 0; i < *count; i++) {
+        const struct share_group_topic *t = share_group_topic_find(sg, topics[i].topic_id);
+        out[i] = (struct group_named_topic){t->id, t->name, topics[i].partitions,
+                                            topics[i].partitions_count};
+    }
+    return out;
+}
+
+void share_group_record_states(const struct share_group *sg, struct group_pending_append *p)
+{
+    STATES() v = {0};
+    v.initializing_topics = named(sg, &sg->initializing, &p->arena, &v.initializing_topics_count);
+    v.initialized_topics = named(sg, &sg->initialized, &p->arena, &v.initialized_topics_count);
+    v.deleting_topics = ARENA_ARRAY(&p->arena, sg->topics.count, STATES(_deleting_topics));
+    size_t at = 0;
+    for (const struct share_group_topic *t; (t = map_next(&sg->topics, &at)) != NULL;) {
+        if (t->deleting) {
+            v.deleting_topics[v.deleting_topics_count++] =
+                (STATES(_deleting_topics)){.topic_id = t->id, .topic_name = t->name};
+        }
+    }
+    add(p, group_key(SHARE_KEY_STATES, sg->group, p),
+        &wire_msg_share_group_state_partition_metadata_value, &v);
+}
+
+void share_member_record(const struct share_member *m, struct group_pending_append *p)
+{
+    struct wire_share_group_member_metadata_value v = {
+        .rack_id = m->base.rack_id,
+        .client_id = m->base.client_id,
+        .client_host = m->base.client_host,
+        .subscribed_topic_names = m->topics,
+        .subscribed_topic_names_count = (int32_t)m->topics_count,
+    };
+    add(p, member_key(SHARE_KEY_MEMBER, m, p), &wire_msg_share_group_member_metadata_value, &v);
+}
+
+void share_member_record_target(const struct share_member *m, struct group_pending_append *p)
+{
+    struct wire_share_group_target_assignment_member_value v = {0};
+    v.topic_partitions = group_set_to_wire(&m->target, &p->arena, &v.topic_partitions_count);
+    add(p, member_key(SHARE_KEY_TARGET, m, p), &wire_msg_share_group_target_assignment_member_value,
+        &v);
+}
+
+void share_member_record_current(const struct share_member *m, struct group_pending_append *p)
+{
+    struct wire_share_group_current_member_assignment_value v = {
+        .member_epoch = m->base.epoch, .previous_member_epoch = m->base.previous_epoch};
+    v.assigned_partitions =
+        group_set_to_wire(&m->assigned, &p->arena, &v.assigned_partitions_count);
+    add(p, member_key(SHARE_KEY_CURRENT, m, p),
+        &wire_msg_share_group_current_member_assignment_value, &v);
+}
+
+void share_member_tombstones(const struct share_member *m, struct group_pending_append *p)
+{
+    static const int16_t KEYS[] = {SHARE_KEY_CURRENT, SHARE_KEY_TARGET, SHARE_KEY_MEMBER};
+    for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
+        group_append_record(p, (struct shard_record){member_key(KEYS[i], m, p), SLICE_NULL});
+    }
+}
+
+void share_group_tombstones(const struct group *g, struct group_pending_append *p)
+{
+    static const int16_t KEYS[] = {SHARE_KEY_TARGET_EPOCH, SHARE_KEY_STATES, SHARE_KEY_GROUP};
+    for (size_t i = 0; i < ARRAY_LEN(KEYS); i++) {
+        group_append_record(p, (struct shard_record){group_key(KEYS[i], g, p), SLICE_NULL});
+    }
+}
+
+void share_group_record_all(const struct group *g, struct group_pending_append *p)
+{
+    const struct share_group *sg = g->share;
+    share_group_record_epoch(sg, p);
+    size_t at = 0;
+    for (const struct share_member *m; (m = map_next(&sg->roster.members, &at)) != NULL;) {
+        share_member_record(m, p);
+        share_member_record_target(m, p);
+        share_member_record_current(m, p);
+    }
+    share_group_record_target_epoch(sg, p);
+    share_group_record_states(sg, p);
+}
