@@ -24,6 +24,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@install -m 755 $(INSTALLED:%=build/opt/bin/%) $(DESTDIR)$(BINDIR)
 	@for name in $(notdir $(KAFKA_LINKS)); do \
 	    ln -sfn ../../../bin/craft $(DESTDIR)$(NAMESDIR)/$$name; done
+	@install -D -m 644 -t $(DESTDIR)$(PREFIX)/lib/craft/config packaging/config/*.properties
 	@install -m 644 $(MANUAL)/*.1 $(DESTDIR)$(PREFIX)/share/man/man1
 	@install -m 644 $(MANUAL)/*.8 $(DESTDIR)$(PREFIX)/share/man/man8
 	@build/opt/bin/craft completion bash > $(DESTDIR)$(BASH_COMPLETION)

@@ -30,11 +30,13 @@ kafka-cluster                org.apache.kafka.tools.ClusterTool
 kafka-configs                org.apache.kafka.tools.ConfigCommand kafka.admin.ConfigCommand
 kafka-console-consumer       org.apache.kafka.tools.consumer.ConsoleConsumer
 kafka-console-producer       org.apache.kafka.tools.ConsoleProducer kafka.tools.ConsoleProducer
+kafka-console-share-consumer org.apache.kafka.tools.consumer.ConsoleShareConsumer
 kafka-consumer-groups        org.apache.kafka.tools.consumer.group.ConsumerGroupCommand
 kafka-consumer-perf-test     org.apache.kafka.tools.ConsumerPerformance
 kafka-delegation-tokens      org.apache.kafka.tools.DelegationTokenCommand
 kafka-delete-records         org.apache.kafka.tools.DeleteRecordsCommand
 kafka-dump-log               org.apache.kafka.tools.DumpLogSegments kafka.tools.DumpLogSegments
+kafka-e2e-latency            org.apache.kafka.tools.EndToEndLatency
 kafka-features               org.apache.kafka.tools.FeatureCommand
 kafka-get-offsets            org.apache.kafka.tools.GetOffsetShell
 kafka-groups                 org.apache.kafka.tools.GroupsCommand
@@ -45,6 +47,7 @@ kafka-metadata-shell         org.apache.kafka.shell.MetadataShell
 kafka-producer-perf-test     org.apache.kafka.tools.ProducerPerformance
 kafka-reassign-partitions    org.apache.kafka.tools.reassign.ReassignPartitionsCommand
 kafka-replica-verification   org.apache.kafka.tools.ReplicaVerificationTool
+kafka-share-groups           org.apache.kafka.tools.consumer.group.ShareGroupCommand
 kafka-storage                org.apache.kafka.tools.StorageTool kafka.tools.StorageTool
 kafka-topics                 org.apache.kafka.tools.TopicCommand kafka.admin.TopicCommand
 kafka-transactions           org.apache.kafka.tools.TransactionsCommand

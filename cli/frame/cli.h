@@ -55,6 +55,7 @@ enum cli_uses {
     CLI_USES_CONTROLLERS = 4, /* --bootstrap-controller in its place */
     CLI_HAS_ONE_ROW = 8,      /* its JSON is an object, not a list of them */
     CLI_DESTROYS = 16,        /* it names its cluster first, unless the command line does */
+    CLI_RUNS_BARE = 32, /* a Kafka tool that runs without arguments, instead of showing help */
 };
 
 enum { CLI_WORDS_ANY = 10000 };

@@ -48,8 +48,24 @@ void node_settings_load(struct cli *cli, const char *config, struct settings *se
 
 void node_settings_read(struct cli *cli, struct settings *settings)
 {
-    struct daemon_settings_source source = {.path = cli_text(cli, "config"),
-                                            .overrides = cli_texts(cli, "override"),
-                                            .is_needed = is_about_place};
+    node_settings_read_file(cli, cli_text(cli, "config"), cli_texts(cli, "override"), settings);
+}
+
+void node_settings_read_file(struct cli *cli, const char *config, const char *const *overrides,
+                             struct settings *settings)
+{
+    struct daemon_settings_source source = {
+        .path = config, .overrides = overrides, .is_needed = is_about_place};
     load(cli, &source, settings);
+}
+
+/* A quorum that exists may be one of static voters, too (KAFKA-19719). */
+enum daemon_format_quorum node_settings_quorum(struct cli *cli, const struct settings *settings)
+{
+    bool joins = cli_has(cli, "no-initial-controllers") &&
+                 settings_list(settings, "controller.quorum.voters", &cli->arena)[0] == NULL;
+    return cli_has(cli, "standalone")            ? DAEMON_FORMAT_STANDALONE
+           : cli_has(cli, "initial-controllers") ? DAEMON_FORMAT_INITIAL
+           : joins                               ? DAEMON_FORMAT_JOIN
+                                                 : DAEMON_FORMAT_STATIC;
 }

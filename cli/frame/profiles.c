@@ -3,18 +3,13 @@
 
 #include <stdlib.h>
 
+#include "cli/frame/programs.h"
 #include "store/store.h"
 
 /* NULL: there is no home directory. */
 static const char *directory_of(struct cli *cli)
 {
-    const char *config = getenv("XDG_CONFIG_HOME");
-    const char *home = getenv("HOME");
-    if (config != NULL && config[0] == '/') {
-        return arena_printf(&cli->arena, "%s/craft", config);
-    }
-    return home != NULL && home[0] == '/' ? arena_printf(&cli->arena, "%s/.config/craft", home)
-                                          : NULL;
+    return cli_user_directory(cli, "XDG_CONFIG_HOME", ".config");
 }
 
 static const char *path_in(struct cli *cli, const char *directory)

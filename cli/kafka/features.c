@@ -5,7 +5,7 @@
 
 #include "cli/client/cluster.h"
 #include "cli/client/admin/features.h"
-#include "cli/kafka/tool.h"
+#include "cli/kafka/releases.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 
@@ -94,28 +94,6 @@ static void add_pair(struct cli *cli, struct changes *changes, const char *text)
     add(cli, changes, name, (int16_t)number);
 }
 
-static int16_t read_release(struct cli *cli, const char *option)
-{
-    const char *text = cli_text(cli, option);
-    int16_t level;
-    if (strchr(text, '.') != NULL && metadata_level_parse(slice_str(text), &level)) {
-        return level;
-    }
-    buf_printf(&cli->why, "Unknown metadata.version '%s'. Supported metadata.version are: ", text);
-    for (int16_t i = METADATA_LEVEL_3_3_IV3; i <= METADATA_LEVEL_NEWEST; i++) {
-        buf_printf(&cli->why, "%s%s", i == METADATA_LEVEL_3_3_IV3 ? "" : ", ",
-                   metadata_level_name(i));
-    }
-    cli_fail_why(cli);
-}
-
-/* Has each release of Kafka a level of it? */
-static bool is_of_releases(const char *feature)
-{
-    return strcmp(feature, METADATA_VERSION_FEATURE) != 0 &&
-           strcmp(feature, METADATA_ENCODING_FEATURE) != 0;
-}
-
 /* Every feature that we know, as a cluster of that release has it. */
 static void add_release(struct cli *cli, struct changes *changes)
 {
@@ -123,13 +101,13 @@ static void add_release(struct cli *cli, struct changes *changes)
     if (tool_count(cli, "metadata,feature") > 0) {
         cli_fail(cli, "Can not specify `release-version` with other feature flags.");
     }
-    int16_t version = read_release(cli, "release-version");
+    int16_t version = releases_read(cli, "release-version");
     add(cli, changes, slice_str(METADATA_VERSION_FEATURE), version);
     metadata_supported_init(&known);
     for (size_t i = 0; i < known.count; i++) {
         int16_t level = metadata_feature_default(known.rows[i].name, version);
         bool wanted = level > 0 || changes->type != FEATURES_UPGRADE;
-        if (is_of_releases(known.rows[i].name) && wanted) {
+        if (releases_have(known.rows[i].name) && wanted) {
             add(cli, changes, slice_str(known.rows[i].name), level);
         }
     }
@@ -143,7 +121,7 @@ static void read_changes(struct cli *cli, struct changes *changes)
     }
     if (cli_has(cli, "metadata")) {
         puts(" `metadata` flag is deprecated and may be removed in a future release.");
-        add(cli, changes, slice_str(METADATA_VERSION_FEATURE), read_release(cli, "metadata"));
+        add(cli, changes, slice_str(METADATA_VERSION_FEATURE), releases_read(cli, "metadata"));
     }
     for (const char **at = cli_texts(cli, "feature"); *at != NULL; at++) {
         if (strcmp(changes->verb, "disable") == 0) {
@@ -196,24 +174,6 @@ static void change(struct cli *cli)
     tell(changes, request.validate_only, NULL);
 }
 
-/* ---- what needs no server ---- */
-
-static void map_version(struct cli *cli)
-{
-    struct metadata_supported known;
-    const char *text = cli_text(cli, "release-version");
-    int16_t version = text == NULL ? METADATA_LEVEL_NEWEST : read_release(cli, "release-version");
-    printf("%s=%d (%s)\n", METADATA_VERSION_FEATURE, version,
-           text == NULL ? metadata_level_name(version) : text);
-    metadata_supported_init(&known);
-    for (size_t i = 0; i < known.count; i++) {
-        if (is_of_releases(known.rows[i].name)) {
-            printf("%s=%d\n", known.rows[i].name,
-                   metadata_feature_default(known.rows[i].name, version));
-        }
-    }
-}
-
 /* ---- the command line ---- */
 
 static const struct command {
@@ -226,7 +186,8 @@ static const struct command {
     {"upgrade", "metadata,release-version,feature,dry-run", true, change},
     {"downgrade", "metadata,release-version,feature,unsafe,dry-run", true, change},
     {"disable", "feature,unsafe,dry-run", true, change},
-    {"version-mapping", "release-version", false, map_version},
+    {"version-mapping", "release-version", false, releases_print_levels},
+    {"feature-dependencies", "feature", false, releases_print_dependencies},
 };
 
 PRINTF_LIKE(2, 3)
@@ -312,7 +273,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb kafka_features = {
     .name = "kafka-features",
-    .words = "describe|upgrade|downgrade|disable|version-mapping",
+    .words = "describe|upgrade|downgrade|disable|version-mapping|feature-dependencies",
     .words_max = 1,
     .uses = CLI_USES_CONTROLLERS,
     .about = "Shows, raises and lowers the levels of the cluster's features",

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/kafka/quorum_tool.h"
+#include "cli/kafka/subcommand.h"
 
 /* ---- describe --status ---- */
 
@@ -119,63 +120,22 @@ static void describe(struct cli *cli)
 
 /* ---- the command line ---- */
 
-static const struct command {
-    const char *name;
-    const char *options; /* that it takes */
-    const char *required;
-    void (*run)(struct cli *cli);
-} commands[] = {
+static const struct subcommand commands[] = {
     {"describe", "status,replication,human-readable", NULL, describe},
     {"add-controller", "dry-run", NULL, quorum_tool_add},
     {"remove-controller", "controller-id,controller-directory-id,dry-run",
      "controller-directory-id,controller-id", quorum_tool_remove},
-};
-
-static const struct command *find_command(const struct cli *cli)
-{
-    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
-        if (strcmp(cli->args.words[0], commands[i].name) == 0) {
-            return &commands[i];
-        }
-    }
-    return NULL;
-}
+    {0}};
 
 static void check(struct cli *cli)
 {
-    const char *usage = cli->verb->more;
-    const char *common = "bootstrap-server,bootstrap-controller,command-config";
-    cli_require(cli, cli->args.word_count > 0, "%stoo few arguments", usage);
-    const struct command *command = find_command(cli);
-    cli_require(cli, command != NULL,
-                "%sinvalid choice: '%s' (choose from 'describe', 'add-controller', "
-                "'remove-controller')",
-                usage, cli->args.words[0]);
-    for (int i = 0; i < cli->args.given_count; i++) {
-        struct slice name = args_name(cli->args.given[i].option);
-        cli_require(cli, tool_lists(common, name) || tool_lists(command->options, name),
-                    "%sunrecognized arguments: '--%.*s'", usage, SLICE_ARG(name));
-    }
-    cli_require(cli, cli->args.word_count == 1, "%sunrecognized arguments: '%s'", usage,
-                cli->args.words[cli->args.word_count > 1]);
-    struct slice rest = slice_str(command->required);
-    struct slice name;
-    while (args_item(&rest, ',', &name)) {
-        cli_require(cli, cli_has(cli, arena_str(&cli->arena, name)),
-                    "%sargument --%.*s is required", usage, SLICE_ARG(name));
-    }
-    int servers = tool_count(cli, "bootstrap-server,bootstrap-controller");
-    cli_require(cli, servers > 0,
-                "%sone of the arguments --bootstrap-server --bootstrap-controller is required",
-                usage);
-    cli_require(cli, servers == 1,
-                "%sargument --bootstrap-controller: not allowed with argument --bootstrap-server",
-                usage);
+    subcommand_check(cli, commands, "bootstrap-server,bootstrap-controller,command-config");
+    subcommand_require_one(cli, "bootstrap-server,bootstrap-controller");
 }
 
 static void ask(struct cli *cli)
 {
-    find_command(cli)->run(cli);
+    subcommand_run(cli, commands);
 }
 
 static const struct args_option options[] = {

@@ -103,6 +103,12 @@ void tool_require(struct cli *cli, const char *options)
     }
 }
 
+void tool_require_either(struct cli *cli, const char *one, const char *other)
+{
+    cli_require(cli, cli_has(cli, one) != cli_has(cli, other),
+                "Exactly one of the following arguments is required: [%s], [%s]", one, other);
+}
+
 int64_t tool_long(struct cli *cli, const char *option, int64_t usual)
 {
     const char *text = cli_text(cli, option);

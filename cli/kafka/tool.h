@@ -40,6 +40,9 @@ int tool_count(const struct cli *cli, const char *options);
 void tool_allow(struct cli *cli, const char *option, const char *others);
 void tool_require(struct cli *cli, const char *options);
 
+/* Misuse unless exactly one of the two options was given. */
+void tool_require_either(struct cli *cli, const char *one, const char *other);
+
 /* The numbers of 32 or 64 bits that an option has; tool_fail() if it is none. */
 int32_t tool_int(struct cli *cli, const char *option, int32_t usual);
 int64_t tool_long(struct cli *cli, const char *option, int64_t usual);
@@ -83,5 +86,15 @@ extern const struct cli_verb kafka_transactions;
 extern const struct cli_verb kafka_features;
 extern const struct cli_verb kafka_acls;
 extern const struct cli_verb kafka_delegation_tokens;
+extern const struct cli_verb kafka_storage;
+extern const struct cli_verb kafka_server_start;
+extern const struct cli_verb kafka_server_stop;
+extern const struct cli_verb kafka_broker_api_versions;
+extern const struct cli_verb kafka_cluster;
+extern const struct cli_verb kafka_groups;
+extern const struct cli_verb kafka_client_metrics;
+extern const struct cli_verb kafka_producer_perf_test;
+extern const struct cli_verb kafka_consumer_perf_test;
+extern const struct cli_verb kafka_e2e_latency;
 
 #endif

@@ -7,7 +7,7 @@
 #include "cli/kafka/tool.h"
 
 /* The release of Apache Kafka whose tools these are like. */
-#define KAFKA_VERSION "4.1.0"
+#define KAFKA_VERSION "4.4.0"
 
 static const struct cli_verb *const tools[] = {
     /* clang-format off */
@@ -27,6 +27,16 @@ static const struct cli_verb *const tools[] = {
     &kafka_features,
     &kafka_acls,
     &kafka_delegation_tokens,
+    &kafka_storage,
+    &kafka_server_start,
+    &kafka_server_stop,
+    &kafka_broker_api_versions,
+    &kafka_cluster,
+    &kafka_groups,
+    &kafka_client_metrics,
+    &kafka_producer_perf_test,
+    &kafka_consumer_perf_test,
+    &kafka_e2e_latency,
     /* clang-format on */
 };
 
@@ -73,7 +83,7 @@ void kafka_tools_run(const struct cli_verb *tool, char **argv)
         cli_misuse(&cli, "%s%.*s", tool->more == NULL ? "" : tool->more,
                    SLICE_ARG(buf_slice(&cli.why)));
     }
-    if (argv[0] == NULL || cli_has(&cli, "help")) {
+    if ((argv[0] == NULL && (tool->uses & CLI_RUNS_BARE) == 0) || cli_has(&cli, "help")) {
         /* In Kafka help is a failure, but for tools that have commands. */
         bool is_good = tool->words_max > 0 && argv[0] != NULL;
         help_print_tool(is_good ? stdout : stderr, tool, tables);

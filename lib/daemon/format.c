@@ -54,29 +54,36 @@ static enum err read_cluster_id(struct plan *plan)
     return ERR_NONE;
 }
 
-static enum err add_dir(struct plan *plan, const char *dir)
+const char **daemon_format_dirs(const struct settings *settings, struct arena *arena)
 {
-    if (dir == NULL || dir[0] == '\0') {
-        return ERR_NONE;
+    const char *name = settings_is_set(settings, "log.dirs") ? "log.dirs" : "log.dir";
+    char **listed = settings_list(settings, name, arena);
+    size_t most = 1;
+    while (listed[most - 1] != NULL) {
+        most++;
     }
-    for (int i = 0; i < plan->dir_count; i++) {
-        if (strcmp(plan->dirs[i], dir) == 0) {
-            return ERR_NONE;
+    const char **dirs = ARENA_ARRAY(arena, most + 1, const char *);
+    size_t count = 0;
+    for (size_t i = 0; i < most; i++) {
+        const char *dir = i == 0 ? settings_str(settings, "metadata.log.dir") : listed[i - 1];
+        bool is_new = dir != NULL && dir[0] != '\0';
+        for (size_t k = 0; is_new && k < count; k++) {
+            is_new = strcmp(dirs[k], dir) != 0;
+        }
+        if (is_new) {
+            dirs[count++] = dir;
         }
     }
-    if (plan->dir_count == DIRS_MAX) {
-        return REFUSE(plan, ERR_CONFIG, "log.dirs names more than %d directories", DIRS_MAX);
-    }
-    plan->dirs[plan->dir_count++] = dir;
-    return ERR_NONE;
+    return dirs;
 }
 
 static enum err read_dirs(struct plan *plan)
 {
-    TRY(add_dir(plan, settings_str(plan->settings, "metadata.log.dir")));
-    const char *name = settings_is_set(plan->settings, "log.dirs") ? "log.dirs" : "log.dir";
-    for (char **dirs = settings_list(plan->settings, name, &plan->arena); *dirs != NULL; dirs++) {
-        TRY(add_dir(plan, *dirs));
+    for (const char **at = daemon_format_dirs(plan->settings, &plan->arena); *at != NULL; at++) {
+        if (plan->dir_count == DIRS_MAX) {
+            return REFUSE(plan, ERR_CONFIG, "log.dirs names more than %d directories", DIRS_MAX);
+        }
+        plan->dirs[plan->dir_count++] = *at;
     }
     if (plan->dir_count == 0) {
         return REFUSE(plan, ERR_CONFIG, "log.dirs is not set: name the directory of the data");
@@ -375,6 +382,9 @@ enum err daemon_format(const struct daemon_format_options *options, struct buf *
     struct plan plan = {
         .options = options, .fs = options->fs, .settings = options->settings, .why = why};
     enum err e = format_all(&plan);
+    if (options->levels != NULL) {
+        *options->levels = plan.levels;
+    }
     arena_fini(&plan.arena);
     return e;
 }

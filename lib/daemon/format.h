@@ -9,6 +9,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 
+struct arena;
+struct metadata_first_levels;
 struct node_snapshot_contents;
 struct settings;
 struct store_fs;
@@ -44,6 +46,8 @@ struct daemon_format_options {
     /* The cluster exists, and this is its state (raft/node/snapshot.h): the log of a controller
      * begins with it. NULL: it is a new cluster. */
     const struct node_snapshot_contents *state;
+    /* Receives the feature levels that were chosen. May be NULL. */
+    struct metadata_first_levels *levels;
     /* Told a line for each directory: formatted, or formatted already. May be NULL. */
     void (*tell)(void *arg, const char *line);
     void *arg;
@@ -53,6 +57,9 @@ struct daemon_format_options {
  * or node, or a half-formatted one), ERR_IO, ERR_NO_SPACE, ERR_CORRUPT; `why` has a sentence that
  * says what, where and how to mend it. */
 enum err daemon_format(const struct daemon_format_options *options, struct buf *why) MUST_USE;
+
+/* The directories of a node, each once, the metadata log's first. NULL ends the list. */
+const char **daemon_format_dirs(const struct settings *settings, struct arena *arena);
 
 /* Only creates the directory and those above it, durably. Errors: ERR_IO, ERR_NO_SPACE. */
 enum err daemon_format_make_dir(const struct store_fs *fs, const char *dir,

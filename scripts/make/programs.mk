@@ -59,10 +59,10 @@ $(PROGRAMS): $(O)/link-flags
 	$(call link,)
 
 # The names of Kafka's tools, with and without .sh: craft knows itself by them.
-KAFKA_TOOLS := $(sort $(shell sed -n 's/^ *\.name = "\(kafka-[a-z-]*\)".*/\1/p' $(wildcard cli/kafka/*.c cli/kafka/*/*.c)))
+KAFKA_TOOLS := $(sort $(shell sed -n 's/^ *\.name = "\(kafka-[a-z0-9-]*\)".*/\1/p' $(wildcard cli/kafka/*.c cli/kafka/*/*.c)))
 KAFKA_LINKS := $(foreach t,$(KAFKA_TOOLS),$(O)/bin/$(t) $(O)/bin/$(t).sh)
 $(KAFKA_LINKS): | $(O)/bin/craft
 	@ln -sf craft $@
 
 all: $(PROGRAMS) $(KAFKA_LINKS) ## build the three programs into build/$(V)/bin
-	@if [ $(V) = opt ]; then ln -sfn opt/bin build/bin; fi
+	@if [ $(V) = opt ]; then ln -sfn opt/bin build/bin; ln -sfn ../packaging/config build/config; fi

@@ -53,9 +53,9 @@ e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Mav
 	@tests/clients/mixed_controllers.py
 	@tests/clients/hops.py
 
-e2e-java-names: ## compare craft with Kafka's own tools on one cluster (needs Java and Maven)
+e2e-java-names: ## compare craft with Kafka's own tools, or only TOOLS="kafka-cluster …" (needs Java and Maven)
 	@$(MAKE) --no-print-directory V=opt all
-	@status=0; $(PYTHON) scripts/kafka-names.py diff || status=$$?; \
+	@status=0; $(PYTHON) scripts/kafka-names.py diff $(TOOLS) || status=$$?; \
 	if [ $$status = 77 ]; then echo "SKIPPED: e2e-java-names needs Java and Maven"; else exit $$status; fi
 
 # ---- simulations ----

@@ -92,3 +92,17 @@ void configs_alter(struct cli *cli, const char *about, const struct configs_chan
     }
     (void)ask_cluster(cli, about, &call);
 }
+
+/* Version 0 lists nothing but subscriptions. */
+const char **configs_list_subscriptions(struct cli *cli)
+{
+    struct wire_list_config_resources_request request = {0};
+    const struct wire_list_config_resources_response *response =
+        ask_cluster(cli, NULL, CLIENT_CALL(CLIENT_ANY, LIST_CONFIG_RESOURCES, 0, &request));
+    const char **names =
+        ARENA_ARRAY(&cli->arena, (size_t)response->config_resources_count + 1, const char *);
+    for (int32_t i = 0; i < response->config_resources_count; i++) {
+        names[i] = arena_str(&cli->arena, response->config_resources[i].resource_name);
+    }
+    return names;
+}

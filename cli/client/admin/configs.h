@@ -41,4 +41,8 @@ void configs_add(struct configs_changes *changes, struct slice name, struct slic
 /* All or nothing; or the command ends. `about` names the resource. */
 void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes);
 
+/* The names of the client metrics subscriptions (KIP-714), in the broker's order, with NULL at the
+ * end; or the command ends. */
+const char **configs_list_subscriptions(struct cli *cli);
+
 #endif

@@ -37,7 +37,9 @@ struct consumer {
     struct progress progress;
     int64_t count;
     int64_t bytes;
-    int64_t last_ms; /* when a record came */
+    int64_t last_ms;    /* when a record came */
+    int64_t revoked_ms; /* when it began to join */
+    int64_t joining_ms;
     bool is_ended;
     enum consumer_end end;
     const struct member_partition *given; /* to be begun with; NULL: nothing */
@@ -96,6 +98,7 @@ static void revoked(void *arg)
     flush(c);
     puller_clear(c->puller);
     c->given = NULL;
+    c->revoked_ms = net_now_ms(c->loop);
 }
 
 static int64_t position(void *arg, struct slice topic, int32_t partition)
@@ -109,6 +112,8 @@ static void assigned(void *arg, const struct member_partition *partitions, int32
     struct consumer *c = arg;
     c->given = partitions;
     c->given_count = count;
+    c->joining_ms += net_now_ms(c->loop) - c->revoked_ms;
+    c->revoked_ms = net_now_ms(c->loop);
 }
 
 static enum err begin_with(struct consumer *c, const struct part *part, int64_t committed)
@@ -288,6 +293,11 @@ int64_t consumer_count(const struct consumer *c)
     return c->count;
 }
 
+int64_t consumer_joining_ms(const struct consumer *c)
+{
+    return c->joining_ms;
+}
+
 /* ---- reading ---- */
 
 static void check_end(struct consumer *c)
@@ -321,7 +331,7 @@ static void turn(struct consumer *c)
 
 enum consumer_end consumer_run(struct consumer *c)
 {
-    c->last_ms = net_now_ms(c->loop);
+    c->last_ms = c->revoked_ms = net_now_ms(c->loop);
     c->progress = (struct progress){.is_shown = c->options.shows_progress, .start_ms = c->last_ms};
     while (!c->is_ended) {
         turn(c);

@@ -52,6 +52,9 @@ enum consumer_end consumer_run(struct consumer *consumer);
 /* Records that were printed, or could not be. */
 int64_t consumer_count(const struct consumer *consumer);
 
+/* The time spent without an assignment while joining the group, over all rebalances. */
+int64_t consumer_joining_ms(const struct consumer *consumer);
+
 /* What a command returns after such an end. */
 enum cli_exit consumer_exit(enum consumer_end end);
 

@@ -284,7 +284,8 @@ static void fill(struct puller *p, struct pull *pull, struct arena *arena,
             &topic->partitions[topic->partitions_count++];
         row->partition = pulled->id;
         row->fetch_offset = pulled->next;
-        row->partition_max_bytes = PARTITION_BYTES;
+        row->partition_max_bytes =
+            p->options.partition_bytes > 0 ? p->options.partition_bytes : PARTITION_BYTES;
         pulled->pull = pull;
     }
 }
@@ -298,7 +299,7 @@ static void ask(struct puller *p, int32_t leader)
     list_add_tail(&p->pulls, &pull->link);
     struct wire_fetch_request request;
     wire_init(&wire_msg_fetch_request, &request);
-    request.max_wait_ms = WAIT_MS;
+    request.max_wait_ms = p->options.never_waits ? 0 : WAIT_MS;
     request.min_bytes = 1;
     request.max_bytes = RESPONSE_BYTES;
     request.isolation_level = p->options.reads_committed;

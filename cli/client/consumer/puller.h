@@ -34,6 +34,8 @@ struct puller_options {
     int64_t timeout_ms;   /* a partition that cannot be read for this long is an error; ≥ 0 */
     bool reads_committed; /* leaves out what aborted transactions wrote (KIP-98) */
     enum puller_reset reset;
+    int32_t partition_bytes; /* of one partition in a response; 0: 1 MiB */
+    bool never_waits;        /* no long poll, which would delay other requests on the connection */
     /* False: no more records, please. */
     bool (*each)(void *arg, const struct puller_record *record);
     void (*after)(void *arg); /* some records came, others may be waited for */

@@ -73,7 +73,8 @@ struct sender *sender_new(const struct sender_options *options)
     s->partition_count = options->topic->partitions_count;
     s->partitions = mem_zalloc((size_t)s->partition_count, sizeof *s->partitions);
     s->picked = -1;
-    s->producer.id = -1;
+    s->producer = options->transaction != NULL ? options->transaction->producer
+                                               : (struct producer_id){-1, -1};
     s->wants_producer = options->acks == -1;
     list_init(&s->flights);
     prng_init(&s->prng, uuid_random().lo);
@@ -140,6 +141,9 @@ static void close_batch(struct sender *s, struct partition *p, struct outgoing *
 {
     if (!batch->is_closed) {
         s->waiting_bytes -= batch->bytes.len;
+        if (s->options.transaction != NULL) {
+            batch->builder.options.attributes |= WIRE_BATCH_TRANSACTIONAL;
+        }
         outgoing_close(batch, &s->producer, p->sequence);
         s->waiting_bytes += batch->bytes.len;
         p->sequence = (int32_t)((p->sequence + batch->records) & INT32_MAX);
@@ -198,6 +202,9 @@ static void succeed(struct sender *s, struct partition *p)
     struct outgoing *batch = first_batch(p);
     s->counts.records += batch->records;
     s->counts.bytes += batch->payload;
+    if (s->options.written != NULL) {
+        s->options.written(s->options.arg, p->id, batch->records);
+    }
     free_batch(s, batch);
 }
 
@@ -251,7 +258,8 @@ static void take_result(struct sender *s,
         try_again(s, err_text(e));
     } else if (e == ERR_MESSAGE_TOO_LARGE && first_batch(p)->records > 1) {
         rebuild(s, p, 2);
-    } else if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER || e == ERR_UNKNOWN_PRODUCER_ID) {
+    } else if ((e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER || e == ERR_UNKNOWN_PRODUCER_ID) &&
+               s->options.transaction == NULL) {
         s->wants_producer = true; /* the leader has forgotten this one */
         rebuild(s, p, 1);
     } else {
@@ -353,6 +361,9 @@ static void send_to(struct sender *s, int32_t leader)
     fill(s, flight, &arena, &topic);
     struct wire_produce_request request;
     wire_init(&wire_msg_produce_request, &request);
+    if (s->options.transaction != NULL) {
+        request.transactional_id = slice_str(s->options.transaction->id);
+    }
     request.acks = s->options.acks;
     request.timeout_ms = (int32_t)s->options.timeout_ms;
     request.topic_data = &topic;
@@ -406,7 +417,7 @@ static void maybe_refresh(struct sender *s)
  * have a number keep it, and the old identity. False: there is none for the moment. */
 static bool maybe_get_producer(struct sender *s)
 {
-    if (!s->wants_producer || s->waiting_bytes == 0) {
+    if (!s->wants_producer || s->waiting_bytes == 0 || s->options.transaction != NULL) {
         return true;
     }
     client_restart_clock(s->options.cli);

@@ -12,6 +12,7 @@
 #define CLI_CLIENT_PRODUCER_SENDER_H
 
 #include "cli/client/cluster.h"
+#include "cli/client/producer/transaction.h"
 #include "proto/kafka/batch.h"
 
 struct sender;
@@ -25,7 +26,11 @@ struct sender_options {
     int64_t timeout_ms; /* a batch that is not written by then is given up */
     /* Told of records that were not written, in place of a complaint; may be NULL. */
     void (*failed)(void *arg, int32_t partition, int64_t records, const char *why);
+    /* Reports the oldest records of a partition as written; may be NULL. */
+    void (*written)(void *arg, int32_t partition, int64_t records);
     void *arg;
+    /* Records are part of its current transaction; NULL: none. The caller begins and commits. */
+    const struct transaction *transaction;
 };
 
 struct sender_counts {

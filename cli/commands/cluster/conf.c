@@ -132,13 +132,9 @@ static const char *resolve(struct cli *cli, const char *path)
 
 static const char *usual_dir(struct cli *cli)
 {
-    const char *data = getenv("XDG_DATA_HOME");
-    const char *home = getenv("HOME");
-    if (data != NULL && data[0] == '/') {
-        return arena_printf(&cli->arena, "%s/craft/cluster", data);
-    }
-    cli_require(cli, home != NULL && home[0] == '/', "there is no home directory: say --dir");
-    return arena_printf(&cli->arena, "%s/.local/share/craft/cluster", home);
+    const char *data = cli_user_directory(cli, "XDG_DATA_HOME", ".local/share");
+    cli_require(cli, data != NULL, "there is no home directory: say --dir");
+    return arena_printf(&cli->arena, "%s/cluster", data);
 }
 
 /* ---- nodes ---- */

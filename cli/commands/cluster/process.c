@@ -10,41 +10,23 @@
 
 #include "base/system.h"
 #include "cli/commands/cluster/local.h"
+#include "cli/frame/programs.h"
 #include "store/store.h"
 
-enum { PROC_BYTES_MAX = 1 << 20, LOG_END_BYTES = 64 << 10, LOOK_AGAIN_MS = 20 };
+enum { LOG_END_BYTES = 64 << 10, LOOK_AGAIN_MS = 20 };
 
 /* ---- /proc ---- */
 
-/* A file whose size is not known before; empty if it cannot be read. */
-static struct slice read_proc(struct arena *arena, const char *path)
-{
-    struct buf text = {0};
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd < 0 ? -1 : 1;
-    while (got > 0 && text.len < PROC_BYTES_MAX) {
-        uint8_t *room = buf_room(&text, 4096);
-        got = read(fd, room, 4096);
-        text.len += got > 0 ? (size_t)got : 0;
-    }
-    if (fd >= 0) {
-        close(fd);
-    }
-    struct slice copy = arena_dup(arena, buf_slice(&text));
-    buf_fini(&text);
-    return copy;
-}
-
 static struct slice proc_of(struct arena *arena, pid_t pid, const char *name)
 {
-    return read_proc(arena, arena_printf(arena, "/proc/%d/%s", (int)pid, name));
+    return cli_read_proc(arena, arena_printf(arena, "/proc/%d/%s", (int)pid, name));
 }
 
 pid_t local_pid(const struct local *l, const struct local_node *node)
 {
     struct arena *arena = &l->cli->arena;
     int64_t pid;
-    struct slice text = read_proc(arena, local_path(l, node, ".pid"));
+    struct slice text = cli_read_proc(arena, local_path(l, node, ".pid"));
     struct slice word;
     if (!args_parse_number(args_trim(text, "\n"), &pid) || pid <= 0 || pid > INT32_MAX) {
         return 0;
@@ -104,7 +86,7 @@ bool local_is_listening(int port)
     struct arena arena = {0};
     bool found = false;
     for (size_t i = 0; i < ARRAY_LEN(tables) && !found; i++) {
-        struct slice text = read_proc(&arena, tables[i]);
+        struct slice text = cli_read_proc(&arena, tables[i]);
         struct slice line;
         while (!found && args_item(&text, '\n', &line)) {
             /* "0: 0100007F:2384 00000000:0000 0A …", 0A: it listens. */

@@ -25,17 +25,6 @@ static void print_line(void *arg, const char *line)
     puts(line);
 }
 
-/* A quorum that exists may be one of static voters, too (KAFKA-19719). */
-static enum daemon_format_quorum quorum_of(struct cli *cli, const struct settings *settings)
-{
-    bool joins = cli_has(cli, "no-initial-controllers") &&
-                 settings_list(settings, "controller.quorum.voters", &cli->arena)[0] == NULL;
-    return cli_has(cli, "standalone")            ? DAEMON_FORMAT_STANDALONE
-           : cli_has(cli, "initial-controllers") ? DAEMON_FORMAT_INITIAL
-           : joins                               ? DAEMON_FORMAT_JOIN
-                                                 : DAEMON_FORMAT_STATIC;
-}
-
 /* An unquoted variable that is empty leaves the next option in the id's place. */
 static void need_id(struct cli *cli, const char *text)
 {
@@ -75,7 +64,7 @@ static void run_format(struct cli *cli)
     first_users_read(cli, &options);
     node_settings_read(cli, settings);
     print_notes(cli, settings);
-    options.quorum = quorum_of(cli, settings);
+    options.quorum = node_settings_quorum(cli, settings);
     if (daemon_format(&options, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
     }

@@ -265,7 +265,9 @@ static const char **find_names(struct cli *cli, int8_t type)
                   JAVA_CAPACITY);
     } else if (type == METADATA_CONFIG_GROUP) {
         e = group_list(cli, &groups);
-    } else if (type != METADATA_CONFIG_CLIENT_METRICS) { /* the brokers, and their default */
+    } else if (type == METADATA_CONFIG_CLIENT_METRICS) {
+        return configs_list_subscriptions(cli);
+    } else { /* the brokers, and their default */
         cluster_ask_brokers(cli);
         for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
             parts_add(&names, &cli->arena,

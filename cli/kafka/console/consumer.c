@@ -6,6 +6,7 @@
 #include "base/prng.h"
 #include "base/uuid.h"
 #include "cli/client/consumer/consumer.h"
+#include "cli/kafka/client_settings.h"
 #include "cli/kafka/console/message_formatter.h"
 
 enum {
@@ -120,49 +121,14 @@ static void read_offset(struct console_consumer *c)
     }
 }
 
-static void read_isolation(struct console_consumer *c)
-{
-    const char *given = cli_text(c->cli, "isolation-level");
-    struct slice level = given == NULL
-                             ? properties_get(&c->properties, "isolation.level", "read_uncommitted")
-                             : slice_str(given);
-    c->puller.reads_committed = slice_eq_str(level, "read_committed");
-    cli_require(c->cli, c->puller.reads_committed || slice_eq_str(level, "read_uncommitted"),
-                "org.apache.kafka.common.config.ConfigException: Invalid value %.*s for "
-                "configuration isolation.level: String must be one of: read_committed, "
-                "read_uncommitted",
-                SLICE_ARG(level));
-}
-
-/* Every group of Java's clients can do "range", which is all that we can. */
-static void check_assignor(struct console_consumer *c)
-{
-    struct slice protocol = properties_get(&c->properties, "group.protocol", "classic");
-    struct slice list = properties_get(&c->properties, "partition.assignment.strategy", "");
-    cli_require(c->cli,
-                strncasecmp((const char *)protocol.data, "classic", max_size(protocol.len, 7)) == 0,
-                "group.protocol=%.*s is not supported, only classic", SLICE_ARG(protocol));
-    cli_require(c->cli, list.len == 0 || memmem(list.data, list.len, "RangeAssignor", 13) != NULL,
-                "partition.assignment.strategy=%.*s is not supported, only "
-                "org.apache.kafka.clients.consumer.RangeAssignor",
-                SLICE_ARG(list));
-}
-
 static void read_client(struct console_consumer *c)
 {
-    static const char *const refused[] = {"group.instance.id", "interceptor.classes", NULL};
     struct properties *p = &c->properties;
     p->cli = c->cli;
     properties_add_file(p, "command-config");
     properties_add_pairs(p, "consumer-property");
-    properties_check(p, refused);
-    check_assignor(c);
-    c->member.session_timeout_ms = properties_number(p, "session.timeout.ms", 1, 45000);
-    c->member.heartbeat_ms = properties_number(p, "heartbeat.interval.ms", 1, 3000);
-    c->member.rebalance_timeout_ms = properties_number(p, "max.poll.interval.ms", 1, 300000);
-    c->member.commit_ms = properties_number(p, "auto.commit.interval.ms", 0, 5000);
-    c->member.metadata_ms = properties_number(p, "metadata.max.age.ms", 1, 300000);
-    read_isolation(c);
+    properties_add_value(p, "isolation.level", cli_text(c->cli, "isolation-level"));
+    client_settings_consumer(p, &c->member, &c->puller);
 }
 
 static void read_formatter(struct console_consumer *c)
@@ -295,18 +261,9 @@ static enum consumer_end read_records(struct console_consumer *c, struct consume
 static void open_client(struct console_consumer *c)
 {
     struct cli *cli = c->cli;
-    struct slice client_id = properties_get(&c->properties, "client.id", "console-consumer");
-    struct client_options options = {
-        .name = "bootstrap-server",
-        .servers = cli_text(cli, "bootstrap-server"),
-        .properties = {properties_text, &c->properties},
-        .timeout_ms = API_TIMEOUT_MS,
-        .client_id = client_id.len == 0 ? "console-consumer" : arena_str(&cli->arena, client_id),
-        .tells_of_waiting = true};
-    if (c->silence_ms >= 0) {
-        options.timeout_ms = max_i64(min_i64(c->silence_ms, API_TIMEOUT_MS), 1);
-    }
-    client_open(cli, &options);
+    int64_t timeout_ms =
+        c->silence_ms < 0 ? API_TIMEOUT_MS : max_i64(min_i64(c->silence_ms, API_TIMEOUT_MS), 1);
+    client_settings_open(&c->properties, "console-consumer", timeout_ms);
     cli->creates_topics = properties_is_true(&c->properties, "allow.auto.create.topics", true);
 }
 

@@ -5,11 +5,11 @@
 
 #include "base/mem.h"
 #include "cli/client/producer/feeder.h"
+#include "cli/kafka/client_settings.h"
 #include "cli/kafka/console/line_reader.h"
 
 enum {
-    API_TIMEOUT_MS = 60000,       /* max.block.ms */
-    DELIVERY_TIMEOUT_MS = 120000, /* delivery.timeout.ms */
+    API_TIMEOUT_MS = 60000, /* max.block.ms */
     FIRST_BYTES = 64 << 10,
     ARGUMENT_MS_MIN = 1,
 };
@@ -38,33 +38,14 @@ static int64_t read_number(struct console_producer *p, const char *option, const
                              properties_number(&p->client, property, 0, usual));
 }
 
-static void read_acks(struct console_producer *p)
-{
-    const char *given = cli_text(p->cli, "request-required-acks");
-    struct slice acks =
-        given == NULL ? properties_get(&p->client, "acks", "all") : slice_str(given);
-    bool is_all = slice_eq_str(acks, "all") || slice_eq_str(acks, "-1");
-    p->options.acks = is_all ? -1 : 1; /* for 0, too: an answer does no harm */
-    if (!is_all && !slice_eq_str(acks, "1") && !slice_eq_str(acks, "0")) {
-        tool_fail(p->cli,
-                  "org.apache.kafka.common.config.ConfigException: Invalid value %.*s for "
-                  "configuration acks: String must be one of: all, -1, 0, 1",
-                  SLICE_ARG(acks));
-    }
-}
-
-/* Kafka's tool takes the codec from here alone, not from the properties. */
-static void read_codec(struct console_producer *p)
+/* Kafka's tool takes the codec from its option alone, not from the properties. */
+static void read_acks_and_codec(struct console_producer *p)
 {
     const char *codec = cli_text(p->cli, "compression-codec");
-    codec = codec != NULL && codec[0] == '\0' ? "gzip" : codec;
-    if (codec != NULL && !wire_compression_parse(slice_str(codec), &p->options.compression)) {
-        tool_fail(p->cli,
-                  "org.apache.kafka.common.config.ConfigException: Invalid value %s for "
-                  "configuration compression.type: String must be one of: none, gzip, snappy, lz4, "
-                  "zstd",
-                  codec);
-    }
+    codec = codec == NULL ? "none" : codec[0] == '\0' ? "gzip" : codec;
+    properties_add_value(&p->client, "compression.type", codec);
+    properties_add_value(&p->client, "acks", cli_text(p->cli, "request-required-acks"));
+    client_settings_producer(&p->client, &p->options);
 }
 
 /* What only says how memory and sockets are used is read, so that nonsense is refused. */
@@ -89,9 +70,6 @@ static void read_numbers(struct console_producer *p)
     (void)tool_long(p->cli, "socket-buffer-size", 0);
     p->block_ms =
         max_i64(read_number(p, "max-block-ms", "max.block.ms", API_TIMEOUT_MS), ARGUMENT_MS_MIN);
-    p->options.timeout_ms =
-        max_i64(properties_number(&p->client, "delivery.timeout.ms", 0, DELIVERY_TIMEOUT_MS),
-                ARGUMENT_MS_MIN);
     p->options.batch_bytes = (size_t)batch_bytes;
 }
 
@@ -122,8 +100,7 @@ static void read_options(struct console_producer *p)
     properties_add_pairs(&p->client, "producer-property");
     properties_check(&p->client, refused);
     read_numbers(p);
-    read_codec(p);
-    read_acks(p);
+    read_acks_and_codec(p);
     read_reader(p);
 }
 
@@ -185,16 +162,8 @@ static void failed(void *arg, int32_t partition, int64_t records, const char *wh
 static void connect_to_cluster(struct console_producer *p)
 {
     struct cli *cli = p->cli;
-    struct slice client_id = properties_get(&p->client, "client.id", "");
     const char *name = cli_text(cli, "topic");
-    client_open(cli, &(struct client_options){.timeout_ms = p->block_ms,
-                                              .name = "bootstrap-server",
-                                              .servers = cli_text(cli, "bootstrap-server"),
-                                              .properties = {properties_text, &p->client},
-                                              .client_id = client_id.len == 0
-                                                               ? "console-producer"
-                                                               : arena_str(&cli->arena, client_id),
-                                              .tells_of_waiting = true});
+    client_settings_open(&p->client, "console-producer", p->block_ms);
     cli->creates_topics = true;
     enum err e = cluster_wait_for(cli, slice_str(name), &p->options.topic);
     if (e != ERR_NONE) {

@@ -2,8 +2,8 @@
 
 Everything that a suite creates begins with {t}, so that Kafka's run and ours can share a cluster.
 """
-from names import (configs, console, consumer_groups, dump_log, offsets, quorum, reassign, topics,
-                   transactions)
+from names import (cluster, configs, console, consumer_groups, dump_log, offsets, perf, quorum,
+                   reassign, storage, topics, transactions)
 
 SUITES = {
     "kafka-topics": topics.STEPS,
@@ -19,4 +19,12 @@ SUITES = {
     "kafka-metadata-quorum": quorum.STEPS,
     "kafka-dump-log": dump_log.STEPS,
     "kafka-transactions": transactions.STEPS,
+    "kafka-storage": storage.STEPS,
+    "kafka-cluster": cluster.CLUSTER,
+    "kafka-broker-api-versions": cluster.API_VERSIONS,
+    "kafka-groups": cluster.GROUPS,
+    "kafka-client-metrics": cluster.CLIENT_METRICS,
+    "kafka-producer-perf-test": perf.PRODUCER,
+    "kafka-consumer-perf-test": perf.CONSUMER,
+    "kafka-e2e-latency": perf.LATENCY,
 }

@@ -17,7 +17,7 @@ GOLDEN = os.path.join(ROOT, "tests/golden/kafka-names")
 KAFKA = os.path.join(ROOT, "scripts/kafka-tool.sh")
 # What Kafka's tools advise beside what they were asked for; a script that reads records could not
 # tell it from one.
-ADVICE = re.compile(r"^(Option|Warning:) --.* is deprecated and will be removed|KIP-848\) is prod")
+ADVICE = re.compile(r"^(Option|Warning:) --.* (is|has been) deprecated|KIP-848\) is prod")
 # What everything that the steps make is called in the end.
 NAME = "alpha"
 
@@ -59,7 +59,8 @@ class Step:
     of controller-3) and the names of `files`."""
 
     def __init__(self, tool, args, text=None, files=None, says=False, sort=False, until=None,
-                 before=None, drop=None, mask=(), undo=None, timeout=60):
+                 before=None, drop=None, mask=(), undo=None, timeout=60, error=False,
+                 unstored=None):
         self.tool = tool
         self.args = args.split() if isinstance(args, str) else args
         self.text = text          # standard input
@@ -74,6 +75,8 @@ class Step:
         # step changes what is not {t}'s own.
         self.undo = undo
         self.timeout = timeout
+        self.error = error        # the message after "NAME: error: " counts
+        self.unstored = unstored  # a regular expression: lines that count only in one cluster
 
     def name(self):
         return " ".join([self.tool, *self.args])
@@ -134,6 +137,8 @@ class Runner:
             lines = [re.sub(pattern, text, line) for line in lines]
         if step.drop:
             lines = [line for line in lines if not re.search(step.drop, line)]
+        if step.unstored and not self.other:
+            lines = [line for line in lines if not re.search(step.unstored, line)]
         if step.sort:
             lines.sort()
         lines.append(f"[exit {run.returncode}]")
@@ -142,6 +147,9 @@ class Runner:
                     if line and not ADVICE.search(line) and
                     not re.match(r"\[\d{4}-|\s|(org|java|joptsimple)\.", line)]
             lines.append("[says] " + (self.clean(said[0]) if said else ""))
+        if step.error:
+            message = run.stderr.partition("error:")[2].partition("\nSee kafka-")[0]
+            lines.append("[error] " + " ".join(message.replace("--\n", "--").split()))
         return "\n".join(line.rstrip() for line in lines) + "\n"
 
     def clean(self, line):
