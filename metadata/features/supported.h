@@ -35,7 +35,7 @@ struct metadata_supported_feature {
     int16_t initial; /* level of a new cluster; -1: the default of its metadata.version */
 };
 
-enum { METADATA_SUPPORTED_MAX = 8 };
+enum { METADATA_SUPPORTED_MAX = 12 };
 
 /* What one node supports. */
 struct metadata_supported {

@@ -98,6 +98,7 @@ class Node:
                  "craft.http.listener": f"127.0.0.1:{self.port + 2000}",
                  "log.dirs": os.path.join(site.dir, f"node-{id}"),
                  "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 4,
+                 "share.coordinator.state.topic.num.partitions": 1,
                  "group.initial.rebalance.delay.ms": 0,
                  # What a full disk sets going must not wait for these.
                  "replica.lag.time.max.ms": 3600000, "log.initial.task.delay.ms": 3600000,
@@ -177,6 +178,16 @@ class Node:
         answer = self.call("Metadata", 7, Topics=[{"Name": topic}], AllowAutoTopicCreation=False)
         return [(p["LeaderId"], sorted(p["IsrNodes"])) for p in answer["Topics"][0]["Partitions"]]
 
+    def call_share_coordinator(self, api: str, topic: str, start_offset: int) -> None:
+        found = self.call("Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
+
+        def is_stored() -> bool:
+            self.call("FindCoordinator", 6, KeyType=2, CoordinatorKeys=[f"g:{'A' * 22}:0"])
+            answer = self.call(api, 0, GroupId="queue", Topics=[
+                {"TopicId": found, "Partitions": [{"StartOffset": start_offset}]}])
+            return bool(answer["Results"][0]["Partitions"][0]["ErrorCode"] == NONE)
+        wait_for(is_stored, PATIENCE_S, api)
+
     def read_in_a_group(self, topic: str, count: int) -> None:
         consumer = Consumer({"bootstrap.servers": f"127.0.0.1:{self.port}", "group.id": "readers",
                              "auto.offset.reset": "earliest", "enable.auto.commit": False,
@@ -223,6 +234,7 @@ def one_node(kind: str) -> None:
         for topic in "aged", "cut", "dropped":
             node.craft("topic", "create", topic, "--config", "segment.bytes=2097152")
             node.produce_megabytes(topic, 10)
+        node.call_share_coordinator("InitializeShareGroupState", "aged", 0)
 
         node.fill(disk)
         assert [node.produce("aged") for _ in range(20)] == [STORAGE_ERROR] * 20
@@ -235,6 +247,7 @@ def one_node(kind: str) -> None:
         disk.fill()  # what the node has released of its reserve, too
         node.start()
         node.read_in_a_group("aged", 20)
+        node.call_share_coordinator("WriteShareGroupState", "aged", 20)
         assert node.produce("aged") == STORAGE_ERROR
 
         for remedy in (("topic", "alter", "aged", "--config", "retention.ms=1"),
