@@ -87,7 +87,7 @@ static int64_t age_ms(const struct share_ask *ask)
 /* The pause grows with the time that the call has taken. */
 static void retry_later(struct share_ask *ask)
 {
-    net_timer_set(&ask->retry, min_i64(RETRY_MIN_MS + age_ms(ask) / 4, RETRY_MAX_MS));
+    net_timer_set(&ask->timer, min_i64(RETRY_MIN_MS + age_ms(ask) / 4, RETRY_MAX_MS));
 }
 
 static void finish(struct share_ask *ask, enum err e, const struct share_state *state)
@@ -206,6 +206,12 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
         }
     }
     request_free(request);
+    while (e != ERR_NONE &&
+           !list_empty(&to->waiting)) { /* they may have a new coordinator by now */
+        struct share_ask *ask = LIST_ENTRY(to->waiting.next, struct share_ask, node);
+        list_remove(&ask->node);
+        retry_later(ask);
+    }
     want_send(to);
 }
 
@@ -329,6 +335,7 @@ static void call_remote(struct share_ask *ask, int32_t broker_id)
         map_put(&ask->asks->by_broker, MAP_KEY(to->broker_id), to);
     }
     list_add_tail(&to->waiting, &ask->node);
+    net_timer_set(&ask->timer, SHARE_ASK_TIMEOUT_MS - age_ms(ask));
     want_send(to);
 }
 
@@ -355,7 +362,7 @@ static void attempt(struct share_ask *ask)
     }
 }
 
-static void on_retry(void *arg)
+static void on_timer(void *arg)
 {
     struct share_ask *ask = arg;
     if (age_ms(ask) < SHARE_ASK_TIMEOUT_MS) {
@@ -374,7 +381,7 @@ void broker_share_ask(struct broker *broker, struct share_ask *ask)
     ask->began_ms = net_now_ms(broker->loop);
     list_init(&ask->node);
     list_add_tail(&ask->asks->open, &ask->open);
-    net_timer_init(&ask->retry, broker->loop, on_retry, ask);
+    net_timer_init(&ask->timer, broker->loop, on_timer, ask);
     attempt(ask);
 }
 
@@ -388,7 +395,7 @@ void broker_share_ask_cancel(struct share_ask *ask)
     }
     list_remove(&ask->node);
     list_remove(&ask->open);
-    net_timer_stop(&ask->retry);
+    net_timer_stop(&ask->timer);
     ask->slot = NULL;
     ask->asks = NULL;
 }

@@ -34,7 +34,7 @@ struct share_ask {
     struct list open;
     struct share_ask **slot; /* where the request that carries it points to it */
     int64_t began_ms;
-    struct net_timer retry;
+    struct net_timer timer; /* the next attempt, or the timeout of a call to another broker */
     struct broker_share_asks *asks;
 };
 

@@ -36,9 +36,8 @@ void share_batch_write(struct share_batch *batch, struct share_entry *entry,
     share_state_advance(&s->state, write);
     share_ranges_merge(&s->ranges, write->ranges, write->ranges_count, s->state.start_offset);
     share_ranges_merge(&change->written, write->ranges, write->ranges_count, s->state.start_offset);
-    if (change->record < SHARE_RECORD_UPDATE) {
-        change->record = SHARE_RECORD_UPDATE;
-    }
+    bool is_update = change->record == SHARE_RECORD_NONE || change->record == SHARE_RECORD_UPDATE;
+    change->record = is_update ? SHARE_RECORD_UPDATE : SHARE_RECORD_SNAPSHOT;
     batch->bytes += 2 * write->ranges_count * RANGE_BYTES; /* each may split a stored one */
 }
 

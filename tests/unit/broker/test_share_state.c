@@ -435,6 +435,19 @@ START_TEST(the_log_is_pruned_and_an_idle_one_does_not_grow)
 }
 END_TEST
 
+START_TEST(a_write_does_not_displace_a_cold_snapshot)
+{
+    setup(500);
+    EXPECT(NONE, INITIALIZE, 0, 0);
+    for (int i = 0; i < 4; i++) {
+        f.now_ms += INTERVAL_MS;
+        EXPECT(NONE, WRITE, 0, .start_offset = i);
+    }
+    ck_assert_int_gt(f.start, 0);
+    teardown();
+}
+END_TEST
+
 START_TEST(the_state_of_a_deleted_topic_goes)
 {
     setup(500);
@@ -584,5 +597,6 @@ UNIT_MAIN("share_state", bad_calls_are_refused_and_write_nothing, writes_raise_n
           a_late_write_takes_nothing_back, a_reset_forgets_all_and_a_retry_nothing,
           records_are_those_of_kafka, calls_share_a_batch_and_wait_for_it,
           a_refused_batch_is_undone, waiting_is_bounded, batches_stay_below_the_limit_of_kafka,
-          the_log_is_pruned_and_an_idle_one_does_not_grow, the_state_of_a_deleted_topic_goes,
+          the_log_is_pruned_and_an_idle_one_does_not_grow,
+          a_write_does_not_displace_a_cold_snapshot, the_state_of_a_deleted_topic_goes,
           keys_are_split_from_the_right, state_survives_refusals_failovers_and_pruning)
