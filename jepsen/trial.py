@@ -167,6 +167,8 @@ class Trial:
             Drawn(PROFILES[options.profile], self.families, options.seed)
         self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
+        if not options.replay:
+            watcher.wait_for_partitions()
         trouble(nemesis, plan, options.load.time_limit_s)
         membership.settle()
         membership.finish_replacements(scene)
@@ -249,7 +251,7 @@ class Trial:
         asked = [family.name for family in self.families]
         judge.check_faults(self.verdict, ["partition"] if options.profile == "swizzle" else asked,
                            nemesis.struck())
-        judge.check_floors(self.verdict, options.floors, Floors(
+        judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(
             counts.get("acks", 0), counts.get("polls", 0), len(nemesis.struck()),
             watcher.changes()))
         if self.verdict.status == judge.INVALID:

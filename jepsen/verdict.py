@@ -3,11 +3,11 @@ import json
 import os
 import re
 import subprocess
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 from drivers.driver import Death, Node
-from nemesis import preload
+from nemesis import MILD, preload
 from nemesis.fault import Fault
 from paths import PROGRAMS
 from workloads import Workload
@@ -43,6 +43,11 @@ class Floors:
     polls: int
     faults: int
     leader_changes: int
+
+    def given(self, struck: list[Fault]) -> "Floors":
+        """A drawn mix may have few faults that move leaders: every second one must, or one does."""
+        severe = sum(fault.family not in MILD for fault in struck)
+        return replace(self, leader_changes=min(self.leader_changes, max(1, severe // 2)))
 
 
 @dataclass
