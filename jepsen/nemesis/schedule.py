@@ -1,6 +1,7 @@
 """When which fault comes. Everything follows from one seed, but for who leads then."""
 import json
 import time
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from random import Random
@@ -19,7 +20,7 @@ class Profile:
     lasts_s: float  # a fault
     pause_s: float  # until the next one of its family
     mix_s: float = 30  # after so long other families are drawn
-    quiet: float = 0.25  # the share of time without any
+    quiet: float = 0.25  # the chance that a mix is followed by none
     in_turn: bool = False  # families one after the other, each kind before one comes again
     alone: bool = False  # the next one comes when the cluster is well again
 
@@ -101,6 +102,7 @@ class Drawn:
         self.seed = seed
         self.rng = Random(seed)
         self.mix: list[Family] = []
+        self.mixes: Counter[str] = Counter()  # by family: how many it was in
         self.mix_until_s = 0.0
         self.next_s: dict[str, float] = {}
         self.ended_s = 0.0  # the last one, when they come in turn
@@ -150,14 +152,17 @@ class Drawn:
                 return
 
     def draw_mix(self, now_s: float) -> None:
-        """One mix in three is a single family: a broker loses data only while all else is well."""
+        """One mix in three is a single family: a broker loses data only while all else is well.
+        Those that have been in the fewest mixes come first, and no quiet one follows another."""
         self.mix_until_s = now_s + self.profile.mix_s
         count = self.rng.randint(min(1, len(self.families)), len(self.families))
         if self.rng.randrange(3) == 0:
             count = min(1, count)
-        self.mix = self.rng.sample(self.families, count)
-        if self.rng.random() < self.profile.quiet:
-            self.mix = []
+        if self.rng.random() < self.profile.quiet and self.mix:
+            count = 0
+        drawn = self.rng.sample(self.families, len(self.families))
+        self.mix = sorted(drawn, key=lambda family: self.mixes[family.name])[:count]
+        self.mixes.update(family.name for family in self.mix)
         self.next_s = {family.name: now_s + self.around(self.profile.pause_s) / 2
                        for family in self.mix}
 

@@ -253,6 +253,28 @@ def only_a_clock_that_was_ahead_shortens_retention() -> None:
 
 
 @case
+def mixes_are_shared_among_the_families_and_never_quiet_twice() -> None:
+    for seed in range(20):
+        drawn = Drawn(PROFILES["storm"], list(FAMILIES.values())[:4], seed)
+        sizes = []
+        for _ in range(6):
+            drawn.draw_mix(0)
+            sizes.append(len(drawn.mix))
+            counts = [drawn.mixes[family.name] for family in drawn.families]
+            assert max(counts) - min(counts) <= 1, (seed, counts)
+        assert all(a or b for a, b in zip(sizes, sizes[1:])), (seed, sizes)
+
+
+@case
+def the_floor_of_leader_changes_follows_the_faults_that_move_leaders() -> None:
+    def wanted(*families: str) -> int:
+        struck = [Fault(family, "", {}, 0, 1) for family in families]
+        return judge.Floors(0, 0, 0, 2).given(struck).leader_changes
+    assert wanted("kill", "clock", "clock", "clock") == 1
+    assert wanted(*["kill"] * 9) == 2
+
+
+@case
 def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
     drawn: dict[bool, set[str]] = {False: set(), True: set()}
     for seed, java, workload in product(range(50), (False, True), ("txn", "retention")):
