@@ -24,6 +24,10 @@ struct member {
     struct uuid topic_id;
     bool owned[SIM_READER_PARTITIONS];
     bool fresh[SIM_READER_PARTITIONS]; /* owned; where to begin is not known yet */
+    /* Another member got a partition that this one had not released. So this one must have been
+     * removed (G-ONE-OWNER), and a heartbeat that is sent from then on must fail. */
+    bool overtaken;
+    bool must_fail; /* the heartbeat under way */
 };
 
 static int log_of(const struct sim_member *m, int32_t partition)
@@ -37,6 +41,7 @@ static void drop_all(struct member *m)
     sim_reader_drop_all(&m->common.reader);
     memset(m->owned, 0, sizeof m->owned);
     memset(m->fresh, 0, sizeof m->fresh);
+    m->overtaken = false;
 }
 
 static void after_error(struct member *m, enum err e)
@@ -71,6 +76,13 @@ static int32_t list_owned(const struct member *m, int32_t out[SIM_READER_PARTITI
         }
     }
     return count;
+}
+
+static void note_overtaken(struct member *m)
+{
+    for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
+        m->overtaken |= m->owned[i] && sim_member_is_overtaken(&m->common, i);
+    }
 }
 
 static void own(struct member *m, int32_t partition)
@@ -128,6 +140,12 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
         after_error(m, e);
         return;
     }
+    if (m->must_fail) {
+        sim_fail(m->common.worker.client->world,
+                 "NoDoubleClientAssignment: a partition was handed on before its release",
+                 "group %s member %s", m->common.group, m->common.id);
+    }
+    note_overtaken(m);
     m->common.epoch = r->member_epoch;
     if (r->assignment != NULL) {
         take_assignment(m, r->assignment);
@@ -156,6 +174,9 @@ static void heartbeat(struct member *m)
     request.subscribed_topic_names_count = 1;
     request.topic_partitions = &its;
     request.topic_partitions_count = its.partitions_count > 0 ? 1 : 0;
+    note_overtaken(m);
+    m->must_fail = m->overtaken && !sim_commits_is_outdated(m->common.worker.client->world->commits,
+                                                            m->common.group, m->common.coordinator);
     ask(m, &(struct sim_ask){WIRE_API_CONSUMER_GROUP_HEARTBEAT, HEARTBEAT_VERSION, &request,
                              on_heartbeat, m});
 }

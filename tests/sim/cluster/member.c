@@ -114,6 +114,12 @@ void sim_member_assigned(struct sim_member *m, int32_t partition)
     sim_commits_assigned(commits_of(m), &owner);
 }
 
+bool sim_member_is_overtaken(struct sim_member *m, int32_t partition)
+{
+    struct sim_owner owner = owner_of(m, partition);
+    return sim_commits_is_handed_on(commits_of(m), &owner);
+}
+
 bool sim_member_wants_offsets(struct sim_member *m)
 {
     return m->fetched_in < m->worker.client->world->phase ||

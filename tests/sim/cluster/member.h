@@ -57,6 +57,9 @@ void sim_member_find(struct sim_member *m);
 /* The coordinator says that the partition is this member's. */
 void sim_member_assigned(struct sim_member *m, int32_t partition);
 
+/* Has another member got the partition since? */
+bool sim_member_is_overtaken(struct sim_member *m, int32_t partition);
+
 /* Should it fetch its offsets before the next commit, only to check them? */
 bool sim_member_wants_offsets(struct sim_member *m);
 

@@ -124,6 +124,13 @@ void sim_commits_assigned(struct sim_commits *commits, const struct sim_owner *o
     }
 }
 
+bool sim_commits_is_handed_on(struct sim_commits *commits, const struct sim_owner *owner)
+{
+    int at = find_claim(commits, owner);
+    const struct sim_owner *known = &commits->claims[at].owner;
+    return known->generation > owner->generation && strcmp(known->member, owner->member) != 0;
+}
+
 /* ---- commits ---- */
 
 struct sim_commit_id sim_commits_send(struct sim_commits *commits, const struct sim_owner *owner,

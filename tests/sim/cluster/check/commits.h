@@ -29,6 +29,9 @@ struct sim_owner {
 /* The member was told that the partition is its own. */
 void sim_commits_assigned(struct sim_commits *commits, const struct sim_owner *owner);
 
+/* Has another member been told so since, in a later generation or epoch? */
+bool sim_commits_is_handed_on(struct sim_commits *commits, const struct sim_owner *owner);
+
 /* A commit that is about to be sent; `metadata` lives as long as the world. */
 struct sim_commit_id {
     int64_t number;
