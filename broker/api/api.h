@@ -58,6 +58,11 @@ void broker_api_offset_delete(void *broker, struct net_request *req);
 void broker_api_delete_groups(void *broker, struct net_request *req);
 void broker_api_offset_fetch(void *broker, struct net_request *req);
 void broker_api_consumer_group_describe(void *broker, struct net_request *req);
+void broker_api_streams_group_heartbeat(void *broker, struct net_request *req);
+void broker_api_streams_group_describe(void *broker, struct net_request *req);
+void broker_api_streams_topology_description_update(void *broker, struct net_request *req);
+/* Does group.coordinator.rebalance.protocols allow it? */
+bool broker_api_offers_protocol(const struct settings *settings, const char *protocol);
 void broker_api_describe_groups(void *broker, struct net_request *req);
 void broker_api_list_groups(void *broker, struct net_request *req);
 

@@ -27,11 +27,11 @@ static struct slice group_id_of(const struct net_request *req)
     }
 }
 
-static bool offers_consumer_protocol(const struct settings *settings)
+bool broker_api_offers_protocol(const struct settings *settings, const char *protocol)
 {
     static const char name[] = "group.coordinator.rebalance.protocols";
     const char *protocols = settings_str(settings, name);
-    return protocols[0] == '\0' || settings_list_has(slice_str(protocols), "consumer") ||
+    return protocols[0] == '\0' || settings_list_has(slice_str(protocols), protocol) ||
            settings_is_ignored(settings_str(settings, SETTINGS_IGNORED), slice_str(name));
 }
 
@@ -41,7 +41,7 @@ static bool is_enabled(const struct broker *broker, int16_t api_key)
 {
     return api_key != WIRE_API_CONSUMER_GROUP_HEARTBEAT ||
            (metadata_feature_level(broker->image, slice_str(METADATA_GROUP_FEATURE)) >= 1 &&
-            offers_consumer_protocol(broker->settings));
+            broker_api_offers_protocol(broker->settings, "consumer"));
 }
 
 void broker_api_group(void *broker, struct net_request *req)

@@ -307,6 +307,7 @@ static struct group_config read_config(const struct settings *s)
     config.commit_timeout_ms = settings_int(s, "offsets.commit.timeout.ms");
     config.consumer_max_size = settings_int(s, "group.consumer.max.size");
     config.share_max_size = settings_int(s, "group.share.max.size");
+    config.streams_max_size = settings_int(s, "group.streams.max.size");
     read_assignors(s, &config);
     read_migration_policy(s, &config);
     return config;

@@ -91,6 +91,7 @@ struct group_config {
     bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
     bool consumer_downgrade;       /* BIDIRECTIONAL, DOWNGRADE */
     int32_t share_max_size;        /* group.share.max.size */
+    int32_t streams_max_size;      /* group.streams.max.size */
     bool from_zookeeper;           /* the log may go back to a release on ZooKeeper */
     bool guarded;                  /* there is an authorizer */
     /* For member ids. From the system's random generator, another one for every shard made: ids
@@ -188,8 +189,8 @@ struct group_request {
 
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat, OffsetCommit,
  * TxnOffsetCommit, OffsetDelete, DeleteGroups, ShareGroupHeartbeat, AlterShareGroupOffsets,
- * DeleteShareGroupOffsets; another api_key is a bug of the caller (asserted).
- * The answer may come in this call's effects or in those of a later event.
+ * DeleteShareGroupOffsets, StreamsGroupHeartbeat; another api_key is a bug of the caller
+ * (asserted). The answer may come in this call's effects or in those of a later event.
  *
  * The caller has already: checked the version, authorised, left out topics that are not authorised
  * or do not exist (and merges its own errors for those into the answer). OffsetCommit v10 names

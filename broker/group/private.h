@@ -21,6 +21,7 @@ struct group_key;
 struct group_type;
 struct metadata_image;
 struct share_group;
+struct streams_group;
 
 /* A new member cannot send heartbeats before its JoinGroup is answered, and its connection is not
  * read meanwhile; so its first join ends after this time, whatever its session timeout. */
@@ -50,6 +51,7 @@ enum group_type_id {
     GROUP_TYPE_CLASSIC,
     GROUP_TYPE_CONSUMER,
     GROUP_TYPE_SHARE,
+    GROUP_TYPE_STREAMS,
     GROUP_TYPE_COUNT,
 };
 
@@ -149,6 +151,7 @@ struct group {
     /* The state of each other type; NULL unless the group has that type. */
     struct consumer_group *consumer;
     struct share_group *share;
+    struct streams_group *streams;
     /* Of the other types (change.h): */
     bool rewrite;                      /* a batch was lost: memory is ahead of the log */
     uint64_t last_append;              /* id of the group's newest uncommitted batch; 0: none */

@@ -140,6 +140,7 @@ static const struct {
     {WIRE_API_DELETE_GROUPS, refuse_delete_groups},
     {WIRE_API_OFFSET_DELETE, refuse_offset_delete},
     {WIRE_API_CONSUMER_GROUP_HEARTBEAT, refuse_consumer_heartbeat},
+    {WIRE_API_STREAMS_GROUP_HEARTBEAT, refuse_plainly},
     {WIRE_API_SHARE_GROUP_HEARTBEAT, refuse_plainly},
     {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, refuse_plainly},
     {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, refuse_plainly},
@@ -226,6 +227,13 @@ static void spoil_consumer_heartbeat(void *body, int16_t error)
     spoil(&r->error_code, error);
 }
 
+static void spoil_streams_heartbeat(void *body, int16_t error)
+{
+    struct wire_streams_group_heartbeat_response *r = body;
+    wire_init(&wire_msg_streams_group_heartbeat_response, r);
+    r->error_code = error;
+}
+
 static void spoil_share_heartbeat(void *body, int16_t error)
 {
     *(struct wire_share_group_heartbeat_response *)body =
@@ -256,6 +264,7 @@ static const struct {
     {WIRE_API_SYNC_GROUP, spoil_sync},
     {WIRE_API_LEAVE_GROUP, spoil_leave},
     {WIRE_API_CONSUMER_GROUP_HEARTBEAT, spoil_consumer_heartbeat},
+    {WIRE_API_STREAMS_GROUP_HEARTBEAT, spoil_streams_heartbeat},
     {WIRE_API_SHARE_GROUP_HEARTBEAT, spoil_share_heartbeat},
     {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, spoil_alter_share_offsets},
     {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, spoil_delete_share_offsets},

@@ -1,6 +1,7 @@
 /* The shard: its life, and its events handed on. */
 #include "broker/group/consumer/consumer.h"
 #include "broker/group/share/share.h"
+#include "broker/group/streams/streams.h"
 #include "broker/group/types.h"
 #include "metadata/image/image.h"
 
@@ -20,6 +21,7 @@ struct group_config group_config_defaults(void)
         .consumer_upgrade = true,
         .consumer_downgrade = true,
         .share_max_size = 200,
+        .streams_max_size = INT32_MAX,
     };
 }
 
@@ -152,6 +154,18 @@ static void run_timer(struct step *s, struct group_timer *timer)
     case GROUP_TIMER_SHARE_MAINTAIN:
         share_group_maintain(s, container_of(timer, struct share_group, maintain));
         break;
+    case GROUP_TIMER_STREAMS_SESSION:
+        streams_member_expel(s, container_of(timer, struct streams_member, base.session),
+                             "member expired");
+        break;
+    case GROUP_TIMER_STREAMS_REVOCATION:
+        streams_member_expel(s, container_of(timer, struct streams_member, revocation),
+                             "member is too slow to rebalance");
+        break;
+    case GROUP_TIMER_STREAMS_INITIAL:
+        streams_group_initial_delay_ended(s,
+                                          container_of(timer, struct streams_group, initial_delay));
+        break;
     }
 }
 
@@ -192,6 +206,7 @@ static const struct {
     {WIRE_API_SHARE_GROUP_HEARTBEAT, share_group_heartbeat_handle},
     {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, share_group_alter_offsets_handle},
     {WIRE_API_DELETE_SHARE_GROUP_OFFSETS, share_group_delete_offsets_handle},
+    {WIRE_API_STREAMS_GROUP_HEARTBEAT, streams_heartbeat_handle},
 };
 
 bool group_shard_is_active(const struct group_shard *shard)

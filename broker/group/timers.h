@@ -18,6 +18,9 @@ enum group_timer_kind {
     GROUP_TIMER_CONSUMER_REBALANCE, /* it takes too long for a step of a rebalance */
     GROUP_TIMER_SHARE_SESSION,      /* of a member of a share group */
     GROUP_TIMER_SHARE_MAINTAIN,     /* a share group looks for state to initialize or delete */
+    GROUP_TIMER_STREAMS_SESSION,    /* of a member of a streams group */
+    GROUP_TIMER_STREAMS_REVOCATION, /* it takes too long to revoke tasks */
+    GROUP_TIMER_STREAMS_INITIAL,    /* the first assignment waits for more members */
 };
 
 /* Zeroed: not armed. */

@@ -4,6 +4,7 @@
 #include "broker/group/consumer/consumer.h"
 #include "broker/group/records.h"
 #include "broker/group/share/share.h"
+#include "broker/group/streams/streams.h"
 
 static const char *classic_state(const struct group *g)
 {
@@ -61,4 +62,5 @@ const struct group_type *const GROUP_TYPES[GROUP_TYPE_COUNT] = {
     [GROUP_TYPE_CLASSIC] = &CLASSIC_TYPE,
     [GROUP_TYPE_CONSUMER] = &CONSUMER_TYPE,
     [GROUP_TYPE_SHARE] = &SHARE_GROUP_TYPE,
+    [GROUP_TYPE_STREAMS] = &STREAMS_TYPE,
 };

@@ -2,6 +2,7 @@
 #include "broker/link/forward.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 
 #include "base/mem.h"
 #include "broker/link/channel.h"
@@ -12,7 +13,8 @@ enum {
     ENVELOPE_VERSION = 0,
     PRINCIPAL_VERSION = 0,
     CREATE_TOPICS_VERSION = 7,
-    CREATE_TIMEOUT_MS = 10000
+    CREATE_TIMEOUT_MS = 10000,
+    FAILURE_BYTES_MAX = 1024
 };
 
 struct forwarded {
@@ -26,7 +28,11 @@ struct forwarded {
 struct creation {
     struct list node;
     struct broker_forward *forward;
-    char *name;
+    char *name; /* of the topic, or of the set of topics */
+    /* Of a set: it is kept for a while after a failure, so that it is not tried again at once. */
+    int64_t keep_ms;
+    char *failure; /* NULL: it is under way */
+    int64_t kept_until_ms;
 };
 
 struct broker_forward {
@@ -219,6 +225,7 @@ static void creation_free(struct creation *creation)
 {
     list_remove(&creation->node);
     mem_free(creation->name);
+    mem_free(creation->failure);
     mem_free(creation);
 }
 
@@ -228,24 +235,41 @@ static bool creation_not_controller(const void *response)
     return answer->topics_count > 0 && answer->topics[0].error_code == ERR_NOT_CONTROLLER;
 }
 
+/* Logs the outcome for one topic, and notes the first failure. */
+static void note_outcome(struct creation *creation, struct slice topic, enum err e,
+                         struct slice why)
+{
+    const struct log *log = creation->forward->broker->log;
+    if (e == ERR_NONE) {
+        log_info(log, "forward", "topic created", "topic=%.*s", SLICE_ARG(topic));
+    } else if (e != ERR_TOPIC_ALREADY_EXISTS) {
+        log_warn(log, "forward", "topic not created", "topic=%.*s error=%s reason=\"%.*s\"",
+                 SLICE_ARG(topic), err_name(e), SLICE_ARG(why));
+        if (creation->failure == NULL) {
+            char text[FAILURE_BYTES_MAX];
+            snprintf(text, sizeof text, "%.*s: %.*s", SLICE_ARG(topic),
+                     SLICE_ARG(why.len > 0 ? why : slice_str(err_name(e))));
+            creation->failure = slice_dup_str(slice_str(text));
+        }
+    }
+}
+
 static void on_created(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
     struct creation *creation = arg;
     const struct wire_create_topics_response *answer = response;
-    struct slice why = SLICE_NULL;
-    if (e == ERR_NONE && answer->topics_count == 1) {
-        e = (enum err)answer->topics[0].error_code;
-        why = answer->topics[0].error_message;
+    if (e != ERR_NONE) {
+        note_outcome(creation, slice_str(creation->name), e, SLICE_NULL);
     }
-    if (e == ERR_NONE) {
-        log_info(creation->forward->broker->log, "forward", "topic created", "topic=%s",
-                 creation->name);
-    } else if (e != ERR_TOPIC_ALREADY_EXISTS) {
-        log_warn(creation->forward->broker->log, "forward", "topic not created",
-                 "topic=%s error=%s reason=\"%.*s\"", creation->name, err_name(e), SLICE_ARG(why));
+    for (int32_t i = 0; e == ERR_NONE && i < answer->topics_count; i++) {
+        const struct wire_create_topics_response_topics *topic = &answer->topics[i];
+        note_outcome(creation, topic->name, (enum err)topic->error_code, topic->error_message);
     }
-    creation_free(creation);
+    creation->kept_until_ms = net_now_ms(creation->forward->broker->loop) + creation->keep_ms;
+    if (creation->failure == NULL || creation->keep_ms == 0) {
+        creation_free(creation);
+    }
 }
 
 static void on_created_for_client(void *arg, enum err e, const void *response,
@@ -371,19 +395,53 @@ static void create_as_client(struct creation *creation,
     }
 }
 
-void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
-                                 const struct net_request *client)
+/* Also forgets the failures whose time is over. */
+static const struct creation *creation_find(struct broker_forward *forward, struct slice name)
 {
     LIST_EACH(node, &forward->creations)
     {
-        if (slice_eq_str(name, LIST_ENTRY(node, struct creation, node)->name)) {
-            return;
+        struct creation *creation = LIST_ENTRY(node, struct creation, node);
+        if (creation->failure != NULL &&
+            net_now_ms(forward->broker->loop) >= creation->kept_until_ms) {
+            creation_free(creation);
+        } else if (slice_eq_str(name, creation->name)) {
+            return creation;
         }
     }
+    return NULL;
+}
+
+static struct creation *creation_new(struct broker_forward *forward, struct slice name)
+{
     struct creation *creation = MEM_NEW(struct creation);
     creation->forward = forward;
     creation->name = slice_dup_str(name);
     list_add_tail(&forward->creations, &creation->node);
+    return creation;
+}
+
+const char *broker_forward_create_topics(struct broker_forward *forward, const char *set,
+                                         struct wire_create_topics_request *request,
+                                         const struct net_request *client, int64_t keep_ms)
+{
+    const struct creation *known = creation_find(forward, slice_str(set));
+    if (known != NULL) {
+        return known->failure;
+    }
+    struct creation *creation = creation_new(forward, slice_str(set));
+    creation->keep_ms = keep_ms;
+    request->timeout_ms = CREATE_TIMEOUT_MS / 2;
+    create_as_client(creation, request, client);
+    return NULL;
+}
+
+void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
+                                 const struct net_request *client)
+{
+    if (creation_find(forward, name) != NULL) {
+        return;
+    }
+    struct creation *creation = creation_new(forward, name);
     struct arena arena = {0};
     struct wire_create_topics_request request;
     struct wire_create_topics_request_topics topic;

@@ -46,4 +46,12 @@ enum err broker_forward_decode(const void *envelope, int16_t api, int16_t versio
 void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
                                  const struct net_request *client);
 
+/* The same for the topics of `request`, whose timeout is set here. `set` names them as a whole, and
+ * must not be a legal topic name. Nothing is sent while the set is being created, or for `keep_ms`
+ * after that has failed. Returns the reason of such a failure, valid until the next call, or NULL.
+ */
+const char *broker_forward_create_topics(struct broker_forward *forward, const char *set,
+                                         struct wire_create_topics_request *request,
+                                         const struct net_request *client, int64_t keep_ms);
+
 #endif

@@ -39,7 +39,15 @@ static const struct metric states[STATES] = {
     [OFFSETS] = {MANAGER("numoffsets"), METRIC_GAUGE, "Committed offsets kept here."},
 };
 
+static const struct metric streams_groups[] = {
+    {"kafka_server_group_coordinator_metrics_streams_group_count", METRIC_GAUGE,
+     "Streams groups coordinated here, by state."},
+};
+static const char *const streams_states[] = {"Empty",       "NotReady", "Assigning",
+                                             "Reconciling", "Stable",   "Dead"};
+
 struct gathering {
+    double streams[ARRAY_LEN(streams_states)];
     const struct broker_metrics *m;
     int64_t now_ms;
     struct metrics_sheet *offsets;
@@ -77,6 +85,9 @@ static void add_group(void *arg, const struct group_view *view)
     buf_put_slice(&g->group, view->id);
     metrics_label(g->members, "consumergroup", view->id);
     metrics_row(g->members)[0] = (double)view->members;
+    for (size_t i = 0; strcmp(view->type, "streams") == 0 && i < ARRAY_LEN(streams_states); i++) {
+        g->streams[i] += strcmp(view->state, streams_states[i]) == 0;
+    }
 }
 
 /* Without the leader's word the lag is left out: 0 would look healthy. */
@@ -140,6 +151,11 @@ void broker_metrics_groups(struct broker_metrics *m, struct metrics_page *page)
     }
     end_topic(&g);
     memcpy(metrics_row(metrics_sheet(page, states, ARRAY_LEN(states))), all, sizeof all);
+    struct metrics_sheet *by_state = metrics_sheet(page, streams_groups, ARRAY_LEN(streams_groups));
+    for (size_t i = 0; i < ARRAY_LEN(streams_states); i++) {
+        metrics_label(by_state, "state", slice_str(streams_states[i]));
+        metrics_row(by_state)[0] = g.streams[i];
+    }
     buf_fini(&g.group);
     buf_fini(&g.topic);
 }

@@ -1,40 +1,6 @@
 /* Topic names; see names.h. */
 #include "controller/decide/names.h"
 
-static bool is_legal(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-}
-
-enum err decide_name_check(struct slice name, struct arena *arena, struct slice *why)
-{
-    if (name.len == 0) {
-        *why = decide_text(arena, "Topic name is invalid: the empty string is not allowed");
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
-    if (slice_eq_str(name, ".") || slice_eq_str(name, "..")) {
-        *why = decide_text(arena, "Topic name is invalid: '%.*s' is not allowed", SLICE_ARG(name));
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
-    if (name.len > DECIDE_NAME_BYTES_MAX) {
-        *why = decide_text(arena,
-                           "Topic name is invalid: the length is %zu, the longest allowed is %d",
-                           name.len, DECIDE_NAME_BYTES_MAX);
-        return ERR_INVALID_TOPIC_EXCEPTION;
-    }
-    for (size_t i = 0; i < name.len; i++) {
-        if (!is_legal(name.data[i])) {
-            *why = decide_text(arena,
-                               "Topic name is invalid: '%.*s' contains one or more characters "
-                               "other than ASCII alphanumerics, '.', '_' and '-'",
-                               SLICE_ARG(name));
-            return ERR_INVALID_TOPIC_EXCEPTION;
-        }
-    }
-    return ERR_NONE;
-}
-
 struct slice decide_name_normal(struct slice name, struct arena *arena)
 {
     uint8_t *text = arena_alloc(arena, name.len + 1);
@@ -83,7 +49,7 @@ static const struct metadata_topic *search(const struct metadata_image *image, u
 const struct metadata_topic *decide_name_collision(const struct metadata_image *image,
                                                    struct slice name)
 {
-    uint8_t text[DECIDE_NAME_BYTES_MAX];
+    uint8_t text[METADATA_TOPIC_NAME_BYTES_MAX];
     ASSERT(name.len <= sizeof text);
     memcpy(text, name.data, name.len);
     return search(image, text, name.len, 0);

@@ -228,7 +228,7 @@ static enum err assign_partitions(struct creation *c,
 static enum err check_name(struct creation *c, struct slice name, struct slice *why)
 {
     const struct decide_input *in = c->in;
-    TRY(decide_name_check(name, in->arena, why));
+    TRY(metadata_topic_name_check(name, in->arena, why));
     if (slice_eq_str(name, "__cluster_metadata")) {
         *why = decide_text(in->arena, "Creation of internal topic __cluster_metadata is "
                                       "prohibited.");

@@ -47,6 +47,7 @@ class Names:
     consumers: str = "secret-consumers"  # a consumer group with one member
     sharers: str = "secret-sharers"  # a share group with one member
     idle_sharers: str = "secret-idle-sharers"  # has state and no members
+    streams: str = "secret-streams"  # a streams group with one member
     txn: str = "secret-txn"  # has an open transaction
     idle_txn: str = "secret-idle-txn"
     producer_id: int = -1
@@ -63,7 +64,7 @@ class Names:
 
 
 NAMED = ("topic", "doomed_topic", "group", "doomed_group", "classic", "consumers", "txn",
-         "idle_txn", "user", "sharers", "idle_sharers")
+         "idle_txn", "user", "sharers", "idle_sharers", "streams")
 
 
 @dataclass(frozen=True)
@@ -159,6 +160,12 @@ def share_offsets(n: Names) -> Body:
 def subscribe(n: Names, **to: Any) -> Body:
     return dict(GroupId=n.consumers, MemberId="member", MemberEpoch=0, RebalanceTimeoutMs=WAIT_MS,
                 TopicPartitions=[], **to)
+
+
+def join_streams(n: Names) -> Body:
+    return dict(GroupId=n.streams, MemberId="member", RebalanceTimeoutMs=WAIT_MS, ActiveTasks=[],
+                StandbyTasks=[], WarmupTasks=[],
+                Topology=dict(Subtopologies=[dict(SubtopologyId="0", SourceTopics=[n.topic])]))
 
 
 def producer(n: Names) -> Body:
@@ -288,6 +295,10 @@ PROBES = [
           lambda n: dict(GroupIds=[n.consumers], IncludeAuthorizedOperations=True), reveals=True),
     Probe("ConsumerGroupHeartbeat", "", GROUP,
           lambda n: subscribe(n, SubscribedTopicNames=[n.topic])),
+    Probe("StreamsGroupHeartbeat", "", GROUP, join_streams),
+    Probe("StreamsGroupDescribe", "", GROUP,
+          lambda n: dict(GroupIds=[n.streams], IncludeAuthorizedOperations=True), reveals=True),
+    Probe("StreamsGroupTopologyDescriptionUpdate", "", GROUP, lambda n: dict(GroupId=n.streams)),
 
     # ---- share groups ----
     Probe("ShareGroupHeartbeat", "", GROUP, share),
@@ -480,6 +491,8 @@ class Scene:
                   lambda r: bool(r["Assignment"] and r["Assignment"]["TopicPartitions"]))
         self.must("ShareGroupHeartbeat", 1, share(self.names),
                   lambda r: bool(r["Assignment"]["TopicPartitions"]))
+        self.must("StreamsGroupHeartbeat", 1, join_streams(self.names),
+                  lambda r: bool(r["ActiveTasks"]))
 
     def add_transactions(self) -> None:
         for txn in Names.idle_txn, Names.txn:
@@ -527,4 +540,6 @@ STILL: dict[str, Any] = {
     "group.consumer.session.timeout.ms": 3600000,
     "group.consumer.max.session.timeout.ms": 3600000,
     "group.share.session.timeout.ms": 3600000, "group.share.max.session.timeout.ms": 3600000,
+    "group.streams.session.timeout.ms": 3600000, "group.streams.max.session.timeout.ms": 3600000,
+    "group.streams.initial.rebalance.delay.ms": 0,
     "log.retention.ms": -1, "auto.leader.rebalance.enable": "false"}

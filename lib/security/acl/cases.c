@@ -149,6 +149,16 @@ CASE(found_by_expression, "for all topics that it finds")
     return true;
 }
 
+CASE(topics_of_topology, "for all topics of the topology")
+{
+    return true;
+}
+
+CASE(internal_topics_are_missing, "for all internal topics that are missing")
+{
+    return true;
+}
+
 CASE(members_have_topics, "for all topics that members have")
 {
     return true;

@@ -24,6 +24,8 @@ extern const struct acl_case acl_case_of_many_transactions;
 extern const struct acl_case acl_case_for_another;
 extern const struct acl_case acl_case_tokens_of_others;
 extern const struct acl_case acl_case_found_by_expression;
+extern const struct acl_case acl_case_topics_of_topology;
+extern const struct acl_case acl_case_internal_topics_are_missing;
 extern const struct acl_case acl_case_members_have_topics;
 extern const struct acl_case acl_case_all_topics;
 

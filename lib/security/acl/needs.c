@@ -171,6 +171,16 @@ const struct acl_need acl_needs[] = {
     {API(WRITE_SHARE_GROUP_STATE), MAY(CLUSTER_ACTION, CLUSTER), ALL_ITEMS},
     {API(DELETE_SHARE_GROUP_STATE), MAY(CLUSTER_ACTION, CLUSTER), ALL_ITEMS},
     {API(READ_SHARE_GROUP_STATE_SUMMARY), MAY(CLUSTER_ACTION, CLUSTER), ALL_ITEMS},
+    {API(STREAMS_GROUP_HEARTBEAT), MAY(READ, GROUP), WHOLE, .names = "GroupId"},
+    {API(STREAMS_GROUP_HEARTBEAT), MAY(DESCRIBE, TOPIC), HANDLER, .names = "Topology",
+     WHEN(topics_of_topology), .told = "TOPIC_AUTHORIZATION_FAILED"},
+    {API(STREAMS_GROUP_HEARTBEAT), MAY(CREATE, TOPIC), HANDLER, .names = "Topology", OR(CREATE),
+     WHEN(internal_topics_are_missing), .told = "none is created, and the status says why"},
+    {API(STREAMS_GROUP_DESCRIBE), MAY(DESCRIBE, GROUP), ITEMS, .names = "GroupIds"},
+    {API(STREAMS_GROUP_DESCRIBE), MAY(DESCRIBE, TOPIC), HANDLER, .names = "Groups.Topology",
+     WHEN(topics_of_topology), .told = "the group emptied, TOPIC_AUTHORIZATION_FAILED"},
+    {API(STREAMS_GROUP_DESCRIBE), MAY(ALL, GROUP), TELLS("AuthorizedOperations"),
+     .names = "Groups.GroupId"},
     {API(DESCRIBE_SHARE_GROUP_OFFSETS), MAY(DESCRIBE, GROUP), ITEMS, .names = "Groups.GroupId"},
     {API(DESCRIBE_SHARE_GROUP_OFFSETS), MAY(DESCRIBE, TOPIC), ITEMS,
      .names = "Groups.Topics.TopicName"},
@@ -180,6 +190,7 @@ const struct acl_need acl_needs[] = {
     {API(ALTER_SHARE_GROUP_OFFSETS), MAY(READ, TOPIC), ITEMS, .names = "Topics.TopicName"},
     {API(DELETE_SHARE_GROUP_OFFSETS), MAY(DELETE, GROUP), WHOLE, .names = "GroupId"},
     {API(DELETE_SHARE_GROUP_OFFSETS), MAY(READ, TOPIC), ITEMS, .names = "Topics.TopicName"},
+    {API(STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE), MAY(READ, GROUP), WHOLE, .names = "GroupId"},
     {API(UNREGISTER_CONTROLLER), MAY(ALTER, CLUSTER), WHOLE},
     {API(DESCRIBE_BROKERS), MAY(DESCRIBE, CLUSTER), WHOLE},
     {API(MIGRATE), MAY(CLUSTER_ACTION, CLUSTER), WHOLE},
@@ -353,6 +364,7 @@ const struct acl_mirror acl_mirrors[] = {
     {WIRE_API_READ_SHARE_GROUP_STATE_SUMMARY,
      NULL,
      {{"Topics", "Results", "TopicId"}, {"Partitions", "Partitions", "Partition"}}},
+    {WIRE_API_STREAMS_GROUP_DESCRIBE, NULL, {{"GroupIds", "Groups", ">GroupId"}}},
 };
 const size_t acl_mirrors_count = ARRAY_LEN(acl_mirrors);
 

@@ -58,9 +58,9 @@ static void two_brokers(struct world *w)
 START_TEST(refuses_names)
 {
     struct world w;
-    char longest[DECIDE_NAME_BYTES_MAX + 2];
+    char longest[METADATA_TOPIC_NAME_BYTES_MAX + 2];
     memset(longest, 'n', sizeof longest);
-    longest[DECIDE_NAME_BYTES_MAX + 1] = '\0';
+    longest[METADATA_TOPIC_NAME_BYTES_MAX + 1] = '\0';
     two_brokers(&w);
     const char *bad[] = {"", ".", "..", "a b", "a/b", "\xc3\xa4", "a\nb", longest};
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
