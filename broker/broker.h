@@ -4,6 +4,7 @@
  * (scripts/layers.py has the floors):
  *
  *   api/          the handlers, one request a file
+ *   queues/       share partitions and share sessions; drives share/
  *   clients/      listeners, fetch sessions, what is known of a client, hints of new leaders
  *   coordinator/  drives the coordinators of groups, transactions and share state that are led here
  *   fetcher/      followers pull from their leaders
@@ -44,6 +45,7 @@ struct broker_lifecycle;
 struct broker_listening;
 struct broker_producer_ids;
 struct broker_publisher;
+struct broker_queues;
 struct broker_replicas;
 struct broker_sessions;
 struct broker_share_asks;
@@ -144,6 +146,7 @@ struct broker {
     struct broker_isr *isr;
     struct broker_assign *assign;
     struct broker_sessions *sessions;
+    struct broker_queues *queues;
     struct broker_groups *groups;
     struct broker_peers *peers;
     struct broker_txns *txns;

@@ -10,6 +10,7 @@
 #include "broker/dynamic.h"
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/lifecycle.h"
+#include "broker/queues/queues.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
 #include "daemon/batch.h"
@@ -288,6 +289,7 @@ static void publish(void *arg)
     if (changes.topics) {
         broker_share_states_topics_changed(broker->share_states);
     }
+    broker_queues_publish(broker->queues);
     if (changes.brokers) {
         broker_fetchers_brokers_changed(broker);
         broker_replicas_check_low(broker);

@@ -31,6 +31,7 @@
 #include "broker/news.h"
 #include "broker/observer.h"
 #include "broker/publish.h"
+#include "broker/queues/queues.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
@@ -247,6 +248,7 @@ static void new_parts(struct broker *broker)
     broker->producer_ids = broker_producer_ids_new(broker);
     broker->forward = broker_forward_new(broker);
     broker->sessions = broker_sessions_new(broker);
+    broker->queues = broker_queues_new(broker);
     broker->groups = broker_groups_new(broker);
     broker->peers = broker_peers_new(broker, "transactions");
     broker->txns = broker_txns_new(broker);
@@ -533,6 +535,7 @@ void broker_server_free(struct broker_server *server)
     close_pages(server);
     broker_dirs_unwatch_space(broker);
     broker_sessions_free(broker->sessions); /* answers parked fetches */
+    broker_queues_free(broker->queues);
     broker_listening_free(broker);
     broker_observer_free(server->observer);
     broker_groups_free(broker->groups);

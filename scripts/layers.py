@@ -33,6 +33,7 @@ FLOORS = {
 PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
         "controller/decide", "broker/partition", "broker/group", "broker/txn",
         "broker/share_state",
+        "broker/share",
         "migrate/tree"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
@@ -51,6 +52,7 @@ ROOMS = {
     "broker/link": 3, "broker/fetcher": 3,
     "broker/cleaner": 4, "broker/coordinator": 4,
     "broker/clients": 5,
+    "broker/queues": 5,
     "broker/api": 6,
     "broker/metrics": 7,
     "broker/console": 8,
@@ -89,6 +91,7 @@ PUBLIC = {
     "broker/group": "*",
     "broker/txn": "*",
     "broker/share_state": ["shard.h", "ranges.h", "messages.h"],
+    "broker/share": "*",
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/permit": "*",
@@ -99,6 +102,7 @@ PUBLIC = {
     "broker/coordinator": ["groups.h", "log_ends.h", "txns.h", "txn_ask.h", "share_ask.h",
                            "share_states.h"],
     "broker/clients": "*",
+    "broker/queues": "queues.h",
     "broker/api": "api.h",
     "broker/metrics": "metrics.h",
     "broker/console": "console.h",

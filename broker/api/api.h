@@ -12,6 +12,8 @@ void broker_prepare(void *broker, struct net_request *req);
 /* The data plane. */
 void broker_api_produce(void *broker, struct net_request *req);
 void broker_api_fetch(void *broker, struct net_request *req);
+void broker_api_share_fetch(void *broker, struct net_request *req);
+void broker_api_share_acknowledge(void *broker, struct net_request *req);
 void broker_api_list_offsets(void *broker, struct net_request *req);
 void broker_api_offset_for_leader_epoch(void *broker, struct net_request *req);
 void broker_api_describe_producers(void *broker, struct net_request *req);

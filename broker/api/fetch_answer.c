@@ -16,11 +16,11 @@ static void release_read(void *arg)
     mem_free(read);
 }
 
-static struct net_file take_file(struct fetch_result *result)
+struct net_file fetch_take_file(struct store_read *piece)
 {
     struct store_read *read = MEM_NEW(struct store_read);
-    *read = result->read;
-    result->read = (struct store_read){0};
+    *read = *piece;
+    *piece = (struct store_read){0};
     return (struct net_file){.fd = store_file_fd(read->file),
                              .pos = (int64_t)read->position,
                              .len = read->length,
@@ -223,7 +223,7 @@ void fetch_fill_responses(struct fetch *fetch, struct wire_fetch_response *respo
         fill_partition(fetch, result, &all[used++], &hinted);
         topic->partitions_count++;
         if (result->read.length > 0) {
-            files[(*file_count)++] = take_file(result);
+            files[(*file_count)++] = fetch_take_file(&result->read);
             rotate(fetch->session, result->entry);
         }
     }

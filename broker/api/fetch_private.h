@@ -47,6 +47,9 @@ static inline bool fetch_is_follower(const struct fetch *fetch)
     return fetch_session_is_follower(fetch->session);
 }
 
+/* fetch_answer.c: the piece as a range for net_reply_files(), which unpins it. */
+struct net_file fetch_take_file(struct store_read *piece);
+
 /* fetch_answer.c: does an answer have to name the partition? */
 bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result);
 

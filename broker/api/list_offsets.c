@@ -3,7 +3,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
-#include "broker/api/time_search.h"
+#include "broker/replica/log/time_search.h"
 #include "broker/replica/log/txn.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/wire.h"

@@ -53,6 +53,7 @@ void broker_metrics_gather(void *metrics, struct metrics_page *page)
         gather_listeners,          broker_metrics_replicas, broker_metrics_cluster,
         broker_metrics_disks,      broker_metrics_topics,   broker_metrics_groups,
         broker_metrics_partitions, broker_metrics_clients,  broker_metrics_share_states,
+        broker_metrics_queues,
     };
     struct broker_metrics *m = metrics;
     if (m->controller != NULL) {

@@ -165,7 +165,24 @@ static double records_of(const struct wire_fetch_response *response)
     return (double)bytes;
 }
 
-/* What a controller has told its client. */
+static double shared_records_of(const struct wire_share_fetch_response *response)
+{
+    size_t bytes = 0;
+    for (int32_t t = 0; t < response->responses_count; t++) {
+        for (int32_t p = 0; p < response->responses[t].partitions_count; p++) {
+            bytes += response->responses[t].partitions[p].records.len;
+        }
+    }
+    return (double)bytes;
+}
+
+int32_t daemon_door_fetch_delay_ms(struct daemon_door *door, const struct net_request *req)
+{
+    const struct metadata_image *image = quotas_of(door);
+    return image == NULL ? 0 : daemon_throttle_fetch_delay_ms(&door->throttle, image, req);
+}
+
+/* What a controller, or the handler, has told its client. */
 static int32_t told_delay_ms(const struct net_request *req, const void *response)
 {
     const struct wire_message *m = wire_response(req->header.api_key);
@@ -193,6 +210,9 @@ static const void *throttled(struct daemon_door *door, const struct metadata_ima
     if (req->header.api_key == WIRE_API_FETCH) {
         daemon_throttle_count(&door->throttle, image, req, METADATA_QUOTA_FETCH,
                               records_of(response));
+    } else if (req->header.api_key == WIRE_API_SHARE_FETCH) {
+        daemon_throttle_count(&door->throttle, image, req, METADATA_QUOTA_FETCH,
+                              shared_records_of(response));
     }
     int32_t delay_ms = daemon_throttle_delay_ms(&door->throttle, image, req);
     delay_ms = (int32_t)max_i64(delay_ms, told_delay_ms(req, response));

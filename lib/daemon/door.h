@@ -99,6 +99,10 @@ struct metadata_cause daemon_request_cause(const struct net_request *req);
 int32_t daemon_door_fetch_bytes(const struct daemon_door *door, const struct net_request *req,
                                 int32_t limit);
 
+/* How long this client is over its quota of fetched bytes. ShareFetch asks before it locks records,
+ * and is not held up for them afterwards. */
+int32_t daemon_door_fetch_delay_ms(struct daemon_door *door, const struct net_request *req);
+
 /* As causes have it: null for User:ANONYMOUS. */
 struct slice daemon_named_principal(struct slice principal);
 

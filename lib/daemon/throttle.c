@@ -210,28 +210,40 @@ static bool is_held_up_by(int16_t api, enum metadata_quota_key key)
            api == (key == METADATA_QUOTA_PRODUCE ? WIRE_API_PRODUCE : WIRE_API_FETCH);
 }
 
+static int32_t delay_by(struct daemon_throttle *t, const struct metadata_image *image,
+                        struct client client, enum metadata_quota_key key)
+{
+    struct metadata_quota_entity counted;
+    double quota = metadata_quota_for(image, key, client.user, client.client_id, &counted);
+    struct counter *c = quota > 0 ? find_counter(t, &counted) : NULL;
+    if (c == NULL) {
+        return 0;
+    }
+    int64_t delay = quota_window_delay_ms(&c->windows[key], &t->form, net_now_ms(t->loop),
+                                          limit_of(key, quota));
+    /* What a request took of the loop is paid for within a second. */
+    return (int32_t)min_i64(delay,
+                            key == METADATA_QUOTA_REQUEST ? MS_PER_SECOND : DAEMON_THROTTLE_MS_MAX);
+}
+
 int32_t daemon_throttle_delay_ms(struct daemon_throttle *t, const struct metadata_image *image,
                                  const struct net_request *req)
 {
     struct client client = client_of(req);
     int64_t longest = 0;
     for (int key = 0; key < COUNTED_KEYS; key++) {
-        struct metadata_quota_entity counted;
-        if (!is_held_up_by(req->header.api_key, (enum metadata_quota_key)key)) {
-            continue;
-        }
-        double quota = metadata_quota_for(image, (enum metadata_quota_key)key, client.user,
-                                          client.client_id, &counted);
-        struct counter *c = quota > 0 ? find_counter(t, &counted) : NULL;
-        if (c != NULL) {
-            int64_t delay = quota_window_delay_ms(&c->windows[key], &t->form, net_now_ms(t->loop),
-                                                  limit_of((enum metadata_quota_key)key, quota));
-            /* What a request took of the loop is paid for within a second. */
-            longest = max_i64(longest, key == METADATA_QUOTA_REQUEST ? min_i64(delay, MS_PER_SECOND)
-                                                                     : delay);
+        if (is_held_up_by(req->header.api_key, (enum metadata_quota_key)key)) {
+            longest = max_i64(longest, delay_by(t, image, client, (enum metadata_quota_key)key));
         }
     }
-    return (int32_t)min_i64(longest, DAEMON_THROTTLE_MS_MAX);
+    return (int32_t)longest;
+}
+
+int32_t daemon_throttle_fetch_delay_ms(struct daemon_throttle *t,
+                                       const struct metadata_image *image,
+                                       const struct net_request *req)
+{
+    return delay_by(t, image, client_of(req), METADATA_QUOTA_FETCH);
 }
 
 int32_t daemon_throttle_mutation_ms(struct daemon_throttle *t, const struct metadata_image *image,

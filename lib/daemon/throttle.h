@@ -61,6 +61,11 @@ bool daemon_throttle_spares(const struct net_request *req);
 int32_t daemon_throttle_delay_ms(struct daemon_throttle *throttle,
                                  const struct metadata_image *image, const struct net_request *req);
 
+/* The same for the bytes that it has fetched, whatever the request. */
+int32_t daemon_throttle_fetch_delay_ms(struct daemon_throttle *throttle,
+                                       const struct metadata_image *image,
+                                       const struct net_request *req);
+
 /* Who has created or deleted so many partitions, on the controller (KIP-599). */
 struct daemon_mutation {
     struct slice principal;

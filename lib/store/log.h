@@ -340,6 +340,11 @@ typedef bool store_batch_fn(void *arg, const struct store_batch *batch);
 enum err store_log_scan(struct store_log *log, int64_t offset, store_batch_fn *each,
                         void *arg) MUST_USE;
 
+/* The same for the whole batches of a piece. Any thread. With `nowait`, ERR_WOULD_BLOCK if a header
+ * is not cached. */
+enum err store_read_scan(const struct store_read *read, bool nowait, store_batch_fn *each,
+                         void *arg) MUST_USE;
+
 /* The first batch with a timestamp ≥ `timestamp`, from the log start offset on; the caller opens it
  * to find the record. `*found` false: none. The batch comes as a pinned piece: store_read_done().
  */

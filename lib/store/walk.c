@@ -46,7 +46,8 @@ static enum err fill(struct walk *walk)
                            walk->nowait);
 }
 
-enum err walk_next(struct walk *walk, struct store_batch *batch, bool *got)
+/* With `in_piece` the last batch may be incomplete, and is not returned. */
+static enum err next(struct walk *walk, struct store_batch *batch, bool *got, bool in_piece)
 {
     *got = walk->position < walk->end;
     if (!*got) {
@@ -55,6 +56,11 @@ enum err walk_next(struct walk *walk, struct store_batch *batch, bool *got)
     TRY(fill(walk));
     uint32_t in_chunk = walk->position - walk->chunk_at;
     struct slice head = slice_of(walk->chunk + in_chunk, walk->chunk_len - in_chunk);
+    if (in_piece &&
+        (head.len < WIRE_BATCH_PREFIX || wire_batch_size(head) > walk->end - walk->position)) {
+        *got = false;
+        return ERR_NONE;
+    }
     TRY(store_batch_parse(head, batch));
     if (batch->size > walk->end - walk->position) {
         return ERR_CORRUPT;
@@ -64,4 +70,29 @@ enum err walk_next(struct walk *walk, struct store_batch *batch, bool *got)
     walk->position += batch->size;
     walk->want = batch->size < WALK_CHUNK / 2 ? WALK_CHUNK : WIRE_BATCH_HEADER;
     return ERR_NONE;
+}
+
+enum err walk_next(struct walk *walk, struct store_batch *batch, bool *got)
+{
+    return next(walk, batch, got, false);
+}
+
+enum err store_read_scan(const struct store_read *read, bool nowait, store_batch_fn *each,
+                         void *arg)
+{
+    struct walk walk;
+    struct store_batch batch;
+    bool goes_on = true;
+    enum err e = ERR_NONE;
+    if (read->file == NULL) {
+        return ERR_NONE;
+    }
+    uint32_t position = (uint32_t)read->position;
+    TRY(begin(&walk, read->file, position, position + read->length, nowait));
+    while (goes_on) {
+        e = next(&walk, &batch, &goes_on, true);
+        goes_on = e == ERR_NONE && goes_on && each(arg, &batch);
+    }
+    walk_end(&walk);
+    return e;
 }

@@ -78,6 +78,20 @@ groups:
         annotations:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           action: "craft group describe {{ $labels.consumergroup }}: check that all members are running, or add more"
+      - alert: CraftQueueLags
+        expr: max by (group, topic) (craft_share_oldest_record_age_seconds) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "a record of {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for the share group {{ $labels.group }}"
+          action: "craft group describe {{ $labels.group }}: check that its members are running, or add more"
+      - alert: CraftDeadLettersWait
+        expr: sum by (group, topic) (craft_share_dead_letters_waiting) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "dead letters of {{ $labels.group }} for {{ $labels.topic }} are not being written"
+          action: "the leader's log names the cause under 'dead letters not written'; the queue stops when too many wait"
       - alert: CraftTransactionHangs
         expr: sum(kafka_server_replicamanager_partitionswithlatetransactionscount) > 0
         for: 5m

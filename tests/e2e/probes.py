@@ -329,6 +329,12 @@ PROBES = [
         ProducerId=n.producer_id, ProducerEpoch=n.producer_epoch,
         Topics=[dict(Name=n.doomed_topic, PartitionIndexes=[0])])])),
 
+    # ---- share consumers ----
+    *(Probe(api, "", GROUP, lambda n: dict(
+        GroupId=n.doomed_group, MemberId="m", ShareSessionEpoch=1,
+        Topics=[dict(TopicId=n.topic_id, Partitions=[dict(PartitionIndex=0)])]))
+      for api in ("ShareFetch", "ShareAcknowledge")),
+
     # ---- the share coordinator ----
     *(Probe(api, "", CLUSTER, lambda n: dict(GroupId=n.doomed_group, Topics=[
         dict(TopicId=n.topic_id, Partitions=[dict(Partition=0)])]))

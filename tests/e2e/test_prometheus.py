@@ -15,6 +15,8 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import DIR, ROOT, SKIPPED, Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from queues import Queue
+from wire import Connection
 
 SHIPPED = ROOT + "/packaging/monitoring"
 PROGRAM = shutil.which("prometheus", path=f"{os.environ['PATH']}:{ROOT}/build/prometheus/usr/bin")
@@ -102,6 +104,10 @@ def board_and_alerts_have_data(cluster: Cluster) -> None:
             wanted.append(compared[1])
 
         left = wanted
+        queue = Queue(lambda node: Connection("127.0.0.1", cluster.port(f"broker-{node}")), topic)
+        queue.produce(1)
+        with queue.member() as member:
+            member.take()
 
         def complete() -> bool:
             nonlocal left
@@ -124,4 +130,5 @@ def board_and_alerts_have_data(cluster: Cluster) -> None:
 if PROGRAM is None:
     print("SKIPPED: Prometheus is not here; `make prometheus` gets it")
     sys.exit(SKIPPED)
-main(needs_nodes=True, controllers=1, brokers=2, overrides=["craft.http.listener=127.0.0.1:0"])
+main(needs_nodes=True, controllers=1, brokers=2, overrides=[
+    "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1"])

@@ -194,6 +194,11 @@ enum err replica_read(struct replica *r, struct replica_read *read, struct store
     return e == ERR_WOULD_BLOCK ? start_lookup(r, read, read->query.offset) : e;
 }
 
+void replica_read_on_thread(struct broker *broker, net_fn *work, net_fn *done, void *arg)
+{
+    net_work_on(broker->replicas->lookups, work, done, arg);
+}
+
 /* ---- timestamps of segments ---- */
 
 struct preload {

@@ -53,6 +53,10 @@ enum err replica_read(struct replica *r, struct replica_read *read,
 /* At any time; `ready` is not called afterwards. NULL is allowed. */
 void replica_lookup_free(struct replica_lookup *lookup);
 
+/* Runs work(arg) on a thread that may wait for a disk, then done(arg) on the loop: for pieces that
+ * are pinned. */
+void replica_read_on_thread(struct broker *broker, net_fn *work, net_fn *done, void *arg);
+
 /* ---- timestamps of segments ---- */
 
 /* Has threads load them as store_log_load_timestamps() does, from the segment of `offset` on,

@@ -5,11 +5,11 @@ request 1-2 flexible 0+
     MemberId string nullable
     ShareSessionEpoch int32
     IsRenewAck bool 2+
-    Topics []struct
+    Topics []struct as ShareTopic
         TopicId uuid
-        Partitions []struct
+        Partitions []struct as SharePartition
             PartitionIndex int32
-            AcknowledgementBatches []struct
+            AcknowledgementBatches []struct as ShareAcknowledgement
                 FirstOffset int64
                 LastOffset int64
                 AcknowledgeTypes []int8
@@ -25,10 +25,10 @@ response 1-2 flexible 0+
             PartitionIndex int32
             ErrorCode int16
             ErrorMessage string nullable default null
-            CurrentLeader struct
+            CurrentLeader struct as ShareLeader
                 LeaderId int32
                 LeaderEpoch int32
-    NodeEndpoints []struct
+    NodeEndpoints []struct as ShareEndpoint
         NodeId int32
         Host string
         Port int32

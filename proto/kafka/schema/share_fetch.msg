@@ -11,11 +11,11 @@ request 1-2 flexible 0+
     BatchSize int32
     ShareAcquireMode int8 2+ ignorable
     IsRenewAck bool 2+
-    Topics []struct
+    Topics []struct as ShareTopic
         TopicId uuid
-        Partitions []struct
+        Partitions []struct as SharePartition
             PartitionIndex int32
-            AcknowledgementBatches []struct
+            AcknowledgementBatches []struct as ShareAcknowledgement
                 FirstOffset int64
                 LastOffset int64
                 AcknowledgeTypes []int8
@@ -36,7 +36,7 @@ response 1-2 flexible 0+
             ErrorMessage string nullable default null
             AcknowledgeErrorCode int16
             AcknowledgeErrorMessage string nullable default null
-            CurrentLeader struct
+            CurrentLeader struct as ShareLeader
                 LeaderId int32
                 LeaderEpoch int32
             Records records
@@ -44,7 +44,7 @@ response 1-2 flexible 0+
                 FirstOffset int64
                 LastOffset int64
                 DeliveryCount int16
-    NodeEndpoints []struct
+    NodeEndpoints []struct as ShareEndpoint
         NodeId int32
         Host string
         Port int32

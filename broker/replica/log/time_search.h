@@ -1,7 +1,7 @@
-/* The search of ListOffsets for a record by its time. Threads do it, a few segments at once: it
+/* The search for a record by its time. Threads do it, a few segments at once: it
  * reads indexes and batches that are rarely cached, and may decompress. */
-#ifndef BROKER_API_TIME_SEARCH_H
-#define BROKER_API_TIME_SEARCH_H
+#ifndef BROKER_REPLICA_LOG_TIME_SEARCH_H
+#define BROKER_REPLICA_LOG_TIME_SEARCH_H
 
 #include "broker/replica/log/read.h"
 

@@ -1,5 +1,5 @@
 /* Searching a log by time; see time_search.h. */
-#include "broker/api/time_search.h"
+#include "broker/replica/log/time_search.h"
 
 #include "base/mem.h"
 #include "proto/kafka/batch.h"

@@ -1,0 +1,95 @@
+/* See headers.h. */
+#include "broker/replica/log/headers.h"
+
+#include "base/mem.h"
+
+struct replica_headers *replica_headers_new(net_fn *ready, void *arg)
+{
+    struct replica_headers *headers = MEM_NEW(struct replica_headers);
+    headers->ready = ready;
+    headers->arg = arg;
+    return headers;
+}
+
+void replica_headers_free(struct replica_headers *headers)
+{
+    if (headers != NULL && headers->listing) {
+        headers->abandoned = true;
+    } else if (headers != NULL) {
+        replica_lookup_free(headers->lookup);
+        store_read_done(&headers->piece);
+        buf_fini(&headers->batches);
+        buf_fini(&headers->aborted);
+        mem_free(headers);
+    }
+}
+
+static bool add_batch(void *arg, const struct store_batch *batch)
+{
+    struct replica_headers *headers = arg;
+    buf_put(&headers->batches, batch, sizeof *batch);
+    return batch->last_offset < headers->query.last_offset &&
+           headers->batches.len < REPLICA_HEADERS_MAX * sizeof *batch;
+}
+
+static enum err list(struct replica_headers *headers, bool nowait)
+{
+    buf_reset(&headers->batches);
+    return store_read_scan(&headers->piece, nowait, add_batch, headers);
+}
+
+static void list_on_thread(void *arg)
+{
+    struct replica_headers *headers = arg;
+    headers->result = list(headers, false);
+}
+
+static void on_ready(void *arg)
+{
+    struct replica_headers *headers = arg;
+    headers->waiting = false;
+    headers->listing = false;
+    if (headers->abandoned) {
+        replica_headers_free(headers);
+    } else {
+        headers->ready(headers->arg);
+    }
+}
+
+static enum err find_piece(struct replica *r, struct replica_headers *headers)
+{
+    struct replica_read read = {.query = headers->query.piece,
+                                .aborted = headers->query.with_aborted ? &headers->aborted : NULL,
+                                .ready = on_ready,
+                                .arg = headers,
+                                .lookup = headers->lookup};
+    store_read_done(&headers->piece);
+    buf_reset(&headers->batches);
+    buf_reset(&headers->aborted);
+    enum err e = replica_read(r, &read, &headers->piece);
+    headers->lookup = read.lookup;
+    headers->waiting = e == ERR_WOULD_BLOCK;
+    return e;
+}
+
+enum err replica_headers_read(struct replica *r, struct replica_headers *headers,
+                              const struct replica_headers_query *query)
+{
+    if (headers->waiting) {
+        return ERR_WOULD_BLOCK;
+    }
+    if (headers->piece.file != NULL && headers->query.piece.offset == query->piece.offset &&
+        headers->query.with_aborted == query->with_aborted) {
+        return headers->result;
+    }
+    headers->query = *query;
+    TRY(find_piece(r, headers));
+    enum err e = list(headers, true);
+    headers->result = e;
+    if (e == ERR_WOULD_BLOCK) {
+        headers->waiting = true;
+        headers->listing = true;
+        replica_read_on_thread(r->broker, list_on_thread, on_ready, headers);
+    }
+    return e;
+}

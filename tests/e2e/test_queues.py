@@ -1,0 +1,390 @@
+#!/usr/bin/python3
+"""ShareFetch and ShareAcknowledge, dead letters and their metrics, on three brokers."""
+import re
+import urllib.request
+from contextlib import ExitStack
+
+from batches import GZIP
+from confluent_kafka import Message
+from guarded import Guarded, Session
+from lib import Cluster, case, main, read_all, unique, wait_for
+from queues import (ACCEPT, GAP, PATIENCE_S, REJECT, RELEASE, RENEW, TOPIC, Member, Queue, acquired,
+                    offsets_in)
+from txn import producer_of, write
+from wire import Connection
+
+UNKNOWN_SERVER_ERROR, NOT_LEADER, TOPIC_DENIED, GROUP_DENIED = -1, 6, 29, 30
+UNSUPPORTED_VERSION, INVALID_REQUEST, UNKNOWN_TOPIC_ID, INVALID_RECORD_STATE = 35, 42, 100, 121
+SESSION_NOT_FOUND, INVALID_EPOCH, SESSION_LIMIT = 122, 123, 133
+SESSIONS_MAX = 8
+LONG_MS = 600000  # a fetch that waits so long must be woken
+ENABLED = {"errors_deadletterqueue_group_enable": "true"}
+
+
+def queue_on(cluster: Cluster, replicas: list[int], start: int = 0, **settings: object) -> Queue:
+    def dial(node: int) -> Connection:
+        return Connection("127.0.0.1", cluster.port(f"broker-{node}"), PATIENCE_S)
+    return Queue(dial, topic_on(cluster, unique("queue"), replicas), start, **settings)
+
+
+def topic_on(cluster: Cluster, name: str, replicas: list[int], **settings: object) -> str:
+    with Connection("127.0.0.1", cluster.port("broker-1")) as connection:
+        response = connection.call("CreateTopics", 7, timeoutMs=60000, Topics=[{
+            "Name": name, "NumPartitions": -1, "ReplicationFactor": -1,
+            "Assignments": [{"BrokerIds": replicas}],
+            "Configs": [{"Name": key.replace("_", "."), "Value": str(value)}
+                        for key, value in settings.items()]}])
+    assert response["Topics"][0]["ErrorCode"] == 0, response
+    for node in {1, *replicas}:
+        expected = 0 if node == replicas[0] else NOT_LEADER
+        with Connection("127.0.0.1", cluster.port(f"broker-{node}")) as connection:
+            wait_for(lambda: connection.call("ListOffsets", 6, ReplicaId=-1, Topics=[
+                {"Name": name, "Partitions": [{"CurrentLeaderEpoch": -1, "Timestamp": -2}]}]
+            )["Topics"][0]["Partitions"][0]["ErrorCode"] == expected, PATIENCE_S, name)
+    return name
+
+
+def metric(cluster: Cluster, node: int, name: str, label: str = "") -> float | None:
+    log = cluster.log_text(f"broker-{node}")
+    port = re.findall(r"http: listening host=\S+ port=(\d+)", log)[-1]
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE_S) as page:
+        found = re.search(rf"^{name}\b.*{re.escape(label)}.* (\S+)$", page.read().decode(), re.M)
+    return float(found[1]) if found else None
+
+
+def gauge(cluster: Cluster, queue: Queue, name: str) -> float | None:
+    return metric(cluster, queue.leader(), "craft_share_" + name, queue.group)
+
+
+# ---- sessions ----
+
+@case
+def sessions_check_their_epochs(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1])
+    with queue.member() as ann:
+        for fields, error in (({"ShareSessionEpoch": 1}, SESSION_NOT_FOUND),
+                              ({"ShareSessionEpoch": -1}, SESSION_NOT_FOUND),
+                              ({"acks": [(0, 0, ACCEPT)]}, INVALID_REQUEST),
+                              ({"GroupId": None}, INVALID_REQUEST),
+                              ({"MemberId": "m" * 37}, INVALID_REQUEST),
+                              ({"ShareAcquireMode": 2}, INVALID_REQUEST),
+                              ({"IsRenewAck": True}, INVALID_REQUEST)):
+            ann.fetch(**fields)  # type: ignore[arg-type]
+            assert ann.last["ErrorCode"] == error, (fields, ann.last)
+        assert ann.acknowledge() == INVALID_EPOCH
+        assert ann.fetch(MaxRecords=0, MaxWaitMs=LONG_MS)["Records"] == b""  # KAFKA-18889
+        assert ann.last["AcquisitionLockTimeoutMs"] == 30000
+        assert ann.acknowledge(ShareSessionEpoch=2) == INVALID_EPOCH
+        assert ann.fetch(Topics=[], MaxWaitMs=0) == {}
+        queue.produce(1)
+        forgotten = [{"TopicId": queue.topic_id, "Partitions": [0]}]
+        assert ann.fetch(Topics=[], ForgottenTopicsData=forgotten) == {}
+        unknown = [{"TopicId": b"?" * 16, "Partitions": [{}]}]
+        assert ann.fetch(Topics=unknown, MaxWaitMs=LONG_MS)["ErrorCode"] == UNKNOWN_TOPIC_ID
+    with queue.member() as stranger:
+        got = stranger.fetch(GroupId="nobody", MaxWaitMs=LONG_MS)
+        assert got["ErrorCode"] == UNKNOWN_SERVER_ERROR
+
+
+@case
+def sessions_are_bounded(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [2])
+    with ExitStack() as stack:
+        members = [stack.enter_context(queue.member()) for _ in range(SESSIONS_MAX + 1)]
+        for member in members[1:]:
+            wait_for(lambda: member.fetch(MaxWaitMs=0), PATIENCE_S, "a session")
+        members[0].fetch(MaxWaitMs=1)
+        assert members[0].last["ErrorCode"] == SESSION_LIMIT
+        count = metric(cluster, 2, "kafka_server_sharesessioncache_sharesessionscount")
+        assert count == SESSIONS_MAX
+        assert members[1].acknowledge(ShareSessionEpoch=-1) == 0
+        assert members[0].fetch(MaxWaitMs=0)["ErrorCode"] == 0
+
+
+@case
+def locks_end_with_the_connection_that_opened_the_session(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1])
+    queue.produce(2)
+    with queue.member() as again, queue.member() as bob:
+        with queue.member() as ann:
+            assert ann.take() == [(0, 1, 1)]
+            again.id = ann.id
+            assert acquired(again.fetch()) == []
+        wait_for(lambda: gauge(cluster, queue, "consumers") == 1, PATIENCE_S, "one session")
+        assert again.acknowledge((0, 0, ACCEPT)) == 0  # KAFKA-19950
+        bob.send("ShareFetch", MaxWaitMs=LONG_MS)
+        again.connection.socket.close()
+        assert acquired(bob.receive()) == [(1, 1, 2)]
+
+
+# ---- records ----
+
+@case
+def records_are_shared_acknowledged_and_counted(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [2, 1])
+    for _ in range(3):
+        queue.produce(10, age_s=1000)
+    with queue.member() as ann, queue.member() as bob:
+        assert ann.take(MaxRecords=3) == [(0, 9, 1)]
+        got = bob.fetch(MaxRecords=3, ShareAcquireMode=1)
+        assert (acquired(got), offsets_in(got)) == ([(10, 12, 1)], list(range(10, 20)))
+        assert bob.acknowledge((9, 10, ACCEPT)) == INVALID_RECORD_STATE
+        assert bob.acknowledge((10, 10, RENEW)) == INVALID_REQUEST
+        assert bob.acknowledge((10, 10, RENEW), IsRenewAck=True) == 0
+        got = ann.fetch([(0, 4, ACCEPT), (5, 5, RELEASE), (6, 9, REJECT)], MaxBytes=1)
+        assert (got["AcknowledgeErrorCode"], acquired(got)) == (0, [(5, 5, 2)])
+        assert queue.stored_start() == 5
+        assert [gauge(cluster, queue, name) for name in
+                ("lag", "records_acquired", "deliveries_total")] == [21, 4, 14]
+        assert wait_for(lambda: gauge(cluster, queue, "oldest_record_age_seconds"), PATIENCE_S,
+                        "an age") >= 999
+        assert metric(cluster, 2, "kafka_server_sharegroupmetrics_recordacknowledgements_total",
+                      "Renew") == 1
+    wait_for(lambda: gauge(cluster, queue, "consumers") == 0, PATIENCE_S, "no consumers")
+    assert gauge(cluster, queue, "lag") == 21
+
+
+@case
+def waiting_fetches_are_woken(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1], share_partition_max_record_locks=100)
+    with queue.member() as ann, queue.member() as bob:
+        ann.send("ShareFetch", MaxWaitMs=LONG_MS, MinBytes=1000)
+        queue.produce(1)
+        queue.produce(99)
+        assert acquired(ann.receive()) == [(0, 99, 1)]
+        queue.produce(100)
+        assert acquired(bob.fetch()) == []
+        got = ann.fetch([(0, 99, ACCEPT)], MaxWaitMs=LONG_MS)  # KAFKA-19227
+        assert acquired(got) == [(100, 199, 1)]
+        queue.produce(1)
+        bob.send("ShareFetch", MaxWaitMs=LONG_MS)
+        assert ann.acknowledge((100, 100, ACCEPT)) == 0
+        assert acquired(bob.receive()) == [(200, 200, 1)]
+        bob.send("ShareFetch", MaxWaitMs=LONG_MS)
+        queue.call(1, "DeleteTopics", 5, TopicNames=[queue.topic], TimeoutMs=60000)
+        assert bob.receive()["ErrorCode"] == UNKNOWN_TOPIC_ID  # KAFKA-20533
+
+
+@case
+def locks_expire_and_redeliveries_back_off(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [3], share_record_lock_duration_ms=1000,
+                     craft_share_redelivery_backoff_ms=1)
+    queue.produce(1)
+    with queue.member() as ann, queue.member() as bob:
+        assert ann.take() == [(0, 0, 1)]
+        queue.configure(share_record_lock_duration_ms=60000)
+        assert acquired(bob.fetch(MaxWaitMs=LONG_MS)) == [(0, 0, 2)]
+        assert ann.acknowledge((0, 0, ACCEPT)) == INVALID_RECORD_STATE
+        assert metric(cluster, 3, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total")
+        queue.configure(craft_share_redelivery_backoff_ms=LONG_MS,
+                        craft_share_redelivery_backoff_max_ms=LONG_MS)
+        assert bob.acknowledge((0, 0, RELEASE)) == 0
+        queue.produce(1)
+        assert ann.take() == [(1, 1, 1)]
+        assert gauge(cluster, queue, "records_backing_off") == 1
+
+
+@case
+def latest_skips_nothing_after_a_reconnect(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1], start=-1)
+    queue.produce(3)
+    with queue.member() as ann:
+        assert acquired(ann.fetch()) == []
+        queue.wait_for_start(3)
+    queue.produce(2)
+    with queue.member() as ann:
+        assert ann.take() == [(3, 4, 1)]
+
+
+@case
+def a_group_starts_by_its_setting_and_follows_resets(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1], start=-1, share_auto_offset_reset="by_duration:PT1H")
+    queue.produce(3, age_s=7200)
+    queue.produce(2)
+    with queue.member() as ann:
+        assert ann.take() == [(3, 4, 1)]
+        queue.initialize(2, 1)
+        assert ann.acknowledge((3, 4, ACCEPT)) == NOT_LEADER
+        assert ann.take() == [(1, 4, 1)]
+        assert ann.acknowledge((1, 4, ACCEPT), ShareSessionEpoch=-1) == 0
+    queue.configure(share_auto_offset_reset="earliest")
+    queue.initialize(3, -1)
+    with queue.member() as bob:
+        assert bob.take() == [(0, 4, 1)]
+
+
+@case
+def aborted_and_deleted_records_are_passed_over(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1], share_isolation_level="read_committed")
+    producer = producer_of(cluster, unique("txn"))
+    for commit in True, False, True:
+        write(producer, queue.topic, ["v"], commit)
+    queue.produce(1)
+    with queue.member() as ann:
+        got: list[int] = []
+        while 6 not in got:
+            got += [offset for first, last, _ in ann.take() for offset in range(first, last + 1)]
+        assert got == [0, 1, 3, 4, 5, 6]
+        assert ann.acknowledge((0, 0, ACCEPT), (1, 1, GAP), (3, 6, RELEASE)) == 0
+        queue.produce(3)
+        queue.call(1, "DeleteRecords", 2, TimeoutMs=60000,
+                   Topics=[{"Name": queue.topic, "Partitions": [{"Offset": 8}]}])
+        assert ann.take() == [(8, 9, 1)]
+        queue.wait_for_start(8)
+
+
+# ---- quotas and ACLs ----
+
+@case
+def a_throttled_fetch_uses_up_no_delivery(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [3])
+    for _ in range(3):
+        queue.produce(1, b"v" * 100000)
+
+    def set_quota(remove: bool) -> None:
+        entity = [{"EntityType": "client-id", "EntityName": "test"}]
+        queue.call(1, "AlterClientQuotas", 1, Entries=[{"Entity": entity, "Ops": [
+            {"Key": "consumer_byte_rate", "Value": 10, "Remove": remove}]}])
+        wait_for(lambda: bool(queue.call(3, "DescribeClientQuotas", 1)["Entries"]) != remove,
+                 PATIENCE_S, "the quota")
+
+    set_quota(False)
+    try:
+        with queue.member() as ann:
+            assert ann.take() == [(0, 0, 1)]
+            assert (acquired(ann.fetch()), ann.last["ThrottleTimeMs"]) == ([], 0)  # it has a lock
+            got = ann.fetch([(0, 0, ACCEPT)])
+            assert (got["AcknowledgeErrorCode"], acquired(got)) == (0, [])
+            assert ann.last["ThrottleTimeMs"] > 0
+    finally:
+        set_quota(True)
+    with queue.member() as bob:
+        assert bob.take() == [(1, 2, 1)]
+
+
+@case
+def consumers_need_read_on_group_and_topic(_: Cluster) -> None:
+    with Guarded("guarded", ["ann"], {"share.coordinator.state.topic.num.partitions": 1}) as node:
+        node.create_topic("jobs")
+        queue = Queue(lambda _: Session(node.port, "admin"), "jobs")
+        queue.produce(2)
+        with Member(queue, Session(node.port, "ann")) as ann:
+            assert (ann.fetch(), ann.last["ErrorCode"]) == ({}, GROUP_DENIED)
+            assert ann.acknowledge(ShareSessionEpoch=1) == GROUP_DENIED
+            node.allow("ann", ("READ", "GROUP", queue.group), ("DESCRIBE", "TOPIC", "jobs"))
+            assert ann.fetch()["ErrorCode"] == TOPIC_DENIED
+            node.allow("ann", ("READ", "TOPIC", "jobs"))
+            assert ann.take(MaxRecords=1, ShareAcquireMode=1) == [(0, 0, 1)]
+            node.deny("ann", ("READ", "TOPIC", "jobs"))
+            got = ann.fetch(Topics=[])  # the session remembers the topic, but not the permission
+            assert (got["ErrorCode"], got["Records"]) == (TOPIC_DENIED, b"")
+            assert ann.fetch([(0, 0, ACCEPT)])["AcknowledgeErrorCode"] == TOPIC_DENIED
+            assert ann.acknowledge((0, 0, ACCEPT)) == TOPIC_DENIED
+        assert queue.stored_start() == 0
+        with queue.member() as admin:
+            admin.take()
+            response = node.broker("admin").call("UpdateFeatures", 1, FeatureUpdates=[
+                {"Feature": "share.version", "MaxVersionLevel": 0, "UpgradeType": 2}])
+            assert response["ErrorCode"] == 0, response
+            wait_for(lambda: admin.acknowledge() == UNSUPPORTED_VERSION, PATIENCE_S, "level 0")
+            assert (admin.fetch(), admin.last["ErrorCode"]) == ({}, UNSUPPORTED_VERSION)
+
+
+# ---- dead letters ----
+
+def letters_in(cluster: Cluster, topic: str) -> list[Message]:
+    return [message for messages in read_all(cluster, topic).values() for message in messages]
+
+
+def header(message: Message, name: str) -> str:
+    return str(dict(message.headers())["__dlq.errors." + name].decode())
+
+
+def wait_for_cause(cluster: Cluster, queue: Queue, cause: str) -> None:
+    node = queue.leader()
+    wait_for(lambda: re.search(f'group="{queue.group}".* cause={cause} ',
+                               cluster.log_text(f"broker-{node}")), PATIENCE_S, cause)
+    assert metric(cluster, node, "craft_share_dead_letter_failures_total", cause)
+    assert gauge(cluster, queue, "dead_letters_waiting")
+
+
+@case
+def dead_letters_wait_for_their_topic(cluster: Cluster) -> None:
+    target = unique("dlq.jobs")
+    queue = queue_on(cluster, [1], share_delivery_count_limit=2,
+                     errors_deadletterqueue_topic_name=target,
+                     errors_deadletterqueue_copy_record_enable="true")
+    queue.produce(1, b"v" * 5000, codec=GZIP)
+    queue.produce(3)
+    with queue.member() as ann:
+        assert ann.take() == [(0, 3, 1)]
+        assert ann.acknowledge((0, 1, REJECT), (2, 2, ACCEPT), (3, 3, RELEASE)) == 0
+        assert ann.take() == [(3, 3, 2)]
+    wait_for_cause(cluster, queue, "topic_missing")
+    topic_on(cluster, target, [2], max_message_bytes=1000)  # led by another broker
+    wait_for_cause(cluster, queue, "topic_not_enabled")
+    queue.alter(TOPIC, target, dict(ENABLED))
+    wait_for_cause(cluster, queue, "too_large")
+    wait_for(lambda: gauge(cluster, queue, "dead_letters_waiting") == 1, PATIENCE_S, "the others")
+    assert queue.stored_start() == 0
+    queue.alter(TOPIC, target, {"max_message_bytes": 10000})
+    queue.wait_for_start(4)
+    rejected = "Offset rejected by client."
+    exhausted = "Offset delivery count exceeded the threshold."
+    letters = letters_in(cluster, target)
+    assert {header(m, "offset"): (header(m, "delivery.count"), header(m, "message"), m.value())
+            for m in letters} == {"0": ("1", rejected, b"v" * 5000),
+                                  "1": ("1", rejected, b"value 0"),
+                                  "3": ("2", exhausted, b"value 2")}
+    assert {(header(m, "topic"), header(m, "partition"), header(m, "group"), m.key())
+            for m in letters} == {(queue.topic, "0", queue.group, b"key")}
+
+
+@case
+def a_dead_letter_topic_is_created_if_brokers_allow_it(cluster: Cluster) -> None:
+    target = unique("dlq.new")
+    queue = queue_on(cluster, [3], errors_deadletterqueue_topic_name=target)
+    queue.produce(1)
+    queue.alter(4, "", {"errors_deadletterqueue_auto_create_topics_enable": "true"})
+    try:
+        with queue.member() as ann:
+            ann.take()
+            assert ann.acknowledge((0, 0, REJECT)) == 0
+        queue.wait_for_start(1)
+    finally:
+        queue.alter(4, "", {"errors_deadletterqueue_auto_create_topics_enable": "false"})
+    assert [(m.key(), m.value()) for m in letters_in(cluster, target)] == [(None, None)]
+
+
+@case
+def a_new_leader_goes_on(cluster: Cluster) -> None:
+    """With the counts, the acceptances and the dead letters of the old one."""
+    target = topic_on(cluster, unique("dlq.jobs"), [3], **ENABLED)
+    queue = queue_on(cluster, [2, 1], errors_deadletterqueue_topic_name=target)
+    queue.produce(4)
+    cluster.stop("broker-3")
+    with queue.member() as ann, queue.member() as bob:
+        assert ann.take() == [(0, 3, 1)]
+        assert ann.acknowledge((0, 0, REJECT), (1, 1, ACCEPT), (2, 2, RELEASE)) == 0
+        assert ann.take() == [(2, 2, 2)]
+        wait_for_cause(cluster, queue, "no_leader")
+        bob.send("ShareFetch", MaxWaitMs=LONG_MS)
+        queue.call(1, "AlterPartitionReassignments", 0, TimeoutMs=60000, Topics=[
+            {"Name": queue.topic, "Partitions": [{"Replicas": [1]}]}])
+        got = bob.receive()  # KAFKA-19567
+        assert (got["ErrorCode"], got["CurrentLeader"]["LeaderId"]) == (NOT_LEADER, 1), got
+        assert [node["Port"] for node in bob.last["NodeEndpoints"]] == [cluster.port("broker-1")]
+        assert ann.acknowledge((3, 3, ACCEPT)) == NOT_LEADER
+    with Member(queue, queue.dial(1)) as cat:
+        assert cat.take() == [(2, 2, 2), (3, 3, 1)]
+        assert cat.acknowledge((2, 3, ACCEPT)) == 0
+    cluster.start("broker-3")
+    queue.wait_for_start(4)
+    assert {header(m, "offset") for m in letters_in(cluster, target)} == {"0"}
+
+
+main(needs_nodes=True, controllers=1, overrides=[
+    "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1",
+    "group.share.min.record.lock.duration.ms=1000", "quota.window.size.seconds=60",
+    f"group.share.max.share.sessions={SESSIONS_MAX}"])
