@@ -24,6 +24,8 @@ Parts, for --only:
   disk        tail while another consumer reads 100 MB/s from the disk
   retention   tail while retention deletes segments
   java        tail with Java's producer and three of its consumer groups
+  queue       a share group of 50 consumers accepts a backlog in 3 partitions: records of 100 B in
+              batches of 100, 500 to a fetch; queue-one: one record of 1 KiB to a batch and a fetch
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
@@ -43,6 +45,7 @@ from math import inf
 
 import fleet
 import measure
+import workers
 from bench import Craft
 from fleet import Figures, Load, Run
 from measure import BENCH_DIR, LOADS, Cluster, FullPageCache, machine, save, wait_for_rest
@@ -224,6 +227,8 @@ class Bench:
             "retention": (lambda: fleet.beside_retention(self.rate(), few + 1, seconds), few,
                           seconds, lambda _: seconds),
             "java": (java, few, seconds, lambda _: min(self.options.warm, 15)),
+            "queue": (lambda: workers.BATCHED, runs, seconds, warm_up(45)),
+            "queue-one": (lambda: workers.SINGLE, few, seconds, warm_up(15)),
             **{name: (partial(plain, name), few, seconds * 2 / 3, cold)
                for name in ("flood1k", "flood100", "drain100")},
             **{name: (partial(plain, name), 1, 0, cold) for name in ("controller", "leader")},

@@ -20,6 +20,9 @@ bench: ## measure a cluster on this machine; with Java and Maven Central also be
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump build/opt/tests/floor
 	@$(PYTHON) scripts/bench/table.py $(BENCH)
+.PHONY: bench-queue
+bench-queue: ## only the share-group rows of make bench
+	@$(MAKE) --no-print-directory bench BENCH="--only queue,queue-one --fill-gib 0 $(BENCH)"
 $(O)/tests/pump: $(PUMP_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,proto/kafka)
 	$(call link,)
 $(O)/tests/floor: $(O)/obj/tests/bench/floor.o

@@ -10,7 +10,7 @@
 
 enum { READ_BYTES = 256 << 10 };
 
-static const struct api metadata_api = {WIRE_API_METADATA, 9};
+static const struct api metadata_api = {WIRE_API_METADATA, 10};
 
 void connection_send(struct connection *c, struct api api, const void *request)
 {
@@ -82,7 +82,8 @@ struct topic topic_describe(const char *bootstrap, const char *name, struct aren
     const struct wire_metadata_response *found = connection_call(&c, metadata_api, &request, arena);
     const struct wire_metadata_response_topics_partitions *partitions = found->topics->partitions;
     struct topic topic = {name, (size_t)found->topics->partitions_count,
-                          ARENA_ARRAY(arena, (size_t)found->brokers_count, struct leader), 0};
+                          ARENA_ARRAY(arena, (size_t)found->brokers_count, struct leader), 0,
+                          found->topics->topic_id};
     for (int32_t b = 0; b < found->brokers_count; b++) {
         const struct wire_metadata_response_brokers *broker = &found->brokers[b];
         struct leader leader = {

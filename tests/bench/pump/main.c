@@ -2,7 +2,8 @@
  *
  *     pump produce …, pump fetch …   large batches, one broker (large.c)
  *     pump fleet …                   many producers with small batches (fleet.c)
- *     pump consume …                 consumers of all partitions of a topic (consume.c) */
+ *     pump consume …                 consumers of all partitions of a topic (consume.c)
+ *     pump queue …                   consumers of a share group (queue.c) */
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -83,6 +84,8 @@ int main(int argc, char **argv)
         pump_fleet(argc - 1, argv + 1);
     } else if (argc > 1 && strcmp(argv[1], "consume") == 0) {
         pump_consume(argc - 1, argv + 1);
+    } else if (argc > 1 && strcmp(argv[1], "queue") == 0) {
+        pump_queue(argc - 1, argv + 1);
     } else {
         pump_large(argc, argv);
     }

@@ -15,6 +15,7 @@ enum {
 void pump_large(int argc, char **argv);
 void pump_fleet(int argc, char **argv);
 void pump_consume(int argc, char **argv);
+void pump_queue(int argc, char **argv);
 
 __attribute__((noreturn)) void die(const char *what, const char *why);
 void check(const char *what, enum err e);
@@ -39,7 +40,7 @@ struct connection {
     size_t taken; /* bytes of `in` that were decoded */
 };
 
-/* An API at the version that pump uses: the last one that names topics instead of their ids. */
+/* An API at the version that pump uses: if it can, one that names topics, not their ids. */
 struct api {
     int16_t key;
     int16_t version;
@@ -70,6 +71,7 @@ struct topic {
     size_t partitions;
     struct leader *leaders;
     size_t leader_count;
+    struct uuid id;
 };
 
 struct topic topic_describe(const char *bootstrap, const char *name, struct arena *arena);
