@@ -431,7 +431,11 @@ const char *broker_forward_create_topics(struct broker_forward *forward, const c
     struct creation *creation = creation_new(forward, slice_str(set));
     creation->keep_ms = keep_ms;
     request->timeout_ms = CREATE_TIMEOUT_MS / 2;
-    create_as_client(creation, request, client);
+    if (client == NULL) {
+        create_as_broker(creation, request);
+    } else {
+        create_as_client(creation, request, client);
+    }
     return NULL;
 }
 
