@@ -8,15 +8,18 @@
 #   scripts/deps.sh package  what `make deb` and `make image` need, build included
 #   scripts/deps.sh image    what `make test-image` needs, package included
 #   scripts/deps.sh browser  the browser that the console is tested in
+#   scripts/deps.sh arm64    the cross compiler and the emulator, build included
+#   scripts/deps.sh roots    what scripts/root.sh needs
+#   scripts/deps.sh --list sysroot|debian13    print what scripts/root.sh puts into a root
 #
 # Silent when nothing is missing. Otherwise: as root it says what is missing and installs it, as
 # anybody else it prints the line to run and exits 1. Nothing but these packages is touched.
 set -euo pipefail
 
 # The programs: compilers, the generators of metadata records and messages, the libraries.
-build=(gcc libc6-dev binutils python3 protobuf-c-compiler libprotobuf-c-dev libevent-dev
-       libjansson-dev libpcre2-dev libssl-dev libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev
-       libisal-dev libsnappy-dev libxxhash-dev)
+libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev libssl-dev
+           libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev)
+build=(gcc binutils python3 protobuf-c-compiler "${libraries[@]}")
 # clang with its runtime: the fuzzer. The clients that end-to-end tests speak through, and the
 # codecs of kafka-python. A centre that gives out tickets of Kerberos. Small disks that fill up.
 # The last release, which the test of upgrades builds, links ZooKeeper's C client.
@@ -35,13 +38,24 @@ package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
 image=(podman docker-compose python3-yaml nftables iproute2 util-linux)
 browser=(chromium chromium-driver python3-selenium)
+roots=(mmdebstrap debian-archive-keyring)
+arm64=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
+# What programs and unit tests link, and the shell and the utilities of the container image.
+sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox)
+# The build, the unit tests, and the clients of the end-to-end tests that run there.
+debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kcat openssl procps
+          python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard)
 
 die() {
     echo "deps.sh: $*" >&2
     exit 1
 }
 
-case ${1:-} in
+case $* in
+"--list sysroot") echo "${sysroot[*]}" && exit ;;
+"--list debian13") echo "${debian13[*]}" && exit ;;
+roots) wanted=("${roots[@]}") ;;
+arm64) wanted=("${build[@]}" "${arm64[@]}") ;;
 build) wanted=("${build[@]}") ;;
 test) wanted=("${build[@]}" "${test[@]}") ;;
 check) wanted=("${build[@]}" "${check[@]}") ;;
@@ -50,7 +64,7 @@ browser) wanted=("${browser[@]}") ;;
 package) wanted=("${build[@]}" "${package[@]}") ;;
 image) wanted=("${build[@]}" "${package[@]}" "${image[@]}") ;;
 *)
-    sed -n '2,13s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,16s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -1,6 +1,7 @@
 # Compilers and flags for each build variant.
 # V=opt: what people run. V=asan: what tests run. V=clang: a second opinion, never run.
 # V=fuzz: asan by clang, with coverage for libFuzzer. V=tsan: what threads do to one another.
+# V=arm64: opt, cross-compiled against build/roots/arm64.
 V ?= opt
 O := build/$(V)
 CC_opt := gcc
@@ -8,6 +9,7 @@ CC_asan := gcc
 CC_clang := clang
 CC_fuzz := clang
 CC_tsan := gcc
+CC_arm64 := aarch64-linux-gnu-gcc
 CC := $(CC_$(V))
 # What was compiled once, in another clone too, is not compiled again.
 CCACHE := $(shell command -v ccache)
@@ -17,6 +19,7 @@ PYTHON := /usr/bin/python3
 # Packages are looked after once; scripts/deps.sh installs what is missing, or says how.
 DEPS_clang := build/.deps-check
 DEPS_fuzz := build/.deps-test
+DEPS_arm64 := build/.deps-arm64 build/roots/arm64.done
 DEPS := build/.deps-build $(DEPS_$(V))
 
 # Only `make check` sets WERROR=-Werror: a newer compiler's warnings must not stop a release.
@@ -27,6 +30,9 @@ SANITIZE := -g -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY
 FORTIFY := $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 FLAGS_opt := -O2 -g -fPIE -fstack-protector-strong -fstack-clash-protection $(FORTIFY)
 LINK_opt := -pie -Wl,-z,relro,-z,now
+FLAGS_arm64 := $(FLAGS_opt) -mbranch-protection=standard --sysroot=build/roots/arm64
+# Kernels for ARM servers often have pages of 64 KiB.
+LINK_arm64 := $(LINK_opt) -Wl,-z,max-page-size=65536
 FLAGS_asan := -O1 $(SANITIZE) -fsanitize=address,undefined
 FLAGS_clang := -O0
 FLAGS_tsan := -O1 $(SANITIZE) -fsanitize=thread
@@ -35,6 +41,12 @@ FLAGS_fuzz := -O1 $(SANITIZE) -fsanitize=address,undefined,fuzzer-no-link
 ALL_CFLAGS := $(strip -std=gnu11 -D_GNU_SOURCE -I. -Ilib -Ibuild/gen $(FLAGS_$(V)) -MMD -MP $(CPPFLAGS) $(CFLAGS))
 # mold links in a quarter of the time; every test is a program.
 LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
+# Not for ARM's programs: only GNU ld works around erratum 843419 of the Cortex-A53. A cross
+# compiler does not find mold by its name.
+ifeq ($(V),arm64)
+LINKER :=
+$(O)/tests/%: private ALL_LDFLAGS += $(addprefix -B,$(wildcard /usr/libexec/mold/))
+endif
 ALL_LDFLAGS := $(strip $(FLAGS_$(V)) $(LINK_$(V)) -pthread -Wl,--as-needed $(LINKER) $(CFLAGS) $(LDFLAGS))
 LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
           -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
