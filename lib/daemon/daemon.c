@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "base/standard_files.h"
 #include "base/uuid.h"
@@ -187,7 +188,10 @@ static void tell_manager(const char *text)
 
 static void on_ready(void *arg)
 {
-    (void)arg;
+    const struct daemon *d = arg;
+    /* Testcontainers and start scripts wait for these words of Kafka's log. */
+    log_info(&d->log, "daemon", "ready",
+             "kafka=\"Transitioning from RECOVERY to RUNNING; Kafka Server started\"");
     tell_manager("READY=1\nSTATUS=serves");
 }
 
@@ -217,10 +221,27 @@ static void on_failed(void *arg, const char *what)
     net_loop_stop(d->loop);
 }
 
+static void mask_signals(int how)
+{
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGINT);
+    pthread_sigmask(how, &signals, NULL);
+}
+
+void daemon_defer_signals(void)
+{
+    if (getpid() == 1) {
+        mask_signals(SIG_BLOCK);
+    }
+}
+
 static void serve(struct daemon *d)
 {
     net_signal(d->loop, SIGTERM, on_signal, d);
     net_signal(d->loop, SIGINT, on_signal, d);
+    mask_signals(SIG_UNBLOCK);
     d->program->start(d->server);
     net_loop_run(d->loop);
     d->program->free_server(d->server);
@@ -294,6 +315,7 @@ char *daemon_metadata_dir(const struct settings *settings, struct arena *arena)
 int daemon_main(const struct daemon_program *program, int argc, char **argv)
 {
     standard_files_keep();
+    daemon_defer_signals();
     struct daemon d = {.program = program,
                        .log = {.level = LOG_INFO, .write = log_to_stderr},
                        .settings = settings_new()};

@@ -54,6 +54,10 @@ struct daemon_program {
  * is set. Of the arena. */
 char *daemon_metadata_dir(const struct settings *settings, struct arena *arena);
 
+/* The first process of a container never gets a signal that it has no handler for. In that process
+ * this keeps SIGTERM and SIGINT pending, across exec too, until daemon_main() handles them. */
+void daemon_defer_signals(void);
+
 /* Runs until the server has stopped; returns the exit code. */
 int daemon_main(const struct daemon_program *program, int argc, char **argv);
 

@@ -16,6 +16,10 @@ static enum err read_lines(const struct daemon_settings_source *source,
 {
     struct buf text = {0};
     enum err e = ERR_NONE;
+    for (size_t i = 0; source->lines != NULL && i < source->lines->count; i++) {
+        const struct settings_line *line = &source->lines->items[i];
+        *settings_lines_add(lines, slice_str(line->name), slice_str(line->value)) = *line;
+    }
     if (source->path != NULL) {
         e = store_fs_read_text(store_fs_posix(), source->path, FILE_BYTES_MAX, &text);
         if (e != ERR_NONE) {

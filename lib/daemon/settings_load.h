@@ -7,9 +7,10 @@
 #ifndef DAEMON_SETTINGS_LOAD_H
 #define DAEMON_SETTINGS_LOAD_H
 
-#include "metadata/settings/settings.h"
+#include "metadata/settings/lines.h"
 
 struct daemon_settings_source {
+    const struct settings_lines *lines; /* the file and the overrides come after them; may be NULL */
     const char *path;             /* NULL: there are only overrides */
     const char *const *overrides; /* "name=value", NULL at the end; NULL: none */
     const char *jvm_options;      /* see jvm_options.h */

@@ -43,12 +43,19 @@ static struct slice read_password(struct cli *cli, const char *path)
     return line;
 }
 
+int first_users_write(struct cli *cli, struct slice name, struct slice password,
+                      const char *out[FIRST_USERS_ENTRIES])
+{
+    out[0] = written(cli, SASL_SCRAM_SHA_256, name, password);
+    out[1] = written(cli, SASL_SCRAM_SHA_512, name, password);
+    return FIRST_USERS_ENTRIES;
+}
+
 void first_users_read(struct cli *cli, struct daemon_format_options *options)
 {
-    static const enum sasl_mechanism mechanisms[] = {SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512};
     int written_count = args_times(&cli->args, "add-scram");
     int named_count = args_times(&cli->args, "add-user");
-    size_t most = (size_t)written_count + ARRAY_LEN(mechanisms) * (size_t)named_count;
+    size_t most = (size_t)written_count + FIRST_USERS_ENTRIES * (size_t)named_count;
     const char **users = ARENA_ARRAY(&cli->arena, most + 1, const char *);
     int at = 0;
     for (const char *user; (user = args_next(&cli->args, "add-scram", &at)) != NULL;) {
@@ -61,9 +68,7 @@ void first_users_read(struct cli *cli, struct daemon_format_options *options)
         cli_require(cli, args_pair(user, &name, &path), "--add-user %s: it has the form NAME=FILE",
                     user);
         struct slice password = read_password(cli, arena_str(&cli->arena, path));
-        for (size_t i = 0; i < ARRAY_LEN(mechanisms); i++) {
-            users[options->user_count++] = written(cli, mechanisms[i], name, password);
-        }
+        options->user_count += first_users_write(cli, name, password, users + options->user_count);
     }
     options->users = users;
 }

@@ -6,6 +6,12 @@
 
 struct daemon_format_options;
 
+enum { FIRST_USERS_ENTRIES = 2 };
+
+/* Writes a user's entries of options->users, one for each mechanism; returns their number. */
+int first_users_write(struct cli *cli, struct slice name, struct slice password,
+                      const char *out[FIRST_USERS_ENTRIES]);
+
 /* Sets options->users; the command ends if one makes no sense. */
 void first_users_read(struct cli *cli, struct daemon_format_options *options);
 

@@ -1,0 +1,46 @@
+/* From a container's environment to the settings of its node.
+ *
+ * The rules are those of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka;
+ * docs/containers.md has them for users. Strongest first: KAFKA_CFG_ variables, KAFKA_ variables, a
+ * mounted server.properties, defaults. Pure: files and the host's name come from callbacks. */
+#ifndef CLI_COMMANDS_RUN_PLAN_H
+#define CLI_COMMANDS_RUN_PLAN_H
+
+#include "metadata/settings/lines.h"
+
+struct run_container {
+    const char *const *environment; /* "NAME=value", NULL at the end */
+    void *arg;
+    bool (*exists)(void *arg, const char *path);
+    /* The text of a file; it lives as long as the plan. On failure appends the cause to `why`. */
+    enum err (*read)(void *arg, const char *path, struct slice *out, struct buf *why);
+    const char *(*host_name)(void *arg);
+};
+
+struct run_user {
+    const char *name;
+    const char *password;
+};
+
+struct run_plan {
+    /* Of two lines with one name the last counts. A line's origin is its variable or file. */
+    struct settings_lines settings;
+    bool is_unconfigured;   /* neither a variable nor a file has given a setting */
+    const char *cluster_id; /* NULL: not given */
+    const char *log_level;  /* as the daemons' --log-level takes it */
+    /* For empty log directories: options of kafka-storage format, and the first users of SCRAM. */
+    char **format_args; /* NULL at the end */
+    struct run_user *users;
+    size_t user_count;
+    const char **notes; /* for the operator; they contain no value of a variable */
+    size_t note_count;
+};
+
+/* Everything in `out` is from the arena. Errors: ERR_CONFIG; `why` names the variable or file. */
+enum err run_plan_make(const struct run_container *container, struct arena *arena,
+                       struct run_plan *out, struct buf *why) MUST_USE;
+
+/* Appends the settings that count as a properties file, one on each line. */
+void run_plan_write(const struct run_plan *plan, bool hides_secrets, struct buf *out);
+
+#endif

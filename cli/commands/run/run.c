@@ -1,0 +1,297 @@
+/* craft run: formats and starts a node from a container's environment (plan.h). */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/system.h"
+#include "cli/commands/format/first_users.h"
+#include "cli/commands/run/health.h"
+#include "cli/commands/run/plan.h"
+#include "cli/frame/programs.h"
+#include "daemon/daemon.h"
+#include "daemon/jvm_options.h"
+#include "daemon/settings_load.h"
+#include "metadata/settings/addresses.h"
+#include "store/store.h"
+
+/* That of Apache's image. */
+#define DEFAULT_CLUSTER_ID "5L6g3nShT-eMCtK--X86sw"
+
+/* Like the daemons, with an exit code that tells a supervisor not to restart. */
+static noreturn void refuse(struct cli *cli)
+{
+    cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+    cli_end(cli, CLI_USAGE);
+}
+
+/* ---- the container ---- */
+
+static bool exists(void *cli, const char *path)
+{
+    (void)cli;
+    /* What cannot be seen for lack of permission is reported when it is read. */
+    return access(path, F_OK) == 0 || errno == EACCES;
+}
+
+static enum err read_file(void *cli, const char *path, struct slice *out, struct buf *why)
+{
+    enum err e = cli_read_file(cli, path, out);
+    if (e != ERR_NONE) {
+        struct store_error problem = {""};
+        (void)store_fail_errno(&problem, e, "read", path);
+        buf_put_str(why, problem.text);
+    }
+    return e;
+}
+
+static const char *host_name(void *arg)
+{
+    struct cli *cli = arg;
+    char *name = arena_alloc(&cli->arena, SYSTEM_HOST_BYTES);
+    system_host_name(name);
+    return name;
+}
+
+static void make_plan(struct cli *cli, struct run_plan *plan)
+{
+    for (int i = 0; i < cli->args.word_count; i++) {
+        struct slice name;
+        struct slice value;
+        cli_require(cli, args_pair(cli->args.words[i], &name, &value),
+                    "argument %d is not of the form NAME=VALUE", i + 1);
+        setenv(arena_str(&cli->arena, name), arena_str(&cli->arena, value), 1);
+    }
+    struct run_container container = {.environment = (const char *const *)environ,
+                                      .arg = cli,
+                                      .exists = exists,
+                                      .read = read_file,
+                                      .host_name = host_name};
+    if (run_plan_make(&container, &cli->arena, plan, &cli->why) != ERR_NONE) {
+        refuse(cli);
+    }
+}
+
+/* The node checks the same, but only here can a message name the variable. */
+static struct settings *load_settings(struct cli *cli, const struct run_plan *plan)
+{
+    struct settings *settings = settings_new();
+    cli->state = settings;
+    struct daemon_settings_source source = {
+        .lines = &plan->settings,
+        .jvm_options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
+    if (daemon_settings_load(&source, settings, &cli->why) != ERR_NONE ||
+        daemon_settings_check(settings, &cli->why) != ERR_NONE) {
+        refuse(cli);
+    }
+    return settings;
+}
+
+/* ---- formatting ---- */
+
+/* A given id must be that of the data. Without one, any data is welcome. */
+static const char *cluster_id_of(struct cli *cli, const struct run_plan *plan,
+                                 const struct settings *settings)
+{
+    const char *dir = daemon_metadata_dir(settings, &cli->arena);
+    struct store_meta meta;
+    struct store_error problem = {""};
+    if (dir == NULL || store_meta_read(store_fs_posix(), dir, &meta, &problem) != ERR_NONE) {
+        return plan->cluster_id != NULL ? plan->cluster_id : DEFAULT_CLUSTER_ID;
+    }
+    const char *stored = arena_str(&cli->arena, slice_str(meta.cluster_id));
+    store_meta_fini(&meta);
+    if (plan->cluster_id != NULL && strcmp(plan->cluster_id, stored) != 0) {
+        buf_printf(&cli->why,
+                   "%s has data of the cluster %s, but CLUSTER_ID is %s. To keep the data, set "
+                   "CLUSTER_ID=%s; to give it up, remove the volume",
+                   dir, stored, plan->cluster_id, stored);
+        refuse(cli);
+    }
+    return stored;
+}
+
+static void read_format_args(struct cli *cli, const struct run_plan *plan, struct args *out)
+{
+    static const struct args_option options[] = {ARGS_FLAG("standalone,s", ""),
+                                                 ARGS_TEXT("initial-controllers,I", "VOTERS", ""),
+                                                 ARGS_FLAG("no-initial-controllers,N", ""),
+                                                 ARGS_TEXT("release-version,r", "VERSION", ""),
+                                                 ARGS_TEXT("feature,f", "NAME=LEVEL", ""),
+                                                 ARGS_TEXT("add-scram,S", "USER", ""),
+                                                 ARGS_FLAG("ignore-formatted,g", ""),
+                                                 {0}};
+    static const struct args_option *const tables[] = {options, NULL};
+    buf_put_str(&cli->why, "STORAGE_FORMAT_ARGS: ");
+    if (args_parse(out, tables, plan->format_args, &cli->arena, &cli->why) != ERR_NONE) {
+        refuse(cli);
+    }
+    int quorums = args_has(out, "standalone") + args_has(out, "initial-controllers") +
+                  args_has(out, "no-initial-controllers");
+    if (out->word_count > 0 || quorums > 1) {
+        buf_put_str(&cli->why, "it takes only options, and at most one of --standalone, "
+                               "--initial-controllers and --no-initial-controllers");
+        refuse(cli);
+    }
+    cli->why.len = 0;
+}
+
+static enum daemon_format_quorum quorum_of(struct cli *cli, const struct args *args,
+                                           const struct settings *settings)
+{
+    bool has_voters = settings_list(settings, "controller.quorum.voters", &cli->arena)[0] != NULL;
+    if (args_has(args, "standalone")) {
+        return DAEMON_FORMAT_STANDALONE;
+    }
+    if (args_has(args, "initial-controllers")) {
+        return DAEMON_FORMAT_INITIAL;
+    }
+    return args_has(args, "no-initial-controllers") && !has_voters ? DAEMON_FORMAT_JOIN
+                                                                   : DAEMON_FORMAT_STATIC;
+}
+
+static void say(void *cli, const char *line)
+{
+    cli_say(cli, "%s", line);
+}
+
+static void format(struct cli *cli, const struct run_plan *plan, const struct settings *settings)
+{
+    struct args args = {0};
+    read_format_args(cli, plan, &args);
+    size_t given = (size_t)args.given_count + 1;
+    const char **features = ARENA_ARRAY(&cli->arena, given, const char *);
+    const char **users = ARENA_ARRAY(&cli->arena, given + FIRST_USERS_ENTRIES * plan->user_count, const char *);
+    struct daemon_format_options options = {
+        .fs = store_fs_posix(),
+        .settings = settings,
+        .cluster_id = slice_str(cluster_id_of(cli, plan, settings)),
+        .quorum = quorum_of(cli, &args, settings),
+        .initial_controllers = args_text(&args, "initial-controllers"),
+        .release_version = args_text(&args, "release-version"),
+        .features = features,
+        .users = users,
+        .tell = say,
+        .arg = cli};
+    for (int at = 0; (features[options.feature_count] = args_next(&args, "feature", &at)) != NULL;) {
+        options.feature_count++;
+    }
+    for (int at = 0; (users[options.user_count] = args_next(&args, "add-scram", &at)) != NULL;) {
+        options.user_count++;
+    }
+    for (size_t i = 0; i < plan->user_count; i++) {
+        options.user_count += first_users_write(cli, slice_str(plan->users[i].name),
+                                                slice_str(plan->users[i].password),
+                                                users + options.user_count);
+    }
+    enum err e = daemon_format(&options, &cli->why);
+    if (e == ERR_CONFIG && strstr(arena_str(&cli->arena, buf_slice(&cli->why)), "--") != NULL) {
+        buf_put_str(&cli->why, ". Options of formatting go into STORAGE_FORMAT_ARGS");
+    }
+    if (e == ERR_CONFIG || e == ERR_EXISTS) {
+        refuse(cli);
+    }
+    if (e != ERR_NONE) {
+        cli_fail(cli, "%.*s (this is user %u, group %u)", SLICE_ARG(buf_slice(&cli->why)), geteuid(),
+                 getegid());
+    }
+}
+
+/* ---- starting ---- */
+
+static void write_settings(struct cli *cli, const struct run_plan *plan, int fd, const char *path)
+{
+    struct buf text = {0};
+    run_plan_write(plan, false, &text);
+    if (fd < 0 || dprintf(fd, "%.*s", SLICE_ARG(buf_slice(&text))) != (int)text.len) {
+        cli_fail(cli, "cannot write %s: %s", path, strerror(errno));
+    }
+    buf_fini(&text);
+}
+
+static noreturn void execute(struct cli *cli, const char *const *argv)
+{
+    const char *programs = cli_programs(cli);
+    if (programs == NULL) {
+        cli_fail(cli, "/proc is not mounted");
+    }
+    const char *path = arena_printf(&cli->arena, "%s/%s", programs, argv[0]);
+    execv(path, (char *const *)(uintptr_t)argv);
+    cli_fail(cli, "cannot run %s: %s", path, strerror(errno));
+}
+
+/* The settings are a file in memory: the root may be read-only, and arguments are public. */
+static noreturn void start(struct cli *cli, const struct run_plan *plan,
+                           const struct settings *settings)
+{
+    int fd = memfd_create("server.properties", 0);
+    write_settings(cli, plan, fd, "the settings");
+    char **roles = settings_list(settings, "process.roles", &cli->arena);
+    bool is_controller =
+        metadata_names_contain(roles, "controller") && !metadata_names_contain(roles, "broker");
+    execute(cli, (const char *[]){is_controller ? "craft-controller" : "craft-broker", "--config",
+                                  arena_printf(&cli->arena, "/proc/self/fd/%d", fd), "--log-level",
+                                  plan->log_level, NULL});
+}
+
+static void check_health(struct cli *cli, const struct run_plan *plan)
+{
+    /* Then the container may as well run craft-broker with a command line of its own. */
+    if (plan->is_unconfigured) {
+        execute(cli, (const char *[]){"craft", "ready", "--timeout", "2", "-b", "localhost:9092",
+                                      NULL});
+    }
+    run_health_check(cli, load_settings(cli, plan));
+}
+
+static void run(struct cli *cli)
+{
+    struct run_plan plan;
+    cli_allow_one(cli, (const char *[]){"print", "write", "health", NULL});
+    daemon_defer_signals();
+    make_plan(cli, &plan);
+    if (cli_has(cli, "health")) {
+        check_health(cli, &plan);
+        return;
+    }
+    for (size_t i = 0; i < plan.note_count; i++) {
+        cli_say(cli, "note: %s", plan.notes[i]);
+    }
+    if (cli_has(cli, "print")) {
+        struct buf text = {0};
+        run_plan_write(&plan, true, &text);
+        cli_print(cli, &text);
+        return;
+    }
+    const struct settings *settings = load_settings(cli, &plan);
+    const char *path = cli_text(cli, "write");
+    if (path != NULL) {
+        write_settings(cli, &plan, open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), path);
+        return;
+    }
+    format(cli, &plan, settings);
+    start(cli, &plan, settings);
+}
+
+static const struct args_option options[] = {
+    ARGS_FLAG("print", "only print the settings, without secrets"),
+    ARGS_TEXT("write", "FILE", "only write the settings to a file"),
+    ARGS_FLAG("health", "only check that the running node serves; exit code 1 if not"),
+    {0}};
+
+const struct cli_verb cli_run = {
+    .name = "run",
+    .words = "[NAME=VALUE…]",
+    .about = "Runs a node from KAFKA_* variables, as Kafka's container images do",
+    .more = "KAFKA_LOG_RETENTION_HOURS sets log.retention.hours; two underscores stand for one, and\n"
+            "three for a hyphen. Bitnami's KAFKA_CFG_* variables work too. Variables override\n"
+            "/mnt/shared/config/server.properties, and arguments override variables.\n"
+            "\nWithout process.roles and a quorum, it is a single node on port 9092. Empty log\n"
+            "directories are formatted with CLUSTER_ID. See docs/containers.md.",
+    .examples = "craft run KAFKA_LOG_DIRS=/tmp/data\n"
+                "craft run --print",
+    .options = options,
+    .run = run,
+};
