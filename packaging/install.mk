@@ -12,23 +12,35 @@ ZSH_COMPLETION := $(PREFIX)/share/zsh/vendor-completions/_craft
 INSTALLED := craft craft-broker craft-controller
 UNITS := craft-broker@.service craft-controller@.service
 MANUAL := build/manual
+# ARCH=arm64 cross-builds. Its programs print their help and completions under the emulator.
+NATIVE_ARCH := $(shell dpkg --print-architecture 2> /dev/null)
+ARCH := $(NATIVE_ARCH)
+CROSS := $(filter-out $(NATIVE_ARCH),$(ARCH))
+ifneq ($(filter-out arm64,$(CROSS)),)
+$(error ARCH must be $(NATIVE_ARCH), or arm64)
+endif
+PACKAGED := $(or $(CROSS),opt)
+RUNNABLE := build/$(PACKAGED)/$(if $(CROSS),emulated,bin)
+deb_dir = build/deb$(addprefix -,$(filter-out $(NATIVE_ARCH),$(1)))
+DEBDIR := $(call deb_dir,$(ARCH))
+IMAGE_ARCHS := $(if $(filter command line,$(origin ARCH)),$(ARCH),$(sort $(NATIVE_ARCH) arm64))
 
 manual: ## the manual pages, made of what --help says, in build/manual
-	@$(MAKE) --no-print-directory V=opt all
-	@rm -rf $(MANUAL); $(PYTHON) scripts/manual.py build/opt/bin $(MANUAL)
+	@$(MAKE) --no-print-directory V=$(PACKAGED) all
+	@rm -rf $(MANUAL); $(PYTHON) scripts/manual.py $(RUNNABLE) $(MANUAL)
 
 install: manual ## install programs, manual, completions and units below PREFIX (/usr/local)
 	@install -d $(addprefix $(DESTDIR),$(BINDIR) $(NAMESDIR) $(UNITDIR) $(EXAMPLES) $(DOCDIR)/docs \
 	    $(dir $(BASH_COMPLETION)) $(dir $(ZSH_COMPLETION)) $(PREFIX)/share/man/man1 \
 	    $(PREFIX)/share/man/man8)
-	@install -m 755 $(INSTALLED:%=build/opt/bin/%) $(DESTDIR)$(BINDIR)
+	@install -m 755 $(INSTALLED:%=build/$(PACKAGED)/bin/%) $(DESTDIR)$(BINDIR)
 	@for name in $(notdir $(KAFKA_LINKS)); do \
 	    ln -sfn ../../../bin/craft $(DESTDIR)$(NAMESDIR)/$$name; done
 	@install -D -m 644 -t $(DESTDIR)$(PREFIX)/lib/craft/config packaging/config/*.properties
 	@install -m 644 $(MANUAL)/*.1 $(DESTDIR)$(PREFIX)/share/man/man1
 	@install -m 644 $(MANUAL)/*.8 $(DESTDIR)$(PREFIX)/share/man/man8
-	@build/opt/bin/craft completion bash > $(DESTDIR)$(BASH_COMPLETION)
-	@build/opt/bin/craft completion zsh > $(DESTDIR)$(ZSH_COMPLETION)
+	@$(RUNNABLE)/craft completion bash > $(DESTDIR)$(BASH_COMPLETION)
+	@$(RUNNABLE)/craft completion zsh > $(DESTDIR)$(ZSH_COMPLETION)
 	@for unit in $(UNITS); do \
 	    sed 's|@BINDIR@|$(BINDIR)|' packaging/$$unit > $(DESTDIR)$(UNITDIR)/$$unit; done
 	@install -m 644 packaging/*.properties packaging/monitoring/* $(DESTDIR)$(EXAMPLES)
@@ -44,12 +56,12 @@ JEPSEN_FILES := $(filter-out $(NEEDS_SOURCE_TREE),$(patsubst jepsen/%,%,\
                     $(wildcard jepsen/*.py jepsen/*/*.py jepsen/schedules/*/*.json)))
 
 install-jepsen: ## install the partition tests as craft-jepsen below PREFIX; they need `make install`
-	@$(MAKE) --no-print-directory V=opt jepsen-programs
+	@$(MAKE) --no-print-directory V=$(PACKAGED) jepsen-programs
 	@for file in $(JEPSEN_FILES); do \
 	    install -D -m 644 jepsen/$$file $(DESTDIR)$(JEPSENDIR)/$$file || exit 1; done
 	@install -m 755 jepsen/run $(DESTDIR)$(JEPSENDIR)
 	@install -D -m 755 -t $(DESTDIR)$(JEPSENDIR)/programs \
-	    $(addprefix build/opt/jepsen/,jepsen-client jepsen-check faults.so)
+	    $(addprefix build/$(PACKAGED)/jepsen/,jepsen-client jepsen-check faults.so)
 	@install -d $(DESTDIR)$(BINDIR)
 	@ln -sfn ../lib/craft-jepsen/run $(DESTDIR)$(BINDIR)/craft-jepsen
 
@@ -61,14 +73,15 @@ uninstall: ## remove what install has put below PREFIX; settings and data stay
 	@rm -rf $(DESTDIR)$(PREFIX)/lib/craft $(DESTDIR)$(DOCDIR) $(DESTDIR)$(JEPSENDIR) \
 	    $(DESTDIR)$(BINDIR)/craft-jepsen
 
-deb: ## make the Debian packages build/deb/craft_….deb and craft-jepsen_….deb
+deb: ## make the Debian packages build/deb/craft_….deb and craft-jepsen_….deb (ARCH=arm64: build/deb-arm64)
 	@scripts/deps.sh package
-	@rm -rf build/deb; mkdir -p build/deb/source
-	@cp -r packaging/debian build/deb/source/
-	+@(cd build/deb/source && CRAFT_ROOT=$(CURDIR) debian/rules binary) > build/deb.log 2>&1 || \
-	    { tail -n 20 build/deb.log; exit 1; }
-	@rm -rf build/deb/source
-	@ls build/deb/*.deb
+	@$(if $(CROSS),scripts/deps.sh $(CROSS) && scripts/root.sh $(CROSS))
+	@rm -rf $(DEBDIR); mkdir -p $(DEBDIR)/source
+	@cp -r packaging/debian $(DEBDIR)/source/
+	+@(cd $(DEBDIR)/source && CRAFT_ROOT=$(CURDIR) dpkg-architecture --host-arch $(ARCH) \
+	    --command debian/rules binary) > $(DEBDIR).log 2>&1 || { tail -n 20 $(DEBDIR).log; exit 1; }
+	@rm -rf $(DEBDIR)/source
+	@ls $(DEBDIR)/*.deb
 
 test-package: ## install, run, upgrade and purge the package in an empty Debian
 	@$(MAKE) --no-print-directory deb
@@ -79,11 +92,13 @@ test-jepsen-package: ## run craft-jepsen from its package: without root, on a ru
 	@$(MAKE) --no-print-directory deb
 	@$(PYTHON) tests/jepsen_package.py
 
-image: ## make the container image build/image/craft_….tar of the package
-	@$(MAKE) --no-print-directory deb
-	@rm -rf build/image; packaging/image/make.py build/deb/craft_*.deb build/image
+image: ## make the container image in build/image, for amd64 and arm64 or for ARCH
+	@for arch in $(IMAGE_ARCHS); do \
+	    $(MAKE) --no-print-directory deb ARCH=$$arch && scripts/root.sh $$arch || exit 1; done
+	@rm -rf build/image
+	@packaging/image/make.py $(foreach a,$(IMAGE_ARCHS),$(call deb_dir,$(a))/craft_*.deb) build/image
 
-test-image: ## start the clusters of the compose file and the Kubernetes manifests from the image
+test-image: ## start our examples, Kafka's cluster shapes and Testcontainers' steps from the image
 	@scripts/deps.sh image
 	@$(MAKE) --no-print-directory image
 	@tests/image.py

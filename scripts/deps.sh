@@ -38,10 +38,10 @@ package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
 image=(podman docker-compose python3-yaml nftables iproute2 util-linux)
 browser=(chromium chromium-driver python3-selenium)
-roots=(mmdebstrap debian-archive-keyring)
+roots=(mmdebstrap debian-archive-keyring iproute2)
 arm64=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
 # What programs and unit tests link, and the shell and the utilities of the container image.
-sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox)
+sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox netcat-openbsd)
 # The build, the unit tests, and the clients of the end-to-end tests that run there.
 debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kcat openssl procps
           python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard)

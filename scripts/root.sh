@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Debian roots below build/roots. They leave this machine's packages and architectures alone.
 #
-#   scripts/root.sh amd64|arm64   Debian 12, only unpacked: the sysroot of a cross build, and the
-#                                 shell and libraries of the container image
-#   scripts/root.sh debian13      Debian 13, installed, with what `make test-debian13` needs
+#   scripts/root.sh amd64|arm64         this machine's release, only unpacked: the sysroot of a
+#                                       cross build, and the files of the container image
+#   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
+#   scripts/root.sh debian13 COMMAND…   runs in it, in this source tree, with build/debian13 as build
 #
+# A root is made again if its packages have changed, or after a day, for Debian's security updates.
 # DEBIAN_MIRROR overrides mmdebstrap's default mirrors.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,25 +21,71 @@ make_links_relative() {
     done
 }
 
+# An unpacked root has no dpkg database. In its place DEBIAN has a list of files for each package,
+# and the symbols of all libraries, where dpkg-shlibdeps looks for them.
+index_packages() {
+    local deb part
+    for deb in "$root"/DEBIAN/*.deb; do
+        dpkg-deb --fsys-tarfile "$deb" | tar -t > "$root/DEBIAN/$(dpkg-deb --field "$deb" Package).list"
+        dpkg-deb --control "$deb" "$root/DEBIAN/control.d"
+        for part in symbols shlibs; do
+            [ ! -f "$root/DEBIAN/control.d/$part" ] ||
+                cat "$root/DEBIAN/control.d/$part" >> "$root/DEBIAN/$part"
+        done
+        rm -r "$deb" "$root/DEBIAN/control.d"
+    done
+}
+
+is_current() {
+    [ -f "$root.done" ] && [ "$(cat "$root.done")" = "$packages" ] &&
+        [ -n "$(find "$root.done" -mtime -1)" ]
+}
+
 bootstrap() {
-    local suite=$1 packages=$2
-    shift 2
+    local suite=$1
+    shift
     echo "root.sh: making $root"
-    rm -rf --one-file-system "$root"
+    scripts/deps.sh roots
+    rm -rf --one-file-system "$root" "$root.done"
     mkdir -p build/roots
     mmdebstrap --quiet --include="$packages" "$@" "$suite" "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
 }
 
+# The mounts and all processes end with the command.
+enter() {
+    mkdir -p build/debian13 "$root/craft" "$root/root/.cache/ccache" ~/.cache/ccache
+    exec unshare --mount --pid --net --fork --kill-child sh -ec '
+        root=$1; shift
+        ip link set lo up
+        mount --rbind /dev "$root/dev"
+        mount -t proc proc "$root/proc"
+        mount --bind ~/.cache/ccache "$root/root/.cache/ccache"
+        mount --bind . "$root/craft"
+        mount --bind build/debian13 "$root/craft/build"
+        chroot "$root" env -i -C /craft HOME=/root LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin "$@"
+        ' sh "$root" "$@"
+}
+
 case $name in
 amd64 | arm64)
-    bootstrap bookworm "$(scripts/deps.sh --list sysroot)" --variant=extract --architectures="$name"
+    packages=$(scripts/deps.sh --list sysroot)
+    is_current && exit
+    bootstrap "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" --variant=extract \
+        --architectures="$name" \
+        --extract-hook='mkdir "$1/DEBIAN" && cp "$1"/var/cache/apt/archives/*.deb "$1/DEBIAN"'
+    index_packages
     make_links_relative
     ;;
 debian13)
-    bootstrap trixie "$(scripts/deps.sh --list debian13)" --variant=apt
+    [ $# -eq 1 ] || enter "${@:2}"
+    packages=$(scripts/deps.sh --list debian13)
+    is_current && exit
+    bootstrap trixie --variant=apt
+    printf '127.0.0.1 localhost %s\n' "$(hostname)" > "$root/etc/hosts"
     ;;
 *)
-    sed -n '2,8s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,10s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac
+echo "$packages" > "$root.done"

@@ -54,8 +54,10 @@ class Test:
 
 
 def unit_tests() -> Iterator[Test]:
-    for program in make_values("UNIT_PROGRAMS", V="asan")["UNIT_PROGRAMS"].split():
-        yield Test(program.split("/tests/", 1)[1], [program], UNIT_TIMEOUT_S)
+    values = make_values("UNIT_PROGRAMS", "EMULATOR", V=os.environ.get("CRAFT_VARIANT", "asan"))
+    for program in values["UNIT_PROGRAMS"].split():
+        yield Test(program.split("/tests/", 1)[1], [*values["EMULATOR"].split(), program],
+                   UNIT_TIMEOUT_S)
 
 
 def fuzz_tests() -> Iterator[Test]:

@@ -10,7 +10,8 @@ failed. A program that prints Check's summary, or a last line "N passed, N faile
 counts for as many tests. The output of test NAME is build/test/NAME/output.log. As many run at a
 time as two cores are enough for; beside one that measures time nothing does (programs.py).
 
-CRAFT_BIN is where end-to-end tests find the programs (build/asan/bin).
+CRAFT_BIN is where end-to-end tests find the programs (build/asan/bin), and CRAFT_VARIANT is
+the build that the unit tests are from (asan).
 """
 import argparse
 import json

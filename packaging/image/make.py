@@ -1,13 +1,15 @@
 #!/usr/bin/python3
-"""Makes a container image of the Debian package: its programs, the libraries that they load, two
-files of settings, and nothing else.
+"""Makes container images of Debian packages: their programs, a shell with a few utilities, the
+libraries that these load, and the paths of Kafka's images.
 
-    packaging/image/make.py PACKAGE DIR      DIR/craft_….tar
+    packaging/image/make.py PACKAGE… DIR
 
-The tar file is an OCI layout that also has the manifest.json of `docker save`, so that
-`docker load` of any age, podman and skopeo take it. The same package and libraries give the same
-bytes.
+Writes DIR/craft_VERSION_ARCH.tar for each package, and of several also DIR/craft-VERSION.tar, one
+image with all of their architectures. A tar file is an OCI layout; one of a single architecture
+also has the manifest.json of `docker save`, so that `docker load` of any age takes it. Everything
+but craft comes from build/roots/ARCH (scripts/root.sh). The same input gives the same bytes.
 """
+import glob
 import gzip
 import hashlib
 import io
@@ -21,19 +23,49 @@ import tempfile
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-PROGRAMS = ["usr/bin/craft", "usr/bin/craft-broker", "usr/bin/craft-controller"]
+ROOTS = os.path.join(HERE, "../../build/roots")
+PROGRAMS = ["craft", "craft-broker", "craft-controller"]
+# Testcontainers' scripts and </dev/tcp/… need bash; BusyBox's nc has no -z.
+TOOLS = ["bash", "busybox", "nc.openbsd"]
+APPLETS = """awk basename cat chmod chown cp cut date df dirname du echo env expr false find grep
+    head hostname id kill ln ls mkdir mktemp mv netstat printf ps readlink rm sed seq sleep sort
+    stat tail tar tee test timeout touch tr true uname wc wget which whoami xargs""".split()
+# OpenSSL loads it for the PKCS #12 files of older Java.
+MODULES = ["ossl-modules/legacy.so"]
 USER = 1000
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
+# The group root may write too: that is the group of a container that is given an arbitrary user.
+WRITABLE = ["var/lib/kafka", "var/lib/kafka/data", "etc/kafka", "etc/kafka/secrets",
+            "mnt/shared/config", "etc/confluent/docker", "bitnami", "bitnami/kafka",
+            "opt/kafka/logs"]
+RUN = 'exec craft run "$@"'
+CONFLUENT_FILE = "/etc/kafka/kafka.properties"
+# Testcontainers for Go and Python edit Confluent's three steps and run them one by one.
+SCRIPTS = {
+    "etc/kafka/docker/run": RUN,
+    "etc/confluent/docker/run": RUN,
+    "etc/confluent/docker/bash-config": "",
+    "etc/confluent/docker/configure": f"craft run --write {CONFLUENT_FILE} || exit",
+    "etc/confluent/docker/ensure":
+        f'exec kafka-storage format --ignore-formatted -t "$CLUSTER_ID" -c {CONFLUENT_FILE}',
+    "etc/confluent/docker/launch": f"exec kafka-server-start {CONFLUENT_FILE}",
+}
+LINKS = {
+    "bin": "usr/bin", "lib": "usr/lib", "usr/bin/sh": "bash", "usr/bin/nc": "nc.openbsd",
+    "opt/bitnami/kafka/bin": "../../kafka/bin",
+    # Apache's image works in /, and health checks run ./opt/kafka/bin/….
+    "var/lib/craft/opt": "/opt",
+}
 CONFIG = {
     "User": f"{USER}:{USER}",
-    "Env": ["PATH=/usr/bin", "HOME=/var/lib/craft"],
-    "Cmd": ["craft", "--help"],
+    "Env": ["PATH=/usr/bin:/opt/kafka/bin", "HOME=/var/lib/craft"],
+    "Cmd": ["craft", "run"],
     "WorkingDir": "/var/lib/craft",
-    "Volumes": {"/var/lib/craft": {}},
+    "Volumes": {"/var/lib/craft": {}, "/var/lib/kafka/data": {}},
     "ExposedPorts": {"9092/tcp": {}, "9093/tcp": {}},
     "StopSignal": "SIGTERM",
-    # Of a broker; a controller is asked with --bootstrap-controller. Times are in nanoseconds.
-    "Healthcheck": {"Test": ["CMD", "craft", "ready", "--timeout", "2", "-b", "localhost:9092"],
+    # Times are in nanoseconds.
+    "Healthcheck": {"Test": ["CMD", "craft", "run", "--health"],
                     "Interval": 10 * 10**9, "Timeout": 5 * 10**9, "StartPeriod": 60 * 10**9},
 }
 
@@ -46,19 +78,25 @@ class Archive:
         self.tar = tarfile.open(fileobj=self.bytes, mode="w", format=tarfile.GNU_FORMAT)
         self.folders = {""}
 
-    def folder(self, path: str, owner: int = 0, mode: int = 0o755) -> None:
+    def folder(self, path: str, owner: tuple[int, int] = (0, 0), mode: int = 0o755) -> None:
         if path not in self.folders:
             self.folder(os.path.dirname(path))
             self.folders.add(path)
             entry = tarfile.TarInfo(path)
-            entry.type, entry.mode, entry.uid, entry.gid = tarfile.DIRTYPE, mode, owner, owner
+            entry.type, entry.mode, (entry.uid, entry.gid) = tarfile.DIRTYPE, mode, owner
             self.tar.addfile(entry)
 
-    def file(self, path: str, data: bytes, mode: int = 0o644) -> None:
+    def file(self, path: str, data: bytes, mode: int = 0o644, owner: int = 0) -> None:
         self.folder(os.path.dirname(path))
         entry = tarfile.TarInfo(path)
-        entry.size, entry.mode = len(data), mode
+        entry.size, entry.mode, entry.uid = len(data), mode, owner
         self.tar.addfile(entry, io.BytesIO(data))
+
+    def link(self, path: str, target: str) -> None:
+        self.folder(os.path.dirname(path))
+        entry = tarfile.TarInfo(path)
+        entry.type, entry.linkname, entry.mode = tarfile.SYMTYPE, target, 0o777
+        self.tar.addfile(entry)
 
     def close(self) -> bytes:
         self.tar.close()
@@ -71,91 +109,160 @@ def read(path: str) -> bytes:
 
 
 def output(*command: str) -> str:
-    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+    return subprocess.run(command, check=True, capture_output=True, text=True,
+                          env={**os.environ, "LC_ALL": "C"}).stdout
 
 
-def libraries(programs: list[str]) -> list[str]:
-    """What the dynamic linker loads for them, itself included."""
-    return sorted(set(re.findall(r"(/\S+) \(0x", output("ldd", *programs))))
+class Debian:
+    """An unpacked root of any architecture, and the files that were taken from it."""
+
+    def __init__(self, architecture: str) -> None:
+        self.root = os.path.normpath(os.path.join(ROOTS, architecture))
+        self.taken: dict[str, str] = {}  # path in the image: path in the root
+
+    def take(self, pattern: str) -> None:
+        """A program or library, with all that it loads."""
+        found = [os.path.relpath(path, self.root) for prefix in ("usr/", "")
+                 for path in glob.glob(f"{self.root}/{prefix}{pattern}")]
+        if not found:
+            raise SystemExit(f"{self.root} has no {pattern}")
+        path = re.sub(r"^(bin|lib)/", r"usr/\1/", found[0].replace("usr/lib64/", "lib64/"))
+        if path not in self.taken:
+            self.taken[path] = found[0]
+            self.take_libraries(os.path.join(self.root, found[0]))
+
+    def take_libraries(self, program: str) -> None:
+        headers = output("readelf", "--dynamic", "--program-headers", program)
+        for name in re.findall(r"\(NEEDED\).*\[(.+)\]", headers):
+            self.take(f"lib/*-linux-gnu/{name}")
+        for loader in re.findall(r"program interpreter: /(.+)\]", headers):
+            self.take(loader)
+
+    def packages(self) -> list[str]:
+        """Those that the files are from."""
+        lines = {f"./{path}" for path in self.taken.values()}
+        return sorted(os.path.basename(path).removesuffix(".list")
+                      for path in glob.glob(f"{self.root}/DEBIAN/*.list")
+                      if lines & set(read(path).decode().splitlines()))
 
 
-def packages(paths: list[str]) -> list[str]:
-    """Those that the files are from. Their lists have some below /usr/lib that are asked for by
-    /lib."""
-    owners = output("dpkg-query", "--search", *(f"*{path}" for path in paths))
-    return sorted(set(re.findall(r"(?m)^([^:\s]+):", owners)))
+def add_programs(root: Archive, unpacked: str, debian: Debian) -> None:
+    for name in PROGRAMS:
+        root.file(f"usr/bin/{name}", read(f"{unpacked}/usr/bin/{name}"), 0o755)
+        debian.take_libraries(f"{unpacked}/usr/bin/{name}")
+    for name in TOOLS:
+        debian.take(f"bin/{name}")
+    for name in MODULES:
+        debian.take(f"lib/*-linux-gnu/{name}")
+    for path, source in sorted(debian.taken.items()):
+        root.file(path, read(f"{debian.root}/{source}"), 0o755)
+    for name in APPLETS:
+        root.link(f"usr/bin/{name}", "busybox")
+    for home, packages in ((debian.root, debian.packages()), ("", ["ca-certificates"]),
+                           (unpacked, ["craft"])):
+        for path in (f"usr/share/doc/{package}/copyright" for package in packages):
+            root.file(path, read(f"{home}/{path}"))
 
 
-def layer(unpacked: str) -> bytes:
+def add_kafka_paths(root: Archive, unpacked: str) -> None:
+    for path in WRITABLE:
+        root.folder(path, (USER, 0), 0o775)
+    for name in sorted(os.listdir(f"{unpacked}/usr/lib/craft/bin")):
+        root.link(f"opt/kafka/bin/{name}", "/usr/bin/craft")
+        if not name.endswith(".sh"):
+            root.link(f"usr/bin/{name}", "craft")  # as in Confluent's image
+    root.folder("opt/kafka/config", (USER, 0), 0o775)
+    for path in sorted(glob.glob(f"{unpacked}/usr/lib/craft/config/*")):
+        root.file(f"opt/kafka/config/{os.path.basename(path)}", read(path), 0o664, USER)
+    for path, command in SCRIPTS.items():
+        root.file(path, f"#!/bin/bash\n{command}\n".encode(), 0o775, USER)
+
+
+def layer(unpacked: str, architecture: str) -> bytes:
     root = Archive()
-    programs = [os.path.join(unpacked, path) for path in PROGRAMS]
-    for path, program in zip(PROGRAMS, programs):
-        root.file(path, read(program), 0o755)
-    loaded = libraries(programs)
-    for path in loaded:
-        root.file(path.lstrip("/"), read(path), 0o755)
-    for package in [*packages(loaded), "ca-certificates"]:
-        path = f"usr/share/doc/{package}/copyright"
-        root.file(path, read(f"/{path}"))
-    root.file("usr/share/doc/craft/copyright", read(f"{unpacked}/usr/share/doc/craft/copyright"))
+    root.folder("var/lib/craft", (USER, USER), 0o755)
+    root.folder("tmp", mode=0o1777)
+    root.folder("usr/sbin")
+    add_programs(root, unpacked, Debian(architecture))
+    add_kafka_paths(root, unpacked)
+    for path, target in LINKS.items():
+        root.link(path, target)
     root.file("usr/lib/ssl/cert.pem", read(CERTIFICATES))
-    root.file("etc/passwd", f"root:x:0:0::/:\ncraft:x:{USER}:{USER}::/var/lib/craft:\n".encode())
-    root.file("etc/group", f"root:x:0:\ncraft:x:{USER}:\n".encode())
+    users = f"root:x:0:0::/:\ncraft:x:{USER}:{USER}::/var/lib/craft:\n"
+    root.file("etc/passwd", f"{users}appuser:x:{USER}:{USER}::/var/lib/craft:\n".encode())
+    root.file("etc/group", f"root:x:0:\ncraft:x:{USER}:\nappuser:x:{USER}:\n".encode())
     root.file("etc/nsswitch.conf", b"hosts: files dns\n")
     for role in "broker", "controller":
         root.file(f"etc/craft/{role}.properties", read(f"{HERE}/{role}.properties"))
-    root.folder("var/lib/craft", USER, 0o750)
-    root.folder("tmp", 0, 0o1777)
     return root.close()
 
 
-def image(version: str, architecture: str, content: bytes) -> bytes:
-    """The layout: blobs by their digests, and two files that say where to begin."""
+def as_json(value: Any) -> bytes:
+    return json.dumps(value, indent=1).encode()
+
+
+def image(version: str, layers: dict[str, bytes]) -> bytes:
+    """The layout: blobs by their digests, and files that say where to begin. `layers` has a
+    compressed one for each architecture."""
     out = Archive()
 
-    def blob(kind: str, data: bytes) -> dict[str, Any]:
-        digest = hashlib.sha256(data).hexdigest()
-        out.file(f"blobs/sha256/{digest}", data)
-        return {"mediaType": f"application/vnd.oci.image.{kind}", "size": len(data),
-                "digest": f"sha256:{digest}"}
-
-    def text(value: Any) -> bytes:
-        return json.dumps(value, indent=1).encode()
-
-    packed = blob("layer.v1.tar+gzip", gzip.compress(content, 9, mtime=0))
-    config = blob("config.v1+json", text({
-        "architecture": architecture, "os": "linux", "config": CONFIG,
-        "rootfs": {"type": "layers",
-                   "diff_ids": [f"sha256:{hashlib.sha256(content).hexdigest()}"]}}))
-    manifest = blob("manifest.v1+json", text({
-        "schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-        "config": config, "layers": [packed]}))
-    manifest["annotations"] = {"org.opencontainers.image.ref.name": version,
-                               "io.containerd.image.name": f"docker.io/library/craft:{version}"}
-    out.file("index.json", text({"schemaVersion": 2, "manifests": [manifest]}))
-    out.file("oci-layout", text({"imageLayoutVersion": "1.0.0"}))
-
     def place(described: dict[str, Any]) -> str:
-        return "blobs/" + described["digest"].replace(":", "/")
-    out.file("manifest.json", text([{"Config": place(config), "RepoTags": [f"craft:{version}"],
-                                     "Layers": [place(packed)]}]))
+        return "blobs/" + str(described["digest"]).replace(":", "/")
+
+    def blob(kind: str, data: bytes) -> dict[str, Any]:
+        described = {"mediaType": f"application/vnd.oci.image.{kind}", "size": len(data),
+                     "digest": f"sha256:{hashlib.sha256(data).hexdigest()}"}
+        out.file(place(described), data)
+        return described
+
+    def document(kind: str, **fields: Any) -> dict[str, Any]:
+        return blob(kind, as_json({"schemaVersion": 2,
+                                   "mediaType": f"application/vnd.oci.image.{kind}", **fields}))
+
+    manifests = []
+    for architecture, content in layers.items():
+        platform = {"architecture": architecture, "os": "linux"}
+        packed = blob("layer.v1.tar+gzip", content)
+        diff_id = f"sha256:{hashlib.sha256(gzip.decompress(content)).hexdigest()}"
+        config = blob("config.v1+json", as_json({
+            **platform, "config": CONFIG, "rootfs": {"type": "layers", "diff_ids": [diff_id]}}))
+        manifests.append({**document("manifest.v1+json", config=config, layers=[packed]),
+                          "platform": platform})
+    if len(manifests) == 1:
+        top = manifests[0]
+        out.file("manifest.json", as_json([{"Config": place(config), "Layers": [place(packed)],
+                                            "RepoTags": [f"craft:{version}"]}]))
+    else:
+        top = document("index.v1+json", manifests=manifests)
+    top["annotations"] = {"org.opencontainers.image.ref.name": version,
+                          "io.containerd.image.name": f"docker.io/library/craft:{version}"}
+    out.file("index.json", as_json({"schemaVersion": 2, "manifests": [top]}))
+    out.file("oci-layout", as_json({"imageLayoutVersion": "1.0.0"}))
     return out.close()
 
 
-def main() -> None:
-    if len(sys.argv) != 3:
-        raise SystemExit(__doc__)
-    package, folder = sys.argv[1:]
-    version, architecture = output("dpkg-deb", "--show", "--showformat",
-                                   "${Version} ${Architecture}", package).split()
-    with tempfile.TemporaryDirectory(prefix="craft-image-") as unpacked:
-        subprocess.run(["dpkg-deb", "--extract", package, unpacked], check=True)
-        data = image(version, architecture, layer(unpacked))
-    os.makedirs(folder, exist_ok=True)
-    path = os.path.join(folder, f"craft_{version}_{architecture}.tar")
+def write(path: str, data: bytes) -> None:
     with open(path, "wb") as file:
         file.write(data)
     print(f"{path}  {len(data) / 1e6:.1f} MB")
+
+
+def main() -> None:
+    if len(sys.argv) < 3:
+        raise SystemExit(__doc__)
+    *packages, folder = sys.argv[1:]
+    os.makedirs(folder, exist_ok=True)
+    layers = {}
+    for package in packages:
+        version, architecture = output("dpkg-deb", "--show", "--showformat",
+                                       "${Version} ${Architecture}", package).split()
+        with tempfile.TemporaryDirectory(prefix="craft-image-") as unpacked:
+            subprocess.run(["dpkg-deb", "--extract", package, unpacked], check=True)
+            layers[architecture] = gzip.compress(layer(unpacked, architecture), 9, mtime=0)
+        write(f"{folder}/craft_{version}_{architecture}.tar",
+              image(version, {architecture: layers[architecture]}))
+    if len(layers) > 1:
+        write(f"{folder}/craft-{version}.tar", image(version, layers))
 
 
 if __name__ == "__main__":

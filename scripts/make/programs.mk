@@ -3,8 +3,6 @@
 # ---- objects ----
 build/.deps-%: scripts/deps.sh
 	@mkdir -p build; scripts/deps.sh $* && touch $@
-build/roots/%.done: scripts/root.sh scripts/deps.sh | build/.deps-roots
-	@scripts/root.sh $* && touch $@
 # Other flags, other objects and programs.
 $(O)/flags: FORCE
 	@$(call write_if_changed,$(CC) $(ALL_CFLAGS) $(filter-out $(WERROR),$(WARN)))

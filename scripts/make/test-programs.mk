@@ -36,7 +36,9 @@ $(ON_LOOPS_PROGRAMS): $(O)/tests/unit/net/on_loops_%: $(O)/obj/tests/unit/net/te
 	$(call link,-lcheck -lsubunit -lrt)
 UNIT_PROGRAMS += $(ON_LOOPS_PROGRAMS)
 unit: $(UNIT_PROGRAMS) ## run the unit tests of variant V
-	@set -e; for t in $^; do echo "  RUN $$t"; $$t; done
+	@set -e; for t in $^; do echo "  RUN $$t"; $(EMULATOR) $$t; done
+unit-programs: $(UNIT_PROGRAMS)
+	@:
 
 # tests/fuzz/fuzz_<folder>.c: one libFuzzer program each (V=fuzz), linked with that folder.
 FUZZ_PROGRAMS := $(patsubst tests/%.c,$(O)/tests/%,$(sort $(wildcard tests/fuzz/fuzz_*.c)))
@@ -82,4 +84,4 @@ test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SI
                $(JEPSEN_PROGRAMS)
 	@:
 
-.PHONY: unit fuzz-programs test-programs
+.PHONY: unit unit-programs fuzz-programs test-programs

@@ -1,0 +1,34 @@
+# Other machines: arm64 under qemu-user, and Debian 13 in a root of its own (scripts/root.sh).
+
+build/roots/%.done: FORCE
+	@scripts/root.sh $*
+
+# The programs of V=arm64 as this machine can run them, without a binfmt handler.
+EMULATOR_arm64 := qemu-aarch64 -L $(CURDIR)/build/roots/arm64
+EMULATOR := $(EMULATOR_$(V))
+EMULATED := $(patsubst $(O)/bin/%,$(O)/emulated/%,$(PROGRAMS))
+$(EMULATED): $(O)/emulated/%: FORCE
+	@mkdir -p $(@D)
+	@printf '#!/bin/sh\nexec %s "$$@"\n' '$(EMULATOR) $(CURDIR)/$(O)/bin/$*' > $@; chmod +x $@
+all: $(if $(EMULATOR),$(EMULATED))
+
+# Real clients against a cluster: plain, with TLS and SASL, and with transactions.
+MAIN_JOB := e2e/test_kcat e2e/test_confluent e2e/test_kafka_python e2e/test_transactions
+
+test-arm64: ## under qemu-user: unit tests, a cluster with real clients, files of both architectures
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all
+	@$(MAKE) --no-print-directory V=arm64 all unit-programs
+	@CRAFT_VARIANT=arm64 CRAFT_BIN=$(CURDIR)/build/arm64/emulated $(PYTHON) tests/run.py unit/ $(MAIN_JOB)
+	@$(PYTHON) tests/e2e/architectures.py
+
+# These depend on the version of OpenSSL.
+TLS_UNITS := $(filter tests/unit/security/% tests/unit/net/test_tls,$(UNIT_SOURCES:.c=))
+test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS and SASL there (needs root)
+	@scripts/root.sh debian13
+	@mkdir -p build/debian13; touch build/debian13/.deps-test
+	@scripts/root.sh debian13 make WERROR=-Werror all $(TLS_UNITS:%=build/opt/%)
+	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py \
+	    unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)
+
+.PHONY: test-arm64 test-debian13
