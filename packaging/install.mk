@@ -101,6 +101,6 @@ image: ## make the container image in build/image, for amd64 and arm64 or for AR
 test-image: ## start our examples, Kafka's cluster shapes and Testcontainers' steps from the image
 	@scripts/deps.sh image
 	@$(MAKE) --no-print-directory image
-	@tests/image.py
+	@tests/image/run.py
 
 .PHONY: manual install install-jepsen uninstall deb test-package test-jepsen-package image test-image

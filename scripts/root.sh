@@ -4,7 +4,7 @@
 #   scripts/root.sh amd64|arm64         this machine's release, only unpacked: the sysroot of a
 #                                       cross build, and the files of the container image
 #   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
-#   scripts/root.sh debian13 COMMAND…   runs in it, in this source tree, with build/debian13 as build
+#   scripts/root.sh debian13 COMMAND…   runs in it, in this tree, with build/debian13 as build
 #
 # A root is made again if its packages have changed, or after a day, for Debian's security updates.
 # DEBIAN_MIRROR overrides mmdebstrap's default mirrors.
@@ -17,16 +17,18 @@ root=build/roots/$name
 # An absolute link, such as libz.so, would lead the linker out of the root.
 make_links_relative() {
     find "$root" -type l -lname '/*' -print0 | while IFS= read -r -d '' link; do
-        ln -sfn "$(realpath -sm --relative-to="$(dirname "$link")" "$root$(readlink "$link")")" "$link"
+        target=$(realpath -sm --relative-to="$(dirname "$link")" "$root$(readlink "$link")")
+        ln -sfn "$target" "$link"
     done
 }
 
 # An unpacked root has no dpkg database. In its place DEBIAN has a list of files for each package,
 # and the symbols of all libraries, where dpkg-shlibdeps looks for them.
 index_packages() {
-    local deb part
+    local deb package part
     for deb in "$root"/DEBIAN/*.deb; do
-        dpkg-deb --fsys-tarfile "$deb" | tar -t > "$root/DEBIAN/$(dpkg-deb --field "$deb" Package).list"
+        package=$(dpkg-deb --field "$deb" Package)
+        dpkg-deb --fsys-tarfile "$deb" | tar -t > "$root/DEBIAN/$package.list"
         dpkg-deb --control "$deb" "$root/DEBIAN/control.d"
         for part in symbols shlibs; do
             [ ! -f "$root/DEBIAN/control.d/$part" ] ||
@@ -48,7 +50,8 @@ bootstrap() {
     scripts/deps.sh roots
     rm -rf --one-file-system "$root" "$root.done"
     mkdir -p build/roots
-    mmdebstrap --quiet --include="$packages" "$@" "$suite" "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
+    mmdebstrap --quiet --include="$packages" "$@" "$suite" "$root" \
+        ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"}
 }
 
 # The mounts and all processes end with the command.

@@ -10,7 +10,8 @@
 #include "metadata/settings/lines.h"
 
 struct daemon_settings_source {
-    const struct settings_lines *lines; /* the file and the overrides come after them; may be NULL */
+    const struct settings_lines
+        *lines;                   /* the file and the overrides come after them; may be NULL */
     const char *path;             /* NULL: there are only overrides */
     const char *const *overrides; /* "name=value", NULL at the end; NULL: none */
     const char *jvm_options;      /* see jvm_options.h */

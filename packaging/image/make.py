@@ -52,7 +52,7 @@ SCRIPTS = {
 }
 LINKS = {
     "bin": "usr/bin", "lib": "usr/lib", "usr/bin/sh": "bash", "usr/bin/nc": "nc.openbsd",
-    "opt/bitnami/kafka/bin": "../../kafka/bin",
+    "opt/bitnami/kafka/bin": "/opt/kafka/bin",
     # Apache's image works in /, and health checks run ./opt/kafka/bin/….
     "var/lib/craft/opt": "/opt",
 }

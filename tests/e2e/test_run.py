@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""craft run: a node from the variables of Kafka's images. tests/image.py has whole clusters."""
+"""craft run: a node from the variables of Kafka's images. tests/image has whole clusters."""
 import contextlib
 import fcntl
 import os
@@ -41,7 +41,8 @@ class Node:
         with open(self.log, "wb") as log:
             process = subprocess.Popen([f"{BIN}/craft", "run", *words], env=self.env, stderr=log)
         try:
-            wait_for(lambda: until in self.logged() or process.poll() is not None, DEADLINE_S, until)
+            wait_for(lambda: until in self.logged() or process.poll() is not None, DEADLINE_S,
+                     until)
             assert process.poll() is None, self.logged()
             yield process
             process.terminate()

@@ -18,9 +18,9 @@ struct users {
 bool run_bitnami_has_variable(const char *name)
 {
     static const char *const prefixes[] = {
-        "KAFKA_CERTIFICATE_PASSWORD",  "KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_PASSWORDS",
-        "KAFKA_CLIENT_USERS",          "KAFKA_CONTROLLER_PASSWORD",  "KAFKA_CONTROLLER_USER",
-        "KAFKA_ENABLE_KRAFT",          "KAFKA_INTER_BROKER_USER",    "KAFKA_TLS_",
+        "KAFKA_CERTIFICATE_PASSWORD", "KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_PASSWORDS",
+        "KAFKA_CLIENT_USERS",         "KAFKA_CONTROLLER_PASSWORD",  "KAFKA_CONTROLLER_USER",
+        "KAFKA_ENABLE_KRAFT",         "KAFKA_INTER_BROKER_USER",    "KAFKA_TLS_",
         "KAFKA_INTER_BROKER_PASSWORD"};
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
         if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0) {
@@ -156,7 +156,8 @@ static enum err read_users(struct run_draft *d, const char *name_variable,
             return ERR_NONE;
         }
         if (name == NULL || password == NULL) {
-            buf_printf(d->why, "%s must have one password for each user in %s; there are no defaults",
+            buf_printf(d->why,
+                       "%s must have one password for each user in %s; there are no defaults",
                        password_variable, name_variable);
             return ERR_CONFIG;
         }

@@ -57,8 +57,10 @@ enum err run_draft_set_escaped(struct run_draft *d, const char *name, const char
     if (e == ERR_NONE) {
         run_draft_set(d, name, parsed.items[0].value, origin);
     } else {
-        buf_printf(d->why, "%s: \\u must be followed by four hexadecimal digits; write \\\\ for a "
-                           "backslash", origin);
+        buf_printf(d->why,
+                   "%s: \\u must be followed by four hexadecimal digits; write \\\\ for a "
+                   "backslash",
+                   origin);
     }
     buf_fini(&text);
     buf_fini(&ignored);

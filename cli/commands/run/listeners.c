@@ -12,7 +12,7 @@ enum { CONTROLLER_PORT = 9093 };
 
 struct listener {
     const char *name;
-    const char *text; /* NAME://HOST:PORT */
+    const char *text;                /* NAME://HOST:PORT */
     struct metadata_address address; /* host NULL: not understood */
 };
 

@@ -187,11 +187,10 @@ static enum err refuse_zookeeper(struct run_draft *d)
 
 static void default_to_one_replica(struct run_draft *d)
 {
-    static const char *const names[] = {"offsets.topic.replication.factor",
-                                        "transaction.state.log.replication.factor",
-                                        "transaction.state.log.min.isr",
-                                        "share.coordinator.state.topic.replication.factor",
-                                        "share.coordinator.state.topic.min.isr"};
+    static const char *const names[] = {
+        "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
+        "transaction.state.log.min.isr", "share.coordinator.state.topic.replication.factor",
+        "share.coordinator.state.topic.min.isr"};
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         run_draft_default(d, names[i], "1");
     }
@@ -250,9 +249,9 @@ static void add_defaults(struct run_draft *d)
 
 static enum err read_log_level(struct run_draft *d)
 {
-    static const char *const levels[][2] = {{"ALL", "trace"},   {"TRACE", "trace"}, {"DEBUG", "debug"},
-                                            {"INFO", "info"},   {"WARN", "warn"},   {"ERROR", "error"},
-                                            {"FATAL", "error"}, {"OFF", "error"}};
+    static const char *const levels[][2] = {
+        {"ALL", "trace"}, {"TRACE", "trace"}, {"DEBUG", "debug"}, {"INFO", "info"},
+        {"WARN", "warn"}, {"ERROR", "error"}, {"FATAL", "error"}, {"OFF", "error"}};
     const char *given = run_draft_variable(d, "KAFKA_LOG4J_ROOT_LOGLEVEL");
     d->plan->log_level = given == NULL ? "info" : NULL;
     for (size_t i = 0; i < ARRAY_LEN(levels) && given != NULL; i++) {

@@ -163,7 +163,8 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
     read_format_args(cli, plan, &args);
     size_t given = (size_t)args.given_count + 1;
     const char **features = ARENA_ARRAY(&cli->arena, given, const char *);
-    const char **users = ARENA_ARRAY(&cli->arena, given + FIRST_USERS_ENTRIES * plan->user_count, const char *);
+    const char **users =
+        ARENA_ARRAY(&cli->arena, given + FIRST_USERS_ENTRIES * plan->user_count, const char *);
     struct daemon_format_options options = {
         .fs = store_fs_posix(),
         .settings = settings,
@@ -175,16 +176,17 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
         .users = users,
         .tell = say,
         .arg = cli};
-    for (int at = 0; (features[options.feature_count] = args_next(&args, "feature", &at)) != NULL;) {
+    for (int at = 0;
+         (features[options.feature_count] = args_next(&args, "feature", &at)) != NULL;) {
         options.feature_count++;
     }
     for (int at = 0; (users[options.user_count] = args_next(&args, "add-scram", &at)) != NULL;) {
         options.user_count++;
     }
     for (size_t i = 0; i < plan->user_count; i++) {
-        options.user_count += first_users_write(cli, slice_str(plan->users[i].name),
-                                                slice_str(plan->users[i].password),
-                                                users + options.user_count);
+        options.user_count +=
+            first_users_write(cli, slice_str(plan->users[i].name),
+                              slice_str(plan->users[i].password), users + options.user_count);
     }
     enum err e = daemon_format(&options, &cli->why);
     if (e == ERR_CONFIG && strstr(arena_str(&cli->arena, buf_slice(&cli->why)), "--") != NULL) {
@@ -194,8 +196,8 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
         refuse(cli);
     }
     if (e != ERR_NONE) {
-        cli_fail(cli, "%.*s (this is user %u, group %u)", SLICE_ARG(buf_slice(&cli->why)), geteuid(),
-                 getegid());
+        cli_fail(cli, "%.*s (this is user %u, group %u)", SLICE_ARG(buf_slice(&cli->why)),
+                 geteuid(), getegid());
     }
 }
 
@@ -240,8 +242,8 @@ static void check_health(struct cli *cli, const struct run_plan *plan)
 {
     /* Then the container may as well run craft-broker with a command line of its own. */
     if (plan->is_unconfigured) {
-        execute(cli, (const char *[]){"craft", "ready", "--timeout", "2", "-b", "localhost:9092",
-                                      NULL});
+        execute(cli,
+                (const char *[]){"craft", "ready", "--timeout", "2", "-b", "localhost:9092", NULL});
     }
     run_health_check(cli, load_settings(cli, plan));
 }
@@ -268,7 +270,8 @@ static void run(struct cli *cli)
     const struct settings *settings = load_settings(cli, &plan);
     const char *path = cli_text(cli, "write");
     if (path != NULL) {
-        write_settings(cli, &plan, open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), path);
+        write_settings(cli, &plan, open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
+                       path);
         return;
     }
     format(cli, &plan, settings);
@@ -285,11 +288,12 @@ const struct cli_verb cli_run = {
     .name = "run",
     .words = "[NAME=VALUE…]",
     .about = "Runs a node from KAFKA_* variables, as Kafka's container images do",
-    .more = "KAFKA_LOG_RETENTION_HOURS sets log.retention.hours; two underscores stand for one, and\n"
-            "three for a hyphen. Bitnami's KAFKA_CFG_* variables work too. Variables override\n"
-            "/mnt/shared/config/server.properties, and arguments override variables.\n"
-            "\nWithout process.roles and a quorum, it is a single node on port 9092. Empty log\n"
-            "directories are formatted with CLUSTER_ID. See docs/containers.md.",
+    .more =
+        "KAFKA_LOG_RETENTION_HOURS sets log.retention.hours; two underscores stand for one, and\n"
+        "three for a hyphen. Bitnami's KAFKA_CFG_* variables work too. Variables override\n"
+        "/mnt/shared/config/server.properties, and arguments override variables.\n"
+        "\nWithout process.roles and a quorum, it is a single node on port 9092. Empty log\n"
+        "directories are formatted with CLUSTER_ID. See docs/containers.md.",
     .examples = "craft run KAFKA_LOG_DIRS=/tmp/data\n"
                 "craft run --print",
     .options = options,

@@ -206,7 +206,8 @@ START_TEST(values_have_the_escapes_of_properties_and_survive_the_file)
     text.len = 0;
     run_plan_write(&t.plan, false, &text);
     t.plan.settings = (struct settings_lines){.arena = &t.arena};
-    ck_assert_int_eq(settings_lines_parse(&t.plan.settings, buf_slice(&text), "", &t.why), ERR_NONE);
+    ck_assert_int_eq(settings_lines_parse(&t.plan.settings, buf_slice(&text), "", &t.why),
+                     ERR_NONE);
     IS("ssl.keystore.key", "one\nlog.dirs=/two\nthree");
     IS("sasl.jaas.config", "m required a=\"\\é\";");
     IS("log.dirs", "/var/lib/kafka/data");
@@ -264,10 +265,10 @@ START_TEST(bitnami_requires_client_certificates_by_default)
 }
 END_TEST
 
+static const char sasl_map[] = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT,"
+                               "IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT";
 #define SASL \
-    "KAFKA_CFG_LISTENERS=CLIENT://:1,IN://:2,CONTROLLER://:3", \
-        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT,IN:SASL_PLAINTEXT," \
-        "CONTROLLER:SASL_PLAINTEXT", \
+    "KAFKA_CFG_LISTENERS=CLIENT://:1,IN://:2,CONTROLLER://:3", sasl_map, \
         "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=IN", \
         "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN"
 #define PLAIN "org.apache.kafka.common.security.plain.PlainLoginModule required "
@@ -278,7 +279,8 @@ START_TEST(bitnami_users_get_only_their_listeners)
               "KAFKA_INTER_BROKER_USER=i", "KAFKA_INTER_BROKER_PASSWORD=3,4",
               "KAFKA_CONTROLLER_USER=c", "KAFKA_CONTROLLER_PASSWORD=5"),
          NONE);
-    IS("listener.name.client.plain.sasl.jaas.config", PLAIN "\"user_a\"=\"1\" \"user_b\"=\"2\\\"\";");
+    IS("listener.name.client.plain.sasl.jaas.config",
+       PLAIN "\"user_a\"=\"1\" \"user_b\"=\"2\\\"\";");
     IS("listener.name.controller.plain.sasl.jaas.config",
        PLAIN "\"username\"=\"c\" \"password\"=\"5\" \"user_c\"=\"5\";");
     IS("listener.name.controller.scram-sha-256.sasl.jaas.config", NULL);
@@ -299,8 +301,8 @@ UNIT_MAIN("run plan", zookeeper_is_refused_with_what_to_write,
           a_single_node_keeps_what_is_given,
           a_node_of_a_cluster_gets_no_quorum_and_no_lower_replication,
           a_listener_on_every_address_advertises_the_host,
-          underscores_stand_for_periods_underscores_and_hyphens, variables_override_the_mounted_file,
-          only_a_misspelled_variable_and_jmx_get_a_note,
+          underscores_stand_for_periods_underscores_and_hyphens,
+          variables_override_the_mounted_file, only_a_misspelled_variable_and_jmx_get_a_note,
           values_have_the_escapes_of_properties_and_survive_the_file, secrets_are_files,
           formatting_follows_each_image, bitnami_requires_client_certificates_by_default,
           bitnami_users_get_only_their_listeners)
