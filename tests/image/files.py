@@ -26,8 +26,8 @@ def from_compose(path: str, image: str, volume: str) -> Iterator[Service]:
         ports = [(port["published"], port["target"]) if isinstance(port, dict)
                  else re.findall(r"(\d+):(\d+)(?:/tcp)?$", port)[0]
                  for port in service.get("ports", [])]
-        yield Service([service.get("hostname", name), name], mounts=mounts,
-                      env={key: str(value) for key, value in service.get("environment", {}).items()},
+        env = {key: str(value) for key, value in service.get("environment", {}).items()}
+        yield Service([service.get("hostname", name), name], env, mounts=mounts,
                       command=service.get("command", []),
                       ports={int(outer): int(inner) for outer, inner in ports},
                       health=service.get("healthcheck", {}).get("test", [])[1:])
@@ -61,7 +61,8 @@ def from_manifests(path: str, image: str, volume: str) -> Iterator[Service]:
         mount = container["volumeMounts"][0]
         assert mount["name"] == spec["volumeClaimTemplates"][0]["metadata"]["name"], name
         assert container["image"] == image and mount["mountPath"] == volume, name
-        probes = [probe_of(container, f"{kind}Probe") for kind in ("startup", "liveness", "readiness")]
+        probes = [probe_of(container, f"{kind}Probe")
+                  for kind in ("startup", "liveness", "readiness")]
         for index in range(spec["replicas"]):
             fields = {"metadata.name": f"{name}-{index}", "metadata.namespace": NAMESPACE,
                       "metadata.labels['apps.kubernetes.io/pod-index']": str(index)}

@@ -94,8 +94,9 @@ class World:
                text: str = "") -> subprocess.CompletedProcess[str]:
         """The image's craft on the host, through a published port."""
         path = folder_of({"client.properties": properties}) + "/client.properties"
-        return subprocess.run([f"{self.image.root}/usr/bin/craft", *words, "-b", f"localhost:{port}",
-                               "--command-config", path], input=text, text=True, capture_output=True)
+        return subprocess.run(
+            [f"{self.image.root}/usr/bin/craft", *words, "-b", f"localhost:{port}",
+             "--command-config", path], input=text, text=True, capture_output=True)
 
     def check_round_trip(self, port: int, properties: str = "", replicas: int = 1) -> None:
         for words in (["ready", "--brokers", str(replicas)],
@@ -200,8 +201,10 @@ def no_variables(world: World) -> None:
                       "./opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server kafka:9092"):
             container.must("/bin/sh", "-c", check)
         assert container.execute("nc", "-z", "localhost", "9099").returncode != 0
-        container.must("bash", "-ec", "for name in /usr/bin/*; do ! [ $name -ef /usr/bin/busybox ] "
-                       "|| [ $name = /usr/bin/busybox ] || busybox --list | grep -x ${name##*/}; done")
+        applets = container.must("find", "-L", "/usr/bin", "-type", "f", "-size",
+                                 f"{os.path.getsize(container.root + '/usr/bin/busybox')}c")
+        assert set(applets.replace("/usr/bin/", "").split()) <= {
+            "busybox", *container.must("busybox", "--list").split()}
 
 
 @case
@@ -213,14 +216,16 @@ def one_node_plain(world: World) -> None:
 @case
 def one_node_with_tls(world: World) -> None:
     # Java 8 encrypts PKCS #12 files with ciphers that only OpenSSL's legacy provider has.
-    for store, kind, key_password in ("node.jks", "JKS", "keypass1"), ("old.p12", "PKCS12", "secret1"):
+    for store, kind, key_password in (("node.jks", "JKS", "keypass1"),
+                                      ("old.p12", "PKCS12", "secret1")):
         service = single_node("SSL")
         service.mounts[SECRETS] = folder_of({"store": "secret1\n", "key": f"{key_password}\r\n"},
                                             store, "trust.jks")
         service.env |= {
             "KAFKA_SSL_KEYSTORE_FILENAME": store, "KAFKA_SSL_KEYSTORE_TYPE": kind,
             "KAFKA_SSL_KEYSTORE_CREDENTIALS": "store", "KAFKA_SSL_KEY_CREDENTIALS": "key",
-            "KAFKA_SSL_TRUSTSTORE_FILENAME": "trust.jks", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "store",
+            "KAFKA_SSL_TRUSTSTORE_FILENAME": "trust.jks",
+            "KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "store",
             "KAFKA_SSL_CLIENT_AUTH": "required", "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM": ""}
         with world.running([service]) as (container,):
             assert "handshake" not in container.logged(), "the health check is logged"
@@ -253,7 +258,8 @@ def one_node_from_a_mounted_file(world: World) -> None:
     service = single_node("PLAINTEXT")
     advertised = service.env.pop("KAFKA_ADVERTISED_LISTENERS")
     service.mounts["/mnt/shared/config"] = folder_of({
-        "server.properties": f"\ufeffadvertised.listeners={advertised}\r\nprocess.roles=broker\r\n"})
+        "server.properties":
+            f"\ufeffadvertised.listeners={advertised}\r\nprocess.roles=broker\r\n"})
     with world.running([service]):
         check_kcat(29091)
 
@@ -289,8 +295,10 @@ def three_combined_with_a_dynamic_quorum(world: World) -> None:
 @case
 def three_and_three(world: World) -> None:
     voters = ["controller-1", "controller-2", "controller-3"]
-    services = [node(name, number, "controller", voters, "") for number, name in enumerate(voters, 1)]
-    services += [node(f"kafka-{number}", number, "broker", voters, "PLAINTEXT") for number in (4, 5, 6)]
+    services = [node(name, number, "controller", voters, "")
+                for number, name in enumerate(voters, 1)]
+    services += [node(f"kafka-{number}", number, "broker", voters, "PLAINTEXT")
+                 for number in (4, 5, 6)]
     with world.running(services):
         world.check_round_trip(29094, replicas=3)
         check_kcat(29096)
@@ -330,7 +338,8 @@ def bitnami_with_pem_files(world: World) -> None:
     env = {"NODE_ID": "0", "PROCESS_ROLES": "controller,broker",
            "LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093,EXTERNAL://:9094",
            "ADVERTISED_LISTENERS": "PLAINTEXT://:9092,EXTERNAL://localhost:9094",
-           "LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:SSL",
+           "LISTENER_SECURITY_PROTOCOL_MAP":
+               "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,EXTERNAL:SSL",
            "CONTROLLER_QUORUM_VOTERS": "0@kafka:9093", "CONTROLLER_LISTENER_NAMES": "CONTROLLER"}
     service = Service(["kafka"], {f"KAFKA_CFG_{name}": value for name, value in env.items()},
                       mounts={"/opt/bitnami/kafka/config/certs": certificates}, ports={9094: 9094},
@@ -386,7 +395,8 @@ def check_testcontainers(world: World, path: str, runner: str, script: list[str]
     """The container waits for a script, which is copied in once the published port is known."""
     command = ["sh", "-c", f"while [ ! -f {path} ]; do sleep 0.1; done; {runner}{path}"]
     service = Service(["3f2a9c01b7de"], command=command, ports={32771: 9092}, env={
-        "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094",
+        "KAFKA_LISTENERS":
+            "PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094",
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":
             "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
         "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER", "KAFKA_PROCESS_ROLES": "broker,controller",
