@@ -101,9 +101,10 @@ def a_broker_without_controllers_is_not_healthy() -> None:
 @case
 def bitnami_users_authenticate_and_no_password_is_shown() -> None:
     node = Node("KAFKA_CFG_", SASL_MECHANISM_INTER_BROKER_PROTOCOL="SCRAM-SHA-512",
-                LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-                INTER_BROKER_LISTENER_NAME="PLAINTEXT")
+                LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                INTER_BROKER_LISTENER_NAME="PLAINTEXT", SASL_MECHANISM_CONTROLLER_PROTOCOL="PLAIN")
     node.env |= {"KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "hunter1",
+                 "KAFKA_CONTROLLER_USER": "voter", "KAFKA_CONTROLLER_PASSWORD": "hunter3",
                  "KAFKA_INTER_BROKER_USER": "node", "KAFKA_INTER_BROKER_PASSWORD": PASSWORD}
 
     def authenticates(mechanism: str, user: str, password: str) -> bool:
@@ -123,6 +124,7 @@ def bitnami_users_authenticate_and_no_password_is_shown() -> None:
         assert authenticates("PLAIN", "node", PASSWORD)
         assert authenticates("SCRAM-SHA-512", "node", PASSWORD)
         assert not authenticates("PLAIN", "user", "bitnami")
+        assert not authenticates("PLAIN", "voter", "hunter3")
         with open(f"/proc/{process.pid}/cmdline", encoding="utf-8") as file:
             arguments = file.read()
     printed = node.craft_run("--print").stdout

@@ -56,7 +56,13 @@ static void check_listener(struct cli *cli, const char *listener)
 
 void run_health_check(struct cli *cli, const struct settings *settings)
 {
+    char **roles = settings_list(settings, "process.roles", &cli->arena);
+    char **of_controllers = settings_list(settings, "controller.listener.names", &cli->arena);
     for (char **at = settings_list(settings, "listeners", &cli->arena); *at != NULL; at++) {
-        check_listener(cli, *at);
+        const char *name = arena_str(&cli->arena, slice_of(*at, strcspn(*at, ":")));
+        if (!metadata_names_contain(roles, "broker") ||
+            !metadata_names_contain(of_controllers, name)) {
+            check_listener(cli, *at);
+        }
     }
 }

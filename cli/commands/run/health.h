@@ -5,8 +5,8 @@
 #include "cli/frame/cli.h"
 #include "metadata/settings/settings.h"
 
-/* Fails the command unless each of the node's listeners accepts a connection. A broker accepts
- * none until it serves. */
+/* Fails the command unless each listener of the broker, or else of the controller, accepts a
+ * connection. A broker accepts none until it serves. */
 void run_health_check(struct cli *cli, const struct settings *settings);
 
 #endif
