@@ -66,6 +66,7 @@ def mistakes_name_their_variable_and_format_nothing() -> None:
             ("KAFKA_OPTS=-Xmx1g -Djdk.tls.server.protocols=TLSv1.3", "ssl.enabled.protocols"),
             ("KAFKA_PRINCIPAL_BUILDER_CLASS=com.example.Own", "is not supported"),
             ("STORAGE_FORMAT_ARGS=--add-scram x hunter2", "STORAGE_FORMAT_ARGS: it takes only"),
+            ("KAFKA_SKIP_KRAFT_STORAGE_INIT=Yes", "meta.properties"),
             ("hunter2", "argument 1 is not of the form NAME=VALUE")):
         run = node.craft_run(variable)
         assert run.returncode == 2 and said in run.stderr, run

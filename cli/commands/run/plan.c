@@ -57,9 +57,15 @@ static bool describes_service(const char *name, const char *value)
 /* Whether it is read elsewhere, or is for the JVM. The daemons look into the JVM's options. */
 static bool is_no_setting(const char *name)
 {
-    static const char *const prefixes[] = {
-        "KAFKA_CLUSTER_ID",       "KAFKA_HOME",   "KAFKA_INITIAL_CONTROLLERS", "KAFKA_JMX_HOSTNAME",
-        "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_LOG4J_", "KAFKA_TOOLS_LOG4J_",        "KAFKA_VERSION"};
+    static const char *const prefixes[] = {"KAFKA_CLUSTER_ID",
+                                           "KAFKA_HOME",
+                                           "KAFKA_INITIAL_CONTROLLERS",
+                                           "KAFKA_JMX_HOSTNAME",
+                                           "KAFKA_KRAFT_CLUSTER_ID",
+                                           "KAFKA_LOG4J_",
+                                           "KAFKA_SKIP_KRAFT_STORAGE_INIT",
+                                           "KAFKA_TOOLS_LOG4J_",
+                                           "KAFKA_VERSION"};
     bool found = ends(name, "_OPTS");
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
         found = found || begins(name, prefixes[i]);
@@ -161,6 +167,20 @@ static enum err add_secrets(struct run_draft *d)
     return ERR_NONE;
 }
 
+/* As in the other images: without a trust store, every public CA could admit clients. */
+static enum err need_trust_store(struct run_draft *d)
+{
+    const char *client_auth = run_draft_variable(d, "KAFKA_SSL_CLIENT_AUTH");
+    if (client_auth == NULL || strcmp(client_auth, "none") == 0 ||
+        run_draft_variable(d, "KAFKA_SSL_KEYSTORE_FILENAME") == NULL ||
+        run_draft_get(d, "ssl.truststore.location") != NULL ||
+        run_draft_get(d, "ssl.truststore.certificates") != NULL) {
+        return ERR_NONE;
+    }
+    buf_put_str(d->why, "KAFKA_SSL_CLIENT_AUTH needs KAFKA_SSL_TRUSTSTORE_FILENAME");
+    return ERR_CONFIG;
+}
+
 /* ---- defaults ---- */
 
 static enum err refuse_zookeeper(struct run_draft *d)
@@ -206,6 +226,9 @@ static bool is_single_node(const struct run_draft *d)
 static void default_to_single_node(struct run_draft *d)
 {
     const char *broker_id = run_draft_get(d, "broker.id");
+    if (!d->plan->is_unconfigured) {
+        note(d, "neither process.roles nor a quorum is set: this node is a cluster of its own");
+    }
     run_draft_default(d, "process.roles", "broker,controller");
     run_draft_default(d, "node.id", broker_id != NULL ? broker_id : "1");
     const char *address = run_listeners_add_controller(d);
@@ -282,6 +305,8 @@ static enum err read_format_args(struct run_draft *d)
 {
     const char *voters;
     TRY(run_bitnami_variable(d, "KAFKA_INITIAL_CONTROLLERS", &voters));
+    const char *skip = run_draft_variable(d, "KAFKA_SKIP_KRAFT_STORAGE_INIT");
+    d->plan->skips_format = skip != NULL && settings_list_has(slice_str("1,true,yes"), skip);
     const char *given = run_draft_variable(d, "STORAGE_FORMAT_ARGS");
     const char *roles = run_draft_get(d, "process.roles");
     bool is_controller = roles != NULL && settings_list_has(slice_str(roles), "controller");
@@ -322,6 +347,7 @@ enum err run_plan_make(const struct run_container *container, struct arena *aren
     add_defaults(&d);
     if (run_listeners_use_tls(&d)) {
         TRY(add_secrets(&d));
+        TRY(need_trust_store(&d));
     }
     if (d.is_bitnami) {
         TRY(run_bitnami_secure(&d));

@@ -29,6 +29,7 @@ struct run_plan {
     const char *cluster_id; /* NULL: not given */
     const char *log_level;  /* as the daemons' --log-level takes it */
     /* For empty log directories: options of kafka-storage format, and the first users of SCRAM. */
+    bool skips_format;
     char **format_args; /* NULL at the end */
     struct run_user *users;
     size_t user_count;

@@ -274,7 +274,9 @@ static void run(struct cli *cli)
                        path);
         return;
     }
-    format(cli, &plan, settings);
+    if (!plan.skips_format) {
+        format(cli, &plan, settings);
+    }
     start(cli, &plan, settings);
 }
 

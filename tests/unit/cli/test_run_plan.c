@@ -92,6 +92,8 @@ START_TEST(errors_name_the_variable_and_no_secret)
 {
     refused(LIST(TLS, "KAFKA_SSL_KEY_CREDENTIALS=hunter2"), NONE, "KAFKA_SSL_KEY_CREDENTIALS must");
     refused(LIST("KAFKA_SSL_KEY_PASSWORD=hunter2\\user"), NONE, "KAFKA_SSL_KEY_PASSWORD: \\u");
+    refused(LIST(TLS, "KAFKA_SSL_KEYSTORE_FILENAME=k", "KAFKA_SSL_CLIENT_AUTH=required"),
+            LIST("/etc/kafka/secrets/k", ""), "needs KAFKA_SSL_TRUSTSTORE_FILENAME");
     refused(LIST("KAFKA_LOG4J_ROOT_LOGLEVEL=loud"), NONE, "KAFKA_LOG4J_ROOT_LOGLEVEL must");
     refused(LIST("KAFKA_CFG_NODE_ID=1", "KAFKA_CLIENT_USERS=a,b", "KAFKA_CLIENT_PASSWORDS=hunter2"),
             NONE, "KAFKA_CLIENT_PASSWORDS must");
@@ -289,7 +291,8 @@ START_TEST(bitnami_users_get_only_their_listeners)
     ck_assert_int_eq(jaas_parse(slice_str(text), &t.arena, &entry, &t.why), ERR_NONE);
     ck_assert_ptr_nonnull(strstr(text, "\"3,4\""));
     ck_assert_uint_eq(t.plan.user_count, 2);
-    ck_assert_uint_eq(t.plan.note_count, 0);
+    ck_assert_uint_eq(t.plan.note_count, 1);
+    ck_assert_ptr_nonnull(strstr(t.plan.notes[0], "a cluster of its own"));
     plan(LIST(SASL), NONE);
     IS("listener.name.client.plain.sasl.jaas.config", NULL);
     ck_assert_uint_eq(t.plan.user_count, 0);
