@@ -44,6 +44,7 @@ struct fix {
     const void *replies[FIX_MAX]; /* by token */
     int16_t reply_api[FIX_MAX];
     size_t tokens;
+    struct group_share_call *share_call; /* pending, of one group; NULL: none */
 };
 
 static inline void fix_absorb(struct fix *f);
@@ -90,6 +91,16 @@ static inline void fix_take_append(struct fix *f, const struct shard_append *app
     }
 }
 
+static inline void fix_take_share_call(struct fix *f, const struct group_share_call *call)
+{
+    ck_assert_ptr_null(f->share_call);
+    size_t bytes = call->partitions_count * sizeof *call->partitions;
+    f->share_call = ARENA_NEW(&f->arena, struct group_share_call);
+    *f->share_call = *call;
+    f->share_call->group = arena_dup(&f->arena, call->group);
+    f->share_call->partitions = memcpy(arena_alloc(&f->arena, bytes), call->partitions, bytes);
+}
+
 /* Obeys the effects as a driver would. */
 static inline void fix_absorb(struct fix *f)
 {
@@ -100,6 +111,9 @@ static inline void fix_absorb(struct fix *f)
     }
     for (; reply != NULL; reply = reply->next) {
         fix_take_reply(f, reply);
+    }
+    for (const struct group_share_call *c = f->out.share_calls; c != NULL; c = c->next) {
+        fix_take_share_call(f, c);
     }
     group_effects_clear(&f->out);
     for (size_t i = 0; !f->hold && i < f->appends_count; i++) {
@@ -176,6 +190,7 @@ static inline void fix_stop(struct fix *f)
     f->hold = false;
     group_shard_free(f->shard);
     f->shard = NULL;
+    f->share_call = NULL;
     for (size_t i = 0; i < f->appends_count; i++) {
         f->appends[i].open = false; /* what was written stays in the log */
     }
