@@ -267,7 +267,10 @@ void group_shard_stats(const struct group_shard *shard, struct group_shard_stats
                                       .offsets_expired = shard->offsets_expired};
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
-        out->groups_by_state[g->state]++;
+        const char *state = group_listed_state(g);
+        for (int i = 0; i < GROUP_STATES; i++) {
+            out->groups_by_state[i] += strcmp(state, group_state_name((enum group_state)i)) == 0;
+        }
         out->members += group_type_of(g)->members(g);
     }
 }

@@ -39,20 +39,37 @@ static const struct metric states[STATES] = {
     [OFFSETS] = {MANAGER("numoffsets"), METRIC_GAUGE, "Committed offsets kept here."},
 };
 
-static const struct metric streams_groups[] = {
-    {"kafka_server_group_coordinator_metrics_streams_group_count", METRIC_GAUGE,
-     "Streams groups coordinated here, by state."},
+enum { TYPE_STATES_MAX = 6 };
+
+#define COUNT(what) "kafka_server_group_coordinator_metrics_" what "group_count"
+static const struct metric by_type[] = {{COUNT(""), METRIC_GAUGE, "Groups coordinated here, by type."}};
+
+/* Types and states as ListGroups names them. The states of classic groups are above. */
+static const struct type_row {
+    const char *type;
+    struct metric by_state;
+    const char *states[TYPE_STATES_MAX];
+} TYPES[] = {
+    {.type = "classic"},
+    {"consumer", {COUNT("consumer_"), METRIC_GAUGE, "Consumer groups coordinated here, by state."},
+     {"Empty", "Assigning", "Reconciling", "Stable", "Dead"}},
+    {"share", {COUNT("share_"), METRIC_GAUGE, "Share groups coordinated here, by state."}, {"Empty", "Stable", "Dead"}},
+    {"streams", {COUNT("streams_"), METRIC_GAUGE, "Streams groups coordinated here, by state."},
+     {"Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"}},
 };
-static const char *const streams_states[] = {"Empty",       "NotReady", "Assigning",
-                                             "Reconciling", "Stable",   "Dead"};
+
+struct type_count {
+    size_t groups;
+    size_t by_state[TYPE_STATES_MAX];
+};
 
 struct gathering {
-    double streams[ARRAY_LEN(streams_states)];
     const struct broker_metrics *m;
     int64_t now_ms;
     struct metrics_sheet *offsets;
     struct metrics_sheet *members;
     struct metrics_sheet *sums;
+    struct type_count types[ARRAY_LEN(TYPES)];
     /* The topic under way: offsets of a topic come one after the other. */
     struct buf group;
     struct buf topic;
@@ -77,17 +94,46 @@ static void end_topic(struct gathering *g)
     g->lag_known = false;
 }
 
+static void count_group(struct type_count *counts, const struct group_view *view)
+{
+    for (size_t t = 0; t < ARRAY_LEN(TYPES); t++) {
+        if (strcmp(TYPES[t].type, view->type) != 0) {
+            continue;
+        }
+        counts[t].groups++;
+        for (size_t i = 0; i < TYPE_STATES_MAX && TYPES[t].states[i] != NULL; i++) {
+            counts[t].by_state[i] += strcmp(TYPES[t].states[i], view->state) == 0;
+        }
+    }
+}
+
+static void add_counts(const struct type_count *counts, struct metrics_page *page)
+{
+    struct metrics_sheet *types = metrics_sheet(page, by_type, ARRAY_LEN(by_type));
+    for (size_t t = 0; t < ARRAY_LEN(TYPES); t++) {
+        const struct type_row *row = &TYPES[t];
+        metrics_label(types, "protocol", slice_str(row->type));
+        metrics_row(types)[0] = (double)counts[t].groups;
+        if (row->by_state.name == NULL) {
+            continue;
+        }
+        struct metrics_sheet *sheet = metrics_sheet(page, &row->by_state, 1);
+        for (size_t i = 0; i < TYPE_STATES_MAX && row->states[i] != NULL; i++) {
+            metrics_label(sheet, "state", slice_str(row->states[i]));
+            metrics_row(sheet)[0] = (double)counts[t].by_state[i];
+        }
+    }
+}
+
 static void add_group(void *arg, const struct group_view *view)
 {
     struct gathering *g = arg;
+    count_group(g->types, view);
     end_topic(g);
     buf_reset(&g->group);
     buf_put_slice(&g->group, view->id);
     metrics_label(g->members, "consumergroup", view->id);
     metrics_row(g->members)[0] = (double)view->members;
-    for (size_t i = 0; strcmp(view->type, "streams") == 0 && i < ARRAY_LEN(streams_states); i++) {
-        g->streams[i] += strcmp(view->state, streams_states[i]) == 0;
-    }
 }
 
 /* Without the leader's word the lag is left out: 0 would look healthy. */
@@ -151,11 +197,7 @@ void broker_metrics_groups(struct broker_metrics *m, struct metrics_page *page)
     }
     end_topic(&g);
     memcpy(metrics_row(metrics_sheet(page, states, ARRAY_LEN(states))), all, sizeof all);
-    struct metrics_sheet *by_state = metrics_sheet(page, streams_groups, ARRAY_LEN(streams_groups));
-    for (size_t i = 0; i < ARRAY_LEN(streams_states); i++) {
-        metrics_label(by_state, "state", slice_str(streams_states[i]));
-        metrics_row(by_state)[0] = g.streams[i];
-    }
+    add_counts(g.types, page);
     buf_fini(&g.group);
     buf_fini(&g.topic);
 }

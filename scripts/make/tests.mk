@@ -39,7 +39,7 @@ e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/java_tools.py $(TOOLS)
 	@[ -n "$(TOOLS)" ] || { tests/clients/kafka_dirs.py && tests/clients/streams.py && \
-	    tests/clients/kafka_permissions.py && \
+	    tests/clients/kafka_permissions.py && tests/clients/kafka_share_groups.py && \
 	    tests/clients/companions.py connect mirrormaker kafka-ui; }
 
 .PHONY: e2e-migrate

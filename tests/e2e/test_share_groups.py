@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Share groups on three brokers: members, the state of their partitions, and the admin requests."""
+import re
+import urllib.request
 from typing import Any
 
 from lib import Cluster, case, main, new_topic, produce_all, unique, wait_for
@@ -87,6 +89,14 @@ def codes(items: list[Any]) -> list[int]:
     return [item["ErrorCode"] for item in items]
 
 
+def group_counts(cluster: Cluster, node: str) -> dict[str, str]:
+    """By type, and of share groups by state."""
+    port = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as page:
+        return dict(re.findall(r'metrics_(?:share_)?group_count\{\w+="(\w+)"\} (\d+)',
+                               page.read().decode()))
+
+
 @case
 def members_share_the_partitions(cluster: Cluster) -> None:
     group, topic = Group(cluster), new_topic(cluster, "queue", 2)
@@ -102,6 +112,9 @@ def members_share_the_partitions(cluster: Cluster) -> None:
             groups = connection.call("ListGroups", 5, TypesFilter=[kind])["Groups"]
             return [(g["ProtocolType"], g["GroupType"]) for g in groups if g["GroupId"] == group.id]
         assert (listed("Share"), listed("consumer")) == ([("share", "share")], [])
+    assert group_counts(cluster, group.coordinator()) == {
+        "classic": "0", "consumer": "0", "share": "1", "streams": "0",
+        "Empty": "0", "Stable": "1", "Dead": "0"}
     assert group.alter(topic, {0: 0})["ErrorCode"] == NON_EMPTY
     assert group.delete_offsets(topic)["ErrorCode"] == NON_EMPTY
     assert group.delete() == NON_EMPTY
@@ -186,4 +199,4 @@ def share_version_0_turns_them_off(cluster: Cluster) -> None:
 main(needs_nodes=True, controllers=1,
      overrides=["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=3",
                 "group.share.max.size=3", "group.share.assignment.interval.ms=0",
-                "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500"])
+                "craft.http.listener=127.0.0.1:0"])
