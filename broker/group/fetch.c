@@ -94,9 +94,6 @@ static enum err check_fetch(const struct group *g,
                             const struct wire_offset_fetch_request_groups *request)
 {
     const struct group_type *type = group_type_of(g);
-    if (!type->has_offsets) {
-        return ERR_GROUP_ID_NOT_FOUND;
-    }
     bool names_member = request->member_id.len > 0 || request->member_epoch >= 0;
     return names_member && type->check_fetch != NULL
                ? type->check_fetch(g, request->member_id, request->member_epoch)

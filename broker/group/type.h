@@ -50,7 +50,7 @@ struct group_type {
     /* The key whose tombstone removes the group. When a deletion commits, only this tombstone is
      * replayed. */
     int16_t last_key;
-    /* Without offsets: offset requests get GROUP_ID_NOT_FOUND, and the group never expires. */
+    /* Without offsets: commits and OffsetDelete get GROUP_ID_NOT_FOUND; it never expires. */
     bool has_offsets;
     /* Without members it is replaced by a classic group at a JoinGroup. */
     bool yields_to_classic;

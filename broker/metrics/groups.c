@@ -42,7 +42,8 @@ static const struct metric states[STATES] = {
 enum { TYPE_STATES_MAX = 6 };
 
 #define COUNT(what) "kafka_server_group_coordinator_metrics_" what "group_count"
-static const struct metric by_type[] = {{COUNT(""), METRIC_GAUGE, "Groups coordinated here, by type."}};
+static const struct metric by_type[] = {
+    {COUNT(""), METRIC_GAUGE, "Groups coordinated here, by type."}};
 
 /* Types and states as ListGroups names them. The states of classic groups are above. */
 static const struct type_row {
@@ -51,10 +52,14 @@ static const struct type_row {
     const char *states[TYPE_STATES_MAX];
 } TYPES[] = {
     {.type = "classic"},
-    {"consumer", {COUNT("consumer_"), METRIC_GAUGE, "Consumer groups coordinated here, by state."},
+    {"consumer",
+     {COUNT("consumer_"), METRIC_GAUGE, "Consumer groups coordinated here, by state."},
      {"Empty", "Assigning", "Reconciling", "Stable", "Dead"}},
-    {"share", {COUNT("share_"), METRIC_GAUGE, "Share groups coordinated here, by state."}, {"Empty", "Stable", "Dead"}},
-    {"streams", {COUNT("streams_"), METRIC_GAUGE, "Streams groups coordinated here, by state."},
+    {"share",
+     {COUNT("share_"), METRIC_GAUGE, "Share groups coordinated here, by state."},
+     {"Empty", "Stable", "Dead"}},
+    {"streams",
+     {COUNT("streams_"), METRIC_GAUGE, "Streams groups coordinated here, by state."},
      {"Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"}},
 };
 

@@ -30,8 +30,15 @@ RECORDS = {10: "MemberMetadata", 11: "Metadata", 12: "TargetAssignmentMetadata",
 UNCOMPARED = {"ErrorMessage", "MetadataHash", "AssignmentTimestamp", "ThrottleTimeMs"}
 RETRIABLE = {14, 15, 16}
 
-# By step: the fields that may differ, and why.
+# By the name of a step up to its colon: the fields that may differ, and why.
 EXPECTED: dict[str, tuple[set[str], str]] = {
+    **dict.fromkeys(("join", "other topics"), (
+        {"HeartbeatIntervalMs"}, "craft calls the member back when its state is initialized")),
+    "previous epoch": ({"Assignment"}, "craft repeats what the lost response may have said"),
+    **dict.fromkeys(("altered", "offsets deleted", "made by alter"), (
+        {"AssignmentEpoch", "GroupEpoch", "Epoch", "11", "12"},
+        "craft raises the epoch for each alteration, to fence the one before")),
+    "group ''": ({"ErrorCode"}, "Kafka describes no offsets or fails; craft says INVALID_GROUP_ID"),
 }
 
 
@@ -100,7 +107,7 @@ class Script:
                   IncludeAuthorizedOperations=True)
         self.call(f"{step}: offsets", "DescribeShareGroupOffsets", 1,
                   Groups=[{"GroupId": group, "Topics": None}])
-        latest = {f"{kind} {key.get('MemberId', '')}": value for kind, key, value in self.log()
+        latest = {f"{kind}{key.get('MemberId', '')}": value for kind, key, value in self.log()
                   if key["GroupId"] == group}
         self.seen[f"{step}: records"] = self.plain({k: v for k, v in latest.items() if v})
 
@@ -240,7 +247,7 @@ def compare(_release: str) -> None:
         their_java, our_java, _ = java_admin([apache, craft])
     unexplained = 0
     for step, seen in scripts[0].seen.items():
-        fields, why = EXPECTED.get(step, (set(), ""))
+        fields, why = EXPECTED.get(step.partition(":")[0], (set(), ""))
         for path, theirs, ours in differences(seen, scripts[1].seen[step]):
             known = path.rpartition(".")[2] in fields
             unexplained += not known

@@ -185,8 +185,24 @@ def a_killed_coordinator_is_replaced(cluster: Cluster) -> None:
 
 
 @case
+def a_broker_stops_while_it_waits_for_share_state(cluster: Cluster) -> None:
+    group, topic = Group(cluster), new_topic(cluster, "queue", 20)
+    group.alter(topic, {0: 0})
+    away = cluster.leader_of("__share_group_state", 0)
+    asked = next(node for node in cluster.brokers if node != away)
+    cluster.pause(away)
+    with Connection("127.0.0.1", cluster.port(asked)) as connection:
+        connection.send("DescribeShareGroupOffsets", 1, Groups=[
+            {"GroupId": group.id, "Topics": [{"TopicName": topic, "Partitions": [*range(20)]}]}])
+        cluster.stop(asked)
+    cluster.resume(away)
+    assert "stopped code=0" in cluster.log_text(asked).splitlines()[-1]
+
+
+@case
 def share_version_0_turns_them_off(cluster: Cluster) -> None:
     group = Group(cluster)
+    assert group.alter(new_topic(cluster, "queue"), {0: 0})["ErrorCode"] == 0
     with Connection("127.0.0.1", cluster.open_ports()[0]) as connection:
         assert not connection.call("UpdateFeatures", 2, FeatureUpdates=[
             {"Feature": "share.version", "MaxVersionLevel": 0, "UpgradeType": 2}])["ErrorCode"]
@@ -194,6 +210,7 @@ def share_version_0_turns_them_off(cluster: Cluster) -> None:
     offsets = group.call("DescribeShareGroupOffsets", 1, Groups=[{"GroupId": group.id}])
     assert codes([group.heartbeat("a", ["t"]), group.alter("t", {0: 0}), group.delete_offsets("t"),
                   offsets]) == [UNSUPPORTED_VERSION] * 4
+    assert group.delete() == 0
 
 
 main(needs_nodes=True, controllers=1,

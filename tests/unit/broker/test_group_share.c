@@ -58,8 +58,9 @@ static const char *written(size_t from)
 {
     const char *text = "";
     for (size_t i = from; i < f->written_count; i++) {
-        text = arena_printf(&f->arena, "%s%s%d", text, slice_is_null(f->written[i].value) ? "-" : " ",
-                            load_u16(f->written[i].key.data));
+        text =
+            arena_printf(&f->arena, "%s%s%d", text, slice_is_null(f->written[i].value) ? "-" : " ",
+                         load_u16(f->written[i].key.data));
     }
     return text;
 }
@@ -208,7 +209,7 @@ START_TEST(types_do_not_mix)
     ck_assert_int_eq(fix_heartbeat(f, (struct fix_who){.member = "a"}), ERR_UNKNOWN_MEMBER_ID);
     ck_assert_int_eq(fix_commit(f, (struct fix_commit){.who.generation = -1}),
                      ERR_GROUP_ID_NOT_FOUND);
-    ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), -1000 - ERR_GROUP_ID_NOT_FOUND);
+    ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), -1);
     ck_assert_int_eq(served(fix_delete_share_group(f)), ERR_NONE);
     ck_assert_int_eq(fix_commit(f, (struct fix_commit){.who.generation = -1}), ERR_NONE);
     ck_assert_int_eq(fix_share_beat(f, &a), ERR_GROUP_ID_NOT_FOUND);
@@ -404,6 +405,66 @@ static void add_record(int16_t type, const char *member, const struct wire_messa
         value == NULL ? SLICE_NULL : group_records_encode(form, 0, value, &f->arena), -1};
 }
 
+#define ID "00000000000000010000000000000001"
+
+/* From Apache Kafka 4.4.0, but for the topic's id: "a" joins and gets t-0, "b" joins and leaves. */
+static const char *const KAFKA_LOG[][2] = {
+    {"000a000167000161", "0000027205746573740b2f3132372e302e302e3103056e6f6e65027400"},
+    {"000b000167", "000000000002c50d0039f15c658d00"},
+    {"000d000167000161", "00000100"},
+    {"000c000167", "000000000002010008000001a2b201f7e6"},
+    {"000e000167000161", "00000000000200000000000100"},
+    {"000f000167", "000002" ID "0274020000000000010100"},
+    {"000f000167", "00000102" ID "02740200000000000100"},
+    {"000b000167", "000000000003c50d0039f15c658d00"},
+    {"000d000167000161", "000002" ID "02000000000000"},
+    {"000c000167", "000000000003010008000001a2b2020292"},
+    {"000e000167000161", "000000000003000000020002" ID "02000000000000"},
+    {"000a000167000162", "00000005746573740b2f3132372e302e302e3102027400"},
+    {"000b000167", "000000000004c50d0039f15c658d00"},
+    {"000d000167000162", "000002" ID "02000000000000"},
+    {"000c000167", "000000000004010008000001a2b202093b"},
+    {"000e000167000162", "000000000004000000000002" ID "02000000000000"},
+    {"000e000167000161", "000000000004000000030002" ID "02000000000000"},
+    {"000e000167000162", NULL},
+    {"000d000167000162", NULL},
+    {"000a000167000162", NULL},
+    {"000b000167", "000000000005c50d0039f15c658d00"},
+};
+
+static struct slice from_hex(const char *hex)
+{
+    size_t len = strlen(hex) / 2;
+    uint8_t *bytes = arena_alloc(&f->arena, len);
+    for (size_t i = 0; i < len; i++) {
+        bytes[i] = (uint8_t)strtoul((char[]){hex[2 * i], hex[2 * i + 1], 0}, NULL, 16);
+    }
+    return slice_of(bytes, len);
+}
+
+START_TEST(a_member_goes_on_where_kafka_stopped)
+{
+    for (size_t i = 0; i < ARRAY_LEN(KAFKA_LOG); i++) {
+        const char *value = KAFKA_LOG[i][1];
+        f->written[f->written_count++] = (struct fix_record){
+            from_hex(KAFKA_LOG[i][0]), value == NULL ? SLICE_NULL : from_hex(value), -1};
+    }
+    f->compacted = (uint64_t)_i;
+    fix_failover(f);
+    fix_topics(f, (struct fix_topic[]){{"t", T, 1}}, 1);
+    const struct wire_share_group_describe_response_groups *g = fix_share_describe(f);
+    ck_assert_int_eq(g->group_epoch, 5);
+    ck_assert_int_eq(g->assignment_epoch, 4);
+    ck_assert_int_eq(g->members_count, 1);
+    ck_assert(slice_eq_str(g->members[0].rack_id, "r"));
+    ck_assert_int_eq(g->members[0].assignment.topic_partitions_count, 1);
+    a.epoch = 4;
+    settle(&a);
+    ck_assert_uint_eq(a.owned[T], 1);
+    ck_assert_int_eq(w.states[T][0].initializations, 0);
+}
+END_TEST
+
 /* KAFKA-19453 */
 START_TEST(tombstones_of_a_missing_group_are_skipped)
 {
@@ -469,5 +530,6 @@ int main(void)
     for (size_t i = 0; i < ARRAY_LEN(tests); i++) {
         tcase_add_test(tc, tests[i]);
     }
+    tcase_add_loop_test(tc, a_member_goes_on_where_kafka_stopped, 0, 12);
     return fix_run(tc);
 }

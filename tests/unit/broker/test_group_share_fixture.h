@@ -43,8 +43,8 @@ static inline void fix_serve_but(struct fix_share *w, uint64_t failing)
     w->f->share_call = NULL;
     for (size_t i = 0; i < call->partitions_count; i++) {
         struct group_share_partition *p = &call->partitions[i];
-        p->error = (failing >> i & 1) != 0 ? ERR_COORDINATOR_NOT_AVAILABLE
-                                           : fix_state_apply(w, call, p);
+        p->error =
+            (failing >> i & 1) != 0 ? ERR_COORDINATOR_NOT_AVAILABLE : fix_state_apply(w, call, p);
     }
     group_shard_share_done(w->f->shard, call, w->f->now, &w->f->out);
     fix_absorb(w->f);
