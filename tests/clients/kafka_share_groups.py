@@ -128,7 +128,8 @@ class Script:
             "empty group": {"GroupId": ""}, "empty member": {"MemberId": ""},
             "long member": {"MemberId": "m" * 37}, "empty rack": {"RackId": ""},
             "blank group": {"GroupId": " "}, "epoch -2": {"MemberEpoch": -2},
-            "no topics": {"SubscribedTopicNames": []}, "null topics": {"SubscribedTopicNames": None},
+            "no topics": {"SubscribedTopicNames": []},
+            "null topics": {"SubscribedTopicNames": None},
             "no group": {"MemberEpoch": 1}, "leave of no group": {"MemberEpoch": -1},
             "classic group": {"GroupId": "classic"}}
         for step, change in changes.items():

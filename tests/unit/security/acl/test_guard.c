@@ -133,10 +133,12 @@ static void put_inner(const struct wire_message *owner, void *in, const char *na
     int32_t count;
     const struct wire_message *two = wire_field_items(item, list);
     char *items = wire_field_list(item, one, list, &count);
-    if (wire_field_has(two, "PartitionIndexes", wire_version_max(two))) {
-        int32_t *index = arena_alloc(arena, sizeof *index);
-        wire_field_set_list(two, items, "PartitionIndexes", index, 1);
-        wire_field_set_list(two, items + wire_size(two), "PartitionIndexes", index, 1);
+    for (size_t i = 0; i < acl_mirrors_count; i++) {
+        if (owner == wire_request(acl_mirrors[i].api) && acl_mirrors[i].inside != NULL &&
+            strcmp(acl_mirrors[i].levels[0].asked, list) == 0) {
+            fill_below(two, items, &acl_mirrors[i].levels[1], arena);
+            fill_below(two, items + wire_size(two), &acl_mirrors[i].levels[1], arena);
+        }
     }
     wire_field_set_list(owner, in, outer, one, 1);
 }
