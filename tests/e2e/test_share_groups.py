@@ -4,6 +4,7 @@ import re
 import urllib.request
 from typing import Any
 
+from guarded import Guarded
 from lib import Cluster, case, main, new_topic, produce_all, unique, wait_for
 from wire import Connection
 
@@ -185,18 +186,13 @@ def a_killed_coordinator_is_replaced(cluster: Cluster) -> None:
 
 
 @case
-def a_broker_stops_while_it_waits_for_share_state(cluster: Cluster) -> None:
-    group, topic = Group(cluster), new_topic(cluster, "queue", 20)
-    group.alter(topic, {0: 0})
-    away = cluster.leader_of("__share_group_state", 0)
-    asked = next(node for node in cluster.brokers if node != away)
-    cluster.pause(away)
-    with Connection("127.0.0.1", cluster.port(asked)) as connection:
-        connection.send("DescribeShareGroupOffsets", 1, Groups=[
-            {"GroupId": group.id, "Topics": [{"TopicName": topic, "Partitions": [*range(20)]}]}])
-        cluster.stop(asked)
-    cluster.resume(away)
-    assert "stopped code=0" in cluster.log_text(asked).splitlines()[-1]
+def a_node_stops_while_it_waits_for_share_state(_cluster: Cluster) -> None:
+    with Guarded("alone", (), {"share.coordinator.state.topic.replication.factor": 3}) as node:
+        node.create_topic("t")
+        node.broker("admin").send("DescribeShareGroupOffsets", 1, Groups=[
+            {"GroupId": "g", "Topics": [{"TopicName": "t", "Partitions": [0]}]}])
+        wait_for(lambda: "__share_group_state" in node.log_text(), 60, "the topic is refused")
+    assert "stopped code=0" in node.log_text(), node.log_text()[-2000:]
 
 
 @case
