@@ -110,6 +110,7 @@ static const struct expectation {
     {WIRE_API_BEGIN_QUORUM_EPOCH, 9, ERR_FENCED_LEADER_EPOCH},
     {WIRE_API_END_QUORUM_EPOCH, 9, ERR_FENCED_LEADER_EPOCH},
     {WIRE_API_FETCH_SNAPSHOT, 9, ERR_FENCED_LEADER_EPOCH},
+    {WIRE_API_WRITE_SHARE_GROUP_STATE, 9, ERR_FENCED_STATE_EPOCH},
     /* Bodies of version 1 may have told of a later one. */
     {WIRE_API_WRITE_TXN_MARKERS, 9, ERR_INVALID_PRODUCER_EPOCH},
     /* Another cluster's id. */
