@@ -27,8 +27,10 @@ def targets(node: Node, what: str) -> list[str]:
 
 def of_kind(what: str, scene: Scene, rng: Random) -> Value | None:
     driver = scene.driver
-    nodes = [node for node in scene.free() if driver.is_craft(node) and targets(node, what) and
-             (what != "voter" or node.is_controller and len(driver.founders) >= 3)]
+    nodes = [node for node in scene.free() if targets(node, what)]
+    if what == "voter":
+        nodes = [node for node in nodes
+                 if node.is_controller and driver.is_craft(node) and len(driver.founders) >= 3]
     if not nodes or membership.NO_VOTERS or not is_alone(scene, nodes[:1]):
         return None
     return {"nodes": [rng.choice(nodes).name], "what": what,
