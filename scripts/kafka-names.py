@@ -21,7 +21,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.environ.setdefault("CRAFT_TEST_DIR", os.path.join(ROOT, "build/test/kafka-names"))
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from lib import DIR, EXTERNAL, Cluster  # noqa: E402
-from names import SUITES  # noqa: E402
+from names import OVERRIDES, SUITES  # noqa: E402
 from names.steps import (KAFKA, Peers, Runner, Step, difference,  # noqa: E402
                          names_for_both, store, stored)
 
@@ -81,7 +81,8 @@ def main():
         print("skipped: Apache Kafka's tools are not there", flush=True)
         sys.exit(run.returncode)
     shutil.rmtree(DIR, ignore_errors=True)
-    cluster = Peers(EXTERNAL, os.environ["CRAFT_CONTROLLERS"]) if EXTERNAL else Cluster()
+    cluster = Peers(EXTERNAL, os.environ["CRAFT_CONTROLLERS"]) if EXTERNAL else \
+        Cluster(overrides=OVERRIDES)
     cluster.start()
     good = [action(cluster, name) for name in names]
     cluster.stop()

@@ -17,6 +17,15 @@ struct part *parts_add(struct parts *parts, struct arena *arena, struct slice to
     return part;
 }
 
+void parts_add_all(struct parts *parts, struct arena *arena, struct slice topic,
+                   const int32_t *partitions, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        parts_add(parts, arena, topic, partitions[i]);
+    }
+    parts_sort(parts);
+}
+
 struct part *parts_find(struct parts *parts, struct slice topic, int32_t partition)
 {
     for (int32_t i = 0; i < parts->count; i++) {

@@ -28,6 +28,10 @@ struct parts {
 struct part *parts_add(struct parts *parts, struct arena *arena, struct slice topic,
                        int32_t partition);
 
+/* Adds partitions of one topic, and sorts the list. */
+void parts_add_all(struct parts *parts, struct arena *arena, struct slice topic,
+                   const int32_t *partitions, int32_t count);
+
 /* NULL: it is not there. Fast when they are looked for in their order. */
 struct part *parts_find(struct parts *parts, struct slice topic, int32_t partition);
 

@@ -20,6 +20,7 @@ struct consume {
     int64_t partition; /* −1: all */
     int64_t since_ms;
     int64_t until_ms;
+    enum share_ack ack;
 };
 
 /* ---- where to begin, where to end ---- */
@@ -106,7 +107,7 @@ static void pull(struct consume *c, const struct slice *topics)
 {
     struct cli *cli = c->cli;
     for (int i = 0; i < cli->args.word_count; i++) {
-        if (cli_has(cli, "group")) {
+        if (cli_has(cli, "group") || cli_has(cli, "queue")) {
             cluster_need(cli, topics[i], -1);
         } else {
             add_topic(c, topics[i]);
@@ -140,12 +141,19 @@ static void consume(struct cli *cli)
                                     .rebalance_timeout_ms = REBALANCE_TIMEOUT_MS,
                                     .commit_ms = cli_has(cli, "no-commit") ? -1 : COMMIT_MS,
                                     .metadata_ms = metadata_ms};
+    struct share_options share = {.cli = cli,
+                                  .group = cli_text(cli, "queue"),
+                                  .topics = topics,
+                                  .topic_count = cli->args.word_count,
+                                  .timeout_ms = puller.timeout_ms};
     bool in_group = cli_has(cli, "group");
     if (in_group) {
         puller.reset = cli_has(cli, "from-beginning") ? PULLER_EARLIEST : PULLER_LATEST;
     }
     struct consumer_options options = {.puller = &puller,
                                        .member = in_group ? &member : NULL,
+                                       .share = share.group != NULL ? &share : NULL,
+                                       .ack = c->ack,
                                        .metadata_ms = metadata_ms,
                                        .records_max = cli_number(cli, "max-messages", INT64_MAX),
                                        .silence_ms = cli_number(cli, "timeout-ms", -1),
@@ -194,6 +202,43 @@ static void check_group(struct cli *cli)
                 "--partition is for one topic");
 }
 
+static enum share_ack read_ack(struct cli *cli)
+{
+    static const char *const names[] = {[SHARE_ACK_ACCEPT] = "accept",
+                                        [SHARE_ACK_RELEASE] = "release",
+                                        [SHARE_ACK_REJECT] = "reject"};
+    const char *name = cli_text(cli, "ack");
+    for (int ack = SHARE_ACK_ACCEPT; ack <= SHARE_ACK_REJECT; ack++) {
+        if (name == NULL || strcmp(name, names[ack]) == 0) {
+            return (enum share_ack)ack;
+        }
+    }
+    cli_misuse(cli, "--ack is accept, release or reject, not \"%s\"", name);
+}
+
+/* Where a share group starts, and its isolation level, are the same for all members. */
+static void check_queue(struct cli *cli)
+{
+    static const char *const others[] = {"group", "partition", "offset",
+                                         "since", "until-end", "until"};
+    const char *queue = cli_text(cli, "queue");
+    if (queue == NULL) {
+        cli_require(cli, !cli_has(cli, "ack"), "--ack needs --queue");
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(others); i++) {
+        cli_require(cli, !cli_has(cli, others[i]), "give --queue or --%s, not both", others[i]);
+    }
+    cli_require(cli, queue[0] != '\0', "--queue must not be empty");
+    cli_require(cli, !cli_has(cli, "from-beginning"),
+                "a share group has one position for all members; set it with: craft group "
+                "reset-offsets %s --queue --topic %s --to-earliest --execute",
+                queue, cli->args.words[0]);
+    cli_require(cli, !cli_has(cli, "read-committed"),
+                "a share group has one isolation level for all members: its setting "
+                "share.isolation.level");
+}
+
 static void check(struct cli *cli)
 {
     struct consume *c = cli->state = ARENA_NEW(&cli->arena, struct consume);
@@ -205,11 +250,16 @@ static void check(struct cli *cli)
     c->since_ms = cli_moment(cli, "since", 0);
     c->until_ms = cli_moment(cli, "until", 0);
     check_group(cli);
+    check_queue(cli);
+    c->ack = read_ack(cli);
 }
 
 static const struct args_option options[] = {
     ARGS_TEXT("group,G", "GROUP", "as a member of this group: go on where it was, and commit"),
     ARGS_FLAG("no-commit", "do not commit offsets for the group"),
+    ARGS_TEXT("queue", "GROUP", "as a member of this share group: each record goes to one\nmember"),
+    ARGS_TEXT("ack", "KIND",
+              "with --queue: accept, release or reject each printed record;\ndefault: accept"),
     ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this partition"),
     ARGS_FLAG("from-beginning", "start at the oldest record instead of the end; in a group,\n"
                                 "only for partitions without a committed offset"),
@@ -230,7 +280,7 @@ static const struct args_option options[] = {
     ARGS_TEXT(
         "print,f", "TEMPLATE",
         "print so: %t topic %p partition %o offset %T time %h headers %k key %s value\n%K %S their "
-        "lengths %R the value's in 4 bytes %% \\n \\r \\t \\0 \\\\ \\xNN"),
+        "lengths %R the value's in 4 bytes %d delivery count\n%% \\n \\r \\t \\0 \\\\ \\xNN"),
     ARGS_TEXT("null", "TEXT", "the text to print for null; default: nothing"),
     {0}};
 
@@ -249,7 +299,8 @@ const struct cli_verb cli_consume = {
         "craft consume greetings --partition 0 --offset 42 --max-messages 1 --format json {B}\n"
         "craft consume greetings -o -10 -e -f '%p %o %T %k=%s\\n"
         "' -b 127.0.0.1:9092\n"
-        "craft consume greetings orders --group readers {B}",
+        "craft consume greetings orders --group readers {B}\n"
+        "craft consume jobs --queue workers --max-messages 1 {B}",
     .options = options,
     .check = check,
     .ask = consume,

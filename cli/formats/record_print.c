@@ -32,14 +32,17 @@ json_t *record_json_headers(const struct wire_record *record)
 static void print_json(const struct puller_record *found, struct buf *out)
 {
     const struct wire_record *record = &found->record;
-    table_put_json(
+    json_t *object =
         json_pack("{s:o, s:i, s:o, s:o, s:s, s:o, s:o, s:o}", "topic",
                   table_json_text(found->topic), "partition", found->partition, "offset",
                   json_integer(record->offset), "timestamp", json_integer(record->timestamp),
                   "timestampType", found->is_append_time ? "LogAppendTime" : "CreateTime", "key",
                   record_json_bytes(record->key), "value", record_json_bytes(record->value),
-                  "headers", record_json_headers(record)),
-        out);
+                  "headers", record_json_headers(record));
+    if (found->delivery_count > 0) {
+        json_object_set_new(object, "deliveryCount", json_integer(found->delivery_count));
+    }
+    table_put_json(object, out);
 }
 
 /* ---- the others ---- */

@@ -50,6 +50,13 @@ static void put_offset(const struct record_template *t, const struct puller_reco
     buf_printf(out, "%" PRId64, r->record.offset);
 }
 
+static void put_delivery_count(const struct record_template *t, const struct puller_record *r,
+                               struct buf *out)
+{
+    (void)t;
+    buf_printf(out, "%d", r->delivery_count);
+}
+
 static void put_time(const struct record_template *t, const struct puller_record *r,
                      struct buf *out)
 {
@@ -106,11 +113,12 @@ static const struct {
     char name;
     put_fn *put;
 } fields[] = {
-    {'t', put_topic},        {'p', put_partition},
-    {'o', put_offset},       {'T', put_time},
-    {'h', put_headers},      {'k', put_key},
-    {'K', put_key_length},   {'s', put_value},
-    {'S', put_value_length}, {'R', put_value_length_bytes},
+    {'t', put_topic},          {'p', put_partition},
+    {'o', put_offset},         {'T', put_time},
+    {'h', put_headers},        {'k', put_key},
+    {'K', put_key_length},     {'s', put_value},
+    {'S', put_value_length},   {'R', put_value_length_bytes},
+    {'d', put_delivery_count},
 };
 
 /* ---- templates ---- */

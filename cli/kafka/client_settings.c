@@ -72,3 +72,20 @@ void client_settings_consumer(struct properties *p, struct member_options *membe
     }
     puller->reads_committed = slice_eq_str(level, "read_committed");
 }
+
+struct slice client_settings_group(const struct properties *p, const char *file_option)
+{
+    struct slice given = slice_str(cli_text(p->cli, "group"));
+    struct slice property = properties_get(p, "group.id", NULL);
+    cli_require(p->cli,
+                slice_is_null(given) || slice_is_null(property) || slice_eq(given, property),
+                "The group ids provided in different places (directly using '--group', via "
+                "'--consumer-property', or via '%s') do not match. Detected group ids: '%.*s', "
+                "'%.*s'",
+                file_option, SLICE_ARG(given), SLICE_ARG(property));
+    struct slice group = slice_is_null(given) ? property : given;
+    cli_require(p->cli, slice_is_null(group) || args_trim(group, " ").len > 0,
+                "org.apache.kafka.common.errors.InvalidGroupIdException: The configured group.id "
+                "should not be an empty string or whitespace.");
+    return group;
+}

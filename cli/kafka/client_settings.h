@@ -18,4 +18,8 @@ void client_settings_producer(const struct properties *p, struct sender_options 
 void client_settings_consumer(struct properties *p, struct member_options *member,
                               struct puller_options *puller);
 
+/* The group of --group or group.id, which must agree; null: neither is given. `file_option` is for
+ * the message. */
+struct slice client_settings_group(const struct properties *p, const char *file_option);
+
 #endif

@@ -96,5 +96,7 @@ extern const struct cli_verb kafka_client_metrics;
 extern const struct cli_verb kafka_producer_perf_test;
 extern const struct cli_verb kafka_consumer_perf_test;
 extern const struct cli_verb kafka_e2e_latency;
+extern const struct cli_verb kafka_console_share_consumer;
+extern const struct cli_verb kafka_share_groups;
 
 #endif

@@ -37,6 +37,8 @@ static const struct cli_verb *const tools[] = {
     &kafka_producer_perf_test,
     &kafka_consumer_perf_test,
     &kafka_e2e_latency,
+    &kafka_share_groups,
+    &kafka_console_share_consumer,
     /* clang-format on */
 };
 

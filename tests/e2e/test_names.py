@@ -4,7 +4,7 @@
 import os
 
 from lib import DIR, case, main
-from names import SUITES
+from names import OVERRIDES, SUITES
 from names.steps import Runner, difference, stored
 
 
@@ -27,4 +27,4 @@ for suite in SUITES:
     prints_what_kafka_prints.__name__ = suite.replace("-", "_")
     case(prints_what_kafka_prints)
 
-main()
+main(overrides=OVERRIDES)

@@ -32,16 +32,6 @@ void group_assignment(struct slice bytes, struct arena *arena,
     }
 }
 
-/* Partitions of one topic more. */
-static void add(struct parts *to, struct slice topic, const int32_t *ids, int32_t count,
-                struct arena *arena)
-{
-    for (int32_t i = 0; i < count; i++) {
-        parts_add(to, arena, topic, ids[i]);
-    }
-    parts_sort(to);
-}
-
 static struct parts classic_partitions(struct slice bytes, struct arena *arena)
 {
     struct wire_consumer_protocol_assignment given;
@@ -50,7 +40,7 @@ static struct parts classic_partitions(struct slice bytes, struct arena *arena)
     for (int32_t i = 0; i < given.assigned_partitions_count; i++) {
         const struct wire_consumer_protocol_assignment_assigned_partitions *topic =
             &given.assigned_partitions[i];
-        add(&parts, topic->topic, topic->partitions, topic->partitions_count, arena);
+        parts_add_all(&parts, arena, topic->topic, topic->partitions, topic->partitions_count);
     }
     return parts;
 }
@@ -66,14 +56,14 @@ static void take_member(const struct wire_consumer_group_describe_response_group
                                  .host = from->client_host,
                                  .epoch = from->member_epoch};
     for (int32_t i = 0; i < from->assignment.topic_partitions_count; i++) {
-        add(&out->assigned, from->assignment.topic_partitions[i].topic_name,
-            from->assignment.topic_partitions[i].partitions,
-            from->assignment.topic_partitions[i].partitions_count, arena);
+        parts_add_all(&out->assigned, arena, from->assignment.topic_partitions[i].topic_name,
+                      from->assignment.topic_partitions[i].partitions,
+                      from->assignment.topic_partitions[i].partitions_count);
     }
     for (int32_t i = 0; i < from->target_assignment.topic_partitions_count; i++) {
-        add(&out->target, from->target_assignment.topic_partitions[i].topic_name,
-            from->target_assignment.topic_partitions[i].partitions,
-            from->target_assignment.topic_partitions[i].partitions_count, arena);
+        parts_add_all(&out->target, arena, from->target_assignment.topic_partitions[i].topic_name,
+                      from->target_assignment.topic_partitions[i].partitions,
+                      from->target_assignment.topic_partitions[i].partitions_count);
     }
 }
 
@@ -184,6 +174,7 @@ static void add_committed(struct group *group, const struct wire_offset_fetch_re
                                       .committed = p->committed_offset,
                                       .leader_epoch = p->committed_leader_epoch,
                                       .log_end = -1,
+                                      .lag = -1,
                                       .metadata = p->metadata};
         }
     }
@@ -202,6 +193,7 @@ static void add_assigned(struct group *group)
                                        .committed = -1,
                                        .leader_epoch = -1,
                                        .log_end = -1,
+                                       .lag = -1,
                                        .metadata = SLICE_NULL};
             struct group_offset *found =
                 bsearch(&row, group->offsets, (size_t)committed_count, sizeof row, parts_compare);
@@ -217,6 +209,9 @@ static void add_assigned(struct group *group)
 
 enum err group_add_offsets(struct cli *cli, struct group *group)
 {
+    if (group_is_share(group)) {
+        return group_add_start_offsets(cli, group);
+    }
     struct wire_offset_fetch_request request;
     wire_init(&wire_msg_offset_fetch_request, &request);
     request.group_id = group->name;
@@ -265,6 +260,9 @@ enum err group_add_log_ends(struct cli *cli, struct group *group)
     TRY(cluster_offsets(cli, &ends, CLUSTER_LATEST));
     for (int32_t i = 0; i < ends.count; i++) {
         led[i]->log_end = ends.items[i].error == ERR_NONE ? ends.items[i].offset : -1;
+        if (!group_is_share(group) && led[i]->log_end >= 0 && led[i]->committed >= 0) {
+            led[i]->lag = max_i64(led[i]->log_end - led[i]->committed, 0);
+        }
     }
     return ERR_NONE;
 }

@@ -1,4 +1,5 @@
-/* What a cluster knows of consumer groups, of the classic and of the new protocol (KIP-848). */
+/* What a cluster knows of groups: classic, consumer (KIP-848), share (KIP-932) and streams groups
+ * (KIP-1071). */
 #ifndef CLI_CLIENT_ADMIN_GROUPS_H
 #define CLI_CLIENT_ADMIN_GROUPS_H
 
@@ -18,16 +19,17 @@ struct group_member {
 struct group_offset {
     struct slice topic;
     int32_t partition;
-    int64_t committed;    /* −1: none */
+    int64_t committed;    /* in a share group the start offset; −1: none */
     int32_t leader_epoch; /* −1: none */
     int64_t log_end;      /* −1: not known */
+    int64_t lag;          /* records that are not processed yet; −1: not known */
     struct slice metadata;
-    const struct group_member *member; /* NULL: nobody */
+    const struct group_member *member; /* NULL: nobody, or a share group */
 };
 
 struct group {
     struct slice name;
-    const char *type; /* "classic", "consumer" */
+    const char *type; /* "classic", "consumer", "share", "streams" */
     struct slice state;
     struct slice protocol_type;
     struct slice assignor;
@@ -45,10 +47,18 @@ struct group {
 void group_assignment(struct slice bytes, struct arena *arena,
                       struct wire_consumer_protocol_assignment *out);
 
-/* State and members. A group that does not exist is GROUP_ID_NOT_FOUND. */
+/* State and members. A group that does not exist, or is of another kind, is GROUP_ID_NOT_FOUND.
+ * The members of a streams group are assigned the source partitions of their active tasks. */
+enum err group_describe_any(struct cli *cli, struct slice name, struct group *out) MUST_USE;
+enum err group_describe_share(struct cli *cli, struct slice name, struct group *out) MUST_USE;
+enum err group_describe_streams(struct cli *cli, struct slice name, struct group *out) MUST_USE;
+
+/* The same for classic and consumer groups. */
 enum err group_describe(struct cli *cli, struct slice name, struct group *out) MUST_USE;
 
-/* Adds offsets: what is committed and what members have, and where logs end. */
+bool group_is_share(const struct group *group);
+
+/* Adds offsets: what is committed and what members have, and where logs end, with the lag. */
 enum err group_add_offsets(struct cli *cli, struct group *group) MUST_USE;
 enum err group_add_log_ends(struct cli *cli, struct group *group) MUST_USE;
 
@@ -86,5 +96,18 @@ enum err group_forget(struct cli *cli, const char *group, struct parts *parts) M
 
 /* Removes a group without members. */
 enum err group_delete(struct cli *cli, const char *group) MUST_USE;
+
+/* ---- share groups, which have start offsets instead; errors: of ask_try() ---- */
+
+/* What group_add_offsets() does for them. */
+enum err group_add_start_offsets(struct cli *cli, struct group *group) MUST_USE;
+
+/* Sets start offsets and resets the delivery counts, creating the group if need be. It must have no
+ * members. Sorts `parts`; each has its error. */
+enum err group_set_start_offsets(struct cli *cli, const char *group, struct parts *parts) MUST_USE;
+
+/* Deletes the state of whole topics (partition −1); each has its error. */
+enum err group_delete_start_offsets(struct cli *cli, const char *group,
+                                    struct parts *topics) MUST_USE;
 
 #endif

@@ -22,6 +22,16 @@ static void take_committed(struct reset_rows *rows, const struct group *group)
     }
 }
 
+enum err reset_add_offsets(struct cli *cli, struct group *group, enum err described)
+{
+    if (described != ERR_GROUP_ID_NOT_FOUND) {
+        TRY(described);
+    } else if (group_is_share(group)) {
+        return ERR_NONE;
+    }
+    return group_add_offsets(cli, group);
+}
+
 enum err reset_find_rows(struct cli *cli, const struct reset *reset, const struct group *group,
                          struct reset_rows *out, struct slice *missing)
 {
@@ -151,12 +161,14 @@ enum err reset_plan(struct cli *cli, const struct reset *reset, struct reset_row
     return ERR_NONE;
 }
 
-enum err reset_commit(struct cli *cli, const char *group, const struct reset_rows *rows,
+enum err reset_commit(struct cli *cli, const struct group *group, const struct reset_rows *rows,
                       struct parts *out)
 {
     for (int32_t i = 0; i < rows->count; i++) {
         parts_add(out, &cli->arena, rows->items[i].topic, rows->items[i].partition)->offset =
             rows->items[i].target;
     }
-    return group_commit(cli, group, out);
+    const char *name = arena_str(&cli->arena, group->name);
+    return group_is_share(group) ? group_set_start_offsets(cli, name, out)
+                                 : group_commit(cli, name, out);
 }

@@ -44,6 +44,10 @@ struct reset {
     struct reset_rows file; /* of RESET_FROM_FILE */
 };
 
+/* Adds the offsets of a group whose description has returned `described`. A group that does not
+ * exist yet is no error. Errors: `described`, or those of group_add_offsets(). */
+enum err reset_add_offsets(struct cli *cli, struct group *group, enum err described) MUST_USE;
+
 /* The rows of the group in the file, or of --topic, or (with --all-topics) of all that it has an
  * offset of. Errors: of cluster_expand(), with the topic in `*missing`. */
 enum err reset_find_rows(struct cli *cli, const struct reset *reset, const struct group *group,
@@ -54,7 +58,7 @@ enum err reset_find_rows(struct cli *cli, const struct reset *reset, const struc
 enum err reset_plan(struct cli *cli, const struct reset *reset, struct reset_rows *rows) MUST_USE;
 
 /* Commits the targets; each of `out` has its error. Errors: of group_commit(). */
-enum err reset_commit(struct cli *cli, const char *group, const struct reset_rows *rows,
+enum err reset_commit(struct cli *cli, const struct group *group, const struct reset_rows *rows,
                       struct parts *out) MUST_USE;
 
 #endif

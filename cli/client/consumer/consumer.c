@@ -28,6 +28,7 @@ struct consumer {
     struct net_loop *loop;
     struct puller *puller;
     struct member *member; /* NULL: no group */
+    struct share *share;   /* NULL: no share group */
     struct followed *followed;
     int32_t followed_count;
     int32_t turn;      /* of the brokers, each is asked in its turn */
@@ -40,6 +41,7 @@ struct consumer {
     int64_t last_ms;    /* when a record came */
     int64_t revoked_ms; /* when it began to join */
     int64_t joining_ms;
+    bool is_unread; /* writing the output has failed */
     bool is_ended;
     enum consumer_end end;
     const struct member_partition *given; /* to be begun with; NULL: nothing */
@@ -60,8 +62,8 @@ static void end(struct consumer *c, enum consumer_end why)
 static void flush(void *arg)
 {
     struct consumer *c = arg;
-    bool is_unread = c->is_ended && c->end == CONSUMER_UNREAD;
-    if (c->out.len > 0 && !is_unread && !cli_put(&c->out)) {
+    if (c->out.len > 0 && !c->is_unread && !cli_put(&c->out)) {
+        c->is_unread = true;
         end(c, CONSUMER_UNREAD);
     }
 }
@@ -73,13 +75,14 @@ static bool is_output_closed(void)
     return poll(&poll_fd, 1, 0) > 0 && (poll_fd.revents & POLLERR) != 0;
 }
 
-static bool take_record(void *arg, const struct puller_record *record)
+/* False: the record cannot be printed. */
+static bool print(struct consumer *c, const struct puller_record *record)
 {
-    struct consumer *c = arg;
     c->count++;
     c->bytes += (int64_t)(record->record.key.len + record->record.value.len);
     c->last_ms = net_now_ms(c->loop);
-    if (!c->options.print(c->options.arg, record, &c->out)) {
+    bool is_printed = c->options.print(c->options.arg, record, &c->out);
+    if (!is_printed && !c->options.rejects_unprintable) {
         end(c, CONSUMER_BAD);
     } else if (c->count >= c->options.records_max) {
         end(c, CONSUMER_DONE);
@@ -87,7 +90,36 @@ static bool take_record(void *arg, const struct puller_record *record)
     if (c->out.len > FLUSH_BYTES) {
         flush(c);
     }
+    return is_printed;
+}
+
+static bool take_record(void *arg, const struct puller_record *record)
+{
+    struct consumer *c = arg;
+    (void)print(c, record);
     return !c->is_ended;
+}
+
+/* ---- the share group ---- */
+
+static enum share_ack take_shared_record(void *arg, const struct puller_record *record)
+{
+    struct consumer *c = arg;
+    if (c->is_ended) {
+        return SHARE_ACK_NONE;
+    }
+    if (print(c, record)) {
+        return c->options.ack;
+    }
+    return c->options.rejects_unprintable ? SHARE_ACK_REJECT : SHARE_ACK_NONE;
+}
+
+/* Records are acknowledged only if they have reached the output. */
+static bool confirm(void *arg)
+{
+    struct consumer *c = arg;
+    flush(c);
+    return !c->is_unread;
 }
 
 /* ---- the group ---- */
@@ -266,6 +298,14 @@ struct consumer *consumer_new(const struct consumer_options *options)
         member.arg = c;
         c->member = member_new(&member);
     }
+    if (options->share != NULL) {
+        struct share_options share = *options->share;
+        share.records_max = options->records_max;
+        share.each = take_shared_record;
+        share.after = confirm;
+        share.arg = c;
+        c->share = share_new(&share);
+    }
     net_signal(c->loop, SIGINT, interrupted, c);
     net_signal(c->loop, SIGTERM, terminated, c);
     return c;
@@ -303,7 +343,7 @@ int64_t consumer_joining_ms(const struct consumer *c)
 static void check_end(struct consumer *c)
 {
     int64_t silence_ms = c->options.silence_ms;
-    if (c->member == NULL && puller_is_done(c->puller)) {
+    if (c->member == NULL && c->share == NULL && puller_is_done(c->puller)) {
         end(c, CONSUMER_DONE);
     } else if (silence_ms >= 0 && net_now_ms(c->loop) - c->last_ms >= silence_ms) {
         end(c, CONSUMER_SILENT);
@@ -315,9 +355,11 @@ static void check_end(struct consumer *c)
 static void turn(struct consumer *c)
 {
     follow(c);
-    if (c->member != NULL && step_group(c) != ERR_NONE) {
-        end(c, CONSUMER_FAILED);
-    } else if (puller_step(c->puller) != ERR_NONE) {
+    enum err e = c->member != NULL ? step_group(c) : ERR_NONE;
+    if (e == ERR_NONE && !c->is_ended) {
+        e = c->share != NULL ? share_step(c->share) : puller_step(c->puller);
+    }
+    if (e != ERR_NONE) {
         end(c, CONSUMER_FAILED);
     }
     flush(c);
@@ -339,6 +381,10 @@ enum consumer_end consumer_run(struct consumer *c)
     flush(c);
     if (c->member != NULL) {
         member_leave(c->member, LEAVE_MS);
+    }
+    bool is_confirmed = c->share == NULL || share_close(c->share, LEAVE_MS);
+    if (c->share != NULL && (!is_confirmed || c->is_unread) && consumer_exit(c->end) == CLI_OK) {
+        c->end = c->is_unread ? CONSUMER_UNREAD : CONSUMER_FAILED;
     }
     progress_end(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
     return c->end;

@@ -1,18 +1,22 @@
 /* Records go to the standard output: what `craft consume` and kafka-console-consumer share.
  *
- * With a group the partitions are those that the group gives; without one they are added by
- * consumer_add(). */
+ * With a group or a share group the partitions are those that the group gives; without one they are
+ * added by consumer_add(). */
 #ifndef CLI_CLIENT_CONSUMER_CONSUMER_H
 #define CLI_CLIENT_CONSUMER_CONSUMER_H
 
 #include "cli/client/consumer/member.h"
 #include "cli/client/consumer/puller.h"
+#include "cli/client/share/share.h"
 
 struct consumer;
 
 struct consumer_options {
     const struct puller_options *puller; /* without callbacks */
     const struct member_options *member; /* without callbacks; NULL: no group */
+    const struct share_options *share;   /* without callbacks and limit; NULL: no share group */
+    enum share_ack ack;                  /* in a share group, for each record that is printed */
+    bool rejects_unprintable;            /* in a share group: instead of CONSUMER_BAD */
     int64_t metadata_ms;                 /* without a group: how often to look for new partitions */
     int64_t records_max;                 /* it ends after so many; INT64_MAX: never */
     int64_t silence_ms;                  /* it ends when nothing came for so long; −1: never */

@@ -19,6 +19,7 @@ struct puller_record {
     int32_t partition;
     bool is_append_time; /* the timestamp is the broker's, not the producer's */
     struct wire_record record;
+    int16_t delivery_count; /* in a share group, from 1; else 0 */
 };
 
 /* Where to go on when the offset is not there (any more). */

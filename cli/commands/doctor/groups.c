@@ -24,8 +24,8 @@ static enum err look(struct cli *cli, const struct group *group, struct behind *
     int64_t *committed = ARENA_ARRAY(&cli->arena, (size_t)group->offset_count + 1, int64_t);
     for (int32_t i = 0; i < group->offset_count; i++) {
         const struct group_offset *offset = &group->offsets[i];
-        if (offset->committed >= 0 && offset->log_end > offset->committed) {
-            out->records += offset->log_end - offset->committed;
+        if (offset->lag > 0 && offset->log_end >= 0) {
+            out->records += offset->lag;
             committed[young.count] = offset->committed;
             parts_add(&young, &cli->arena, offset->topic, offset->partition);
         }
@@ -50,7 +50,7 @@ static void judge(struct doctor *d, const struct group_listing *listing)
     struct group group;
     struct behind behind = {0};
     f.target = arena_str(arena, listing->name);
-    enum err e = group_describe(d->cli, listing->name, &group);
+    enum err e = group_describe_any(d->cli, listing->name, &group);
     e = e == ERR_NONE ? group_add_offsets(d->cli, &group) : e;
     e = e == ERR_NONE ? group_add_log_ends(d->cli, &group) : e;
     e = e == ERR_NONE ? look(d->cli, &group, &behind) : e;

@@ -46,17 +46,29 @@ static void read_choice(struct cli *cli)
                 "--topic TOPIC[:PARTITION,…] is missing");
 }
 
-static void delete_offsets(struct cli *cli)
+/* A share group has its state deleted by topic. */
+static struct parts *forget(struct cli *cli, const char *name)
 {
     struct choice *choice = cli->state;
-    struct parts *parts = &choice->partitions;
-    const char *name = cli->args.words[0];
-    cluster_expand_all(cli, &choice->topics, parts);
-    ask_need(cli, name, group_forget(cli, name, parts));
+    struct group group;
+    if (group_describe_any(cli, slice_str(name), &group) == ERR_NONE && group_is_share(&group)) {
+        cli_require(cli, choice->partitions.count == 0,
+                    "%s is a share group: give whole topics, not partitions", name);
+        ask_need(cli, name, group_delete_start_offsets(cli, name, &choice->topics));
+        return &choice->topics;
+    }
+    cluster_expand_all(cli, &choice->topics, &choice->partitions);
+    ask_need(cli, name, group_forget(cli, name, &choice->partitions));
+    return &choice->partitions;
+}
+
+static void delete_offsets(struct cli *cli)
+{
+    const struct parts *parts = forget(cli, cli->args.words[0]);
     bool all_good = true;
     for (int32_t i = 0; i < parts->count; i++) {
         bool is_good = parts->items[i].error == ERR_NONE;
-        TABLE_ROW(&cli->out, parts->items[i].topic, parts->items[i].partition,
+        TABLE_ROW(&cli->out, parts->items[i].topic, table_cell_known(parts->items[i].partition),
                   is_good ? "deleted" : err_name(parts->items[i].error));
         all_good = all_good && is_good;
     }

@@ -29,7 +29,7 @@ static const struct table_column columns[] = {{"GROUP", "groupId", TABLE_TEXT},
 
 const struct cli_verb cli_group_list = {
     .name = "group list",
-    .about = "Lists the consumer groups",
+    .about = "Lists the groups of all types",
     .examples = "craft group list {B}\n"
                 "craft group list {B} --format json",
     .columns = columns,
@@ -56,10 +56,8 @@ static void fill_offsets(struct table *t, const struct group *group)
     table_init(t, offset_columns, ARRAY_LEN(offset_columns));
     for (int32_t i = 0; i < group->offset_count; i++) {
         const struct group_offset *row = &group->offsets[i];
-        bool has_lag = row->committed >= 0 && row->log_end >= 0;
-        int64_t lag = has_lag ? max_i64(row->log_end - row->committed, 0) : -1;
         TABLE_ROW(t, row->topic, row->partition, table_cell_known(row->committed),
-                  table_cell_known(row->log_end), table_cell_known(lag),
+                  table_cell_known(row->log_end), table_cell_known(row->lag),
                   row->member == NULL ? SLICE_NULL : row->member->id,
                   table_cell_filled(row->metadata));
     }
@@ -111,8 +109,10 @@ static void print_json(const struct group *group, const struct table *members,
 static void print_for_people(const struct group *group, const struct table *members,
                              const struct table *offsets, struct buf *out)
 {
-    buf_printf(out, "group %.*s, state %.*s, coordinator %" PRId32, SLICE_ARG(group->name),
-               SLICE_ARG(group->state), group->coordinator);
+    bool is_plain = !group_is_share(group) && strcmp(group->type, "streams") != 0;
+    buf_printf(out, "%s%sgroup %.*s, state %.*s, coordinator %" PRId32, is_plain ? "" : group->type,
+               is_plain ? "" : " ", SLICE_ARG(group->name), SLICE_ARG(group->state),
+               group->coordinator);
     if (group->assignor.len > 0) {
         buf_printf(out, ", assigned by %.*s", SLICE_ARG(group->assignor));
     }
@@ -157,7 +157,7 @@ static void describe(struct cli *cli)
 {
     struct group group;
     const char *name = cli->args.words[0];
-    enum err e = group_describe(cli, slice_str(name), &group);
+    enum err e = group_describe_any(cli, slice_str(name), &group);
     if (e == ERR_NONE) {
         e = group_add_offsets(cli, &group);
     }
@@ -186,6 +186,8 @@ const struct cli_verb cli_group_describe = {
     .words = "GROUP",
     .uses = CLI_USES_FORMAT,
     .about = "Shows a group's members, offsets and lag",
+    .more = "In a share group COMMITTED is the start offset, the oldest record that is not "
+            "finished,\nand LAG leaves out the finished records after it.",
     .examples = "craft group describe billing {B}\n"
                 "craft group describe billing --members {B} --format tsv",
     .options = describe_options,

@@ -97,10 +97,11 @@ static void add_row(struct cli *cli, struct slice group, const struct reset_row 
               row->target, note_text(row->note));
 }
 
-static void commit(struct cli *cli, const char *name, const struct reset_rows *rows)
+static void commit(struct cli *cli, const struct group *group, const struct reset_rows *rows)
 {
+    const char *name = arena_str(&cli->arena, group->name);
     struct parts parts = {0};
-    enum err e = reset_commit(cli, name, rows, &parts);
+    enum err e = reset_commit(cli, group, rows, &parts);
     if (e != ERR_NONE) {
         ask_complain(cli, name, e);
         return;
@@ -130,7 +131,8 @@ static void reset_group(struct cli *cli, const char *name)
 {
     const struct job *job = cli->state;
     struct group group;
-    enum err e = group_describe(cli, slice_str(name), &group);
+    enum err e = (cli_has(cli, "queue") ? group_describe_share
+                                        : group_describe_any)(cli, slice_str(name), &group);
     if (e == ERR_NONE && !slice_eq_str(group.state, "Empty") &&
         !slice_eq_str(group.state, "Dead")) {
         cli_complain(cli,
@@ -139,9 +141,7 @@ static void reset_group(struct cli *cli, const char *name)
                      name, SLICE_ARG(group.state));
         return;
     }
-    if (e == ERR_NONE || e == ERR_GROUP_ID_NOT_FOUND) { /* it may be new */
-        e = group_add_offsets(cli, &group);
-    }
+    e = reset_add_offsets(cli, &group, e);
     if (e != ERR_NONE) {
         cli->message = SLICE_NULL;
         ask_complain(cli, name, e);
@@ -164,7 +164,7 @@ static void reset_group(struct cli *cli, const char *name)
         add_row(cli, group.name, &rows.items[i]);
     }
     if (cli_has(cli, "execute") && rows.count > 0) {
-        commit(cli, name, &rows);
+        commit(cli, &group, &rows);
     }
 }
 
@@ -222,6 +222,7 @@ static const struct args_option options[] = {
     ARGS_TEXT("from-file", "FILE",
               "lines of topic,partition,offset; for several groups\n"
               "group,topic,…"),
+    ARGS_FLAG("queue", "a group that does not exist is created as a share group"),
     ARGS_FLAG("dry-run", "only show what would change"),
     ARGS_FLAG("execute", "commit the new offsets"),
     ARGS_FLAG("export", "print lines for --from-file"),
@@ -232,7 +233,8 @@ const struct cli_verb cli_group_reset_offsets = {
     .words = "GROUP…",
     .uses = CLI_DESTROYS,
     .about = "Resets the offsets of groups that have no members",
-    .more = "An offset outside the log is clamped to the log's start or end.",
+    .more = "An offset outside the log is clamped to the log's start or end. In a share group "
+            "this\nsets the start offsets, and all records from there on are delivered again.",
     .examples = "craft group reset-offsets billing --topic clicks --to-earliest --dry-run {B}\n"
                 "craft group reset-offsets billing --all-topics --by-duration PT1H --execute {B}\n"
                 "craft group reset-offsets billing --from-file offsets.csv --execute {B}",

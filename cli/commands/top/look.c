@@ -101,7 +101,7 @@ static void look_at_brokers(struct cli *cli, json_t *look)
 static void look_at_group(struct cli *cli, json_t *look, struct slice name)
 {
     struct group group;
-    if (group_describe(cli, name, &group) != ERR_NONE ||
+    if (group_describe_any(cli, name, &group) != ERR_NONE ||
         group_add_offsets(cli, &group) != ERR_NONE || group_add_log_ends(cli, &group) != ERR_NONE) {
         return; /* it has gone, or its coordinator moves */
     }
@@ -111,7 +111,7 @@ static void look_at_group(struct cli *cli, json_t *look, struct slice name)
         const struct group_offset *offset = &group.offsets[i];
         if (offset->committed >= 0) {
             add(item, "committed", offset->committed);
-            add(item, "lag", max_i64(offset->log_end - offset->committed, 0));
+            add(item, "lag", max_i64(offset->lag, 0));
         }
     }
 }

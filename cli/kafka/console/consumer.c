@@ -7,25 +7,19 @@
 #include "base/uuid.h"
 #include "cli/client/consumer/consumer.h"
 #include "cli/kafka/client_settings.h"
-#include "cli/kafka/console/message_formatter.h"
+#include "cli/kafka/console/printer.h"
 
-enum {
-    API_TIMEOUT_MS = 60000, /* default.api.timeout.ms */
-    GROUPS = 100000,        /* console-consumer-N, of which one is drawn */
-    MESSAGES_ANY = -1,
-};
+enum { GROUPS = 100000 }; /* console-consumer-N, of which one is drawn */
 
 struct console_consumer {
     struct cli *cli;
     struct properties properties; /* of the consumer */
-    struct message_formatter *formatter;
+    struct printer printer;
     struct puller_options puller;
     struct member_options member;
     struct slice topic; /* null: --include */
     int32_t partition;  /* −1: all, by the group */
     int64_t offset;     /* of `partition`: CLUSTER_EARLIEST, CLUSTER_LATEST, or an offset */
-    int32_t records_max;
-    int64_t silence_ms; /* −1: for ever */
 };
 
 /* ---- what makes no sense ---- */
@@ -50,18 +44,8 @@ static void check_args(struct cli *cli)
 static void read_group(struct console_consumer *c)
 {
     struct cli *cli = c->cli;
-    struct slice given = slice_str(cli_text(cli, "group"));
-    struct slice property = properties_get(&c->properties, "group.id", NULL);
-    cli_require(cli, slice_is_null(given) || slice_is_null(property) || slice_eq(given, property),
-                "The group ids provided in different places (directly using '--group', via "
-                "'--consumer-property', or via '--consumer.config') do not match. Detected group "
-                "ids: '%.*s', '%.*s'",
-                SLICE_ARG(given), SLICE_ARG(property));
-    c->member.group = slice_is_null(given) ? property : given;
+    c->member.group = client_settings_group(&c->properties, "--consumer.config");
     bool is_named = !slice_is_null(c->member.group);
-    cli_require(cli, !is_named || args_trim(c->member.group, " ").len > 0,
-                "org.apache.kafka.common.errors.InvalidGroupIdException: The configured group.id "
-                "should not be an empty string or whitespace.");
     cli_require(cli, !is_named || c->partition < 0,
                 "Options group and partition cannot be specified together.");
 }
@@ -131,17 +115,6 @@ static void read_client(struct console_consumer *c)
     client_settings_consumer(p, &c->member, &c->puller);
 }
 
-static void read_formatter(struct console_consumer *c)
-{
-    struct cli *cli = c->cli;
-    struct properties properties = {.cli = cli};
-    properties_add_file(&properties, "formatter-config");
-    properties_add_value(&properties, "key.deserializer", cli_text(cli, "key-deserializer"));
-    properties_add_value(&properties, "value.deserializer", cli_text(cli, "value-deserializer"));
-    properties_add_pairs(&properties, "property");
-    c->formatter = message_formatter_new(cli_text(cli, "formatter"), &properties);
-}
-
 static void read_topics(struct console_consumer *c)
 {
     const char *include = cli_text(c->cli, "include");
@@ -165,25 +138,12 @@ static void check(struct cli *cli)
     read_group(c);
     read_reset(c);
     read_offset(c);
-    c->silence_ms = tool_long(cli, "timeout-ms", -1);
-    read_formatter(c);
-    c->records_max = tool_int(cli, "max-messages", MESSAGES_ANY);
+    printer_init(&c->printer, cli);
+    c->printer.skips_errors = cli_has(cli, "skip-message-on-error");
     read_topics(c);
 }
 
 /* ---- reading ---- */
-
-static bool print(void *arg, const struct puller_record *record, struct buf *out)
-{
-    struct console_consumer *c = arg;
-    buf_reset(&c->cli->why);
-    if (message_formatter_print(c->formatter, record, out, &c->cli->why)) {
-        return true;
-    }
-    tool_say("org.apache.kafka.common.errors.SerializationException: %.*s",
-             SLICE_ARG(buf_slice(&c->cli->why)));
-    return cli_has(c->cli, "skip-message-on-error");
-}
 
 /* A partition that does not exist is waited for, as in Kafka's tool. CONSUMER_DONE: it is there;
  * also when it cannot be, as that is no failure for Kafka's tool, and `*found` is false. */
@@ -241,8 +201,9 @@ static bool add_partitions(struct console_consumer *c, struct consumer *consumer
 static enum consumer_end read_records(struct console_consumer *c, struct consumer *consumer,
                                       bool in_group)
 {
-    int64_t until_ms = c->silence_ms < 0 ? INT64_MAX : client_now_ms(c->cli) + c->silence_ms;
-    if (c->records_max != MESSAGES_ANY && c->records_max <= 0) {
+    int64_t silence_ms = c->printer.silence_ms;
+    int64_t until_ms = silence_ms < 0 ? INT64_MAX : client_now_ms(c->cli) + silence_ms;
+    if (c->printer.records_max <= 0) {
         return CONSUMER_DONE;
     }
     if (!in_group) {
@@ -258,52 +219,22 @@ static enum consumer_end read_records(struct console_consumer *c, struct consume
     return consumer_run(consumer);
 }
 
-static void open_client(struct console_consumer *c)
-{
-    struct cli *cli = c->cli;
-    int64_t timeout_ms =
-        c->silence_ms < 0 ? API_TIMEOUT_MS : max_i64(min_i64(c->silence_ms, API_TIMEOUT_MS), 1);
-    client_settings_open(&c->properties, "console-consumer", timeout_ms);
-    cli->creates_topics = properties_is_true(&c->properties, "allow.auto.create.topics", true);
-}
-
 /* A topic without a named group is read without one: it is there sooner, and Kafka's tool, which
- * draws a name for a group, leaves nothing behind of it. Silence, and a reader that left, are no
- * failures for that tool. */
+ * draws a name for a group, leaves nothing behind of it. */
 static void consume(struct cli *cli)
 {
     struct console_consumer *c = cli->state;
     bool in_group = !slice_is_null(c->member.group) || c->member.pattern != NULL;
-    open_client(c);
+    printer_connect(&c->printer, &c->properties, "console-consumer");
     name_group(c);
     c->puller.cli = c->member.cli = cli;
     c->puller.timeout_ms = INT64_MAX;
-    struct consumer *consumer = consumer_new(&(struct consumer_options){
-        .puller = &c->puller,
-        .member = in_group ? &c->member : NULL,
-        .metadata_ms = c->member.metadata_ms,
-        .records_max = c->records_max == MESSAGES_ANY ? INT64_MAX : c->records_max,
-        .silence_ms = c->silence_ms,
-        .print = print,
-        .arg = c});
-    enum consumer_end end = read_records(c, consumer, in_group);
-    if (end == CONSUMER_SILENT) {
-        tool_say("org.apache.kafka.common.errors.TimeoutException");
-    } else if (end == CONSUMER_UNREAD) {
-        tool_say("Unable to write to standard out, closing consumer.");
-    }
-    tool_say("Processed a total of %" PRId64 " messages", consumer_count(consumer));
-    if (cli_has(cli, "enable-systest-events")) {
-        puts("shutdown_complete");
-    }
-    cli_end(cli, end == CONSUMER_UNREAD ? CLI_OK : consumer_exit(end));
-}
-
-static void complain(struct cli *cli, const char *about, enum err e, const char *text)
-{
-    (void)about;
-    cli_complain(cli, "org.apache.kafka.common.errors.%s: %s", tool_error_class(e),
-                 text == NULL ? tool_error_text(e) : text);
+    struct consumer_options options = printer_consumer_options(&c->printer);
+    options.puller = &c->puller;
+    options.member = in_group ? &c->member : NULL;
+    options.metadata_ms = c->member.metadata_ms;
+    struct consumer *consumer = consumer_new(&options);
+    printer_end(&c->printer, consumer, read_records(c, consumer, in_group));
 }
 
 static const struct args_option options[] = {
@@ -314,26 +245,11 @@ static const struct args_option options[] = {
     ARGS_TEXT("offset", "OFFSET", "a number, earliest or latest, of --partition; default: latest"),
     ARGS_FLAG("from-beginning", "start at the oldest record if there is no committed offset"),
     ARGS_TEXT("group", "GROUP", "join this group and commit offsets"),
-    ARGS_TEXT("max-messages", "N", "stop after N records"),
-    ARGS_TEXT("timeout-ms", "MS", "stop after this long without a record"),
     ARGS_TEXT("isolation-level", "LEVEL",
               "read_committed or read_uncommitted; default: read_uncommitted"),
     ARGS_FLAG("skip-message-on-error", "continue when a record cannot be printed"),
-    ARGS_TEXT(
-        "property,formatter-property", "NAME=VALUE",
-        "print.timestamp, print.key, print.offset, print.partition, print.headers, print.value,\n"
-        "key.separator, line.separator, headers.separator, null.literal, key.deserializer,\n"
-        "value.deserializer, headers.deserializer"),
-    ARGS_TEXT("formatter-config", "FILE", "a file of formatter properties"),
-    ARGS_TEXT(
-        "formatter", "CLASS",
-        "Default-, Logging-, NoOp-, Offsets-, GroupMetadata- or TransactionLogMessageFormatter\nof "
-        "org.apache.kafka.tools.consumer"),
-    ARGS_TEXT("key-deserializer", "CLASS", "as key.deserializer"),
-    ARGS_TEXT("value-deserializer", "CLASS", "as value.deserializer"),
-    ARGS_TEXT("consumer-property,command-property", "NAME=VALUE", "a property of the consumer"),
+    PRINTER_OPTIONS,
     ARGS_TEXT("command-config,consumer.config", "FILE", "properties of the consumer"),
-    ARGS_FLAG("enable-systest-events", "print shutdown_complete at the end"),
     {0}};
 
 const struct cli_verb kafka_console_consumer = {
@@ -343,5 +259,5 @@ const struct cli_verb kafka_console_consumer = {
     .repeats = "property,consumer-property",
     .check = check,
     .run = consume,
-    .complain = complain,
+    .complain = printer_complain,
 };

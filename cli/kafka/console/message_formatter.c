@@ -147,7 +147,11 @@ static bool put_field(const struct message_formatter *f, enum field field,
         buf_printf(out, "Offset:%" PRId64, r->record.offset);
         return true;
     case DELIVERY: /* of share groups */
-        buf_put_str(out, "Delivery:NOT_PRESENT");
+        if (r->delivery_count > 0) {
+            buf_printf(out, "Delivery:%d", r->delivery_count);
+        } else {
+            buf_put_str(out, "Delivery:NOT_PRESENT");
+        }
         return true;
     case EPOCH: /* the console consumer does not hand it on */
         buf_put_str(out, "Epoch:NOT_PRESENT");

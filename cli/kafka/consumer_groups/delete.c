@@ -25,7 +25,10 @@ void groups_delete(struct cli *cli)
     int32_t failed = 0;
     for (int32_t i = 0; i < tool->count; i++) {
         struct part *group = parts_add(&groups, &cli->arena, tool->names[i], 0);
-        group->error = group_delete(cli, arena_str(&cli->arena, group->topic));
+        group->error = tool->check_deletable == NULL ? ERR_NONE : tool->check_deletable(cli, group);
+        if (group->error == ERR_NONE) {
+            group->error = group_delete(cli, arena_str(&cli->arena, group->topic));
+        }
         if (client_why(cli)[0] != '\0') {
             ask_fail(cli, NULL, group->error);
         }
@@ -33,21 +36,24 @@ void groups_delete(struct cli *cli)
     }
     java_sort(groups.items, (size_t)groups.count, sizeof *groups.items, JAVA_STRING, JAVA_CAPACITY);
     if (failed == 0) {
-        fputs("Deletion of requested consumer groups ('", stdout);
+        printf("Deletion of requested %s groups ('", tool->noun);
         print_deleted(&groups);
         puts("') was successful.");
         return;
     }
-    groups_error("Deletion of some consumer groups failed:");
+    groups_error("Deletion of some %s groups failed:", tool->noun);
     for (int32_t i = 0; i < groups.count; i++) {
         if (groups.items[i].error != ERR_NONE) {
             printf("* Group '%.*s' could not be deleted due to: %s\n",
                    SLICE_ARG(groups.items[i].topic),
-                   tool_exception(cli, groups.items[i].error, NULL));
+                   tool_exception(cli, groups.items[i].error,
+                                  groups.items[i].message.len > 0
+                                      ? arena_str(&cli->arena, groups.items[i].message)
+                                      : NULL));
         }
     }
     if (failed < groups.count) {
-        fputs("\nThese consumer groups were deleted successfully: '", stdout);
+        printf("\nThese %s groups were deleted successfully: '", tool->noun);
         print_deleted(&groups);
         puts("'");
     }

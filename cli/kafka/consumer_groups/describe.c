@@ -22,12 +22,6 @@ static bool tell_state(const struct group *group)
     return true;
 }
 
-static void print_table(struct cli *cli)
-{
-    puts("");
-    tool_print_table(cli, false, "-");
-}
-
 static void print_state(struct cli *cli, const struct group *group)
 {
     static const struct table_column columns[] = {{"GROUP          ", NULL, TABLE_TEXT},
@@ -41,18 +35,15 @@ static void print_state(struct cli *cli, const struct group *group)
     if (!tell_state(group)) {
         return;
     }
-    const char *coordinator =
-        arena_printf(&cli->arena, "%s  (%" PRId32 ")", client_node_address(cli, group->coordinator),
-                     group->coordinator);
     tool_table(cli, columns);
-    TABLE_ROW(&cli->out, group->name, coordinator, table_cell_filled(group->assignor), group->state,
-              table_cell_known(group->epoch), table_cell_known(group->assignment_epoch),
-              group->member_count);
+    TABLE_ROW(&cli->out, group->name, groups_coordinator_text(cli, group),
+              table_cell_filled(group->assignor), group->state, table_cell_known(group->epoch),
+              table_cell_known(group->assignment_epoch), group->member_count);
     if (!cli_has(cli, "verbose")) {
         table_drop(&cli->out, 5);
         table_drop(&cli->out, 4);
     }
-    print_table(cli);
+    groups_print_table(cli);
 }
 
 /* ---- offsets ---- */
@@ -130,7 +121,7 @@ static void print_offsets(struct cli *cli, const struct group *group)
     if (!cli_has(cli, "verbose")) {
         table_drop(&cli->out, 3);
     }
-    print_table(cli);
+    groups_print_table(cli);
 }
 
 /* ---- members ---- */
@@ -178,7 +169,7 @@ static void print_members(struct cli *cli, const struct group *group)
     if (!has_instances) {
         table_drop(&cli->out, 2);
     }
-    print_table(cli);
+    groups_print_table(cli);
 }
 
 /* ---- the action ---- */

@@ -133,25 +133,23 @@ static void need_leaders(struct cli *cli, const struct reset *reset, const struc
 }
 
 /* The offsets of one group. Failures of the cluster end the command. */
-static struct reset_rows find_rows(struct cli *cli, const struct reset *reset, struct slice name)
+static struct reset_rows find_rows(struct cli *cli, struct slice name, struct group *group)
 {
+    const struct groups_tool *tool = cli->state;
+    const struct reset *reset = &tool->reset;
     struct reset_rows rows = {0};
-    struct group group;
     struct slice missing;
-    enum err e = group_describe(cli, name, &group);
-    if (e == ERR_NONE && !slice_eq_str(group.state, "Empty") &&
-        !slice_eq_str(group.state, "Dead")) {
+    enum err e = tool->describe(cli, name, group);
+    if (e == ERR_NONE && !slice_eq_str(group->state, "Empty") &&
+        !slice_eq_str(group->state, "Dead")) {
         groups_error("Assignments can only be reset if the group '%.*s' is inactive, but the "
                      "current state is %.*s.",
-                     SLICE_ARG(name), SLICE_ARG(group.state));
+                     SLICE_ARG(name), SLICE_ARG(group->state));
         return rows;
     }
-    if (e == ERR_NONE || e == ERR_GROUP_ID_NOT_FOUND) { /* it may be new */
-        e = group_add_offsets(cli, &group);
-    }
-    ask_need(cli, NULL, e);
-    need_leaders(cli, reset, &group);
-    e = reset_find_rows(cli, reset, &group, &rows, &missing);
+    ask_need(cli, NULL, reset_add_offsets(cli, group, e));
+    need_leaders(cli, reset, group);
+    e = reset_find_rows(cli, reset, group, &rows, &missing);
     if (e != ERR_NONE) {
         tool_fail(cli, "%s", client_why(cli)[0] != '\0' ? client_why(cli) : tool_error_text(e));
     }
@@ -169,10 +167,10 @@ static struct reset_rows find_rows(struct cli *cli, const struct reset *reset, s
     return rows;
 }
 
-static void commit(struct cli *cli, struct slice group, const struct reset_rows *rows)
+static void commit(struct cli *cli, const struct group *group, const struct reset_rows *rows)
 {
     struct parts parts = {0};
-    enum err e = reset_commit(cli, arena_str(&cli->arena, group), rows, &parts);
+    enum err e = reset_commit(cli, group, rows, &parts);
     for (int32_t i = 0; i < parts.count && e == ERR_NONE; i++) {
         e = parts.items[i].error;
     }
@@ -182,14 +180,14 @@ static void commit(struct cli *cli, struct slice group, const struct reset_rows 
 /* What is to be set, or was, of one group. */
 static struct reset_rows reset_one(struct cli *cli, struct slice name)
 {
-    struct groups_tool *tool = cli->state;
+    struct group group;
     client_restart_clock(cli);
-    struct reset_rows rows = find_rows(cli, &tool->reset, name);
+    struct reset_rows rows = find_rows(cli, name, &group);
     for (int32_t k = 0; k < rows.count; k++) {
         tell_note(&rows.items[k]);
     }
     if (cli_has(cli, "execute") && rows.count > 0) {
-        commit(cli, name, &rows);
+        commit(cli, &group, &rows);
     }
     java_sort(rows.items, (size_t)rows.count, sizeof *rows.items, JAVA_PARTITION, JAVA_CAPACITY);
     return rows;

@@ -5,6 +5,8 @@ Everything that a suite creates begins with {t}, so that Kafka's run and ours ca
 from names import (cluster, configs, console, consumer_groups, dump_log, offsets, perf, quorum,
                    reassign, storage, topics, transactions)
 
+# Of the cluster.
+OVERRIDES = ["share.coordinator.state.topic.num.partitions=1"]
 SUITES = {
     "kafka-topics": topics.STEPS,
     "kafka-consumer-groups": consumer_groups.STEPS,
