@@ -94,8 +94,8 @@ static enum err check_topology(struct handling *x)
         return ERR_NONE;
     }
     return refuse(x, ERR_INVALID_REQUEST,
-                  "The topology differs from the group's, which cannot be changed. Delete the "
-                  "group, or use another application.id.");
+                  "The topology differs from the group's, which cannot change. To keep the "
+                  "offsets, run the new one once with group.protocol=classic.");
 }
 
 /* A task that it was given may have vanished with a topic; it is revoked in the usual way. */

@@ -172,6 +172,9 @@ START_TEST(the_first_topology_stays)
     }
     body.topology->subtopologies[0].state_changelog_topics_count = 0;
     ck_assert_int_eq(send_as(&t[2], &body), ERR_INVALID_REQUEST);
+    struct fix_who classic = {.member = fix_stable_member(app.f, "g")};
+    ck_assert_int_eq(fix_leave(app.f, classic), 0);
+    ck_assert_int_eq(send_as(&t[2], &body), 0);
     fix_app_free(&app);
 }
 END_TEST
