@@ -15,6 +15,7 @@ struct broker_queues {
     struct map partitions; /* struct queue_partition */
     struct broker_peers *letter_peers;
     struct queue_totals totals;
+    size_t entries; /* of all sessions */
     uint64_t last_owner;
     struct buf scratch; /* for keys and lists, within one call */
 };

@@ -24,7 +24,8 @@ struct queue_entry *queue_session_add(struct queue_session *session, struct uuid
                                       int32_t index)
 {
     struct queue_entry *entry = find_entry(session, topic_id, index);
-    if (entry == NULL && session->entries.count >= QUEUE_SESSION_PARTITIONS_MAX) {
+    if (entry == NULL && (session->entries.count >= QUEUE_SESSION_PARTITIONS_MAX ||
+                          session->queues->entries >= QUEUE_ENTRIES_MAX)) {
         return NULL;
     }
     if (entry == NULL) {
@@ -34,6 +35,7 @@ struct queue_entry *queue_session_add(struct queue_session *session, struct uuid
                                               .wake = on_woken},
                                       .session = session,
                                       .id = {topic_id, index}};
+        session->queues->entries++;
         queue_use_init(&entry->use);
         list_add_tail(&session->order, &entry->in_order);
         map_put(&session->entries, MAP_KEY(entry->id), entry);
@@ -52,6 +54,7 @@ void queue_session_forget(struct queue_session *session, struct uuid topic_id, i
 
 static void entry_free(struct queue_entry *entry)
 {
+    entry->session->queues->entries--;
     queue_use_fini(&entry->use);
     list_remove(&entry->in_order);
     map_remove(&entry->session->entries, MAP_KEY(entry->id));

@@ -7,8 +7,8 @@
 
 enum { QUEUE_EPOCH_OPEN = 0, QUEUE_EPOCH_CLOSE = -1 };
 
-/* More than a group would assign to one member on one broker; each takes about 200 bytes. */
-enum { QUEUE_SESSION_PARTITIONS_MAX = 10000 };
+/* Partitions of one session, and of all sessions of a broker: each takes about 200 bytes. */
+enum { QUEUE_SESSION_PARTITIONS_MAX = 10000, QUEUE_ENTRIES_MAX = 1000000 };
 
 /* A partition of a session. */
 struct queue_entry {
@@ -62,7 +62,7 @@ enum err queue_session_get(struct broker_queues *queues,
 
 void queue_session_close(struct queue_session *session);
 
-/* The entry, which fetches from now on. NULL: the session has too many. */
+/* The entry, which fetches from now on. NULL: there are too many. */
 struct queue_entry *queue_session_add(struct queue_session *session, struct uuid topic_id,
                                       int32_t index);
 void queue_session_forget(struct queue_session *session, struct uuid topic_id, int32_t index);

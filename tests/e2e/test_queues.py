@@ -99,6 +99,10 @@ def sessions_are_bounded(cluster: Cluster) -> None:
         assert count == SESSIONS_MAX
         assert members[1].acknowledge(ShareSessionEpoch=-1) == 0
         assert members[0].fetch(MaxWaitMs=0)["ErrorCode"] == 0
+        many = [{"PartitionIndex": n} for n in range(1, 10001)]
+        members[0].fetch(Topics=[{"TopicId": queue.topic_id, "Partitions": many}])
+        errors = [p["ErrorCode"] for p in members[0].last["Responses"][0]["Partitions"]]
+        assert errors.count(SESSION_LIMIT) == 1
 
 
 @case
