@@ -39,7 +39,6 @@ class Cluster(CraftCluster):
     start_deadline_s = recovery_deadline_s = 300  # six of them start at once, on few cores
     has_our_metadata = False
     jars = ""
-    levels: tuple[str, ...] = ()  # of features: more arguments of kafka-storage
     first: Node | None = None  # the controller that Apache Kafka has formatted
 
     @classmethod
@@ -66,7 +65,7 @@ class Cluster(CraftCluster):
         """Java takes long to begin. So only the first controller is formatted by it. The others get
         the same beginning of the log, which is all that our command does in another way."""
         if founds and self.first is None:
-            must(TOOL, "kafka-storage", *self.format_words(node, founds), *self.levels)
+            must(TOOL, "kafka-storage", *self.format_words(node, founds))
             self.first = node
         else:
             super().format(node, founds)

@@ -6,8 +6,6 @@ from drivers.kafka import Cluster as KafkaCluster
 
 
 class Cluster(KafkaCluster):
-    levels = ("--feature", "share.version=0", "--feature", "streams.version=0")  # craft has neither
-
     def is_craft(self, node: Node) -> bool:
         """So craft has two of three brokers, and Apache Kafka two of three controllers."""
         return node.id % 2 == node.is_broker

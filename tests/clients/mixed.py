@@ -20,7 +20,7 @@ import sys
 from typing import Any
 
 from ends import finish
-from moving import back, finalize, page_of, there
+from moving import back, finalize, there
 from nodes import APACHE, AUTHORIZER, Nodes, run
 from past import Past
 from stages import Stages
@@ -35,10 +35,6 @@ def check(release: str) -> None:
     with Nodes(f"moving-{release}", release, brokers=(APACHE,) * 3, controller_count=3,
                **AUTHORIZER) as cluster:
         cluster.start()
-        page = page_of(cluster.brokers[0])
-        if release >= "4":
-            assert "share.version" in page.run("plan", status=1)
-            page.run_block("craft feature downgrade")
         past = Past(cluster)
         past.begin()
         with Load(cluster) as load:

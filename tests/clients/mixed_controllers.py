@@ -30,7 +30,6 @@ from load import Load  # isort: skip
 
 RELEASE = os.environ.get("KAFKA_RELEASE", "4.4.0")
 # What Apache Kafka switches on for new clusters and we do not have.
-FEATURES = "share.version=0", "streams.version=0"
 CASES: list[Callable[[str], None]] = []
 
 
@@ -109,8 +108,7 @@ def use(cluster: Nodes, load: Load, what: str) -> None:
 
 def begin(name: str, release: str) -> Nodes:
     settings: dict[str, Any] = {"metadata.log.max.record.bytes.between.snapshots": 20000}
-    cluster = Nodes(name, release, brokers=(APACHE, OURS, OURS), controller_count=3,
-                    features=FEATURES, **settings)
+    cluster = Nodes(name, release, brokers=(APACHE, OURS, OURS), controller_count=3, **settings)
     cluster.start()
     return cluster
 
@@ -161,8 +159,7 @@ def change(cluster: Nodes, verb: str, nodes: list[Node]) -> None:
 @case
 def joining_voters(release: str) -> None:
     """There, back, and there for good."""
-    cluster: Any = Nodes("joining-controllers", release, brokers=(OURS, OURS, OURS), dynamic=True,
-                         features=FEATURES)
+    cluster: Any = Nodes("joining-controllers", release, brokers=(OURS, OURS, OURS), dynamic=True)
     cluster.start()
     theirs = cluster.controllers[0]
     with Load(cluster) as load:

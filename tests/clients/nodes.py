@@ -106,7 +106,7 @@ class Nodes:
 
     def __init__(self, name: str, release: str, controllers: str = APACHE,
                  brokers: tuple[str, ...] = (APACHE,), controller_count: int = 1,
-                 features: tuple[str, ...] = (), dynamic: bool = False, **settings: Any) -> None:
+                 dynamic: bool = False, **settings: Any) -> None:
         self.dir = os.path.join(DIR, name)
         self.environment = {**os.environ, "KAFKA_RELEASE": release}
         ports = max(controller_count, JOINING_MAX) if dynamic else controller_count
@@ -132,7 +132,7 @@ class Nodes:
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
         atexit.register(self.end)
-        self.format(features, dynamic)
+        self.format(dynamic)
 
     def __enter__(self) -> Nodes:
         return self
@@ -140,13 +140,12 @@ class Nodes:
     def __exit__(self, *_: object) -> None:
         self.end()
 
-    def format(self, features: tuple[str, ...], dynamic: bool) -> None:
+    def format(self, dynamic: bool) -> None:
         for node in self.nodes:
             node.write_properties()
             joins = ["--standalone" if node is self.nodes[0] else "--no-initial-controllers"]
             self.tool("kafka-storage", "format", "-t", CLUSTER_ID, "-c", node.properties,
-                      *(joins if dynamic and node.role == "controller" else []),
-                      *[word for feature in features for word in ("--feature", feature)])
+                      *(joins if dynamic and node.role == "controller" else []))
 
     @property
     def bootstrap(self) -> str:

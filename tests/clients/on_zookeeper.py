@@ -27,7 +27,7 @@ class OnZooKeeper(Nodes):
         super().__init__(name, release, brokers=(APACHE,) * brokers, controller_count=3,
                          **AUTHORIZER)
 
-    def format(self, features: tuple[str, ...], dynamic: bool) -> None:
+    def format(self, dynamic: bool) -> None:
         """ZooKeeper gives the cluster its id."""
         for node in self.brokers:
             self.write_old(node)

@@ -5,12 +5,13 @@ import os
 from functools import partial
 from typing import Any
 
-from lib import BIN, Cluster, Skip, case, enter_own_network, main, produce_all
+from lib import BIN, Cluster, Skip, case, enter_own_network, main, produce_all, wait_for
 from load import Load
 from released import PORT_BASE, contents, expected, unpack
 from released.builds import RELEASES, bin_of
 
-OUT_OF_ORDER_SEQUENCE_NUMBER = 45
+UNSUPPORTED_VERSION, OUT_OF_ORDER_SEQUENCE_NUMBER = 35, 45
+NEW_GROUPS = "share.version=2", "streams.version=1"
 
 
 # What a cluster has that never heard of the feature; others have 0.
@@ -59,6 +60,32 @@ def levels_are_raised(cluster: Cluster) -> None:
     compare(contents.observe(cluster), {**before, "feature metadata.version": 33})
 
 
+def refused_by_version(cluster: Cluster) -> list[bool]:
+    """Requests that need a feature. They name no member, so that they change nothing."""
+    with contents.connect(cluster, "broker-1") as connection:
+        return [connection.call(api, 1, GroupId="new")["ErrorCode"] == UNSUPPORTED_VERSION
+                for api in ("ShareGroupHeartbeat", "ShareFetch", "ShareAcknowledge",
+                            "StreamsGroupHeartbeat")]
+
+
+def new_groups_are_switched_on_and_off(cluster: Cluster) -> None:
+    assert all(refused_by_version(cluster))
+    with contents.connect(cluster, "broker-1") as connection:
+        connection.call("FindCoordinator", 6, KeyType=2, CoordinatorKeys=[f"new:{'A' * 22}:0"])
+    contents.craft(cluster, "feature", "upgrade", *NEW_GROUPS)
+    wait_for(lambda: not any(refused_by_version(cluster)), 30, "share and streams groups are on")
+    contents.craft(cluster, "feature", "downgrade", "share.version=0", "streams.version=0")
+    wait_for(lambda: all(refused_by_version(cluster)), 30, "they are off again")
+    assert "__share_group_state" not in cluster.metadata().topics
+
+
+def features_wait_for_old_nodes(cluster: Cluster) -> None:
+    for feature in NEW_GROUPS:
+        status, _, err = cluster.craft("feature", "upgrade", feature, "--bootstrap-server",
+                                       cluster.bootstrap, timeout=30)
+        assert status == 1 and "does not support" in err, err
+
+
 def stored(commit: str, name: str) -> Cluster:
     cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
     unpack(commit, name, cluster.dir)
@@ -81,7 +108,9 @@ def opened(commit: str, name: str) -> Cluster:
 
 @case
 def a_cluster_of_72b5ae2_that_was_stopped() -> None:
-    levels_are_raised(opened("72b5ae2", "clean"))
+    cluster = opened("72b5ae2", "clean")
+    new_groups_are_switched_on_and_off(cluster)
+    levels_are_raised(cluster)
 
 
 @case
@@ -91,7 +120,7 @@ def a_cluster_of_72b5ae2_that_was_killed() -> None:
 
 @case
 def a_cluster_of_cf807b4_that_was_killed() -> None:
-    opened("cf807b4", "killed")
+    new_groups_are_switched_on_and_off(opened("cf807b4", "killed"))
 
 
 @case
@@ -117,6 +146,8 @@ def the_last_release_is_upgraded_node_by_node_and_back() -> None:
         for directory, nodes in ((BIN, cluster.nodes), (old, cluster.nodes[::-1])):
             for node in nodes:
                 load.fault(f"{node} from {directory}", partial(restart, node, directory))
+                if node != nodes[-1] or directory == old:
+                    features_wait_for_old_nodes(cluster)
     found = contents.observe(cluster)
     wanted = expected(RELEASES[-1])["clean"]
     compare({what: found.get(what) for what in wanted}, wanted)
