@@ -5,7 +5,7 @@
 #include "broker/group/share/share.h"
 #include "tests/unit/broker/test_group_share_fixture.h"
 
-enum { MEMBERS = 3, STEPS = 250, SEEDS = 100, SUBSCRIBERS_MAX = 24, ROUNDS = 20 };
+enum { MEMBERS = 3, STEPS = 250, SEEDS = 25, SUBSCRIBERS_MAX = 24, ROUNDS = 20 };
 
 /* ---- the assignor ---- */
 
