@@ -48,6 +48,7 @@ kafka-producer-perf-test     org.apache.kafka.tools.ProducerPerformance
 kafka-reassign-partitions    org.apache.kafka.tools.reassign.ReassignPartitionsCommand
 kafka-replica-verification   org.apache.kafka.tools.ReplicaVerificationTool
 kafka-share-groups           org.apache.kafka.tools.consumer.group.ShareGroupCommand
+kafka-streams-groups         org.apache.kafka.tools.streams.StreamsGroupCommand
 kafka-storage                org.apache.kafka.tools.StorageTool kafka.tools.StorageTool
 kafka-topics                 org.apache.kafka.tools.TopicCommand kafka.admin.TopicCommand
 kafka-transactions           org.apache.kafka.tools.TransactionsCommand

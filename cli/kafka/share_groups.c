@@ -4,26 +4,6 @@
 
 #include "cli/kafka/consumer_groups/tool.h"
 
-/* ---- list ---- */
-
-static void list(struct cli *cli)
-{
-    static const struct table_column columns[] = {
-        {"GROUP          ", NULL, TABLE_TEXT}, {"STATE", NULL, TABLE_TEXT}, {0}};
-    struct group_list found = groups_list(cli);
-    if (!cli_has(cli, "state")) {
-        for (int32_t i = 0; i < found.count; i++) {
-            printf("%.*s\n", SLICE_ARG(found.items[i].name));
-        }
-        return;
-    }
-    tool_table(cli, columns);
-    for (int32_t i = 0; i < found.count; i++) {
-        TABLE_ROW(&cli->out, found.items[i].name, found.items[i].state);
-    }
-    tool_print_table(cli, false, "-");
-}
-
 /* ---- describe ---- */
 
 static void print_offsets(struct cli *cli, const struct group *group)
@@ -219,12 +199,10 @@ static void check_delete(struct cli *cli)
                 "Option [delete] does not take the options [topic] or [all-topics].");
 }
 
-static const struct groups_action actions[] = {{"list", NULL, list},
-                                               {"describe", groups_check_describe, describe},
-                                               {"delete", check_delete, groups_delete},
-                                               {"reset-offsets", check_reset, reset},
-                                               {"delete-offsets", NULL, delete_offsets},
-                                               {0}};
+static const struct groups_action actions[] = {
+    {"list", NULL, groups_print_list},        {"describe", groups_check_describe, describe},
+    {"delete", check_delete, groups_delete},  {"reset-offsets", check_reset, reset},
+    {"delete-offsets", NULL, delete_offsets}, {0}};
 
 static void check(struct cli *cli)
 {

@@ -98,5 +98,6 @@ extern const struct cli_verb kafka_consumer_perf_test;
 extern const struct cli_verb kafka_e2e_latency;
 extern const struct cli_verb kafka_console_share_consumer;
 extern const struct cli_verb kafka_share_groups;
+extern const struct cli_verb kafka_streams_groups;
 
 #endif

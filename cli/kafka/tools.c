@@ -38,6 +38,7 @@ static const struct cli_verb *const tools[] = {
     &kafka_consumer_perf_test,
     &kafka_e2e_latency,
     &kafka_share_groups,
+    &kafka_streams_groups,
     &kafka_console_share_consumer,
     /* clang-format on */
 };

@@ -4,17 +4,42 @@ internal topics, permissions, the feature, metrics. Kafka Streams itself: tests/
 """
 import difflib
 import re
+import subprocess
 import urllib.request
 from typing import Any
 
 from guarded import Guarded
-from lib import Cluster, case, main, wait_for
-from streams_session import GOLDEN, SETTINGS, Body, Life, Member, comparable_record, topology
+from lib import BIN, Cluster, case, create_topic, main, wait_for
+from streams_session import (GOLDEN, SETTINGS, Body, Life, Member, comparable_record, coordinator,
+                             topology)
 
 TOPIC_DENIED, GROUP_DENIED, UNSUPPORTED_VERSION, GROUP_NOT_FOUND = 29, 30, 35, 69
 MISSING_INTERNAL_TOPICS = 3
 HIDDEN = {"source": "app-in", "sink": "app-sink", "repartition": "app-fixed",
           "changelog": "app-counts-changelog"}
+
+
+def check_tool_spares_other_topics(cluster: Cluster) -> None:
+    """A member may name any topic as its changelog. Kafka's tool deletes whatever it is given."""
+    def tool(*words: str) -> tuple[int, str]:
+        run = subprocess.run([f"{BIN}/kafka-streams-groups.sh", "--bootstrap-server",
+                              cluster.bootstrap, "--group", "odd", *words],
+                             capture_output=True, text=True, timeout=60)
+        return run.returncode, run.stdout
+    for name in "odd-in", "odd-words-repartition", "payments":
+        create_topic(cluster, name, 1, 1)
+    member = Member(coordinator(cluster.bootstrap, "odd"), "odd", "m",
+                    Topology=topology("odd", Name="payments"))
+    member.beat()
+    member.beat(MemberEpoch=-1)
+    status, output = tool("--reset-offsets", "--to-earliest", "--all-input-topics", "--execute",
+                          "--delete-internal-topic", "odd-in")
+    assert status == 1 and "'odd-in' is not an internal topic" in output, output
+    status, output = tool("--delete", "--delete-all-internal-topics")
+    assert status == 0 and "'payments' is not named like an internal topic" in output, output
+    create_topic(cluster, "odd-later", 1, 1)  # the broker has applied all deletions before this
+    left = {name for name in cluster.metadata().topics if name.startswith(("odd", "payments"))}
+    assert left == {"odd-in", "payments", "odd-later"}, left
 
 
 @case
@@ -29,6 +54,7 @@ def a_group_lives_as_on_apache_kafka() -> None:
     difference = list(difflib.unified_diff(expected, masked(Life(cluster).run()), "kafka", "craft",
                                            lineterm="", n=0))
     assert not difference, "\n".join(difference)
+    check_tool_spares_other_topics(cluster)
 
 
 def detail_of_missing_topics(member: Member) -> str:

@@ -188,12 +188,12 @@ static struct parts partitions_of(const struct wire_streams_group_describe_respo
                                   struct arena *arena)
 {
     struct parts parts = {0};
-    int32_t count = group->topology == NULL ? 0 : group->topology->subtopologies_count;
-    for (int32_t i = 0; i < count; i++) {
+    for (int32_t i = 0; i < group->topology->subtopologies_count; i++) {
         const struct wire_streams_described_subtopology *sources =
             &group->topology->subtopologies[i];
         for (int32_t k = 0; k < assignment->active_tasks_count; k++) {
-            if (slice_eq(assignment->active_tasks[k].subtopology_id, sources->subtopology_id)) {
+            if (slice_cmp(assignment->active_tasks[k].subtopology_id, sources->subtopology_id) ==
+                0) {
                 add_sources(&parts, sources, &assignment->active_tasks[k], arena);
             }
         }
@@ -210,10 +210,11 @@ enum err group_describe_streams(struct cli *cli, struct slice name, struct group
                 CLIENT_CALL(ASK_GROUP, STREAMS_GROUP_DESCRIBE, STREAMS_DESCRIBE_VERSION, &request),
                 &body));
     const struct wire_streams_group_describe_response *response = body;
-    if (response->groups_count != 1) {
+    if (response->groups_count != 1 || response->groups->topology == NULL) {
         return ERR_MALFORMED;
     }
     const struct wire_streams_group_describe_response_groups *from = response->groups;
+    out->streams = from;
     out->state = from->group_state;
     out->assignor = slice_is_null(from->assignor_name) ? slice_str("") : from->assignor_name;
     out->coordinator = cli->node;

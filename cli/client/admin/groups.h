@@ -40,6 +40,8 @@ struct group {
     int32_t member_count;
     struct group_offset *offsets; /* by topic and partition */
     int32_t offset_count;
+    /* Of a streams group, with a topology; else NULL. */
+    const struct wire_streams_group_describe_response_groups *streams;
 };
 
 /* The partitions that a member was given, by the embedded protocol of consumers; nothing if the

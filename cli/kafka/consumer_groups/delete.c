@@ -18,7 +18,7 @@ static void print_deleted(const struct parts *groups)
     }
 }
 
-void groups_delete(struct cli *cli)
+struct parts groups_delete_each(struct cli *cli)
 {
     const struct groups_tool *tool = cli->state;
     struct parts groups = {0};
@@ -39,7 +39,7 @@ void groups_delete(struct cli *cli)
         printf("Deletion of requested %s groups ('", tool->noun);
         print_deleted(&groups);
         puts("') was successful.");
-        return;
+        return groups;
     }
     groups_error("Deletion of some %s groups failed:", tool->noun);
     for (int32_t i = 0; i < groups.count; i++) {
@@ -57,6 +57,12 @@ void groups_delete(struct cli *cli)
         print_deleted(&groups);
         puts("'");
     }
+    return groups;
+}
+
+void groups_delete(struct cli *cli)
+{
+    groups_delete_each(cli);
 }
 
 /* ---- delete offsets ---- */

@@ -148,6 +148,9 @@ static struct reset_rows find_rows(struct cli *cli, struct slice name, struct gr
         return rows;
     }
     ask_need(cli, NULL, reset_add_offsets(cli, group, e));
+    if (tool->before_reset != NULL && !tool->before_reset(cli, group)) {
+        return rows;
+    }
     need_leaders(cli, reset, group);
     e = reset_find_rows(cli, reset, group, &rows, &missing);
     if (e != ERR_NONE) {
@@ -180,6 +183,7 @@ static void commit(struct cli *cli, const struct group *group, const struct rese
 /* What is to be set, or was, of one group. */
 static struct reset_rows reset_one(struct cli *cli, struct slice name)
 {
+    const struct groups_tool *tool = cli->state;
     struct group group;
     client_restart_clock(cli);
     struct reset_rows rows = find_rows(cli, name, &group);
@@ -188,6 +192,9 @@ static struct reset_rows reset_one(struct cli *cli, struct slice name)
     }
     if (cli_has(cli, "execute") && rows.count > 0) {
         commit(cli, &group, &rows);
+    }
+    if (cli_has(cli, "execute") && rows.items != NULL && tool->after_reset != NULL) {
+        tool->after_reset(cli, &group); /* also if the group had no offset to reset */
     }
     java_sort(rows.items, (size_t)rows.count, sizeof *rows.items, JAVA_PARTITION, JAVA_CAPACITY);
     return rows;
@@ -206,6 +213,9 @@ static void put_table(const struct groups_tool *tool, const struct reset_rows *r
         for (int32_t k = 0; k < rows[i].count; k++) {
             topic = (int)max_size((size_t)topic, rows[i].items[k].topic.len);
         }
+    }
+    if (tool->reset_name_width > 0) {
+        group = topic = tool->reset_name_width;
     }
     if (tool->count > 0) {
         buf_printf(out, "\n%-*s %-*s %-10s %s", group, "GROUP", topic, "TOPIC", "PARTITION",

@@ -124,6 +124,24 @@ struct group_list groups_list(struct cli *cli)
     return list;
 }
 
+void groups_print_list(struct cli *cli)
+{
+    static const struct table_column columns[] = {
+        {"GROUP          ", NULL, TABLE_TEXT}, {"STATE", NULL, TABLE_TEXT}, {0}};
+    struct group_list found = groups_list(cli);
+    if (!cli_has(cli, "state")) {
+        for (int32_t i = 0; i < found.count; i++) {
+            printf("%.*s\n", SLICE_ARG(found.items[i].name));
+        }
+        return;
+    }
+    tool_table(cli, columns);
+    for (int32_t i = 0; i < found.count; i++) {
+        TABLE_ROW(&cli->out, found.items[i].name, found.items[i].state);
+    }
+    tool_print_table(cli, false, "-");
+}
+
 /* kafka-consumer-groups sets no filter, so that it also works with brokers before Kafka 3.8. */
 static bool is_for_tool(const struct groups_tool *tool, const struct group_listing *group)
 {

@@ -6,7 +6,7 @@
 #include "cli/kafka/tool.h"
 #include "cli/client/admin/reset.h"
 
-#define GROUPS_OPTIONS \
+#define GROUPS_COMMON_OPTIONS \
     ARGS_TEXT("bootstrap-server", "SERVERS", "host:port,… of brokers"), \
         ARGS_TEXT("command-config", "FILE", "a client properties file"), \
         ARGS_FLAG("list", "list groups"), \
@@ -14,10 +14,7 @@
         ARGS_FLAG("delete", "delete groups"), ARGS_FLAG("reset-offsets", "reset offsets"), \
         ARGS_FLAG("delete-offsets", "delete offsets of a group"), \
         ARGS_TEXT("group", "GROUP", "the group; may be repeated"), \
-        ARGS_FLAG("all-groups", "all groups"), \
-        ARGS_TEXT("topic", "TOPIC[:P,…]", "a topic, or some of its partitions; may be repeated"), \
-        ARGS_FLAG("all-topics", "every partition for which the group has an offset"), \
-        ARGS_FLAG("members", "describe the members"), \
+        ARGS_FLAG("all-groups", "all groups"), ARGS_FLAG("members", "describe the members"), \
         ARGS_FLAG("offsets", "describe the offsets (the default)"), \
         ARGS_TEXT("state", "[STATES]", "describe the state; or list the groups in these states"), \
         ARGS_FLAG("verbose", "with epochs and assignments"), \
@@ -33,6 +30,11 @@
         ARGS_FLAG("to-current", "the committed offset"), \
         ARGS_TEXT("shift-by", "N", "move forward by N, or back if negative"), \
         ARGS_TEXT("timeout", "MS", "how long to wait; default: 30000")
+
+#define GROUPS_OPTIONS \
+    GROUPS_COMMON_OPTIONS, \
+        ARGS_TEXT("topic", "TOPIC[:P,…]", "a topic, or some of its partitions; may be repeated"), \
+        ARGS_FLAG("all-topics", "every partition for which the group has an offset")
 
 /* A row of a table; {0} ends it. */
 struct groups_action {
@@ -50,7 +52,12 @@ struct groups_tool {
     enum err (*describe)(struct cli *cli, struct slice name, struct group *out);
     /* Refuses a deletion, perhaps with a message in `group`; may be NULL. */
     enum err (*check_deletable)(struct cli *cli, struct part *group);
-    struct slice *names; /* of --group or --all-groups, sorted */
+    /* Of --reset-offsets; may be NULL. The first sees a group without members with its offsets, and
+     * returns false to leave it alone. The second follows --execute. */
+    bool (*before_reset)(struct cli *cli, struct group *group);
+    void (*after_reset)(struct cli *cli, const struct group *group);
+    int reset_name_width; /* of its table's first columns; 0: as wide as their names */
+    struct slice *names;  /* of --group or --all-groups, sorted */
     int32_t count;
     struct reset reset;          /* of --reset-offsets and --delete-offsets */
     struct slice filters[2][16]; /* of --list and --all-groups, by enum groups_filter */
@@ -90,9 +97,13 @@ void groups_check_describe(struct cli *cli);
 
 /* ---- the actions ---- */
 
+/* Names, or with --state a table of names and states. */
+void groups_print_list(struct cli *cli);
 void groups_describe(struct cli *cli);
 void groups_reset(struct cli *cli);
 void groups_delete(struct cli *cli);
+/* The same, returning each group with its error. */
+struct parts groups_delete_each(struct cli *cli);
 void groups_delete_offsets(struct cli *cli);
 
 /* Checks what goes with --reset-offsets. */
