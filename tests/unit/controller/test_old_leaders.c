@@ -111,5 +111,22 @@ START_TEST(after_that_time_the_first_broker_leads)
 }
 END_TEST
 
+/* No release on ZooKeeper reads the records of their groups. */
+START_TEST(share_and_streams_groups_close_the_way_back)
+{
+    static const char *const features[] = {METADATA_SHARE_FEATURE, METADATA_STREAMS_FEATURE};
+    for (size_t i = 0; i < ARRAY_LEN(features); i++) {
+        struct world w;
+        copied(&w);
+        ck_assert(metadata_way_back_is_open(w.image));
+        struct metadata_record raised = {.type = METADATA_RECORD_FEATURE_LEVEL,
+                                         .feature_level = {slice_str(features[i]), 1}};
+        replay(&w, &raised, 1);
+        ck_assert(!metadata_way_back_is_open(w.image));
+        world_fini(&w);
+    }
+}
+END_TEST
+
 UNIT_MAIN("old_leaders", the_old_leader_is_waited_for, another_replica_leads_when_the_time_is_up,
-          after_that_time_the_first_broker_leads)
+          after_that_time_the_first_broker_leads, share_and_streams_groups_close_the_way_back)
