@@ -30,16 +30,19 @@ static struct slice quoted(const char *prefix, struct slice text, struct arena *
 
 static bool has_required_tags(const struct streams_member *m, struct arena *arena)
 {
-    struct slice required = m->group->required_tags;
-    char *rest = arena_str(arena, required);
-    for (const char *name; (name = strsep(&rest, ", ")) != NULL;) {
-        bool found = name[0] == '\0';
+    static const char separators[] = ", ";
+    const char *rest = arena_str(arena, m->group->required_tags);
+    while (rest != NULL && rest[strspn(rest, separators)] != '\0') {
+        rest += strspn(rest, separators);
+        struct slice name = slice_of(rest, strcspn(rest, separators));
+        bool found = false;
         for (int32_t i = 0; i < m->tags_count && !found; i++) {
-            found = slice_eq_str(m->tags[i].key, name);
+            found = slice_cmp(m->tags[i].key, name) == 0;
         }
         if (!found) {
             return false;
         }
+        rest += name.len;
     }
     return true;
 }
