@@ -17,6 +17,26 @@ void transaction_init(struct cli *cli, struct transaction *transaction)
     transaction->producer = (struct producer_id){response->producer_id, response->producer_epoch};
 }
 
+/* These versions have an error for each partition only. One that failed spoils all. */
+static enum err add_partitions(struct cli *cli,
+                               const struct wire_add_partitions_to_txn_request *request)
+{
+    const void *body = NULL;
+    TRY(ask_try(cli, arena_str(&cli->arena, request->v3_and_below_transactional_id),
+                CLIENT_CALL(ASK_TRANSACTION, ADD_PARTITIONS_TO_TXN, ADD_VERSION, request), &body));
+    const struct wire_add_partitions_to_txn_response *response = body;
+    if (response->results_by_topic_v3_and_below_count != 1) {
+        return ERR_MALFORMED;
+    }
+    enum err e = ERR_NONE;
+    int32_t count = response->results_by_topic_v3_and_below->results_by_partition_count;
+    for (int32_t i = 0; i < count && (e == ERR_NONE || e == ERR_OPERATION_NOT_ATTEMPTED); i++) {
+        e = (enum err)response->results_by_topic_v3_and_below->results_by_partition[i]
+                .partition_error_code;
+    }
+    return e;
+}
+
 void transaction_begin(struct cli *cli, const struct transaction *transaction,
                        const struct wire_metadata_response_topics *topic)
 {
@@ -35,8 +55,11 @@ void transaction_begin(struct cli *cli, const struct transaction *transaction,
     request.v3_and_below_topics->partitions = partitions;
     request.v3_and_below_topics->partitions_count = topic->partitions_count;
     client_restart_clock(cli);
-    (void)ask_cluster(cli, transaction->id,
-                      CLIENT_CALL(ASK_TRANSACTION, ADD_PARTITIONS_TO_TXN, ADD_VERSION, &request));
+    enum err e = ERR_NONE;
+    do { /* CONCURRENT_TRANSACTIONS: the markers of the previous one are being written */
+        e = add_partitions(cli, &request);
+    } while (client_retry(cli, e));
+    ask_need(cli, transaction->id, e);
 }
 
 void transaction_commit(struct cli *cli, const struct transaction *transaction)

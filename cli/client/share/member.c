@@ -61,7 +61,7 @@ static void take_failure(struct share_member *m, enum err e, struct slice messag
     m->due_ms = client_now_ms(m->cli) + PAUSE_MS;
     if (is_forgotten) {
         m->epoch = EPOCH_JOIN;
-    } else if (err_class(e) == ERR_CLASS_RETRY || e == ERR_CLOSED || e == ERR_TIMED_OUT) {
+    } else if (err_class(e) == ERR_CLASS_RETRY) {
         m->coordinator = -1;
     } else {
         m->error = e;
@@ -112,7 +112,11 @@ enum err share_member_step(struct share_member *m)
     if (is_due && m->coordinator < 0) {
         client_restart_clock(m->cli);
         m->cli->message = SLICE_NULL;
-        m->error = ask_coordinator(m->cli, m->group, &m->coordinator);
+        enum err e = ask_coordinator(m->cli, m->group, &m->coordinator);
+        if (m->retries_forever && err_class(e) == ERR_CLASS_RETRY) {
+            return ERR_NONE;
+        }
+        m->error = e;
     }
     if (m->error != ERR_NONE) {
         ask_complain(m->cli, m->group, m->error);

@@ -16,6 +16,7 @@ struct share_member {
     const char *group;
     const struct slice *topics;
     int32_t topic_count;
+    bool retries_forever; /* else the client's timeout limits the search for the coordinator */
 
     struct uuid_text id;
     struct share_assigned *assigned;

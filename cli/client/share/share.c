@@ -58,7 +58,8 @@ struct share *share_new(const struct share_options *options)
                         .member = {.cli = options->cli,
                                    .group = options->group,
                                    .topics = options->topics,
-                                   .topic_count = options->topic_count}};
+                                   .topic_count = options->topic_count,
+                                   .retries_forever = options->timeout_ms == INT64_MAX}};
     share_member_init(&s->member);
     return s;
 }
@@ -92,8 +93,7 @@ static void take_error(struct leader *l, const char *about, enum err e)
     struct share *s = l->share;
     char why[200];
     (void)snprintf(why, sizeof why, "%s at broker %" PRId32 ": %s", about, l->id, err_text(e));
-    if (err_class(e) == ERR_CLASS_RETRY || e == ERR_CLOSED || e == ERR_TIMED_OUT ||
-        e == ERR_UNKNOWN_SERVER_ERROR) {
+    if (err_class(e) == ERR_CLASS_RETRY || e == ERR_UNKNOWN_SERVER_ERROR) {
         try_again(s, why, l->sent_ms);
     } else if (s->fatal == ERR_NONE) {
         s->fatal = e;

@@ -3,7 +3,7 @@
 Everything that a suite creates begins with {t}, so that Kafka's run and ours can share a cluster.
 """
 from names import (cluster, configs, console, consumer_groups, dump_log, offsets, perf, quorum,
-                   reassign, storage, streams_groups, topics, transactions)
+                   reassign, share_groups, storage, streams_groups, topics, transactions)
 
 # Of the cluster.
 OVERRIDES = ["share.coordinator.state.topic.num.partitions=1"]
@@ -30,4 +30,6 @@ SUITES = {
     "kafka-consumer-perf-test": perf.CONSUMER,
     "kafka-e2e-latency": perf.LATENCY,
     "kafka-streams-groups": streams_groups.STEPS,
+    "kafka-share-groups": share_groups.GROUPS,
+    "kafka-console-share-consumer": share_groups.CONSUMER,
 }

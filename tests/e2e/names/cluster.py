@@ -50,7 +50,7 @@ GROUPS = [
                                  joins("kinds-joined", ["kinds"]))),
     groups("--list", "--consumer", before=leaves("kinds-joined")),
     groups("--list", "--group-type", "CLASSIC", "--protocol", "consumer"),
-    Step("kafka-groups", [*SERVER, "--list", "--streams"]),
+    Step("kafka-groups", [*SERVER, "--list", "--protocol", "none"]),
 ]
 
 

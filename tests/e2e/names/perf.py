@@ -27,8 +27,8 @@ PRODUCER = [
     producer("--num-records 1 --throughput -1", error=True),
     producer("--num-records 1 --throughput -1 --record-size 1", error=True),
     producer("--num-records 0 --throughput -1 --record-size 1 --bootstrap-server {B}", error=True),
-    producer("--num-records 6 --throughput -1 --payload-monotonic --key-distribution range "
-             "--record-key-range 4 --transaction-duration-ms 100 --bootstrap-server {B}",
+    producer("--num-records 6 --throughput 100 --payload-monotonic --key-distribution range "
+             "--record-key-range 4 --transaction-duration-ms 1 --bootstrap-server {B}",
              before=topic_with("perf", 1, 0)),
     producer("--num-records 2 --throughput 100 --payload-file {values} --payload-delimiter ; "
              "--bootstrap-server {B}", files={"values": "same;same;"}),

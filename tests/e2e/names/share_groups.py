@@ -69,5 +69,5 @@ CONSUMER = [
     Step("kafka-groups", [*SERVER, "--list", "--share"], mask=[(" +", " ")],
          drop="^(?!GROUP|alpha-workers)"),
     groups("--describe --group {t}-workers"),
-    consumer("--timeout-ms 300", says=True),
+    consumer("--timeout-ms 300"),
 ]
