@@ -248,6 +248,7 @@ def one_node(kind: str) -> None:
         node.start()
         node.read_in_a_group("aged", 20)
         node.call_share_coordinator("WriteShareGroupState", "aged", 20)
+        assert "\ncraft_share_coordinator_share_partitions 1\n" in node.page("/metrics")
         assert node.produce("aged") == STORAGE_ERROR
 
         for remedy in (("topic", "alter", "aged", "--config", "retention.ms=1"),
