@@ -14,6 +14,7 @@
 #define NO_TIME_DIFFERENCE \
     "it was removed in Apache Kafka 4, so timestamps would not be checked. Set " \
     "[log.]message.timestamp.before.max.ms and [log.]message.timestamp.after.max.ms"
+#define ONLY_STICKY NO_JAVA "tasks would be assigned by other rules. Use sticky"
 #define NO_ASSERTIONS \
     "craft gets OAuth tokens by a client secret or from a file, not by a signed assertion"
 #define OTHER_LOGIN \
@@ -38,6 +39,12 @@ static const struct settings_unsupported rows[] = {
      "org.apache.kafka.coordinator.group.assignor.UniformAssignor,"
      "org.apache.kafka.coordinator.group.assignor.RangeAssignor",
      NO_JAVA "partitions would be assigned by other rules. Use uniform or range"},
+    {"group.share.assignors",
+     "SimpleAssignor,org.apache.kafka.coordinator.group.assignor.SimpleAssignor",
+     NO_JAVA "partitions would be assigned by other rules. Use simple"},
+    {"group.streams.assignors",
+     "StickyTaskAssignor,org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor",
+     ONLY_STICKY},
     {"log.message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
     {"max.decompressed.message.bytes", NULL,
      "larger records would be accepted. Limit the compressed size by message.max.bytes or a "
@@ -90,6 +97,7 @@ static const struct settings_unsupported rows[] = {
     {"ssl.keymanager.algorithm", "PKIX,NewSunX509", OTHER_TLS},
     {"ssl.provider", "SunJSSE", OTHER_TLS},
     {"ssl.trustmanager.algorithm", "SunX509,SunPKIX,X509,X.509", OTHER_TLS},
+    {"streams.assignor.name", "sticky", ONLY_STICKY},
     {"transaction.two.phase.commit.enable", NULL,
      "craft has no two-phase commit (KIP-939): every transaction ends at its timeout"},
 };
