@@ -2,7 +2,11 @@
  *
  * It is loaded when a session first uses it, and dropped when the leader epoch changes or the share
  * coordinator fences it. Without sessions it stays, for its dead letters and its metrics. As an
- * administrator may then reset or delete its offsets, it is read again before the next use. */
+ * administrator may then reset or delete its offsets, it is read again before the next use.
+ *
+ * A session may outlive its member, and state epochs repeat when a group is deleted and created
+ * again, so fencing is not enough. It is compared with the stored state when a session begins to
+ * use it, before it writes without sessions, and every minute; and dropped if they differ. */
 #ifndef BROKER_QUEUES_PARTITION_H
 #define BROKER_QUEUES_PARTITION_H
 

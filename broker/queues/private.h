@@ -31,6 +31,7 @@ struct queue_partition {
 
     bool loaded;
     bool stale;           /* it was unused, and serves nothing until it has been read again */
+    bool unchecked;       /* it writes nothing until it has been compared with the stored state */
     bool reading;         /* the stored state */
     int64_t read_ms;      /* when that was last done */
     int64_t ask_after_ms; /* the coordinator is left alone until then */

@@ -5,7 +5,7 @@
 #include "broker/replica/log/time_search.h"
 #include "metadata/settings/group.h"
 
-/* How soon an unused share partition notices that its offsets were reset or deleted. */
+/* How soon an idle share partition notices that its offsets were reset or deleted. */
 enum { REREAD_MS = 60 * 1000 };
 
 /* It outlives a share partition that is dropped while a thread searches. */
@@ -55,6 +55,42 @@ static void note_failure(struct queue_partition *p, const char *event, enum err 
     }
 }
 
+/* ---- writing ---- */
+
+static void on_written(struct share_ask *ask, enum err e, const struct share_state *state)
+{
+    struct queue_partition *p = container_of(ask, struct queue_partition, ask);
+    struct list acks;
+    (void)state;
+    buf_fini(&p->ranges);
+    p->unchecked = p->unchecked || p->stale;
+    share_window_write_end(&p->window, e == ERR_NONE, queue_now_ms(p));
+    if (e != ERR_NONE) {
+        p->queues->totals.writes_failed++;
+        note_failure(p, "state not written", e);
+    }
+    list_init(&acks);
+    list_move_all(&acks, &p->acks_sent);
+    /* Fetches that have waited get the freed locks before those that have just acknowledged. */
+    if (p->step_deferred) {
+        net_undefer(p->queues->broker->loop, p->step, p);
+    }
+    p->step(p);
+    queue_acks_end(&acks, for_clients(e));
+}
+
+static void begin_write(struct queue_partition *p)
+{
+    p->ask = (struct share_ask){
+        .call = SHARE_CALL_WRITE,
+        .key = p->key,
+        .state = {.state_epoch = p->state_epoch, .leader_epoch = p->leader_epoch},
+        .done = on_written};
+    share_window_write_begin(&p->window, &p->ranges, &p->ask.state);
+    list_move_all(&p->acks_sent, &p->acks_queued);
+    broker_share_ask(p->queues->broker, &p->ask);
+}
+
 /* ---- loading ---- */
 
 static void load(struct queue_partition *p, const struct share_state *state, bool is_saved)
@@ -62,6 +98,7 @@ static void load(struct queue_partition *p, const struct share_state *state, boo
     p->reading = false;
     p->loaded = true;
     p->stale = list_empty(&p->uses);
+    p->unchecked = p->stale;
     p->read_ms = queue_now_ms(p);
     share_window_load(&p->window, state, is_saved, p->read_ms);
     queue_partition_kick(p);
@@ -128,6 +165,29 @@ static void choose_start(struct queue_partition *p, const struct replica *r)
     }
 }
 
+/* It has locks or transitions that a load would lose. */
+static void check(struct queue_partition *p, const struct share_state *state)
+{
+    p->reading = false;
+    p->read_ms = queue_now_ms(p);
+    if (state->state_epoch != p->state_epoch || !share_window_matches(&p->window, state)) {
+        p->failure = ERR_NOT_LEADER_OR_FOLLOWER;
+    } else if (p->window.queued) {
+        begin_write(p); /* before the next new session can delay it */
+    }
+}
+
+static void warn_if_ahead(const struct queue_partition *p, const struct replica *r)
+{
+    int64_t log_end = store_log_end_offset(r->log);
+    if (!p->stale && p->window.end > log_end) {
+        log_warn(r->broker->log, "queues", "state is ahead of the log; new records may be skipped",
+                 QUEUE_FORMAT " state_end=%" PRId64 " log_end=%" PRId64
+                              " hint=\"after an unclean election, reset the group's offsets\"",
+                 QUEUE_ARG(p, r), p->window.end, log_end);
+    }
+}
+
 static void on_read(struct share_ask *ask, enum err e, const struct share_state *state)
 {
     struct queue_partition *p = container_of(ask, struct queue_partition, ask);
@@ -138,12 +198,20 @@ static void on_read(struct share_ask *ask, enum err e, const struct share_state 
     }
     if (e != ERR_NONE) {
         p->reading = false;
+        /* Acknowledgements need an outcome, which only a write gives them. */
+        p->unchecked = p->unchecked && list_empty(&p->acks_queued);
         note_failure(p, "state not read", e);
+        return;
+    }
+    if (p->loaded && (!p->stale || p->window.queued)) {
+        p->unchecked = p->stale;
+        check(p, state);
         return;
     }
     p->state_epoch = state->state_epoch;
     if (state->start_offset >= 0) {
         load(p, state, true);
+        warn_if_ahead(p, r);
     } else if (p->loaded && list_empty(&p->uses)) {
         p->failure = ERR_NOT_LEADER_OR_FOLLOWER; /* its start is for the next consumer to choose */
     } else {
@@ -161,50 +229,15 @@ static void begin_read(struct queue_partition *p)
     broker_share_ask(p->queues->broker, &p->ask);
 }
 
-/* ---- writing ---- */
-
-static void on_written(struct share_ask *ask, enum err e, const struct share_state *state)
-{
-    struct queue_partition *p = container_of(ask, struct queue_partition, ask);
-    struct list acks;
-    (void)state;
-    buf_fini(&p->ranges);
-    share_window_write_end(&p->window, e == ERR_NONE, queue_now_ms(p));
-    if (e != ERR_NONE) {
-        p->queues->totals.writes_failed++;
-        note_failure(p, "state not written", e);
-    }
-    list_init(&acks);
-    list_move_all(&acks, &p->acks_sent);
-    /* Fetches that have waited get the freed locks before those that have just acknowledged. */
-    if (p->step_deferred) {
-        net_undefer(p->queues->broker->loop, p->step, p);
-    }
-    p->step(p);
-    queue_acks_end(&acks, for_clients(e));
-}
-
-static void begin_write(struct queue_partition *p)
-{
-    p->ask = (struct share_ask){
-        .call = SHARE_CALL_WRITE,
-        .key = p->key,
-        .state = {.state_epoch = p->state_epoch, .leader_epoch = p->leader_epoch},
-        .done = on_written};
-    share_window_write_begin(&p->window, &p->ranges, &p->ask.state);
-    list_move_all(&p->acks_sent, &p->acks_queued);
-    broker_share_ask(p->queues->broker, &p->ask);
-}
-
 /* ---- what is due ---- */
 
 static int64_t ask_due_ms(const struct queue_partition *p)
 {
     bool is_used = !list_empty(&p->uses);
-    if (p->window.queued || !p->loaded || (p->stale && is_used)) {
+    if (p->window.queued || !p->loaded || ((p->stale || p->unchecked) && is_used)) {
         return p->ask_after_ms;
     }
-    return p->stale ? max_i64(p->ask_after_ms, p->read_ms + REREAD_MS) : INT64_MAX;
+    return max_i64(p->ask_after_ms, p->read_ms + REREAD_MS);
 }
 
 int64_t queue_state_step(struct queue_partition *p, struct replica *r)
@@ -220,7 +253,7 @@ int64_t queue_state_step(struct queue_partition *p, struct replica *r)
         queue_partition_kick(p);
     } else if (queue_now_ms(p) < ask_due_ms(p)) {
         return ask_due_ms(p);
-    } else if (p->window.queued) {
+    } else if (p->window.queued && !p->unchecked) {
         begin_write(p);
     } else {
         begin_read(p);

@@ -16,6 +16,7 @@ void queue_use_fini(struct queue_use *use)
         queue_partition_configure(p);
         share_window_release(&p->window, use->owner);
         p->stale = p->stale || list_empty(&p->uses);
+        p->unchecked = p->unchecked || p->stale;
         queue_partition_kick(p);
     }
 }
@@ -50,6 +51,7 @@ enum err queue_use_attach(struct broker_queues *queues, struct queue_use *use)
     struct queue_partition *p = queue_partition_find(queues, &use->key);
     p = p != NULL ? p : queue_partition_new(queues, &use->key, r);
     use->partition = p;
+    p->unchecked = true;
     list_remove(&use->in_waiting); /* of the one that is being dropped */
     list_add_tail(&p->uses, &use->in_uses);
     queue_partition_kick(p);
@@ -166,8 +168,8 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
         p->queues->totals.deliveries += out->acquired.records;
         r->traffic->counts.bytes_out += out->piece.length;
     }
-    if (out->acquired.records > 0 ||
-        (p->window.queued && !p->window.writing && queue_now_ms(p) >= p->ask_after_ms)) {
+    if (out->acquired.records > 0 || (p->window.queued && !p->window.writing && !p->reading &&
+                                      queue_now_ms(p) >= p->ask_after_ms)) {
         queue_partition_kick(p);
     }
     replica_headers_free(headers);

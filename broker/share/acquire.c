@@ -5,6 +5,10 @@
  * does not deliver; what lies behind more is left to the next fetch. */
 enum { SKIPPED_MAX = 64 };
 
+/* A batch is taken to its end, but at most so far beyond `locks_max`. Each record may get an
+ * outcome of its own, and the share coordinator bounds the ranges that it stores. */
+enum { OVERSHOOT_MAX = 10000 };
+
 static bool is_ready(const struct share_run *run, int64_t now_ms)
 {
     return share_run_is(run, SHARE_AVAILABLE) && run->due_ms <= now_ms;
@@ -127,7 +131,7 @@ static void take_run(struct taking *t, size_t i, int64_t last)
 static void admit(struct taking *t, int64_t last)
 {
     struct share_window *w = t->w;
-    int64_t records = last - w->end + 1;
+    int64_t records = min_i64(last - w->end + 1, t->vacancies + OVERSHOOT_MAX);
     if (t->demand->record_limit) {
         records = min_i64(records, min_i64(t->vacancies, t->demand->records_max - t->out->records));
     }

@@ -13,20 +13,20 @@ static int64_t backoff_end_ms(const struct share_rules *rules, int16_t deliverie
 
 /* ---- loading ---- */
 
-static int64_t resumed_backoff_ms(const struct share_window *old, const struct share_run *run,
-                                  int64_t now_ms)
+/* The store joins neighbours whose back-offs end at different times. */
+static void resume_backoff(struct share_window *w, const struct share_run *old)
 {
-    size_t i = share_runs_find(old, run->first);
-    if (i < old->count && old->runs[i].first <= run->first &&
-        old->runs[i].state == SHARE_AVAILABLE &&
-        old->runs[i].delivery_count == run->delivery_count) {
-        return old->runs[i].due_ms;
+    size_t from = share_runs_split(w, old->first);
+    size_t to = share_runs_split(w, old->last + 1);
+    for (size_t i = from; i < to; i++) {
+        struct share_run *run = &w->runs[i];
+        if (run->state == SHARE_AVAILABLE && run->delivery_count == old->delivery_count) {
+            run->due_ms = old->due_ms;
+        }
     }
-    return backoff_end_ms(&old->rules, run->delivery_count, now_ms);
 }
 
-static void load_range(struct share_window *w, const struct share_window *old,
-                       const struct share_range *range, int64_t now_ms)
+static void load_range(struct share_window *w, const struct share_range *range, int64_t now_ms)
 {
     if (range->last < max_i64(w->end, range->first) || range->last == INT64_MAX) {
         return;
@@ -43,7 +43,7 @@ static void load_range(struct share_window *w, const struct share_window *old,
         run->rejected = run->delivery_count < w->rules.delivery_limit; /* the cause is not stored */
     } else {
         run->size = (int32_t)min_i64(share_run_length(run), INT32_MAX);
-        run->due_ms = resumed_backoff_ms(old, run, now_ms);
+        run->due_ms = backoff_end_ms(&w->rules, run->delivery_count, now_ms);
     }
 }
 
@@ -57,13 +57,33 @@ void share_window_load(struct share_window *w, const struct share_state *stored,
     *w = (struct share_window){.rules = old.rules,
                                .start = stored->start_offset,
                                .end = stored->start_offset,
+                               .saved_min = is_saved ? stored->start_offset : -1,
+                               .saved_max = stored->start_offset,
                                .start_unsaved = !is_saved,
                                .queued = !is_saved};
     for (size_t i = 0; i < stored->ranges_count; i++) {
-        load_range(w, &old, &stored->ranges[i], now_ms);
+        load_range(w, &stored->ranges[i], now_ms);
+    }
+    for (size_t i = 0; i < old.count; i++) {
+        if (old.runs[i].state == SHARE_AVAILABLE) {
+            resume_backoff(w, &old.runs[i]);
+        }
     }
     share_runs_tidy(w);
     share_window_fini(&old);
+}
+
+bool share_window_matches(const struct share_window *w, const struct share_state *stored)
+{
+    if (stored->start_offset < w->saved_min || stored->start_offset > w->saved_max) {
+        return false;
+    }
+    for (size_t i = share_runs_find(w, stored->start_offset); i < w->count; i++) {
+        if (w->runs[i].state != SHARE_AVAILABLE && w->runs[i].state != SHARE_ACQUIRED) {
+            return stored->ranges_count > 0;
+        }
+    }
+    return true;
 }
 
 /* ---- writing ---- */
@@ -105,6 +125,7 @@ void share_window_write_begin(struct share_window *w, struct buf *ranges, struct
             add_range(ranges, run);
         }
     }
+    w->saved_max = max_i64(w->saved_max, start);
     out->start_offset = start;
     out->complete_count = (int32_t)min_i64(complete, INT32_MAX);
     out->ranges = (const void *)ranges->data;
@@ -152,4 +173,5 @@ void share_window_write_end(struct share_window *w, bool stored, int64_t now_ms)
         }
     }
     share_runs_tidy(w);
+    w->saved_min = stored ? w->start : w->saved_min;
 }

@@ -64,6 +64,8 @@ struct share_window {
     size_t count;
     size_t capacity;
     int64_t unfinished; /* offsets in [start, end) */
+    int64_t saved_min;  /* the stored start offset is one of these, */
+    int64_t saved_max;  /* as a write that has failed may have taken effect */
     bool start_unsaved; /* nothing is delivered before the first write has succeeded */
     bool queued;        /* there is something to write */
     bool writing;
@@ -78,6 +80,10 @@ void share_window_fini(struct share_window *w);
  * Back-offs that the window knew go on, and all others begin anew. */
 void share_window_load(struct share_window *w, const struct share_state *stored, bool is_saved,
                        int64_t now_ms);
+
+/* Can `stored` be the result of this window's writes? If not, it was reset or replaced. No write
+ * may have been in flight since it was read. */
+bool share_window_matches(const struct share_window *w, const struct share_state *stored);
 
 /* If `queued` and not `writing`. Sets all but the epochs in `out`, whose ranges are in `ranges`. */
 void share_window_write_begin(struct share_window *w, struct buf *ranges, struct share_state *out);

@@ -66,6 +66,11 @@ class Queue:
     def initialize(self, epoch: int, start: int) -> None:
         self.ask_coordinator("InitializeShareGroupState", 0, StateEpoch=epoch, StartOffset=start)
 
+    def recreate(self, epoch: int, start: int) -> None:
+        """As when the group is deleted and created again, so that its epochs repeat."""
+        self.ask_coordinator("DeleteShareGroupState", 0)
+        self.initialize(epoch, start)
+
     def stored_start(self) -> int:
         return int(self.ask_coordinator("ReadShareGroupStateSummary", 1)["StartOffset"])
 

@@ -218,6 +218,33 @@ def a_group_starts_by_its_setting_and_follows_resets(cluster: Cluster) -> None:
 
 
 @case
+def a_session_that_lingers_does_not_hide_a_reset(cluster: Cluster) -> None:
+    """A member that has left its group may keep its session, and with it the leader's copy."""
+    queue = queue_on(cluster, [1])
+    queue.produce(3)
+    with queue.member() as ann:
+        assert ann.take() == [(0, 2, 1)]
+        assert ann.acknowledge((0, 2, ACCEPT)) == 0
+        queue.initialize(2, 1)
+        with queue.member() as bob, queue.member() as cat:
+            assert bob.take() == [(1, 2, 1)]
+            assert bob.acknowledge((1, 2, ACCEPT)) == 0
+            queue.recreate(2, 0)
+            assert cat.take() == [(0, 2, 1)]
+
+
+@case
+def a_start_beyond_the_end_of_the_log_is_logged(cluster: Cluster) -> None:
+    queue = queue_on(cluster, [1], start=2**63 - 1)
+    queue.produce(1)
+    with queue.member() as ann:
+        assert acquired(ann.fetch()) == []
+        wait_for(lambda: re.search(f'state is ahead of the log.* group="{queue.group}"',
+                                   cluster.log_text("broker-1")), PATIENCE_S, "the warning")
+        assert ann.acknowledge((2**63 - 1, 2**63 - 1, ACCEPT)) == INVALID_RECORD_STATE
+
+
+@case
 def aborted_and_deleted_records_are_passed_over(cluster: Cluster) -> None:
     queue = queue_on(cluster, [1], share_isolation_level="read_committed")
     producer = producer_of(cluster, unique("txn"))
@@ -358,6 +385,22 @@ def a_dead_letter_topic_is_created_if_brokers_allow_it(cluster: Cluster) -> None
     finally:
         queue.alter(4, "", {"errors_deadletterqueue_auto_create_topics_enable": "false"})
     assert [(m.key(), m.value()) for m in letters_in(cluster, target)] == [(None, None)]
+
+
+@case
+def letters_of_a_deleted_group_do_not_move_its_successor(cluster: Cluster) -> None:
+    target = unique("dlq.jobs")
+    queue = queue_on(cluster, [1], errors_deadletterqueue_topic_name=target)
+    queue.produce(3)
+    with queue.member() as ann:
+        assert ann.take() == [(0, 2, 1)]
+        assert ann.acknowledge((0, 0, REJECT), (1, 2, ACCEPT), ShareSessionEpoch=-1) == 0
+    queue.recreate(1, 0)
+    topic_on(cluster, target, [1], **ENABLED)
+    wait_for(lambda: not gauge(cluster, queue, "dead_letters_waiting"), PATIENCE_S, "no letters")
+    with queue.member() as bob:
+        assert queue.stored_start() == 0
+        assert bob.take() == [(0, 2, 1)]
 
 
 @case

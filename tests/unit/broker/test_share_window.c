@@ -426,6 +426,34 @@ START_TEST(a_backoff_survives_a_reload_and_restarts_at_a_new_leader)
 }
 END_TEST
 
+START_TEST(neighbours_keep_their_own_backoffs_across_a_reload)
+{
+    begin(1, 2);
+    f.w.rules.backoff_ms = 100;
+    f.w.rules.backoff_max_ms = 1000;
+    GETS(ANN, 2, "0-1x1");
+    settle(ANN, 0, 0, SHARE_ACK_RELEASE);
+    f.now += 60;
+    settle(ANN, 1, 1, SHARE_ACK_RELEASE);
+    load(0, &(struct share_range){0, 1, SHARE_AVAILABLE, 1}, 1);
+    f.now += 40;
+    GETS(BOB, 2, "0-0x2");
+    f.now += 60;
+    GETS(BOB, 2, "1-1x2");
+}
+END_TEST
+
+/* The share coordinator refuses more than 40,000 ranges, and would do so at every retry. */
+START_TEST(a_huge_batch_is_acquired_in_parts)
+{
+    begin(1, 100000);
+    GETS(ANN, 500, "0-10099x1");
+    GETS(BOB, 500, "");
+    settle(ANN, 0, 10099, SHARE_ACK_ACCEPT);
+    GETS(BOB, 500, "10100-20199x1");
+}
+END_TEST
+
 START_TEST(a_record_stays_archiving_until_its_letter_is_written)
 {
     begin(1, 3);
@@ -478,8 +506,39 @@ START_TEST(a_chosen_start_is_stored_before_anything_is_delivered)
 }
 END_TEST
 
-UNIT_MAIN("share window", malformed_acknowledgements_change_nothing,
-          only_the_holder_of_a_lock_acknowledges,
+static bool matches(int64_t start, size_t ranges_count)
+{
+    struct share_state stored = {.start_offset = start, .ranges_count = ranges_count};
+    return share_window_matches(&f.w, &stored);
+}
+
+START_TEST(a_state_that_others_have_replaced_does_not_match)
+{
+    begin(2, 10);
+    share_window_load(&f.w, &(struct share_state){.start_offset = 10}, false, f.now);
+    ck_assert(matches(-1, 0));
+    store();
+    ck_assert(!matches(-1, 0));
+    GETS(ANN, 10, "10-19x1");
+    ck_assert(matches(10, 0));
+    ck_assert(!matches(11, 0));
+    ck_assert_int_eq(ack(ANN, 10, 14, SHARE_ACK_ACCEPT), ERR_NONE);
+    write_begin();
+    share_window_write_end(&f.w, false, f.now); /* it may have taken effect */
+    ck_assert(matches(10, 0));
+    ck_assert(matches(15, 0));
+    settle(ANN, 10, 14, SHARE_ACK_ACCEPT);
+    ck_assert(!matches(10, 0));
+    settle(ANN, 17, 17, SHARE_ACK_ACCEPT);
+    ck_assert(matches(15, 1));
+    ck_assert(!matches(15, 0));
+    load(0, &(struct share_range){0, 4, SHARE_ACKNOWLEDGED, 1}, 1); /* Kafka's start trails */
+    ck_assert(matches(0, 1));
+}
+END_TEST
+
+UNIT_MAIN("share window", a_state_that_others_have_replaced_does_not_match,
+          malformed_acknowledgements_change_nothing, only_the_holder_of_a_lock_acknowledges,
           batches_are_taken_whole_unless_records_are_limited,
           only_what_fits_into_the_response_is_acquired, unfinished_records_are_bounded,
           a_stuck_record_stalls_nothing_until_the_runs_are_too_many,
@@ -491,6 +550,7 @@ UNIT_MAIN("share window", malformed_acknowledgements_change_nothing,
           nothing_moves_before_it_is_stored, a_failed_write_restores_locks_with_their_deadlines,
           the_backoff_doubles_up_to_its_cap_while_other_records_flow,
           a_backoff_survives_a_reload_and_restarts_at_a_new_leader,
+          neighbours_keep_their_own_backoffs_across_a_reload, a_huge_batch_is_acquired_in_parts,
           a_record_stays_archiving_until_its_letter_is_written,
           stored_ranges_need_not_match_batches,
           a_chosen_start_is_stored_before_anything_is_delivered)
