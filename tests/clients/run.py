@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Runs foreign clients, in their own languages, against a cluster of ours, and then against a
-secured one (secured.py); see README.md here.
+"""Runs foreign clients, in their own languages, against a cluster of ours, then as share
+consumers (share_consumers.py), and against a secured cluster (secured.py); see README.md here.
 
     tests/clients/run.py                    all
     tests/clients/run.py sarama kafkajs     some
@@ -143,8 +143,9 @@ def main():
         return
     with own_cluster("clients") as cluster:
         ends = [run_client(name, cluster.bootstrap) for name in names]
-    from secured import run_all  # which needs this module
-    finish(ends + run_all(names))
+    import secured  # both need this module
+    import share_consumers
+    finish(ends + share_consumers.run_all(names) + secured.run_all(names))
 
 
 if __name__ == "__main__":
