@@ -7,8 +7,8 @@ from random import Random
 from workloads import WORKLOADS
 
 ALL = frozenset(WORKLOADS)
-RECORDS = frozenset({"append", "txn", "eos", "retention", "compact"})
-TRANSACTIONS = frozenset({"txn", "eos", "compact"})
+RECORDS = frozenset({"append", "txn", "eos", "retention", "compact", "queue"})
+TRANSACTIONS = frozenset({"txn", "eos", "compact", "queue"})
 GROUPS = frozenset({"append", "txn", "eos"})
 DRAWN_SHARE = 0.35  # of the features that a test could have
 CODECS = ("gzip", "snappy", "lz4", "zstd")
@@ -92,8 +92,9 @@ FEATURES = {
                         "group.consumer.heartbeat.interval.ms": "300"},
                        java=True, needs=("java", "groups")),
     # Apache Kafka drops tombstones that a replica lacks, so G-COMPACT does not hold for it.
-    "mixed": Feature("every second node is Apache Kafka", ALL - {"compact"}, driver="mixed",
-                     java=True, excludes=("secure", "combined")),
+    # It gives up dead letters that it cannot write, against G-SHARE-LETTER.
+    "mixed": Feature("every second node is Apache Kafka", ALL - {"compact", "queue"},
+                     driver="mixed", java=True, excludes=("secure", "combined")),
 }
 
 

@@ -36,6 +36,7 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 
 # What a test has to do to show it: patch, arguments of jepsen/run or the name of a schedule.
 APPEND = "--workload append --nemesis kill,partition,pause"
+QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
 MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": APPEND,
     "partition_plants/16-cuts-too-little": "quick-elections",
@@ -66,6 +67,12 @@ MISTAKES = {
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",
     "cluster_plants/68-init-does-not-fence": "--workload txn --nemesis term --with zombies",
+    "cluster_plants/q01-lock-expires-early": QUEUE,
+    "cluster_plants/q04-anyone-acknowledges": QUEUE,
+    "cluster_plants/q07-gives-up-one-delivery-early": QUEUE,
+    "cluster_plants/q09-aborted-records-are-delivered": QUEUE,
+    "cluster_plants/q08-new-leader-forgets-counts":
+        "--workload queue --nemesis term,kill --rate 100",
     "jepsen/01-each-abort-reads-the-index":
         "--workload txn --nemesis= --with aborts,slow-disks",
     "jepsen/02-a-move-ends-with-all-aborts":

@@ -87,8 +87,8 @@ def build(options: Options, network: Network, real: bool) -> Driver:
         nodes.append(make_node(options, network, name, number, real))
         nodes[-1].member = member
     driver = options.driver(nodes, network, options.bins, options.settings)
-    if "membership" in options.nemesis:  # features are raised
-        driver.first_release = OLD_RELEASE
+    if "membership" in options.nemesis and not WORKLOADS[options.load.workload].needs_features:
+        driver.first_release = OLD_RELEASE  # features are raised
     for node in nodes:
         driver.format(node, founds=node in driver.founders)
     return driver

@@ -20,6 +20,7 @@ class Workload:
     settings: dict[str, str] = field(default_factory=dict)  # of the nodes
     deletes: bool = False
     compacts: bool = False
+    needs_features: bool = False  # of the newest release, from the start
 
     def removal_flags(self, clock_offsets_ms: list[int]) -> list[str]:
         """Tells jepsen-check what the topics may remove. A node removes by its own clock: records
@@ -37,6 +38,14 @@ WORKLOADS = {
     "txn": Workload("txn", KAFKA + RETAINED),
     # A value is sent again after an abort, which Jepsen's rules do not allow.
     "eos": Workload("eos", (("eos", "eos"), *RETAINED)),
+    "queue": Workload(
+        "queue", (*RETAINED, ("queue", "queue")), settings={
+            "group.share.min.record.lock.duration.ms": "1000",
+            "group.share.record.lock.duration.ms": "3000",
+            "group.share.min.session.timeout.ms": "6000", "group.share.session.timeout.ms": "6000",
+            "group.share.min.heartbeat.interval.ms": "500",
+            "group.share.heartbeat.interval.ms": "500",
+            "share.coordinator.state.topic.num.partitions": "5"}, needs_features=True),
     "registers": Workload("registers", REGISTERS),
     "topics": Workload("topics", REGISTERS),
     "offsets": Workload("offsets", REGISTERS),

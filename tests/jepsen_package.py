@@ -219,6 +219,7 @@ def bootstrap_needs_rights_only_on_its_prefix_and_refuses_wrong_credentials() ->
         cluster.admin("user", "add", "tester", text="p=ss w#rd\n")
         for kind in "topic", "group", "transactional-id":
             cluster.admin("acl", "add", "allow", "User:tester", "all", kind, "team.*")
+        cluster.admin("acl", "add", "allow", "User:tester", "all", "topic", "dlq.team.*")
         store = pkcs12("trust.p12", "-nokeys", "-in", f"{cluster.secure}/ca.pem")
         good = SCRAM.format(password="p=ss w#rd", truststore=store)
         cluster.test("--prefix", "team.", "--workload", "all", "--time-limit", "8",

@@ -29,6 +29,7 @@ enum verdict check_kafka(const struct check_options *options);
 enum verdict check_retained(const struct check_options *options);
 enum verdict check_registers(const struct check_options *options);
 enum verdict check_eos(const struct check_options *options);
+enum verdict check_queue(const struct check_options *options);
 enum verdict check_replicas(const struct check_options *options);
 
 /* A run in which less happened than the command line asks for has shown nothing. */

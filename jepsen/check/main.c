@@ -20,6 +20,8 @@ static const struct command {
     {"registers", check_registers, 1, 1, "HISTORY",
      "numbers that are read and written: is there an order that explains them?"},
     {"eos", check_eos, 1, 1, "HISTORY", "is each input in the output once?"},
+    {"queue", check_queue, 1, 1, "HISTORY",
+     "a share group: is each record finished, by one consumer at a time, and then gone?"},
     {"replicas", check_replicas, 1, 1024, "DIR...",
      "log directories of brokers that have ended: are replicas the same?"},
     {"merge", check_merge, 1, 1024, "-o HISTORY FILE...", "one history of several, by time"},

@@ -9,6 +9,7 @@
 #include "daemon/jvm_options.h"
 #include "daemon/providers.h"
 #include "metadata/metadata.h"
+#include "net/net.h"
 #include "security/sasl/client.h"
 #include "security/tls/export.h"
 
@@ -17,6 +18,7 @@ static struct {
     struct settings_lines lines;
     const char *jvm_options;
     struct settings_lines translated;
+    struct net_security security;
 } config;
 
 static const char *get(void *lines, const char *name)
@@ -71,7 +73,7 @@ static enum err read_tls(struct buf *why)
         tls_export_trusted(tls, &pem);
         set("ssl.ca.location", as_file(&pem));
     }
-    tls_free(tls);
+    config.security.tls = tls;
     const char *name = "ssl.endpoint.identification.algorithm";
     set(name, property(name) == NULL || has(name) ? "https" : "none");
     return ERR_NONE;
@@ -103,9 +105,8 @@ static enum err read_sasl(struct buf *why)
     set("sasl.mechanism", sasl_mechanism_name(jaas.mechanism));
     set("sasl.username", login->user);
     set("sasl.password", login->password);
-    bool is_token = login->token_auth;
-    sasl_login_free(login);
-    if (is_token) {
+    config.security.login = login;
+    if (login->token_auth) {
         buf_put_str(why, "tokenauth: the test's clients cannot use delegation tokens");
         return ERR_CONFIG;
     }
@@ -172,4 +173,9 @@ void command_config_apply(rd_kafka_conf_t *conf)
         ASSERT(rd_kafka_conf_set(conf, line->name, line->value, why, sizeof why) ==
                RD_KAFKA_CONF_OK);
     }
+}
+
+const struct net_security *command_config_security(void)
+{
+    return config.security.tls == NULL && config.security.login == NULL ? NULL : &config.security;
 }

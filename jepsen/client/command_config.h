@@ -16,4 +16,7 @@ bool command_config_read(const char *path);
 /* Sets what was read, if anything. */
 void command_config_apply(rd_kafka_conf_t *conf);
 
+/* The same for connections of net/; NULL: they are plain. */
+const struct net_security *command_config_security(void);
+
 #endif

@@ -23,6 +23,7 @@ struct program {
     int signals;               /* a signalfd: the end */
     bool final;                /* the cluster is whole again */
     int64_t final_ns;          /* when the final time limit ends */
+    struct share *share;       /* workload queue: its consumers */
     bool *unread;              /* by thread: its final reads did not come to the end */
 };
 

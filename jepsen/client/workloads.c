@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-static const struct workload *const workloads[] = {&workload_append, &workload_txn,
-                                                   &workload_eos,    &workload_registers,
-                                                   &workload_topics, &workload_offsets};
+static const struct workload *const workloads[] = {
+    &workload_append, &workload_txn,     &workload_eos,  &workload_registers,
+    &workload_topics, &workload_offsets, &workload_queue};
 
 const struct workload *workload_find(const char *name)
 {

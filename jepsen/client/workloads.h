@@ -10,6 +10,7 @@ void workload_print_all(void);
 extern const struct workload workload_append;
 extern const struct workload workload_txn;
 extern const struct workload workload_eos;
+extern const struct workload workload_queue;
 extern const struct workload workload_registers;
 extern const struct workload workload_topics;
 extern const struct workload workload_offsets;

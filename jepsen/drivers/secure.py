@@ -9,7 +9,8 @@ from isolate import must, scratch
 
 NODES_PORT = 9094
 CLIENT = "jepsen"
-OPERATIONS = (("all", "topic", "*"), ("read", "group", "*"), ("write", "transactional-id", "*"))
+OPERATIONS = (("all", "topic", "*"), ("read,alter-configs", "group", "*"),
+              ("write", "transactional-id", "*"))
 FORBIDDEN = "forbidden"  # a topic that an ACL denies
 
 

@@ -1,7 +1,8 @@
 """--bootstrap: the clients and the checks of their history, against a cluster that is running.
 
 The user makes the faults. Everything that the test creates has a name that begins with --prefix and
-a random part, and only names that begin with both are ever changed or deleted.
+a random part, and only names that begin with both are ever changed or deleted. A dead-letter
+topic has "dlq." before them.
 """
 import argparse
 import contextlib
@@ -28,6 +29,7 @@ from verdict import INVALID, UNKNOWN, VALID, Verdict
 
 ASK_S = 10
 LIST_EVERY_S = 5  # the list of all topics may be long
+LETTERS = "dlq."  # brokers want this before the name of a dead-letter topic
 PREFIX = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,79}")
 
 
@@ -97,7 +99,7 @@ class UsersCluster(Driver):
     def own(self, kind: str, column: str, servers: str, timeout_s: int) -> list[str]:
         """The test's topics or groups."""
         return [row[column] for row in self.ask(kind, "list", "-b", servers, timeout_s=timeout_s)
-                if row[column].startswith(self.prefix)]
+                if row[column].startswith((self.prefix, LETTERS + self.prefix))]
 
     def describe(self, names: list[str], servers: str) -> list[Any]:
         found = self.ask("topic", "describe", *names, "-b", servers) if names else []

@@ -12,7 +12,7 @@ import re
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = "docs/guarantees.md"
 LABEL = r"\b[GX]-[A-Z][A-Z0-9]+(?:-[A-Z0-9]+)*\b(?!-)"
-SIMULATOR = ["tests/sim/cluster/**/*.[ch]"]
+SIMULATOR = ["tests/sim/cluster/**/*.[ch]", "jepsen/queue/**/*.[ch]"]
 OTHER_CHECKS = ["tests/sim/raft/*.[ch]", "jepsen/**/*.[ch]", "jepsen/**/*.py"]
 PATCHES = ["tests/sim/cluster_plants/*.patch"]
 

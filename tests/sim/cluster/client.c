@@ -210,6 +210,13 @@ const struct metadata_topic *sim_client_topic_committed(const struct sim_client 
     return metadata_topic_by_name(sim_checks_image(c->world->checks), slice_str(name));
 }
 
+bool sim_client_group_is_set(const struct sim_client *c, const char *group)
+{
+    return !slice_is_null(metadata_config_get(sim_checks_image(c->world->checks),
+                                              METADATA_CONFIG_GROUP, slice_str(group),
+                                              slice_str("share.delivery.count.limit")));
+}
+
 bool sim_client_leader(struct sim_client *c, const char *topic, int32_t partition,
                        struct sim_leader *out)
 {

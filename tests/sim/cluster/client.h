@@ -68,6 +68,9 @@ const struct wire_metadata_response_topics *sim_client_topic(const struct sim_cl
 const struct metadata_topic *sim_client_topic_committed(const struct sim_client *c,
                                                         const char *name);
 
+/* Has the controller committed the settings of that share group? */
+bool sim_client_group_is_set(const struct sim_client *c, const char *group);
+
 struct sim_leader {
     int32_t id;
     int32_t epoch;

@@ -5,7 +5,7 @@
  */
 #include "tests/sim/cluster/draw_dice.h"
 
-enum { S_MS = 1000 };
+enum { S_MS = 1000, QUEUE_EVERY = 5 };
 
 static void draw_settings(struct draw *d)
 {
@@ -109,6 +109,7 @@ static void draw_bystanders(struct draw *d)
 void sim_draw(struct sim_scenario *s, uint64_t seed)
 {
     struct draw d = {.s = s};
+    bool is_mixed = false;
     sim_scenario_init(s, seed);
     prng_init(&d.p, seed);
     s->may_lose = true;
@@ -121,9 +122,14 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
         draw_power_cuts(&d);
     } else {
         draw_mix(&d);
+        is_mixed = true;
     }
     if (chance(&d, 50)) { /* else a quiet broker's main loop writes, and few writes are pending */
         sim_scenario_set(s, "brokers", "craft.log.inline.write.bytes=0");
+    }
+    if (seed % QUEUE_EVERY == 0 &&
+        is_mixed) { /* last: the seed's other draws do not depend on it */
+        draw_queue(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -83,4 +83,7 @@ void draw_plain_load(struct draw *d);
 /* any mix of the other loads, with the settings that they need. */
 void draw_more_loads(struct draw *d);
 
+/* draw_queue.c: a share group with its topic and its producers. */
+void draw_queue(struct draw *d);
+
 #endif

@@ -54,6 +54,9 @@ void sim_loads_free(struct sim_world *world)
     LIST_EACH(at, &world->loads)
     {
         struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
+        if (load->memory != NULL && load->kind->fini_memory != NULL) {
+            load->kind->fini_memory(load->memory);
+        }
         mem_free(load->memory);
         mem_free(load);
     }

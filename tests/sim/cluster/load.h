@@ -14,6 +14,10 @@
  *     group    topic=NAME group=NAME [every=TIMES] [instance=NAME]   a member of a classic
  *              group, static if it has an instance; commits what it reads
  *     cgroup   the same by the consumer protocol (KIP-848)
+ *     queue    [group=NAME] [consumers=N]   consumers of a share group. Its first load also says
+ *              [topic=NAME] [partitions=N] [limit=N] [backoff=MS] [latest=1] [committed=1]
+ *              [letters=dlq.NAME] [copies=1], and sets the group's settings. Create the topic with
+ *              after=GROUP, so that no broker knows it before them
  *     txn      topic=NAME [every=TIMES] [open=TIMES] [protocol=1|2] [late=PERCENT] [id=NAME]
  *              [offsets=PERCENT] [within=TIME]   transactions over some partitions. open: from
  *              the last write to the end; late: an EndTxn comes again; id: shared with other
@@ -53,6 +57,8 @@ struct sim_load_kind {
     bool (*is_idle)(const struct sim_worker *w);
     /* Frees what it holds; the timer and the call are over by then. May be NULL. */
     void (*fini)(struct sim_worker *w);
+    /* Frees what the load's `memory` holds, when the world ends. May be NULL. */
+    void (*fini_memory)(void *memory);
     /* At the end: does the committed metadata hold what was promised? May be NULL. */
     void (*check)(const struct sim_load *load, const struct metadata_image *image);
 };
@@ -123,6 +129,7 @@ extern const struct sim_load_kind sim_load_group;
 extern const struct sim_load_kind sim_load_cgroup;
 extern const struct sim_load_kind sim_load_admin;
 extern const struct sim_load_kind sim_load_logdirs;
+extern const struct sim_load_kind sim_load_queue;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;
 extern const struct sim_load_kind sim_load_retire;

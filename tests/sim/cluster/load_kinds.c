@@ -4,9 +4,10 @@
 #include "tests/sim/cluster/load.h"
 
 static const struct sim_load_kind *const kinds[] = {
-    &sim_load_topic,  &sim_load_produce,  &sim_load_consume, &sim_load_group,   &sim_load_admin,
-    &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,    &sim_load_cgroup,
-    &sim_load_elect,  &sim_load_txn,      &sim_load_feature, &sim_load_logdirs, &sim_load_acks1,
+    &sim_load_topic,   &sim_load_produce, &sim_load_consume,  &sim_load_group,
+    &sim_load_admin,   &sim_load_quorum,  &sim_load_reassign, &sim_load_retire,
+    &sim_load_trim,    &sim_load_cgroup,  &sim_load_elect,    &sim_load_txn,
+    &sim_load_feature, &sim_load_logdirs, &sim_load_acks1,    &sim_load_queue,
 };
 
 /* Words of an order `load CLIENT KIND KEY=VALUE…`. */
@@ -60,14 +61,19 @@ void sim_load_begin(struct sim_world *world, const struct sim_order *order)
     sim_load_add(world, load);
 }
 
-/* A load on the first client for each topic that is not internal. */
+static bool has_letters(const struct metadata_topic *topic)
+{
+    return topic->name.len > 4 && memcmp(topic->name.data, "dlq.", 4) == 0;
+}
+
+/* A load on the first client for each topic that clients write to. */
 static void add_for_each_topic(struct sim_world *world, const struct sim_load_kind *kind)
 {
     struct sim_machine *client = sim_machine_find(world, "client-1");
     struct metadata_iter it = metadata_topics(sim_checks_image(world->checks));
     const struct metadata_topic *topic;
     while (client != NULL && (topic = metadata_topic_next(&it)) != NULL) {
-        if (sim_is_internal(topic)) {
+        if (sim_is_internal(topic) || has_letters(topic)) {
             continue;
         }
         struct sim_load *load = MEM_NEW(struct sim_load);

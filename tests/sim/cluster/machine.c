@@ -65,6 +65,13 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
                     "group.consumer.session.timeout.ms=8000\n"
                     "group.consumer.min.heartbeat.interval.ms=500\n"
                     "group.consumer.heartbeat.interval.ms=1000\n");
+    buf_printf(out, "share.coordinator.state.topic.min.isr=%d\n", replicas < 2 ? replicas : 2);
+    buf_printf(out, "share.coordinator.state.topic.num.partitions=3\n"
+                    "group.share.min.record.lock.duration.ms=1000\n"
+                    "group.share.min.session.timeout.ms=5000\n"
+                    "group.share.session.timeout.ms=8000\n"
+                    "group.share.min.heartbeat.interval.ms=500\n"
+                    "group.share.heartbeat.interval.ms=500\n");
     put_voters(m->world, out);
 }
 

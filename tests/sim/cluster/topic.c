@@ -25,13 +25,18 @@ static void on_created(void *arg, enum err e, const void *response, struct net_r
 static bool is_config(const char *word)
 {
     return strncmp(word, "topic=", 6) != 0 && strncmp(word, "partitions=", 11) != 0 &&
-           strncmp(word, "replicas=", 9) != 0;
+           strncmp(word, "replicas=", 9) != 0 && strncmp(word, "after=", 6) != 0;
 }
 
 static void create(void *arg)
 {
     struct maker *m = arg;
     const struct sim_load *load = m->worker.load;
+    const char *group = sim_load_str(load, "after", NULL);
+    if (group != NULL && !sim_client_group_is_set(m->worker.client, group)) {
+        net_timer_set(&m->worker.timer, PAUSE_MS);
+        return;
+    }
     struct wire_create_topics_request_topics_configs configs[CONFIGS_MAX];
     struct wire_create_topics_request_topics topic;
     wire_init(&wire_msg_create_topics_request_topics, &topic);

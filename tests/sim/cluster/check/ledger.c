@@ -191,6 +191,14 @@ void sim_ledger_settle(struct sim_ledger *ledger, int64_t value, enum sim_fate f
     }
 }
 
+int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t offset,
+                            enum sim_fate *fate)
+{
+    int64_t value = ledger->logs[log].values[offset];
+    *fate = value < 0 ? SIM_FATE_UNKNOWN : ledger->values[value].fate;
+    return value;
+}
+
 void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_record *record)
 {
     struct sim_record found;

@@ -62,6 +62,10 @@ enum sim_fate {
 
 void sim_ledger_settle(struct sim_ledger *ledger, int64_t value, enum sim_fate fate);
 
+/* The value at an offset below sim_ledger_end(), and its fate; -1: none is known there. */
+int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t offset,
+                            enum sim_fate *fate);
+
 /* X-FORGOTTEN-PRODUCER: may the partition have forgotten the value's batch, as it is deleted or its
  * producer has expired since? */
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value);

@@ -54,7 +54,10 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                  "%s %s-%d begins at %" PRId64 ", which %s does not have", m->name, view->topic,
                  view->index, start, lacks->name);
     }
-    if (!is_too_old(m, p, start, is_new) && !is_too_much(p, before, view->log, is_new)) {
+    /* X-SHARE-PRUNED. If a needed record goes, the next coordinator's queues show it. */
+    bool is_pruned = strcmp(view->topic, "__share_group_state") == 0;
+    if (!is_pruned && !is_too_old(m, p, start, is_new) &&
+        !is_too_much(p, before, view->log, is_new)) {
         sim_fail(checks->world, "RetentionKeeps: what is deleted had to stay",
                  "%s %s-%d begins at %" PRId64 " instead of %" PRId64 " and has %" PRIu64 " bytes",
                  m->name, view->topic, view->index, start, p->deleted_to,

@@ -1,0 +1,399 @@
+/* The rules of a queue, record by record; see history.h. */
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "jepsen/queue/history.h"
+
+/* Brokers count whole milliseconds, at both ends of a duration. */
+enum { ROUNDING_US = 2000, MILLION = 1000000 };
+
+struct check {
+    const struct queue_rules *rules;
+    queue_report_fn *report;
+    void *arg;
+    struct queue_event *terms; /* the last QUEUE_ALIVE of each, sorted by term */
+    size_t term_count;
+    /* Of the partition: */
+    int64_t lost_fetches;
+    bool has_begun; /* an offset up to this one was delivered */
+    /* Of the record, in the order of their sending: */
+    const struct queue_event *first;
+    const struct queue_event *end;
+};
+
+#define EACH_EVENT(e, c) for (const struct queue_event *e = (c)->first; (e) < (c)->end; (e)++)
+
+static void report(const struct check *c, const char *type, const char *meaning,
+                   const struct queue_event *event, const struct queue_event *other)
+{
+    c->report(c->arg, &(struct queue_anomaly){type, meaning, event, other});
+}
+
+static int compare(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+static int by_term(const void *a, const void *b)
+{
+    return compare(((const struct queue_event *)a)->term, ((const struct queue_event *)b)->term);
+}
+
+/* ---- what the history proves ---- */
+
+/* The term lasted at least until then; INT64_MIN: nothing is known of it. */
+static int64_t alive_until(const struct check *c, const struct queue_event *e)
+{
+    const struct queue_event *alive =
+        c->term_count == 0 ? NULL : bsearch(e, c->terms, c->term_count, sizeof *e, by_term);
+    return alive == NULL ? INT64_MIN : alive->sent_us;
+}
+
+/* Was the request handled in `e->epoch`? Otherwise it may have been in a later one. */
+static bool has_sure_epoch(const struct check *c, const struct queue_event *e)
+{
+    return alive_until(c, e) >= e->sent_us;
+}
+
+static bool in_same_epoch(const struct check *c, const struct queue_event *a,
+                          const struct queue_event *b)
+{
+    return a->epoch == b->epoch && has_sure_epoch(c, a) && has_sure_epoch(c, b);
+}
+
+/* The shortest time in which a broker's clock may count so much. */
+static int64_t at_least(const struct check *c, int64_t us)
+{
+    return us - us * c->rules->drift_ppm / MILLION - ROUNDING_US;
+}
+
+static bool ends_lock(const struct queue_event *e)
+{
+    return e->kind == QUEUE_ACCEPTED || e->kind == QUEUE_RELEASED || e->kind == QUEUE_REJECTED;
+}
+
+/* The first event of that kind which took effect or may have (X-UNKNOWN). */
+static const struct queue_event *find(const struct check *c, enum queue_kind kind)
+{
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == kind && e->outcome != QUEUE_REFUSED) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+static int64_t expires_at(const struct check *c, const struct queue_event *delivery)
+{
+    int64_t at_us = delivery->sent_us + at_least(c, delivery->lock_us);
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == QUEUE_RENEWED && e->outcome == QUEUE_CONFIRMED &&
+            e->term == delivery->term && e->sent_us > delivery->sent_us && e->answered_us < at_us) {
+            at_us = e->sent_us + at_least(c, e->lock_us);
+        }
+    }
+    return at_us;
+}
+
+/* The member's first acknowledgement that may have ended the lock. One without a response may take
+ * effect on a later delivery (X-UNKNOWN). */
+static const struct queue_event *ended_by(const struct check *c, const struct queue_event *delivery)
+{
+    EACH_EVENT(e, c)
+    {
+        if (ends_lock(e) && e->member == delivery->member && e->broker == delivery->broker &&
+            (e->outcome == QUEUE_UNKNOWN ||
+             (e->outcome == QUEUE_CONFIRMED && e->sent_us > delivery->sent_us))) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+/* The consumer held the record at least until then. X-SHARE-LOCK-LOST: no longer than its term. */
+static int64_t held_until(const struct check *c, const struct queue_event *delivery)
+{
+    const struct queue_event *ack = ended_by(c, delivery);
+    int64_t until_us = min_i64(expires_at(c, delivery), alive_until(c, delivery));
+    return ack == NULL ? until_us : min_i64(until_us, ack->sent_us);
+}
+
+/* The delivery whose lock a confirmed acknowledgement has surely ended. NULL: it may have been
+ * confirmed without any effect (X-SHARE-LATE-ACK). */
+static const struct queue_event *delivery_of(const struct check *c, const struct queue_event *ack)
+{
+    if (ack->outcome != QUEUE_CONFIRMED || !has_sure_epoch(c, ack)) {
+        return NULL;
+    }
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == QUEUE_DELIVERED && e->term == ack->term && ended_by(c, e) == ack &&
+            ack->answered_us < expires_at(c, e)) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+/* Was the record acquired after the acknowledgement had taken effect, by a broker that must know
+ * of it? X-SHARE-OLD-LEADER: a leader need not know what its successors have confirmed. */
+static bool comes_after(const struct check *c, const struct queue_event *delivery,
+                        const struct queue_event *ack)
+{
+    bool may_be_deposed = delivery->broker != ack->broker &&
+                          (delivery->epoch < ack->epoch || !has_sure_epoch(c, ack));
+    return ack->outcome == QUEUE_CONFIRMED && !may_be_deposed &&
+           (delivery->sent_us >= ack->answered_us ||
+            (delivery->term == ack->term && delivery->sent_us == ack->sent_us));
+}
+
+/* The highest delivery count that the record can have. X-SHARE-UNSEEN: any lost fetch counts. */
+static int64_t count_max(const struct check *c)
+{
+    int64_t highest = 0;
+    EACH_EVENT(e, c)
+    {
+        highest = e->kind == QUEUE_DELIVERED ? max_i64(highest, e->count) : highest;
+    }
+    return highest + c->lost_fetches;
+}
+
+/* ---- deliveries ---- */
+
+/* G-READ and G-ISOLATED. */
+static void check_record(const struct check *c, const struct queue_event *delivery)
+{
+    const struct queue_event *sent = NULL;
+    EACH_EVENT(e, c)
+    {
+        sent = e->kind == QUEUE_SENT ? e : sent;
+    }
+    if (delivery->value == QUEUE_NO_VALUE) {
+        if (sent != NULL && sent->outcome == QUEUE_CONFIRMED && find(c, QUEUE_REMOVED) == NULL) {
+            report(c, "acquired-without-record", "an offset was acquired without its record",
+                   delivery, sent);
+        }
+    } else if (sent == NULL || sent->value != delivery->value) {
+        report(c, "no-writer-of-value", "a record that nobody sent to this offset", delivery, sent);
+    } else if (sent->outcome == QUEUE_REFUSED) {
+        report(c, "G1a", "a record of an aborted transaction was delivered", delivery, sent);
+    }
+}
+
+/* G-SHARE-COUNT. */
+static void check_count(const struct check *c, const struct queue_event *delivery)
+{
+    int64_t possible = c->lost_fetches;
+    EACH_EVENT(e, c)
+    {
+        possible += e->kind == QUEUE_DELIVERED && e->sent_us < delivery->answered_us;
+    }
+    if (delivery->count > c->rules->delivery_limit) {
+        report(c, "past-limit", "a record was delivered beyond the limit", delivery, NULL);
+    } else if (delivery->count < 1 || delivery->count > possible) {
+        report(c, "wrong-count", "a delivery count that the fetches do not explain", delivery,
+               NULL);
+    }
+}
+
+/* G-SHARE-LOCK. Whichever of two deliveries came first was still held at the other. */
+static void check_lock(const struct check *c, const struct queue_event *delivery)
+{
+    int64_t until_us = held_until(c, delivery);
+    bool is_removed = find(c, QUEUE_REMOVED) != NULL; /* X-DELETED, then X-SHARE-LATE-ACK */
+    EACH_EVENT(e, c)
+    {
+        if (e == delivery || e->answered_us >= until_us || !in_same_epoch(c, e, delivery)) {
+            continue;
+        }
+        if (e->kind == QUEUE_DELIVERED && delivery->answered_us <= held_until(c, e)) {
+            report(c, "held-twice", "a record was delivered while a consumer held it", e, delivery);
+        } else if ((ends_lock(e) || e->kind == QUEUE_RENEWED) && e->outcome == QUEUE_CONFIRMED &&
+                   e->member != delivery->member && e->sent_us > delivery->answered_us &&
+                   !is_removed) {
+            report(c, "foreign-ack", "a consumer acknowledged a record that another held", e,
+                   delivery);
+        }
+    }
+}
+
+/* ---- acknowledgements ---- */
+
+/* G-SHARE-FINAL. */
+static void check_final(const struct check *c, const struct queue_event *ack)
+{
+    const struct queue_event *held = delivery_of(c, ack);
+    if (held == NULL && find(c, QUEUE_REMOVED) != NULL) {
+        return; /* X-SHARE-LATE-ACK: the next leader's log may still have the record */
+    }
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == QUEUE_DELIVERED &&
+            (comes_after(c, e, ack) ||
+             (held != NULL && in_same_epoch(c, e, ack) && e->count > held->count))) {
+            report(c, "redelivered", "a record was delivered after it was accepted or rejected", e,
+                   ack);
+        }
+    }
+}
+
+static int64_t backoff_us(const struct queue_rules *rules, int64_t count)
+{
+    int64_t us = rules->backoff_us;
+    for (int64_t i = 1; i < count && us < rules->backoff_max_us; i++) {
+        us *= 2;
+    }
+    return min_i64(us, rules->backoff_max_us);
+}
+
+/* G-SHARE-COUNT and G-SHARE-BACKOFF. */
+static void check_release(const struct check *c, const struct queue_event *release)
+{
+    const struct queue_event *held = delivery_of(c, release);
+    if (held == NULL) {
+        return;
+    }
+    int64_t until_us = min_i64(release->sent_us + at_least(c, backoff_us(c->rules, held->count)),
+                               alive_until(c, release));
+    EACH_EVENT(e, c)
+    {
+        if (e->kind != QUEUE_DELIVERED) {
+            continue;
+        }
+        if (e->count <= held->count && comes_after(c, e, release)) {
+            report(c, "count-forgotten", "a released record came again without a higher count", e,
+                   release);
+        }
+        if (e->count > held->count && e->answered_us < until_us && in_same_epoch(c, e, release)) {
+            report(c, "early-redelivery", "a released record came again within its back-off", e,
+                   release);
+        }
+    }
+}
+
+/* ---- how a record ends ---- */
+
+/* The acknowledgement of that kind which has surely finished the record. */
+static const struct queue_event *finished_by(const struct check *c, enum queue_kind kind)
+{
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == kind && delivery_of(c, e) != NULL) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
+static bool may_be_dead(const struct check *c)
+{
+    return find(c, QUEUE_REJECTED) != NULL || count_max(c) >= c->rules->delivery_limit;
+}
+
+/* G-SHARE-LETTER. */
+static void check_letter(const struct check *c, const struct queue_event *letter)
+{
+    const struct queue_event *accepted = finished_by(c, QUEUE_ACCEPTED);
+    const struct queue_event *sent = find(c, QUEUE_SENT);
+    bool lacks_copy = letter->value == QUEUE_NO_VALUE;
+    if (accepted != NULL || !may_be_dead(c)) {
+        report(c, "needless-letter", "a dead letter of a record that was not given up", letter,
+               accepted);
+    } else if (c->rules->copies && sent != NULL && sent->outcome == QUEUE_CONFIRMED &&
+               letter->value != sent->value && !(lacks_copy && find(c, QUEUE_REMOVED) != NULL)) {
+        report(c, "wrong-letter", "a dead letter does not have the record's value", letter, sent);
+    }
+}
+
+/* G-SHARE-DELIVER and G-SHARE-LETTER. */
+static void check_end(const struct check *c, const struct queue_event *sent)
+{
+    bool lacks_letter = c->rules->letters && find(c, QUEUE_LETTER) == NULL;
+    const struct queue_event *rejected = finished_by(c, QUEUE_REJECTED);
+    bool is_owed = (c->has_begun || !c->rules->latest) && find(c, QUEUE_ACCEPTED) == NULL &&
+                   find(c, QUEUE_REMOVED) == NULL; /* X-DELETED, X-COMPACTED */
+    if (is_owed && !may_be_dead(c)) {
+        report(c, "undelivered", "a record was given up before it was finished or at its limit",
+               sent, find(c, QUEUE_DELIVERED));
+    } else if (lacks_letter && (is_owed || rejected != NULL)) {
+        report(c, "letter-dropped", "a record was given up without a dead letter", sent, rejected);
+    }
+}
+
+static void check_offset(struct check *c)
+{
+    c->has_begun = c->has_begun || find(c, QUEUE_DELIVERED) != NULL;
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == QUEUE_DELIVERED) {
+            check_record(c, e);
+            check_count(c, e);
+            check_lock(c, e);
+        } else if (e->kind == QUEUE_ACCEPTED || e->kind == QUEUE_REJECTED) {
+            check_final(c, e);
+        } else if (e->kind == QUEUE_RELEASED) {
+            check_release(c, e);
+        } else if (e->kind == QUEUE_LETTER) {
+            check_letter(c, e);
+        } else if (e->kind == QUEUE_SENT && e->outcome == QUEUE_CONFIRMED) {
+            check_end(c, e);
+        }
+    }
+}
+
+/* ---- the whole history ---- */
+
+/* Terms first; then for each partition its lost fetches, and its records one after the other. */
+static int by_subject(const void *left, const void *right)
+{
+    const struct queue_event *a = left;
+    const struct queue_event *b = right;
+    const int order[] = {
+        compare(b->kind == QUEUE_ALIVE, a->kind == QUEUE_ALIVE),
+        a->kind == QUEUE_ALIVE ? compare(a->term, b->term) : compare(a->key, b->key),
+        compare(b->kind == QUEUE_LOST_FETCH, a->kind == QUEUE_LOST_FETCH),
+        compare(a->offset, b->offset),
+        compare(a->sent_us, b->sent_us),
+        compare(a->line, b->line),
+    };
+    for (size_t i = 0; i < ARRAY_LEN(order); i++) {
+        if (order[i] != 0) {
+            return order[i];
+        }
+    }
+    return 0;
+}
+
+void queue_history_check(struct queue_history *history, const struct queue_rules *rules,
+                         queue_report_fn *report_fn, void *arg)
+{
+    if (history->count == 0) {
+        return;
+    }
+    struct check c = {.rules = rules, .report = report_fn, .arg = arg};
+    const struct queue_event *e = history->events;
+    const struct queue_event *end = e + history->count;
+    qsort(history->events, history->count, sizeof *e, by_subject);
+    for (; e < end && e->kind == QUEUE_ALIVE; e++) {
+        if (c.term_count == 0 || c.terms[c.term_count - 1].term != e->term) {
+            c.terms = GROW(&history->arena, c.terms, c.term_count);
+            c.term_count++;
+        }
+        c.terms[c.term_count - 1] = *e;
+    }
+    while (e < end) {
+        int64_t key = e->key;
+        c.has_begun = false;
+        for (c.lost_fetches = 0; e < end && e->key == key && e->kind == QUEUE_LOST_FETCH; e++) {
+            c.lost_fetches++;
+        }
+        while (e < end && e->key == key) {
+            for (c.first = e; e < end && e->key == key && e->offset == c.first->offset;) {
+                c.end = ++e;
+            }
+            check_offset(&c);
+        }
+    }
+}

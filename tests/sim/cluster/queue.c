@@ -1,0 +1,307 @@
+/* A load: consumers of a share group (jepsen/queue/consumer). All loads of a group write one
+ * history, which is checked at the end. The group drains while everything is read back
+ * (G-SHARE-DRAIN). */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "jepsen/queue/consumer/consumer.h"
+#include "tests/sim/cluster/check/ledger.h"
+#include "tests/sim/cluster/load.h"
+
+enum { LOOK_MS = 200, CONSUMERS_MAX = 8, BACKOFF_MAX_FACTOR = 4 };
+
+/* The memory of the group's first load. */
+struct group {
+    struct queue_history history;
+    int64_t members;
+};
+
+struct queue {
+    struct sim_worker worker;
+    struct arena arena;
+    const char *topic;
+    struct queue_consumer *consumers[CONSUMERS_MAX];
+    int count;
+    bool is_drained;
+};
+
+static struct sim_world *world_of(const struct sim_load *load)
+{
+    return load->machine->world;
+}
+
+static const char *name_of(const struct sim_load *load)
+{
+    return sim_load_str(load, "group", "q");
+}
+
+/* It has the group's history and settings. */
+static struct sim_load *first_load(const struct sim_load *load)
+{
+    LIST_EACH(at, &world_of(load)->loads)
+    {
+        struct sim_load *first = LIST_ENTRY(at, struct sim_load, link);
+        if (first->kind == load->kind && strcmp(name_of(first), name_of(load)) == 0) {
+            return first;
+        }
+    }
+    UNREACHABLE();
+}
+
+static struct group *group_of(const struct sim_load *load)
+{
+    struct sim_load *first = first_load(load);
+    if (first->memory == NULL) {
+        first->memory = MEM_NEW(struct group);
+    }
+    return first->memory;
+}
+
+/* The partition's number in the ledger; -1: the topic does not exist. */
+static int log_of(const struct sim_load *load, const char *name, int32_t partition)
+{
+    struct sim_world *world = world_of(load);
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(sim_checks_image(world->checks), slice_str(name));
+    return topic == NULL ? -1 : sim_ledger_log(world->ledger, topic->id, name, partition);
+}
+
+/* Bit k: partition k was given up. All are, with the dead letters. */
+static uint32_t lost_keys(const struct sim_load *load)
+{
+    const struct sim_ledger *ledger = world_of(load)->ledger;
+    const char *letters = sim_load_str(load, "letters", NULL);
+    int letters_log = letters == NULL ? -1 : log_of(load, letters, 0);
+    uint32_t lost = 0;
+    if (letters_log >= 0 && sim_ledger_is_lost(ledger, letters_log)) {
+        return UINT32_MAX;
+    }
+    for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
+        int log = log_of(load, sim_load_str(load, "topic", "q"), key);
+        lost |= log >= 0 && sim_ledger_is_lost(ledger, log) ? 1U << key : 0;
+    }
+    return lost;
+}
+
+/* ---- what the consumers call ---- */
+
+static int64_t now_us(void *arg)
+{
+    const struct sim_worker *w = arg;
+    return sim_now_us(w->client->world) + sim_host_ahead_us(w->client->machine->host);
+}
+
+static int64_t value_of(void *arg, int key, const struct wire_record *record, bool is_copy)
+{
+    const struct queue *q = arg;
+    struct sim_record found;
+    int log = is_copy ? -1 : log_of(q->worker.load, q->topic, key);
+    if (log >= 0) { /* it knows which transactions are open */
+        sim_ledger_read(q->worker.client->world->ledger, log, record);
+    }
+    return sim_record_decode(record, &found) == ERR_NONE ? found.value : QUEUE_NO_VALUE;
+}
+
+static void emit(void *arg, const struct queue_event *event)
+{
+    static const char *const outcomes[] = {
+        [QUEUE_CONFIRMED] = "", [QUEUE_REFUSED] = " refused", [QUEUE_UNKNOWN] = " unknown"};
+    struct queue *q = arg;
+    struct sim_world *world = world_of(q->worker.load);
+    struct queue_history *history = &group_of(q->worker.load)->history;
+    struct queue_event numbered = *event;
+    numbered.line = (int64_t)history->count;
+    queue_history_add(history, &numbered);
+    if (event->kind == QUEUE_ALIVE) {
+        return;
+    }
+    char name[SIM_TALLY_NAME_MAX];
+    snprintf(name, sizeof name, "load queue %s%s", queue_kind_name(event->kind),
+             outcomes[event->outcome]);
+    sim_tally(world->report, name, 1);
+    sim_net_trace(world->net,
+                  "%s #%" PRId64 ": %s-%" PRId64 " offset %" PRId64 " count %" PRId64
+                  " member %" PRId64 " broker %" PRId64 " epoch %" PRId64 " term %" PRId64
+                  " sent %" PRId64,
+                  name, numbered.line, q->topic, event->key, event->offset, event->count,
+                  event->member, event->broker, event->epoch, event->term, event->sent_us);
+}
+
+/* ---- the group's settings ---- */
+
+static struct queue_rules rules_of(const struct sim_load *load)
+{
+    int64_t backoff_us = sim_load_int(load, "backoff", 0) * SIM_MS;
+    return (struct queue_rules){
+        .delivery_limit = sim_load_int(load, "limit", 5),
+        .backoff_us = backoff_us,
+        .backoff_max_us = backoff_us * BACKOFF_MAX_FACTOR,
+        .drift_ppm = world_of(load)->drift_ppm,
+        .latest = sim_load_int(load, "latest", 0) != 0,
+        .letters = sim_load_str(load, "letters", NULL) != NULL,
+        .copies = sim_load_int(load, "copies", 0) != 0,
+    };
+}
+
+static const char *const *settings_of(const struct sim_load *load, struct arena *arena)
+{
+    struct queue_rules rules = rules_of(load);
+    const char *const pairs[] = {
+        "share.delivery.count.limit",
+        arena_printf(arena, "%" PRId64, rules.delivery_limit),
+        "share.auto.offset.reset",
+        rules.latest ? "latest" : "earliest",
+        "share.isolation.level",
+        sim_load_int(load, "committed", 0) != 0 ? "read_committed" : "read_uncommitted",
+        "craft.share.redelivery.backoff.ms",
+        arena_printf(arena, "%" PRId64, rules.backoff_us / SIM_MS),
+        "craft.share.redelivery.backoff.max.ms",
+        arena_printf(arena, "%" PRId64, rules.backoff_max_us / SIM_MS),
+        "errors.deadletterqueue.topic.name",
+        sim_load_str(load, "letters", ""),
+        "errors.deadletterqueue.copy.record.enable",
+        rules.copies ? "true" : "false",
+        NULL,
+    };
+    return memcpy(arena_alloc(arena, sizeof pairs), pairs, sizeof pairs);
+}
+
+/* ---- life ---- */
+
+static void look(void *arg)
+{
+    struct queue *q = arg;
+    const struct sim_world *world = q->worker.client->world;
+    for (int i = 0; i < q->count && world->quiet; i++) {
+        queue_consumer_hurry(q->consumers[i]);
+    }
+    if (world->phase == SIM_PHASE_READ && first_load(q->worker.load) == q->worker.load) {
+        uint32_t lost = lost_keys(q->worker.load);
+        q->is_drained = lost == UINT32_MAX || queue_consumer_drain(q->consumers[0], lost);
+    }
+    net_timer_set(&q->worker.timer, LOOK_MS);
+}
+
+static void start(struct sim_worker *w)
+{
+    struct queue *q = (struct queue *)w;
+    const struct sim_load *first = first_load(w->load);
+    const char *bootstrap = "";
+    for (int i = 1; i <= w->client->world->scenario->brokers; i++) {
+        bootstrap = arena_printf(&q->arena, "%sbroker-%d:%d,", bootstrap, i, SIM_BROKER_PORT);
+    }
+    q->topic = sim_load_str(first, "topic", "q");
+    bool configures = first == w->load && !sim_client_group_is_set(w->client, name_of(first));
+    for (; q->count < min_i64(sim_load_int(w->load, "consumers", 2), CONSUMERS_MAX); q->count++) {
+        q->consumers[q->count] = queue_consumer_new(&(struct queue_consumer_options){
+            .loop = w->client->loop,
+            .connection = {.client_id = w->client->machine->name,
+                           .log = &w->client->machine->log,
+                           .connect_timeout_ms = 1000},
+            .bootstrap = bootstrap,
+            .group = name_of(first),
+            .settings = configures && q->count == 0 ? settings_of(first, &q->arena) : NULL,
+            .topics = &q->topic,
+            .topic_count = 1,
+            .partitions = (int)sim_load_int(first, "partitions", 1),
+            .letters = sim_load_str(first, "letters", NULL),
+            .member = ++group_of(first)->members,
+            .seed = prng_next(&w->client->prng),
+            .arg = q,
+            .now_us = now_us,
+            .value_of = value_of,
+            .emit = emit,
+        });
+    }
+    look(q);
+}
+
+static bool is_idle(const struct sim_worker *w)
+{
+    return w->client->world->phase != SIM_PHASE_READ || first_load(w->load) != w->load ||
+           ((const struct queue *)w)->is_drained;
+}
+
+static void fini(struct sim_worker *w)
+{
+    struct queue *q = (struct queue *)w;
+    for (int i = 0; i < q->count; i++) {
+        queue_consumer_free(q->consumers[i]);
+    }
+    arena_fini(&q->arena);
+}
+
+static void fini_memory(void *memory)
+{
+    queue_history_fini(&((struct group *)memory)->history);
+}
+
+/* ---- the check ---- */
+
+static void add_records(const struct sim_load *load, int32_t key)
+{
+    static const enum queue_outcome outcomes[] = {[SIM_FATE_UNKNOWN] = QUEUE_UNKNOWN,
+                                                  [SIM_FATE_ACKED] = QUEUE_CONFIRMED,
+                                                  [SIM_FATE_REFUSED] = QUEUE_REFUSED};
+    const struct sim_ledger *ledger = world_of(load)->ledger;
+    struct queue_history *history = &group_of(load)->history;
+    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
+    for (int64_t offset = 0; log >= 0 && offset < sim_ledger_end(ledger, log); offset++) {
+        enum sim_fate fate;
+        struct queue_event event = {.kind = QUEUE_SENT, .key = key, .offset = offset, .line = -1};
+        event.value = sim_ledger_value_at(ledger, log, offset, &fate);
+        if (event.value >= 0) {
+            event.outcome = outcomes[fate];
+            queue_history_add(history, &event);
+        }
+        if (offset < sim_ledger_trimmed(ledger, log) ||
+            sim_check_need(sim_ledger_partition(ledger, log), offset) == CHECK_OBSOLETE) {
+            queue_history_add(history, &(struct queue_event){
+                                           .kind = QUEUE_REMOVED, .key = key, .offset = offset});
+        }
+    }
+}
+
+static void fail(void *arg, const struct queue_anomaly *anomaly)
+{
+    const struct sim_load *load = arg;
+    const struct queue_event *e = anomaly->event;
+    char name[SIM_FAILURE_MAX / 4];
+    if (!world_of(load)->failed && (e->key < 0 || (lost_keys(load) >> e->key & 1) == 0)) {
+        snprintf(name, sizeof name, "Queue %s: %s", anomaly->type, anomaly->meaning);
+        sim_fail(world_of(load), name,
+                 "%s-%" PRId64 " offset %" PRId64 ", #%" PRId64 " and #%" PRId64,
+                 sim_load_str(load, "topic", "q"), e->key, e->offset, e->line,
+                 anomaly->other == NULL ? -1 : anomaly->other->line);
+    }
+}
+
+static void check(const struct sim_load *load, const struct metadata_image *image)
+{
+    (void)image;
+    struct sim_load *first = first_load(load);
+    if (load != first) {
+        return;
+    }
+    for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
+        add_records(load, key);
+    }
+    struct queue_rules rules = rules_of(load);
+    queue_history_check(&group_of(load)->history, &rules, fail, first);
+}
+
+static const char *const options[] = {"group",   "consumers", "topic",  "partitions",
+                                      "limit",   "backoff",   "latest", "committed",
+                                      "letters", "copies",    NULL};
+
+const struct sim_load_kind sim_load_queue = {
+    .name = "queue",
+    .options = options,
+    .size = sizeof(struct queue),
+    .start = start,
+    .tick = look,
+    .is_idle = is_idle,
+    .fini = fini,
+    .fini_memory = fini_memory,
+    .check = check,
+};
