@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from confluent_kafka import Producer
 
-from cli_lib import FAILED, USAGE, at, json_at
+from cli_lib import FAILED, OK, USAGE, at, json_at
 from lib import (BIN, DIR, Cluster, case, create_topic, main, new_topic, produce_all, unique,
                  wait_for)
 from streams_session import Member, coordinator
@@ -103,6 +104,38 @@ def released_and_unwritten_records_come_again_and_rejected_ones_do_not(cluster: 
 
 
 @case
+def an_expired_lock_is_reported_as_a_lost_acknowledgement(cluster: Cluster) -> None:
+    topic, group = queue_of(cluster, 1, 0)
+    at(cluster, "config", "set", "group", group, "share.record.lock.duration.ms=1000")
+    produce_all(cluster, topic, [{"value": "x" * 500000}])  # more than a pipe holds
+    consume = [f"{BIN}/craft", "consume", topic, "--queue", group, "-c", "1",
+               "-b", cluster.bootstrap]
+    with subprocess.Popen(consume, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as blocked:
+        try:
+            assert blocked.stdout and select.select([blocked.stdout], [], [], 60)[0]
+            assert subprocess.run([*consume, "-f", "%d", "--ack", "release"], capture_output=True,
+                                  timeout=90).stdout == b"2"
+            assert b"may be delivered again" in blocked.communicate(timeout=60)[1]
+            assert blocked.returncode == FAILED
+        finally:
+            blocked.kill()
+
+
+@case
+def an_unprintable_record_is_released_or_rejected(cluster: Cluster) -> None:
+    topic, group = queue_of(cluster, 1, 1)
+    consume = [f"{BIN}/kafka-console-share-consumer", "--bootstrap-server", cluster.bootstrap,
+               "--topic", topic, "--group", group, "--max-messages", "1", "--value-deserializer",
+               "org.apache.kafka.common.serialization.LongDeserializer"]
+    outcomes: list[tuple[list[str], int, int]] = [([], FAILED, 1),
+                                                  (["--reject-message-on-error"], OK, 0)]
+    for words, status, lag in outcomes:
+        run = subprocess.run([*consume, *words], capture_output=True, text=True, timeout=60)
+        assert (run.returncode, lag_of(cluster, group)) == (status, [lag]), run.stderr
+        assert "SerializationException" in run.stderr
+
+
+@case
 def transaction_markers_do_not_stall_the_queue(cluster: Cluster) -> None:
     topic, group = queue_of(cluster, 1, 0)
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": group})
@@ -185,4 +218,5 @@ def a_worker_goes_on_when_each_broker_is_killed(cluster: Cluster) -> None:
 
 main(needs_nodes=True, overrides=["share.coordinator.state.topic.num.partitions=3",
                                   "offsets.topic.num.partitions=3",
-                                  "group.streams.initial.rebalance.delay.ms=0"])
+                                  "group.streams.initial.rebalance.delay.ms=0",
+                                  "group.share.min.record.lock.duration.ms=1000"])
