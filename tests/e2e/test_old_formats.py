@@ -4,12 +4,15 @@ says how): consumers read what they read there, and they are compacted."""
 import json
 import os
 import shutil
+import struct
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
 from cli_lib import at
 from lib import Cluster, case, main, produce_all, wait_for
+from queues import ACCEPT, Queue, acquired
+from wire import Connection
 
 FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                        "../unit/store/fixtures/old-formats")
@@ -69,4 +72,37 @@ def they_are_compacted(cluster: Cluster) -> None:
         assert {row[3]: row[4] for row in read(cluster, topic)} == newest
 
 
-main(needs_nodes=True, overrides=["log.cleaner.backoff.ms=100"])
+def last_offset_in(records: bytes) -> int:
+    """An old message has the offset of its last record, a batch that of its first."""
+    offset, size, _, magic = struct.unpack_from(">qiib", records)
+    if 12 + size < len(records):
+        return last_offset_in(records[12 + size:])
+    assert 12 + size == len(records)
+    return int(offset + (struct.unpack_from(">i", records, 23)[0] if magic == 2 else 0))
+
+
+@case
+def a_share_group_gets_each_record_once(cluster: Cluster) -> None:
+    """Of old messages, and of what compaction has left of them."""
+    def dial(node: int) -> Connection:
+        return Connection("127.0.0.1", cluster.port(f"broker-{node}"))
+
+    for topic in TOPICS:
+        queue, last = Queue(dial, topic), read(cluster, topic)[-1][0]
+        delivered: list[int] = []
+        with queue.member() as member:
+            def work() -> bool:
+                got = member.fetch(MaxRecords=3, ShareAcquireMode=1)
+                for first, final, _ in acquired(got):
+                    assert final <= last_offset_in(got["Records"])
+                    delivered.extend(range(first, final + 1))
+                    assert member.acknowledge((first, final, ACCEPT)) == 0
+                return last in delivered
+            wait_for(work, 60, f"all of {topic}")
+        queue.wait_for_start(last + 1)
+        assert delivered == sorted(set(delivered)), delivered
+        assert {row[0] for row in read(cluster, topic)} <= set(delivered), delivered
+
+
+main(needs_nodes=True, overrides=["log.cleaner.backoff.ms=100",
+                                  "share.coordinator.state.topic.num.partitions=1"])

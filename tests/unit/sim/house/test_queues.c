@@ -21,7 +21,7 @@ static struct {
     struct house_node *other;
     struct net_client *to_other;
     struct arena arena;
-    struct buf responses[2];
+    struct buf responses[3];
     int32_t partitions;
     struct uuid topic_id;
     const char *group;
@@ -86,15 +86,20 @@ static void create(const char *name, int32_t partitions, int32_t broker, const c
     house_run_for(&t.house, 2 * (int64_t)HOUSE_SECOND_US);
 }
 
-static void configure(const char *name, const char *value)
+static void alter(int8_t type, const char *resource, const char *name, const char *value)
 {
     struct wire_incremental_alter_configs_request_resources_configs config = {
         .name = slice_str(name), .value = slice_str(value)};
-    struct wire_incremental_alter_configs_request_resources group = {
-        METADATA_CONFIG_GROUP, slice_str(t.group), &config, 1};
-    must(t.house.client, WIRE_API_INCREMENTAL_ALTER_CONFIGS, 1,
-         &(struct wire_incremental_alter_configs_request){.resources = &group,
-                                                          .resources_count = 1});
+    struct wire_incremental_alter_configs_request_resources item = {type, slice_str(resource),
+                                                                    &config, 1};
+    must(
+        t.house.client, WIRE_API_INCREMENTAL_ALTER_CONFIGS, 1,
+        &(struct wire_incremental_alter_configs_request){.resources = &item, .resources_count = 1});
+}
+
+static void configure(const char *name, const char *value)
+{
+    alter(METADATA_CONFIG_GROUP, t.group, name, value);
 }
 
 static void produce(int32_t records)
@@ -162,8 +167,9 @@ static void end(void)
     sim_host_leave();
     house_fini(&t.house);
     arena_fini(&t.arena);
-    buf_fini(&t.responses[0]);
-    buf_fini(&t.responses[1]);
+    for (size_t i = 0; i < ARRAY_LEN(t.responses); i++) {
+        buf_fini(&t.responses[i]);
+    }
 }
 
 /* ---- the consumer ---- */
@@ -179,7 +185,7 @@ static void send_fetch(int slot, struct wire_share_fetch_request request,
         topic.partitions[i] = (struct wire_share_partition){i, ack, ack != NULL};
     }
     request.group_id = slice_str(t.group);
-    request.member_id = slice_str("m");
+    request.member_id = slice_is_null(request.member_id) ? slice_str("m") : request.member_id;
     request.share_session_epoch = t.epoch++;
     request.min_bytes = 1;
     request.max_bytes = INT32_MAX;
@@ -320,6 +326,60 @@ START_TEST(a_dead_letter_outlasts_a_full_disk)
 }
 END_TEST
 
+static void await_line(const char *text)
+{
+    t.awaited = text;
+    HOUSE_UNTIL(&t.house, 30, t.awaited == NULL);
+}
+
+static void reject_until(int64_t offset, const char *text)
+{
+    t.awaited = text;
+    ck_assert_int_eq(acknowledge(offset, offset, SHARE_ACK_REJECT), ERR_NONE);
+    HOUSE_UNTIL(&t.house, 30, t.awaited == NULL);
+}
+
+START_TEST(a_refused_letter_waits_until_the_cause_or_the_setting_is_removed)
+{
+    start(1, 0);
+    turn_on_dead_letters();
+    produce(2);
+    assert_acquired(fetch(2, 60000), 0, 1, 1);
+    configure("errors.deadletterqueue.copy.record.enable", "false");
+    alter(METADATA_CONFIG_TOPIC, "dlq.t", "cleanup.policy", "compact"); /* which needs keys */
+    reject_until(0, "cause=produce error=INVALID_RECORD");
+    alter(METADATA_CONFIG_TOPIC, "dlq.t", "cleanup.policy", "delete");
+    await_line("no dead letters wait any more");
+    ck_assert_int_eq(letters_written(), 1);
+
+    configure("errors.deadletterqueue.topic.name", "t");
+    reject_until(1, "cause=topic_prefix");
+    configure("errors.deadletterqueue.topic.name", "");
+    await_line("dead letters discarded");
+    ck_assert_int_eq(letters_written(), 1);
+    end();
+}
+END_TEST
+
+START_TEST(waiting_fetches_are_served_in_order)
+{
+    static const char *const members[] = {"first", "second"};
+    start(1, 0);
+    for (int i = 0; i < 2; i++) {
+        t.epoch = 0;
+        send_fetch(1 + i,
+                   (struct wire_share_fetch_request){
+                       .member_id = slice_str(members[i]), .max_records = 1, .max_wait_ms = 5000},
+                   NULL);
+    }
+    house_run_for(&t.house, HOUSE_SECOND_US);
+    produce(1);
+    assert_acquired(fetched(1), 0, 0, 1);
+    ck_assert_int_eq(fetched(2)->acquired_records_count, 0);
+    end();
+}
+END_TEST
+
 START_TEST(an_acknowledgement_that_is_not_stored_is_not_confirmed)
 {
     start(1, 0);
@@ -404,6 +464,8 @@ int main(void)
     tcase_add_test(tc, the_main_loop_waits_for_no_disk);
     tcase_add_loop_test(tc, a_broker_ends_while_threads_read, 0, 2);
     tcase_add_test(tc, a_dead_letter_outlasts_a_full_disk);
+    tcase_add_test(tc, a_refused_letter_waits_until_the_cause_or_the_setting_is_removed);
+    tcase_add_test(tc, waiting_fetches_are_served_in_order);
     tcase_add_test(tc, an_acknowledgement_that_is_not_stored_is_not_confirmed);
     tcase_add_test(tc, the_next_request_ends_a_waiting_fetch);
     tcase_add_test(tc, an_idle_share_partition_is_small);
