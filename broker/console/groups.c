@@ -26,8 +26,17 @@ static void end_group(struct telling *t)
     t->lag_s = 0;
 }
 
+/* Takes a group's type or its protocol type, which are the same for these two kinds. */
+static const char *kind_of(struct slice type)
+{
+    return slice_eq_str(type, "share")     ? "share"
+           : slice_eq_str(type, "streams") ? "streams"
+                                           : "consumer";
+}
+
 /* `members` −1: not known. */
-static void begin_group(struct telling *t, struct slice id, struct slice state, int64_t members)
+static void begin_group(struct telling *t, struct slice id, struct slice type, struct slice state,
+                        int64_t members)
 {
     t->hidden = !viewer_may(t->viewer, WIRE_API_LIST_GROUPS, "Groups.GroupId", id);
     if (t->hidden) {
@@ -38,7 +47,7 @@ static void begin_group(struct telling *t, struct slice id, struct slice state, 
     metadata_quote(&t->out, id);
     buf_put_str(&t->out, ",\"state\":");
     metadata_quote(&t->out, state);
-    buf_printf(&t->out, ",\"coordinator\":%d", t->broker);
+    buf_printf(&t->out, ",\"kind\":\"%s\",\"coordinator\":%d", kind_of(type), t->broker);
     if (members >= 0) {
         buf_printf(&t->out, ",\"members\":%" PRId64, members);
     }
@@ -72,7 +81,8 @@ static void put_offset(void *arg, const struct group_committed *committed)
 
 static void put_group(void *arg, const struct group_view *view)
 {
-    begin_group(arg, view->id, slice_str(view->state), (int64_t)view->members);
+    begin_group(arg, view->id, slice_str(view->type), slice_str(view->state),
+                (int64_t)view->members);
 }
 
 static void put_near(struct telling *t, const struct broker_groups *groups)
@@ -107,7 +117,7 @@ static void put_far(struct telling *t, const struct far_answer *answer)
     for (int32_t i = 0; i < answer->groups->groups_count && i < FAR_GROUPS_MAX; i++) {
         const struct wire_list_groups_response_groups *group = &answer->groups->groups[i];
         const struct wire_offset_fetch_response_groups *offsets = far_answer_offsets(answer, i);
-        begin_group(t, group->group_id, group->group_state, -1);
+        begin_group(t, group->group_id, group->protocol_type, group->group_state, -1);
         for (int32_t k = 0; offsets != NULL && k < offsets->topics_count; k++) {
             put_far_offsets(t, &offsets->topics[k]);
         }

@@ -60,7 +60,7 @@ void console_say_css(void *console, struct net_http_request *req);
 /* clang-format off */
 #define CONSOLE_SCRIPTS(X) \
     X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(findings) X(groups) X(history) \
-    X(messages) X(operations) X(overview) X(settings) X(table) X(topics)
+    X(messages) X(operations) X(overview) X(queues) X(settings) X(table) X(topics)
 /* clang-format on */
 #define CONSOLE_DECLARE_SCRIPT(name) \
     void console_say_##name##_js(void *console, struct net_http_request *req);

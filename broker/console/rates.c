@@ -9,6 +9,7 @@
 #include "broker/console/private.h"
 #include "broker/coordinator/groups.h"
 #include "broker/metrics/metrics.h"
+#include "broker/queues/queues.h"
 #include "broker/replica/replicas.h"
 #include "metadata/record/quote.h"
 
@@ -139,6 +140,29 @@ static void fill_samples(const struct console_rates *rates, struct arena *arena,
     }
 }
 
+static void fill_queues(struct broker_queues *queues, struct arena *arena,
+                        struct wire_describe_broker_stats_response *response)
+{
+    response->queues = wire_new_array(&wire_msg_describe_broker_stats_response_queues, arena,
+                                      (int32_t)broker_queues_totals(queues).partitions);
+    size_t at = 0;
+    for (struct queue_report q; broker_queues_next(queues, &at, &q);) {
+        response->queues[response->queues_count++] =
+            (struct wire_describe_broker_stats_response_queues){
+                .group_id = q.group,
+                .topic = q.topic,
+                .partition = q.partition,
+                .acquired = q.census.acquired,
+                .backing_off = q.census.backing_off,
+                .archiving = q.census.archiving,
+                .oldest_age_ms = q.oldest_age_ms,
+                .dead_letter_failure =
+                    q.letter_failure == QUEUE_LETTER_OK
+                        ? SLICE_NULL
+                        : slice_str(queue_letter_failure_name(q.letter_failure))};
+    }
+}
+
 void broker_console_describe_stats(void *arg, struct net_request *req)
 {
     const struct broker *broker = arg;
@@ -158,6 +182,7 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
                     counts->messages_in};
         }
     }
+    fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {
         response.sample_ms = SAMPLE_S * 1000;

@@ -78,6 +78,11 @@ static struct slice committed(const void *request)
     return ((const struct wire_offset_commit_request *)request)->group_id;
 }
 
+static struct slice restarted(const void *request)
+{
+    return ((const struct wire_alter_share_group_offsets_request *)request)->group_id;
+}
+
 static struct slice deleted_group(const void *request)
 {
     const struct wire_delete_groups_request *r = request;
@@ -95,9 +100,13 @@ static const struct console_api apis[] = {
     {.key = WIRE_API_DESCRIBE_GROUPS, .version = 5},
     {.key = WIRE_API_DESCRIBE_LOG_DIRS, .version = 4},
     {.key = WIRE_API_DESCRIBE_QUORUM, .version = 1, .to_controller = true},
+    {.key = WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, .version = 1},
     {.key = WIRE_API_DESCRIBE_USER_SCRAM_CREDENTIALS},
     {.key = WIRE_API_LIST_OFFSETS, .version = 5},
     {.key = WIRE_API_LIST_PARTITION_REASSIGNMENTS, .to_controller = true},
+    {.key = WIRE_API_SHARE_GROUP_DESCRIBE, .version = 1},
+    {.key = WIRE_API_STREAMS_GROUP_DESCRIBE},
+    {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, 0, false, restarted, "GROUP"},
     {WIRE_API_CREATE_TOPICS, 7, true, created, "TOPIC"},
     {WIRE_API_DELETE_GROUPS, 2, false, deleted_group, "GROUP"},
     {WIRE_API_DELETE_TOPICS, 5, true, deleted_topic, "TOPIC"},

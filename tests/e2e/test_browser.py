@@ -16,6 +16,8 @@ import txn
 from browser import HOST, LISTENER, Browser, is_installed, place
 from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
                  produce_all, read_all, unique, wait_for)
+from queues import ACCEPT, REJECT, Queue
+from wire import Connection
 
 JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates"]
 OTHER_HOST = "192.0.2.1"  # of this machine, too, but not its loopback
@@ -265,6 +267,37 @@ def changes_are_made_by_keyboard_on_a_phone(cluster: Cluster) -> None:
 
 
 @case
+def a_queue_shows_what_waits_and_is_reset(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "jobs")
+    queue = Queue(lambda n: Connection(HOST, cluster.port(f"broker-{n}")), topic,
+                  errors_deadletterqueue_topic_name="dlq.missing",
+                  share_record_lock_duration_ms=600000)
+    other = next(node for node in cluster.brokers if node != cluster.leader_of(topic, 0))
+    start = [{"TopicName": topic, "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}]
+    queue.call(1, "FindCoordinator", 3, Key=queue.group)
+    wait_for(lambda: any(queue.call(n, "AlterShareGroupOffsets", 0, GroupId=queue.group,
+                                    Topics=start)["ErrorCode"] == 0 for n in (1, 2, 3)),
+             60, "the group exists")
+    queue.produce(5, age_s=600)
+    with Browser(place(cluster, other), width=360) as browser:
+        with queue.member() as member:
+            assert member.take(MaxRecords=3, ShareAcquireMode=1) == [(0, 2, 1)]
+            assert member.acknowledge((0, 0, ACCEPT), (1, 1, REJECT)) == 0
+            browser.open("/queues", "1: topic missing")
+            [row] = wait_for(lambda: [row for row in browser.rows("Queues") if "–" not in row], 60,
+                             "the lag and the age of the oldest record")
+            assert row[:4] + row[5:7] == [queue.group, "Empty", topic, "4", "1", "0"], row
+            assert int(row[4].removesuffix(" s")) >= 600, row
+            assert not browser.overflows()
+            browser.open("/", "cannot write its dead letters: topic missing")
+        browser.open(f"/groups/{queue.group}", f"{topic}-0")
+        browser.press("Reset offsets")
+        browser.keys("TAB", "END", "TAB", "5", "TAB", "TAB", "ENTER")
+        wait_for(lambda: browser.rows("Partitions")[0][1:3] == ["5", "0"], 60, "the reset")
+    assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
+
+
+@case
 def tables_sort_filter_and_page(cluster: Cluster) -> None:
     topic = unique("wide")
     create_topic(cluster, topic, 60, 1)
@@ -418,4 +451,6 @@ if not is_installed():
     sys.exit(SKIPPED)
 enter_own_network()
 os.makedirs(DIR, exist_ok=True)
-main(needs_nodes=True, overrides=[LISTENER, "craft.console.changes=true"])
+main(needs_nodes=True, overrides=[LISTENER, "craft.console.changes=true",
+                                  "share.coordinator.state.topic.num.partitions=1",
+                                  "group.share.max.record.lock.duration.ms=600000"])

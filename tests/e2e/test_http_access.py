@@ -9,8 +9,9 @@ import ssl
 import subprocess
 from typing import Any
 
-from guarded import Guarded, password_of
+from guarded import Guarded, Session, password_of
 from lib import BIN, DIR, case, main, wait_for
+from queues import Queue
 
 OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN = 200, 400, 401, 403
 TOPIC, BROKER = 2, 4
@@ -204,6 +205,7 @@ READS: list[tuple[str, Any, str]] = [
     ("ListOffsets", {"replicaId": -1, "topics": [{"name": "secret", "partitions": [
         {"partitionIndex": 0, "timestamp": -1}]}]}, "TOPIC"),
     ("ListPartitionReassignments", {}, "CLUSTER"),
+    ("DescribeShareGroupOffsets", {"groups": [{"groupId": "workers", "topics": None}]}, "GROUP"),
     ("DescribeGroups", {"groups": ["readers"]}, "GROUP"),
 ]
 CHANGES: list[tuple[str, Any, str]] = [
@@ -211,6 +213,8 @@ CHANGES: list[tuple[str, Any, str]] = [
     ("IncrementalAlterConfigs", configure(TOPIC, "secret"), "TOPIC"),
     ("OffsetCommit", {"groupId": "readers", "topics": [{"name": "secret", "partitions": [
         {"partitionIndex": 0, "committedOffset": 1}]}]}, "GROUP"),
+    ("AlterShareGroupOffsets", {"groupId": "workers", "topics": [{
+        "topicName": "secret", "partitions": [{"partitionIndex": 0, "startOffset": 0}]}]}, "GROUP"),
     ("DeleteGroups", {"groupsNames": ["readers"]}, "GROUP"),
     ("CreateTopics", {"topics": [{"name": "new", "numPartitions": 1, "replicationFactor": 1}]},
      "TOPIC"),
@@ -231,8 +235,9 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
         node.broker("admin").call("FindCoordinator", 3, Key="readers")
         admin, alice = logged_in(node, "admin"), logged_in(node, "alice")
         wait_for(lambda: admin.error_of(*READS[-1][:2]) == "", 60, "the coordinator has loaded")
-        assert alice.error_of("ConsumerGroupDescribe", {"groupIds": ["readers"]}) == \
-            "GROUP_AUTHORIZATION_FAILED"
+        for api in ("ConsumerGroupDescribe", "ShareGroupDescribe", "StreamsGroupDescribe"):
+            assert alice.error_of(api, {"groupIds": ["readers"]}) == "GROUP_AUTHORIZATION_FAILED"
+        queue = Queue(lambda _: Session(node.port, "admin"), "secret")
         for api, body, kind in READS + CHANGES:
             assert Browser(node).request(api, body) == UNAUTHORIZED, api
             assert alice.error_of(api, body) == f"{kind}_AUTHORIZATION_FAILED", (api, alice.text)
@@ -247,8 +252,13 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
                                    "resource=TOPIC:secret result=NONE"), audited
 
         node.allow("alice", ("DESCRIBE", "CLUSTER", "kafka-cluster"))
-        assert admin.error_of("DescribeBrokerStats", {}) == "" and "secret" in admin.text
+        with queue.member() as member:
+            member.take()
+        assert admin.error_of("DescribeBrokerStats", {}) == "" and queue.group in admin.text
         assert alice.error_of("DescribeBrokerStats", {}) == "" and "secret" not in alice.text
+        node.allow("alice", ("DESCRIBE", "TOPIC", "secret"))
+        assert alice.error_of("DescribeBrokerStats", {}) == "" and "secret" in alice.text
+        assert queue.group not in alice.text
 
         for api, body in [("Produce", produce("secret", acks=0)),
                           ("IncrementalAlterConfigs", configure(BROKER, "1")),

@@ -72,14 +72,30 @@ export async function getTopic(name) {
   return topic;
 }
 
+/* The offsets of share groups by id, one request per coordinator. `committed` is the start offset. */
+async function getShareOffsets(groups) {
+  const shares = groups.filter(({ kind }) => kind === "share");
+  const responses = await mapLimited([...new Set(shares.map((g) => g.coordinator))], (broker) =>
+    attempt(post("request", { api: "DescribeShareGroupOffsets", broker, body: {
+      groups: shares.filter((g) => g.coordinator === broker).map(({ id }) => ({ groupId: id, topics: null })) } })));
+  const known = (value) => value < 0 ? null : value;
+  return new Map(responses.flatMap(({ value }) => value?.response.groups ?? [])
+    .filter(({ errorCode }) => errorCode === 0)
+    .map(({ groupId, topics }) => [groupId, topics.flatMap(({ topicName, partitions }) => partitions.map((p) =>
+      ({ topic: topicName, partition: p.partitionIndex, committed: known(p.startOffset), lag: known(p.lag) })))]));
+}
+
 /* Each group with `offsets` and `lag`; a lag is null while a log end offset is unknown. */
 export async function getGroups() {
   const { groups, waits } = await get("groups");
+  const shares = await getShareOffsets(groups);
   const all = groups.map((group) => {
-    const offsets = group.offsets.map(([topic, partition, committed, end]) =>
-      ({ topic, partition, committed, end, lag: end === null ? null : Math.max(end - committed, 0) }));
-    const known = offsets.every(({ lag }) => lag !== null);
-    return { ...group, offsets, lag: known ? offsets.reduce((sum, { lag }) => sum + lag, 0) : null };
+    const offsets = group.kind === "share" ? shares.get(group.id)
+      : group.offsets.map(([topic, partition, committed, end]) =>
+        ({ topic, partition, committed, end, lag: end === null ? null : Math.max(end - committed, 0) }));
+    const known = offsets?.every(({ lag }) => lag !== null);
+    return { ...group, offsets: offsets ?? [], lagSeconds: group.kind === "share" ? undefined : group.lagSeconds,
+      lag: known ? offsets.reduce((sum, { lag }) => sum + lag, 0) : null };
   });
   return Object.assign(all, { incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
 }

@@ -11,6 +11,7 @@ import { group, groups } from "./groups.js";
 import { messages } from "./messages.js";
 import { operations } from "./operations.js";
 import { overview } from "./overview.js";
+import { queues } from "./queues.js";
 import { partition, topic, topics } from "./topics.js";
 
 const REFRESH_MS = 5000;
@@ -28,6 +29,7 @@ const ROUTES = [
   [/^\/topics\/([^/]+)\/(\d+)$/, partition],
   [/^\/groups$/, groups],
   [/^\/groups\/([^/]*)$/, group],
+  [/^\/queues$/, queues],
   [/^\/access$/, access],
   [/^\/operations$/, operations],
 ];

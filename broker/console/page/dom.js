@@ -48,6 +48,7 @@ export function fill(parent, ...children) {
 export const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 export const number = (value) => value?.toLocaleString("en") ?? "–";
 export const count = (value, one, many = one + "s") => `${number(value)} ${value === 1 ? one : many}`;
+export const duration = (seconds) => seconds === undefined ? "–" : `${number(Math.round(seconds))} s`;
 export const time = (ms) => new Date(ms).toLocaleString();
 
 export function short(value, unit = "") {
@@ -75,6 +76,7 @@ export const groupLink = (id) => link(id === "" ? "(empty name)" : id, "groups",
 
 /* `level`: good, warn, bad, or "" for neutral. */
 export const badge = (level, text) => h(`span.badge.${level}`, {}, text);
+export const stateBadge = ({ state }) => badge({ Stable: "good", Empty: "" }[state] ?? "warn", state);
 export const note = (text) => h("p.note", {}, text);
 export const section = (title, ...children) => h("section", {}, h("h2", {}, title), children);
 export const button = (text, onclick, label = text) =>

@@ -1,6 +1,7 @@
 /* The checks of `craft doctor`, with its thresholds, on data that the overview has loaded.
  * A finding is {level: "bad" or "warn", subject, text, advice}. */
 import { brokerLink, count, groupLink, link, number } from "./dom.js";
+import { queuesIn, totals } from "./queues.js";
 
 const DISK_LOW_PERCENT = 15;
 const DISK_FULL_PERCENT = 3;
@@ -75,6 +76,20 @@ function* groups({ groups: all }) {
   }
 }
 
+function* queues({ stats }) {
+  const all = queuesIn(stats);
+  for (const id of new Set(all.map((q) => q.groupId))) {
+    const { failure, oldestSeconds } = totals(all.filter((q) => q.groupId === id));
+    if (failure !== undefined) {
+      yield finding("bad", ["Share group ", groupLink(id)], `cannot write its dead letters: ${failure}`,
+        "They are kept and retried, and the queue stalls behind them. The leader's log has the details.");
+    } else if (oldestSeconds > GROUP_LAG_SECONDS) {
+      yield finding("warn", ["Share group ", groupLink(id)], `has a record waiting for ${Math.round(oldestSeconds / 60)} min`,
+        "Start or add consumers, or delete the group if it is unused.");
+    }
+  }
+}
+
 function* nodes({ stats }) {
   const clocks = stats.filter(({ value }) => value !== undefined);
   for (const { id, value } of clocks) {
@@ -102,6 +117,6 @@ function* settings({ configs }) {
   }
 }
 
-export const findings = (data) => [brokers, topics, quorum, disks, groups, nodes, settings]
+export const findings = (data) => [brokers, topics, quorum, disks, groups, queues, nodes, settings]
   .flatMap((check) => [...check(data)])
   .sort((a, b) => (b.level === "bad") - (a.level === "bad"));

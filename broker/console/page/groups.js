@@ -1,19 +1,18 @@
-/* The list of consumer groups, and the page of one. */
+/* The list of groups of every kind, and the page of one. */
 import { attempt, EARLIEST, getGroups, getTopic, kafka, LATEST, listOffsets } from "./api.js";
-import { address, badge, brokerLink, button, confirmDelete, field, fill, formDialog, groupLink, h, input, note,
-  number, partitionLink, section, select, tiles } from "./dom.js";
+import { address, brokerLink, button, confirmDelete, duration, field, fill, formDialog, groupLink, h, input, note,
+  number, partitionLink, section, select, stateBadge, tiles } from "./dom.js";
+import { getQueues, sharePartitions, totals } from "./queues.js";
 import { table } from "./table.js";
 
-const stateBadge = ({ state }) => badge({ Stable: "good", Empty: "" }[state] ?? "warn", state);
-const seconds = (value) => value === undefined ? "–" : `${number(Math.round(value))} s`;
-
 export function groups() {
-  const list = table({ label: "Groups", empty: "No groups.", sort: ~3, columns: [
+  const list = table({ label: "Groups", empty: "No groups.", sort: ~4, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state, show: stateBadge },
+    { title: "Kind", value: (g) => g.kind },
     { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") },
     { title: "Lag", numeric: true, value: (g) => g.lag },
-    { title: "Lag in time", numeric: true, value: (g) => g.lagSeconds, format: seconds }] });
+    { title: "Lag in time", numeric: true, value: (g) => g.lagSeconds, format: duration }] });
   return {
     title: "Groups", elements: [h("h1", {}, "Groups"), list.element],
     async refresh() {
@@ -48,11 +47,19 @@ function classicAssignment(base64) {
   }
 }
 
-async function getMembers({ id, coordinator }) {
+/* The members, each with `assigned`: [[a topic or the like, [partition]]]. */
+async function describe(api, { id, coordinator }, assigned) {
+  const { groups: [group] } = await kafka(api, { groupIds: [id] }, coordinator);
+  return group.members.map((member) => ({ ...member, assigned: assigned(member.assignment) }));
+}
+
+const partitionsIn = ({ topicPartitions }) => topicPartitions.map((t) => [t.topicName, t.partitions]);
+const tasksIn = (assignment) => ["active", "standby", "warmup"].flatMap((role) =>
+  assignment[`${role}Tasks`].map((t) => [`${role} ${t.subtopologyId}`, t.partitions]));
+
+async function getConsumers({ id, coordinator }) {
   try {
-    const { groups: [group] } = await kafka("ConsumerGroupDescribe", { groupIds: [id] }, coordinator);
-    return group.members.map((member) => ({ ...member,
-      assigned: member.assignment.topicPartitions.map((t) => [t.topicName, t.partitions]) }));
+    return await describe("ConsumerGroupDescribe", { id, coordinator }, partitionsIn);
   } catch (error) {
     if (error.code !== "GROUP_ID_NOT_FOUND" && error.code !== "UNSUPPORTED_VERSION") {
       throw error;
@@ -62,6 +69,21 @@ async function getMembers({ id, coordinator }) {
   return group.members.map((member) => ({ ...member,
     assigned: group.protocolType === "consumer" ? classicAssignment(member.memberAssignment) : [] }));
 }
+
+/* `partitions` is [[partition, offset]]. */
+const commit = (group, topic, partitions) => kafka("OffsetCommit", { groupId: group.id, topics: [{ name: topic,
+  partitions: partitions.map(([partitionIndex, committedOffset]) => ({ partitionIndex, committedOffset })) }],
+}, group.coordinator);
+
+const restart = (group, topicName, partitions) => kafka("AlterShareGroupOffsets", { groupId: group.id,
+  topics: [{ topicName, partitions: partitions.map(([partitionIndex, startOffset]) => ({ partitionIndex, startOffset })) }],
+}, group.coordinator);
+
+const KINDS = {
+  consumer: { members: getConsumers, reset: commit },
+  share: { members: (group) => describe("ShareGroupDescribe", group, partitionsIn), reset: restart },
+  streams: { members: (group) => describe("StreamsGroupDescribe", group, tasksIn), reset: commit },
+};
 
 /* The new offset of each partition, clamped to its log. */
 async function targetOffsets(partitions, { to, at }) {
@@ -94,10 +116,9 @@ const resetOffsets = (group) => formDialog({
   async submit(values) {
     const { partitions } = await getTopic(values.topic);
     const offsets = await targetOffsets(partitions, values);
-    await kafka("OffsetCommit", { groupId: group.id, topics: [{ name: values.topic,
-      partitions: partitions.map(({ id }, i) => ({ partitionIndex: id, committedOffset: offsets[i] })) }],
-    }, group.coordinator).catch((error) => {
-      throw error.code === "UNKNOWN_MEMBER_ID" ? new Error("The group has members. Stop them first.") : error;
+    await KINDS[group.kind].reset(group, values.topic, partitions.map(({ id }, i) => [id, offsets[i]])).catch((error) => {
+      const hasMembers = error.code === "UNKNOWN_MEMBER_ID" || error.code === "NON_EMPTY_GROUP";
+      throw hasMembers ? new Error("The group has members. Stop them first.") : error;
     });
   },
 });
@@ -109,13 +130,16 @@ export function group([id], cluster) {
     { title: "Member", value: (m) => m.memberId },
     { title: "Client", value: (m) => m.clientId },
     { title: "Host", value: (m) => m.clientHost },
-    { title: "Partitions",
+    { title: "Assignment",
       value: (m) => m.assigned.map(([topic, ids]) => `${topic}: ${ids.join(", ")}`).join("; ") }] });
   const offsets = table({ label: "Offsets", empty: "No committed offsets.", sort: ~3, columns: [
     { title: "Partition", value: (o) => `${o.topic}-${o.partition}`, show: (o) => partitionLink(o.topic, o.partition) },
     { title: "Committed", numeric: true, value: (o) => o.committed },
     { title: "End offset", numeric: true, value: (o) => o.end },
     { title: "Lag", numeric: true, value: (o) => o.lag }] });
+  const shares = sharePartitions();
+  const sections = { offsets: section("Offsets", offsets.element), shares: section("Partitions", shares.element) };
+  sections.shares.hidden = true;
   const remove = () => confirmDelete({
     kind: "group", name: id, cluster, consequence: "Its committed offsets will be lost.",
     async remove() {
@@ -126,7 +150,7 @@ export function group([id], cluster) {
     cluster.changes && [button("Reset offsets", () => resetOffsets(current)), button("Delete group", remove)]);
   return {
     title: id,
-    elements: [h("header", {}, h("h1", {}, id), actions), facts, section("Offsets", offsets.element),
+    elements: [h("header", {}, h("h1", {}, id), actions), facts, sections.offsets, sections.shares,
       section("Members", members.element)],
     async refresh() {
       const all = await getGroups();
@@ -138,12 +162,18 @@ export function group([id], cluster) {
       if (current === undefined) {
         throw new Error("This group does not exist, or you may not describe it.");
       }
-      const { value, error } = await attempt(getMembers(current));
-      fill(facts, tiles([["State", stateBadge(current)], ["Members", number(value?.length)],
-        ["Lag", number(current.lag)], ["Lag in time", seconds(current.lagSeconds)],
+      const { value, error } = await attempt(KINDS[current.kind].members(current));
+      const isQueue = current.kind === "share";
+      const queues = isQueue ? (await getQueues(cluster)).filter((q) => q.groupId === id) : [];
+      fill(facts, tiles([["Kind", current.kind], ["State", stateBadge(current)], ["Members", number(value?.length)],
+        ["Lag", number(current.lag)],
+        isQueue ? ["Oldest waiting", duration(totals(queues).oldestSeconds)] : ["Lag in time", duration(current.lagSeconds)],
         ["Coordinator", brokerLink(current.coordinator)]]));
       members.update(value ?? [], error?.message ?? "No members.");
-      offsets.update(current.offsets);
+      sections.offsets.hidden = isQueue;
+      sections.shares.hidden = !isQueue;
+      offsets.update(isQueue ? [] : current.offsets);
+      shares.update(isQueue ? current.offsets : [], queues);
       return current.lag === null;
     },
   };

@@ -202,6 +202,8 @@ const struct acl_need acl_needs[] = {
     {API(MIGRATE), MAY(CLUSTER_ACTION, CLUSTER), WHOLE},
     {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, CLUSTER), WHOLE},
     {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, TOPIC), LEFT_OUT, .names = "Topics.Name"},
+    {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, TOPIC), LEFT_OUT, .names = "Queues.Topic"},
+    {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, GROUP), LEFT_OUT, .names = "Queues.GroupId"},
 };
 const size_t acl_needs_count = ARRAY_LEN(acl_needs);
 

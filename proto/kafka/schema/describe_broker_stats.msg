@@ -19,3 +19,12 @@ response 0 flexible 0+
         BytesIn int64
         BytesOut int64
         MessagesIn int64
+    Queues []struct                          # the share partitions that are loaded here
+        GroupId string
+        Topic string
+        Partition int32
+        Acquired int64                       # records
+        BackingOff int64
+        Archiving int64
+        OldestAgeMs int64                    # 0: no record waits; -1: not known yet
+        DeadLetterFailure string nullable    # why the last dead letter was not written

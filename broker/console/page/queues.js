@@ -1,0 +1,59 @@
+/* Share groups: the list of queues, and the partitions of one. */
+import { askBrokers, getGroups } from "./api.js";
+import { badge, duration, groupLink, h, partitionLink, stateBadge, sum } from "./dom.js";
+import { table } from "./table.js";
+
+/* What the leaders report of their share partitions, from DescribeBrokerStats responses. */
+export const queuesIn = (stats) => stats.flatMap(({ value }) => value?.queues ?? []);
+
+export const getQueues = async (cluster) =>
+  queuesIn(await askBrokers(cluster, "DescribeBrokerStats", () => ({})));
+
+/* The leader is still reading the timestamp of the oldest record. */
+const isPending = ({ oldestAgeMs }) => oldestAgeMs < 0;
+
+/* Of several share partitions. Empty if their leaders report none. */
+export const totals = (queues) => queues.length === 0 ? {} : {
+  acquired: sum(queues.map((q) => q.acquired)),
+  backingOff: sum(queues.map((q) => q.backingOff)),
+  archiving: sum(queues.map((q) => q.archiving)),
+  oldestSeconds: queues.every(isPending) ? undefined : queues.reduce((age, q) => Math.max(age, q.oldestAgeMs), 0) / 1000,
+  failure: queues.find((q) => q.deadLetterFailure !== null)?.deadLetterFailure.replaceAll("_", " "),
+};
+
+const COLUMNS = [
+  { title: "Lag", numeric: true, value: (q) => q.lag },
+  { title: "Oldest waiting", numeric: true, value: (q) => q.oldestSeconds, format: duration },
+  { title: "In flight", numeric: true, value: (q) => q.acquired },
+  { title: "Backing off", numeric: true, value: (q) => q.backingOff },
+  { title: "Dead letters pending", numeric: true, value: (q) => q.archiving,
+    show: (q) => q.failure && badge("bad", `${q.archiving}: ${q.failure}`) }];
+
+export function sharePartitions() {
+  const list = table({ label: "Partitions", empty: "The group has not subscribed to a topic.", sort: ~2, columns: [
+    { title: "Partition", value: (o) => `${o.topic}-${o.partition}`, show: (o) => partitionLink(o.topic, o.partition) },
+    { title: "Start offset", numeric: true, value: (o) => o.committed }, ...COLUMNS] });
+  return {
+    element: list.element,
+    update(offsets, queues) {
+      const byName = new Map(queues.map((q) => [`${q.topic}-${q.partition}`, [q]]));
+      list.update(offsets.map((o) => ({ ...o, ...totals(byName.get(`${o.topic}-${o.partition}`) ?? []) })));
+    },
+  };
+}
+
+export function queues() {
+  const list = table({ label: "Queues", empty: "No share groups. craft consume --queue creates one.", sort: ~3, columns: [
+    { title: "Share group", value: (g) => g.id, show: (g) => groupLink(g.id) },
+    { title: "State", value: (g) => g.state, show: stateBadge },
+    { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") }, ...COLUMNS] });
+  return {
+    title: "Queues", elements: [h("h1", {}, "Queues"), list.element],
+    async refresh(cluster) {
+      const [all, loaded] = await Promise.all([getGroups(), getQueues(cluster)]);
+      list.update(all.filter(({ kind }) => kind === "share").map((group) =>
+        ({ ...group, ...totals(loaded.filter((q) => q.groupId === group.id)) })));
+      return all.incomplete || loaded.some(isPending);
+    },
+  };
+}
