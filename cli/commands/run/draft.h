@@ -2,7 +2,7 @@
 #ifndef CLI_COMMANDS_RUN_DRAFT_H
 #define CLI_COMMANDS_RUN_DRAFT_H
 
-#include "cli/commands/run/plan.h"
+#include "cli/commands/run/container.h"
 
 struct run_draft {
     const struct run_container *container;
