@@ -380,6 +380,22 @@ START_TEST(waiting_fetches_are_served_in_order)
 }
 END_TEST
 
+START_TEST(an_idle_session_notices_a_reset_within_a_minute)
+{
+    start(1, 0);
+    produce(2);
+    assert_acquired(fetch(2, 60000), 0, 1, 1);
+    ck_assert_int_eq(acknowledge(0, 1, SHARE_ACK_ACCEPT), ERR_NONE);
+    house_run_for(&t.house, 61 * (int64_t)HOUSE_SECOND_US);
+    ck_assert_int_eq(fetch(2, 0)->error_code, ERR_NONE); /* an unchanged state is kept */
+    initialize(1);
+    house_run_for(&t.house, 61 * (int64_t)HOUSE_SECOND_US);
+    ck_assert_int_eq(fetch(2, 0)->error_code, ERR_NOT_LEADER_OR_FOLLOWER);
+    assert_acquired(fetch(2, 60000), 1, 1, 1);
+    end();
+}
+END_TEST
+
 START_TEST(an_acknowledgement_that_is_not_stored_is_not_confirmed)
 {
     start(1, 0);
@@ -466,6 +482,7 @@ int main(void)
     tcase_add_test(tc, a_dead_letter_outlasts_a_full_disk);
     tcase_add_test(tc, a_refused_letter_waits_until_the_cause_or_the_setting_is_removed);
     tcase_add_test(tc, waiting_fetches_are_served_in_order);
+    tcase_add_test(tc, an_idle_session_notices_a_reset_within_a_minute);
     tcase_add_test(tc, an_acknowledgement_that_is_not_stored_is_not_confirmed);
     tcase_add_test(tc, the_next_request_ends_a_waiting_fetch);
     tcase_add_test(tc, an_idle_share_partition_is_small);
