@@ -7,11 +7,6 @@
 GROUP_TOPICS_WIRE_FORM(
     wire_share_group_describe_response_groups_members_assignment_topic_partitions);
 
-const char *share_group_state(const struct group *g)
-{
-    return g->share->roster.members.count == 0 ? "Empty" : "Stable";
-}
-
 static void describe_member(const struct share_member *m, struct arena *arena, MEMBER *to)
 {
     to->member_id = arena_dup(arena, m->base.id);

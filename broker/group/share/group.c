@@ -1,6 +1,11 @@
 /* A share group in memory: its members, and the topics that have state. */
 #include "broker/group/share/share.h"
 
+const char *share_group_state(const struct group *g)
+{
+    return g->share->roster.members.count == 0 ? "Empty" : "Stable";
+}
+
 struct share_group *share_group_new(struct group *g)
 {
     group_set_type(g, GROUP_TYPE_SHARE);

@@ -74,6 +74,7 @@ struct share_group {
 
 struct share_group *share_group_new(struct group *g);
 void share_group_free(struct share_group *sg);
+const char *share_group_state(const struct group *g);
 /* Finds the share group of a request, and with `create` creates it. Errors: GROUP_ID_NOT_FOUND with
  * `*why`, COORDINATOR_NOT_AVAILABLE while it is being deleted. */
 enum err MUST_USE share_group_open(struct group_change *c, bool create, struct slice *why);
@@ -177,9 +178,8 @@ void share_group_alter_offsets_handle(struct step *s, const struct group_request
 void share_group_delete_offsets_handle(struct step *s, const struct group_request *rq);
 void share_group_delete(struct step *s, struct group *g, const struct group_request *rq);
 
-/* ---- describe.c, type.c ---- */
+/* ---- type.c ---- */
 
-const char *share_group_state(const struct group *g);
 extern const struct group_type SHARE_GROUP_TYPE;
 
 #endif
