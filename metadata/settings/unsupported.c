@@ -45,6 +45,8 @@ static const struct settings_unsupported rows[] = {
     {"group.streams.assignors",
      "StickyTaskAssignor,org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor",
      ONLY_STICKY},
+    {"group.streams.topology.description.plugin.class", NULL,
+     NO_JAVA "descriptions of topologies would not be stored"},
     {"log.message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
     {"max.decompressed.message.bytes", NULL,
      "larger records would be accepted. Limit the compressed size by message.max.bytes or a "

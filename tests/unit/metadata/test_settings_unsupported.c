@@ -19,7 +19,7 @@ static const char *const harmless[] = {
     "initial.broker.registration.timeout.ms", "server.max.startup.time.ms",
     /* They configure a feature whose switch is refused, or whose requests are. */
     "remote.*", "log.remote.*", "*local.retention.*", "follower.fetch.last.tiered.offset.enable",
-    "group.streams.topology.description.plugin.class", "unstable.*",
+    "unstable.*",
     /* Apache Kafka 4 has dropped them, and they neither admit nor refuse a client or a record. */
     "zookeeper.*", "password.encoder.*", "broker.id.generation.enable", "reserved.broker.max.id",
     "control.plane.listener.name", "inter.broker.protocol.version", "*message.format.version",
@@ -98,6 +98,7 @@ START_TEST(prefixes_own_classes_and_ignored_names)
     expect("listener.name.A.ssl.engine.factory.class=x.Y", "craft.ignored.settings");
     expect("principal.builder.class=x.DefaultKafkaPrincipalBuilder", "other names");
     expect("group.consumer.assignors=range,x.Y", "uniform or range");
+    expect("group.streams.topology.description.plugin.class=x.Y", "would not be stored");
     expect("group.share.assignors=x.Y", "Use simple");
     expect("group.streams.assignors=sticky,x.Y", "Use sticky");
     expect("group.share.assignors=org.apache.kafka.coordinator.group.assignor.SimpleAssignor",
