@@ -112,11 +112,9 @@ END_TEST
 START_TEST(skips_records_of_other_protocols)
 {
     struct fix *f = loading();
-    for (int16_t version = 9; version < 20; version++) {
-        if (version == 16) {
-            continue; /* of consumer groups */
-        }
-        uint8_t key[4] = {0, (uint8_t)version, 1, 2};
+    static const uint8_t types[] = {9, 18, 24, 100}; /* of previews, and of later releases */
+    for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+        uint8_t key[4] = {0, types[i], 1, 2};
         ck_assert_int_eq(replay(f, slice_of(key, sizeof key), slice_str("whatever")), ERR_NONE);
         ck_assert_int_eq(replay(f, slice_of(key, sizeof key), SLICE_NULL), ERR_NONE);
     }
