@@ -84,7 +84,15 @@ void group_change_finish(struct group_change *c, const struct group_request *rq,
 void group_change_replace_classic(struct group_pending_append *p, struct group *g)
 {
     ASSERT(g->type == GROUP_TYPE_CLASSIC);
-    ASSERT(g->members.count == 0);
+    /* A rebalance can outlast the last member. */
+    size_t at = 0;
+    for (struct group_pending_member *m; (m = map_next(&g->pending, &at)) != NULL;) {
+        group_pending_member_remove(m);
+    }
+    group_timer_cancel(&g->shard->timers, &g->join_timer);
+    group_timer_cancel(&g->shard->timers, &g->sync_timer);
+    g->assign_append_id = 0;
+    g->new_member_added = false;
     group_lost_take(g, p);
     if (g->persisted) {
         group_type_of(g)->tombstones(g, p);

@@ -28,7 +28,8 @@ struct group_change group_change_begin(struct step *s, struct slice group_id);
  * waits. The API needs a row in SPOILS (refuse.c). */
 void group_change_finish(struct group_change *c, const struct group_request *rq, void *body);
 
-/* A classic group without members makes way for another type; its offsets stay. */
+/* A classic group makes way for another type; its offsets stay. No member may have a request that
+ * waits. */
 void group_change_replace_classic(struct group_pending_append *p, struct group *g);
 
 /* The reverse, in a batch of its own. */

@@ -195,6 +195,10 @@ struct group_shard {
     const struct metadata_image *image; /* NULL: not told yet */
     bool has_read_instance_ids;         /* a group record of version 3 or later was replayed */
     uint64_t metadata_serial;           /* grows when its topics change */
+    /* While loading: the records of displaced groups (type.h), NULL if there are none, and the set
+     * of their keys that no later record has. Those get tombstones. */
+    struct group_pending_append *displaced;
+    struct map displaced_keys;
 };
 
 /* One call from outside: the shard, the time, and where effects go. */
@@ -462,6 +466,8 @@ struct tombstones {
 void group_tombstone_offset(struct tombstones *t, const struct group_key *key);
 /* Adds the tombstones of the group's own records; it is Dead until they are settled. */
 void group_tombstone_group(struct tombstones *t, struct group *g);
+/* Adds those of shard->displaced_keys. */
+void group_tombstone_displaced(struct tombstones *t);
 /* Submits what is begun. */
 void group_tombstones_finish(struct tombstones *t);
 

@@ -3,6 +3,31 @@
 #include "broker/group/records.h"
 #include "broker/group/type.h"
 
+/* A value for the group `id` belongs to a group of `type`; NULL: it is an offset. If a skipped
+ * group (type.h) is in the way, it is dropped and its keys are noted for deletion. */
+static void displace_skipped(struct group_shard *shard, struct slice id,
+                             const struct group_type *type)
+{
+    struct group *g = shard->phase == GROUP_SHARD_LOADING ? group_find(shard, id) : NULL;
+    const struct group_type *old = g == NULL ? NULL : group_type_of(g);
+    if (old == NULL || !old->was_skipped || (type == NULL ? old->has_offsets : type == old)) {
+        return;
+    }
+    log_warn(shard->log, "group", "dropped, because a later group has its id", "group=%.*s type=%s",
+             SLICE_ARG(id), old->name);
+    if (shard->displaced == NULL) {
+        shard->displaced = group_append_new(shard);
+    }
+    const struct shard_append *all = &shard->displaced->effect;
+    size_t first = all->records_count;
+    old->record_all(g, shard->displaced);
+    for (size_t i = first; i < all->records_count; i++) {
+        map_put(&shard->displaced_keys, all->records[i].key, shard);
+    }
+    old->free(g);
+    g->persisted = false;
+}
+
 static enum err replay_offset(struct group_shard *shard, const struct group_key *key,
                               uint64_t sequence, struct slice value)
 {
@@ -88,6 +113,7 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
     if (error == ERR_NONE) {
         error = check_group_value(&value);
         shard->has_read_instance_ids |= load_u16(record.value.data) >= GROUP_VALUE_INSTANCE_IDS;
+        displace_skipped(shard, key->group, shard->types[GROUP_TYPE_CLASSIC]);
     }
     struct group *g = error == ERR_NONE ? group_find_or_create(shard, key->group) : NULL;
     if (g != NULL && g->type == GROUP_TYPE_CLASSIC) {
@@ -99,8 +125,8 @@ static enum err replay_group(struct group_shard *shard, const struct group_key *
     return error;
 }
 
-static enum err replay_as(struct group_shard *shard, const struct group_record_type *type,
-                          struct shard_record record)
+static enum err replay_as(struct group_shard *shard, const struct group_type *owner,
+                          const struct group_record_type *type, struct shard_record record)
 {
     struct group_replay r = {.shard = shard, .value = record.value};
     /* The keys of all types have one of these two forms. */
@@ -108,7 +134,11 @@ static enum err replay_as(struct group_shard *shard, const struct group_record_t
     const struct wire_message *form = type->of_member ? &wire_msg_consumer_group_member_metadata_key
                                                       : &wire_msg_consumer_group_metadata_key;
     enum err error = group_records_decode_key(form, record.key, &r.arena, &key);
+    if (error == ERR_NONE && !slice_is_null(record.value)) {
+        displace_skipped(shard, key.group_id, owner);
+    }
     if (error == ERR_NONE) {
+        map_remove(&shard->displaced_keys, record.key);
         r.group_id = key.group_id;
         r.member_id = key.member_id;
         error = type->replay(&r);
@@ -123,7 +153,7 @@ static enum err replay_other(struct group_shard *shard, int16_t key, struct shar
         const struct group_record_type *type = shard->types[i]->records;
         for (; type != NULL && type->replay != NULL; type++) {
             if (type->key == key) {
-                return replay_as(shard, type, record);
+                return replay_as(shard, shard->types[i], type, record);
             }
         }
     }
@@ -141,6 +171,9 @@ enum err group_replay_record(struct group_shard *shard, int64_t producer_id, uin
     } else if (error == ERR_NONE && key.kind == GROUP_KEY_OTHER) {
         error = replay_other(shard, key.type, record);
     } else if (error == ERR_NONE && key.kind == GROUP_KEY_OFFSET) {
+        if (!slice_is_null(record.value)) {
+            displace_skipped(shard, key.group, NULL);
+        }
         if (producer_id >= 0 && !slice_is_null(record.value)) {
             error = group_txn_hold(shard, producer_id, sequence, record);
         } else {

@@ -41,6 +41,15 @@ struct group_shard *group_shard_new(const struct group_config *config, const str
     return shard;
 }
 
+static void free_displaced(struct group_shard *shard)
+{
+    map_fini(&shard->displaced_keys);
+    if (shard->displaced != NULL) {
+        group_append_free(shard->displaced);
+        shard->displaced = NULL;
+    }
+}
+
 void group_shard_free(struct group_shard *shard)
 {
     if (shard == NULL) {
@@ -56,6 +65,7 @@ void group_shard_free(struct group_shard *shard)
     for (struct group_txn *t; (t = map_next(&shard->transactions, &at)) != NULL;) {
         group_txn_free(t);
     }
+    free_displaced(shard);
     map_fini(&shard->groups);
     map_fini(&shard->transactions);
     metadata_image_unref((struct metadata_image *)(uintptr_t)shard->image);
@@ -68,6 +78,10 @@ void group_shard_loaded(struct group_shard *shard, struct group_time now, struct
     ASSERT(shard->phase == GROUP_SHARD_LOADING);
     struct step s = {shard, now, out};
     shard->phase = GROUP_SHARD_ACTIVE;
+    struct tombstones t = {.s = &s};
+    group_tombstone_displaced(&t);
+    group_tombstones_finish(&t);
+    free_displaced(shard);
     size_t at = 0;
     for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
         group_type_of(g)->loaded(&s, g);

@@ -48,6 +48,20 @@ void group_tombstone_group(struct tombstones *t, struct group *g)
     append_group_tombstone(t->s, room(t), g);
 }
 
+/* In reverse, so that a group's members go first. */
+void group_tombstone_displaced(struct tombstones *t)
+{
+    struct group_shard *shard = t->s->shard;
+    size_t left = shard->displaced == NULL ? 0 : shard->displaced->effect.records_count;
+    while (left-- > 0) {
+        struct slice key = shard->displaced->effect.records[left].key;
+        if (map_remove(&shard->displaced_keys, key) != NULL) {
+            struct group_pending_append *p = room(t);
+            group_append_record(p, (struct shard_record){arena_dup(&p->arena, key), SLICE_NULL});
+        }
+    }
+}
+
 void group_tombstones_finish(struct tombstones *t)
 {
     if (t->append != NULL) {

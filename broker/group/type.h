@@ -54,6 +54,9 @@ struct group_type {
     bool has_offsets;
     /* Without members it is replaced by a classic group at a JoinGroup. */
     bool yields_to_classic;
+    /* Release cf807b4 skipped its records, and so may have given its id to another group. At load
+     * the later group displaces it. */
+    bool was_skipped;
 
     const char *(*state)(const struct group *g); /* as ListGroups names it; not called when Dead */
     size_t (*members)(const struct group *g);

@@ -64,18 +64,7 @@ static void leave_classic(struct consumer_change *c, struct group *g)
     for (struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
         group_member_refuse(c->s, m, m->id, ERR_REBALANCE_IN_PROGRESS);
     }
-    at = 0;
-    for (struct group_pending_member *p; (p = map_next(&g->pending, &at)) != NULL;) {
-        group_pending_member_remove(p);
-    }
-    group_timer_cancel(&c->s->shard->timers, &g->join_timer);
-    group_timer_cancel(&c->s->shard->timers, &g->sync_timer);
-    g->assign_append_id = 0;
-    g->new_member_added = false;
-    if (g->persisted) {
-        group_append_record(c->append, group_records_group_tombstone(g->id, &c->append->arena));
-    }
-    group_make_blank(g);
+    group_change_replace_classic(c->append, g);
 }
 
 enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct slice *why)
@@ -99,7 +88,6 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct sli
     int32_t generation = g->generation;
     log_info(c->s->shard->log, "group", "changes to the consumer protocol",
              "group=%.*s generation=%d members=%zu", SLICE_ARG(g->id), generation, members);
-    group_lost_take(g, c->append);
     leave_classic(c, g);
     struct consumer_group *cg = consumer_group_new(g);
     cg->epoch = generation;

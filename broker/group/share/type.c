@@ -97,6 +97,7 @@ const struct group_type SHARE_GROUP_TYPE = {
     .name = "share",
     .records = SHARE_GROUP_RECORDS,
     .last_key = SHARE_KEY_GROUP,
+    .was_skipped = true,
     .state = share_group_state,
     .members = members,
     .loaded = loaded,

@@ -187,6 +187,7 @@ const struct group_type STREAMS_TYPE = {
     .last_key = STREAMS_KEY_GROUP,
     .has_offsets = true,
     .yields_to_classic = true,
+    .was_skipped = true,
     .state = state,
     .members = members,
     .loaded = loaded,

@@ -204,6 +204,30 @@ static inline void fix_failover(struct fix *f)
     fix_start(f);
 }
 
+/* A failover to a release that skips all records so far; returns their number. */
+static inline size_t fix_skip_log(struct fix *f)
+{
+    size_t skipped = f->written_count;
+    memset(f->lost, true, skipped * sizeof *f->lost);
+    fix_failover(f);
+    return skipped;
+}
+
+/* Is the last record of each of the first `count` keys a tombstone? */
+static inline bool fix_are_deleted(const struct fix *f, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        size_t last = f->written_count - 1;
+        while (slice_cmp(f->written[last].key, f->written[i].key) != 0) {
+            last--;
+        }
+        if (!slice_is_null(f->written[last].value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static inline void fix_free(struct fix *f)
 {
     if (f->shard != NULL) {

@@ -217,6 +217,21 @@ START_TEST(types_do_not_mix)
 }
 END_TEST
 
+/* Release cf807b4 skipped the records of a share group, and took offsets under its id. */
+START_TEST(later_offsets_displace_a_skipped_group)
+{
+    use_and_leave();
+    size_t skipped = fix_skip_log(f);
+    struct fix_commit commit = {.who.generation = -1, .offset = 7};
+    ck_assert_int_eq(fix_commit(f, commit), ERR_NONE);
+    memset(f->lost, 0, skipped * sizeof *f->lost);
+    fix_failover(f);
+    ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), 7);
+    ck_assert_int_eq(fix_commit(f, commit), ERR_NONE);
+    ck_assert(fix_are_deleted(f, skipped));
+}
+END_TEST
+
 /* ---- state ---- */
 
 START_TEST(no_call_is_made_before_its_intent_has_committed)
@@ -510,6 +525,7 @@ int main(void)
         state_of_former_topics_causes_no_assignments,
         silent_members_expire_and_the_group_does_not,
         types_do_not_mix,
+        later_offsets_displace_a_skipped_group,
         no_call_is_made_before_its_intent_has_committed,
         an_added_partition_starts_at_0,
         a_retried_partition_is_not_taken_for_an_added_one,

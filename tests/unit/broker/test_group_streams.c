@@ -132,6 +132,31 @@ START_TEST(other_types_of_group_are_not_taken_over)
 }
 END_TEST
 
+/* The classic group has lost its last member, but waits: for the initial delay, or for a client
+ * that was given a member id. Its timers must not fire in the group that replaces it. */
+START_TEST(a_classic_group_is_replaced_during_a_rebalance)
+{
+    for (int way = 0; way < 4; way++) {
+        struct fix_app app = fix_app_new(2);
+        struct fix_thread a = {app.f, .id = "a"};
+        struct fix_consumer consumer = {.f = app.f, .id = "c", .topics = {"t"}};
+        bool delayed = way % 2 == 0;
+        app.f->config.initial_rebalance_delay_ms = delayed ? 3000 : 0;
+        fix_app_failover(&app);
+        const char *classic = delayed ? fix_member_id(app.f, "g") : fix_stable_member(app.f, "g");
+        fix_join_now(app.f, (struct fix_join){.member = delayed ? classic : NULL});
+        ck_assert_int_eq(fix_leave(app.f, (struct fix_who){.member = classic}), 0);
+        ck_assert_str_eq(fix_state(app.f, "g"), "PreparingRebalance");
+        for (int beats = 0; beats < 2; beats++) {
+            ck_assert_int_eq(way < 2 ? fix_thread_beat(&a) : fix_beat(&consumer), 0);
+            fix_pass(app.f, 20000);
+        }
+        fix_app_failover(&app);
+        fix_app_free(&app);
+    }
+}
+END_TEST
+
 /* KAFKA-19044. A task that vanished with its partition is not the member's fault. */
 START_TEST(unknown_owned_tasks_are_refused)
 {
@@ -687,11 +712,51 @@ START_TEST(records_of_other_releases_are_loaded)
 }
 END_TEST
 
+/* Release cf807b4 skipped the records of a streams group, and gave its id to another group. */
+START_TEST(a_later_group_displaces_a_skipped_one)
+{
+    for (int is_classic = 0; is_classic < 2; is_classic++) {
+        struct fix_app app = fix_app_new(2);
+        struct fix *f = app.f;
+        struct fix_thread old = {f, .id = "old"};
+        struct fix_consumer consumer = {.f = f, .id = "c", .topics = {"t"}};
+        fix_threads_settle(&old, 1);
+        size_t skipped = fix_skip_log(f);
+        fix_app_resize(&app, 2);
+        struct fix_who classic = {.member = is_classic ? fix_stable_member(f, "g") : NULL,
+                                  .generation = 1};
+        fix_settle_consumers(&consumer, !is_classic);
+        size_t later = f->written_count;
+        memset(f->lost, 0, skipped * sizeof *f->lost);
+        fix_app_failover(&app);
+        ck_assert(fix_are_deleted(f, skipped));
+        ck_assert_int_eq(is_classic ? fix_heartbeat(f, classic) : fix_beat(&consumer), 0);
+        ck_assert_int_eq(is_classic ? fix_leave(f, classic) : fix_depart(&consumer, -1), 0);
+
+        /* A new streams group reuses keys of the old one, whose first tombstones were lost. */
+        for (size_t i = later; i < f->written_count; i++) {
+            f->lost[i] = load_u16(f->written[i].key.data) >= STREAMS_KEY_GROUP;
+        }
+        struct fix_thread a = {f, .id = "a"};
+        if (is_classic) {
+            fix_threads_settle(&a, 1);
+            fix_app_failover(&app);
+            size_t written = f->written_count;
+            fix_app_failover(&app);
+            ck_assert_uint_eq(f->written_count, written);
+            ck_assert_str_eq(fix_app_state(f), "Stable");
+        }
+        fix_app_free(&app);
+    }
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {refused_joins_leave_nothing_behind,
                                   a_full_group_refuses_new_members,
                                   other_types_of_group_are_not_taken_over,
+                                  a_classic_group_is_replaced_during_a_rebalance,
                                   unknown_owned_tasks_are_refused,
                                   the_first_topology_stays,
                                   a_group_waits_for_its_topics,
@@ -711,7 +776,8 @@ int main(void)
                                   offsets_are_guarded_while_there_are_members,
                                   offsets_stay_when_the_protocol_changes,
                                   kafkas_records_are_loaded_and_written_alike,
-                                  records_of_other_releases_are_loaded};
+                                  records_of_other_releases_are_loaded,
+                                  a_later_group_displaces_a_skipped_one};
     TCase *tc = tcase_create("streams groups");
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     return fix_run(tc);
