@@ -15,6 +15,7 @@ SIM_SEEDS = {"sim_cluster": 40, "sim_raft": 1200}  # of the others:
 SIM_SEEDS_USUAL = 2000
 
 UNIT_TIMEOUT_S = 120
+EMULATION_SLOWDOWN = 10
 SIM_TIMEOUT_S = 300
 PLANTS_TIMEOUT_S = 1200
 E2E_TIMEOUT_S = 300
@@ -55,9 +56,11 @@ class Test:
 
 def unit_tests() -> Iterator[Test]:
     values = make_values("UNIT_PROGRAMS", "EMULATOR", V=os.environ.get("CRAFT_VARIANT", "asan"))
+    emulator = values["EMULATOR"].split()
+    factor = EMULATION_SLOWDOWN if emulator else 1
+    before = ["env", f"CK_TIMEOUT_MULTIPLIER={factor}", *emulator] if emulator else []
     for program in values["UNIT_PROGRAMS"].split():
-        yield Test(program.split("/tests/", 1)[1], [*values["EMULATOR"].split(), program],
-                   UNIT_TIMEOUT_S)
+        yield Test(program.split("/tests/", 1)[1], [*before, program], UNIT_TIMEOUT_S * factor)
 
 
 def fuzz_tests() -> Iterator[Test]:
