@@ -44,7 +44,8 @@ arm64=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
 sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox netcat-openbsd)
 # The build, the unit tests, and the clients of the end-to-end tests that run there.
 debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kcat openssl procps
-          python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard)
+          python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
+          krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit)
 
 die() {
     echo "deps.sh: $*" >&2

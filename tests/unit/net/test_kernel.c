@@ -120,6 +120,10 @@ static void forbid_mincore(void)
 
 START_TEST(a_service_of_systemd_is_not_killed_for_asking)
 {
+    if (prctl(PR_GET_SECCOMP, 0, 0, 0, 0) < 0) {
+        puts("SKIPPED the filter of systemd: there is no seccomp, as under qemu-user");
+        return;
+    }
     forbid_mincore();
     fetch_from(FS_OVERLAY_CACHED, 2, 100000);
     ck_assert_int_eq(kernel.waits_on_loop, 0);
