@@ -235,8 +235,14 @@ void broker_api_describe_share_group_offsets(void *broker, struct net_request *r
     *d = (struct description){.broker = broker, .req = req, .waiting = 1};
     list_init(&d->partitions);
     d->response.groups = ARENA_ARRAY(&req->arena, (size_t)request->groups_count, TOLD());
+    /* All partitions of a group are listed once, or a small request could take any memory. */
+    struct map listed = {0};
     for (int32_t i = 0; i < request->groups_count; i++) {
-        describe_group(d, request->groups[i], &d->response.groups[d->response.groups_count++]);
+        const ASKED() *asked = &request->groups[i];
+        if (asked->topics_count >= 0 || map_put(&listed, asked->group_id, d) == NULL) {
+            describe_group(d, *asked, &d->response.groups[d->response.groups_count++]);
+        }
     }
+    map_fini(&listed);
     end_summary(d);
 }

@@ -30,27 +30,37 @@ void broker_api_share_group(void *broker, struct net_request *req)
     }
 }
 
-void broker_api_share_group_describe(void *arg, struct net_request *req)
+static void describe_group(const struct broker *broker, struct net_request *req, struct slice id,
+                           struct wire_share_group_describe_response_groups *out)
 {
-    struct broker *broker = arg;
+    const struct wire_share_group_describe_request *request = req->body;
+    const struct group_shard *shard = broker_groups_shard(broker->groups, id);
+    enum err e = broker_share_group_check(broker, id);
+    if (e != ERR_NONE || shard == NULL) {
+        out->group_id = id;
+        out->error_code = err_wire(e != ERR_NONE ? e : ERR_NOT_COORDINATOR);
+        return;
+    }
+    group_shard_describe_share(shard, id, &req->arena, out);
+    if (request->include_authorized_operations && out->error_code == ERR_NONE) {
+        out->authorized_operations = OPERATIONS_GROUP;
+    }
+}
+
+/* A repeated group is described once, or a small request could take any amount of memory. */
+void broker_api_share_group_describe(void *broker, struct net_request *req)
+{
     const struct wire_share_group_describe_request *request = req->body;
     struct wire_share_group_describe_response response = {
         .groups = wire_new_array(&wire_msg_share_group_describe_response_groups, &req->arena,
-                                 request->group_ids_count),
-        .groups_count = request->group_ids_count};
+                                 request->group_ids_count)};
+    struct map seen = {0};
     for (int32_t i = 0; i < request->group_ids_count; i++) {
-        struct wire_share_group_describe_response_groups *group = &response.groups[i];
-        struct group_shard *shard = broker_groups_shard(broker->groups, request->group_ids[i]);
-        enum err e = broker_share_group_check(broker, request->group_ids[i]);
-        if (e != ERR_NONE || shard == NULL) {
-            group->group_id = request->group_ids[i];
-            group->error_code = err_wire(e != ERR_NONE ? e : ERR_NOT_COORDINATOR);
-            continue;
-        }
-        group_shard_describe_share(shard, request->group_ids[i], &req->arena, group);
-        if (request->include_authorized_operations && group->error_code == ERR_NONE) {
-            group->authorized_operations = OPERATIONS_GROUP;
+        if (map_put(&seen, request->group_ids[i], req) == NULL) {
+            describe_group(broker, req, request->group_ids[i],
+                           &response.groups[response.groups_count++]);
         }
     }
+    map_fini(&seen);
     net_reply(req, &response);
 }

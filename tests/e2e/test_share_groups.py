@@ -113,6 +113,11 @@ def members_share_the_partitions(cluster: Cluster) -> None:
             groups = connection.call("ListGroups", 5, TypesFilter=[kind])["Groups"]
             return [(g["ProtocolType"], g["GroupType"]) for g in groups if g["GroupId"] == group.id]
         assert (listed("Share"), listed("consumer")) == ([("share", "share")], [])
+        repeated = connection.call("ShareGroupDescribe", 1, GroupIds=[group.id] * 3)
+        assert len(repeated["Groups"]) == 1, repeated
+        repeated = connection.call("DescribeShareGroupOffsets", 1,
+                                   Groups=[{"GroupId": group.id, "Topics": None}] * 3)
+        assert len(repeated["Groups"]) == 1, repeated
     assert group_counts(cluster, group.coordinator()) == {
         "classic": "0", "consumer": "0", "share": "1", "streams": "0",
         "Empty": "0", "Stable": "1", "Dead": "0"}
