@@ -274,6 +274,7 @@ START_TEST(many_partitions)
 {
     struct fixture f;
     set_up(&f);
+    set(&f, "broker.session.timeout.ms=3600000"); /* these brokers send one heartbeat */
     start(&f);
     WAIT_FOR(&f, controller_server_is_active(f.server));
     for (int32_t id = 1; id <= 3; id++) {
