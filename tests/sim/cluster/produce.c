@@ -34,6 +34,7 @@ struct batch {
     bool failed;      /* an attempt has */
     bool followed;    /* a later batch was sent before this one was acknowledged */
     int32_t sent_to;  /* the broker of the last attempt */
+    bool overtaken;   /* a later batch was acknowledged while this one was in flight */
     bool overtakes;   /* that attempt was made while an earlier batch was in flight to another */
 };
 
@@ -255,6 +256,9 @@ static void batch_acked(struct batch *b, int64_t base_offset)
     p->written = true;
     p->rewound =
         b->failed && (p->rewound || sim_ledger_may_be_forgotten(ledger_of(p), b->first_value));
+    if (b->overtakes && !is_first(b)) {
+        LIST_ENTRY(p->batches.next, struct batch, link)->overtaken = true;
+    }
     if (is_first(b)) {
         p->acked_value = b->first_value + b->count - 1;
     }
@@ -266,13 +270,13 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 }
 
 /* The first batch that is not acknowledged must be the next one for the leader (G-ORDER). It may
- * not be if it failed before, and the leader, which did not know the producer (X-NEW-PRODUCER) or
- * had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch. */
+ * not be if it failed before or was overtaken, and the leader, which did not know the producer
+ * (X-NEW-PRODUCER) or had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch. */
 static bool may_be_out_of_order(const struct batch *b)
 {
     const struct partition *p = b->partition;
     bool unknown = p->acked_value < 0 || sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value);
-    return p->rewound || (b->failed && b->followed && unknown);
+    return p->rewound || (((b->failed && b->followed) || b->overtaken) && unknown);
 }
 
 /* As clients do after an error in the sequence (KIP-360). */
