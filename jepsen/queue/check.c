@@ -266,7 +266,8 @@ static void check_release(const struct check *c, const struct queue_event *relea
             report(c, "count-forgotten", "a released record came again without a higher count", e,
                    release);
         }
-        if (e->count > held->count && e->answered_us < until_us && in_same_epoch(c, e, release)) {
+        if (c->rules->backoff_us > 0 && e->count > held->count && e->answered_us < until_us &&
+            in_same_epoch(c, e, release)) {
             report(c, "early-redelivery", "a released record came again within its back-off", e,
                    release);
         }
