@@ -13,8 +13,9 @@
 #include "jepsen/queue/consumer/consumer.h"
 
 enum {
-    CONSUMERS = 3,
-    TOPICS = ACTIVE_KEYS / PARTITIONS_PER_TOPIC,
+    CONSUMERS = 4,
+    KEYS = 4, /* fewer than the consumers of all programs, so that these share partitions */
+    TOPICS = KEYS / PARTITIONS_PER_TOPIC,
     FIRST_MEMBER = 1000000, /* above the numbers of processes */
     LOOK_MS = 100,
     CRASH_ONE_IN = 150, /* looks */
@@ -219,11 +220,11 @@ static bool step(struct process *process)
 {
     struct queue *queue = process->clients;
     bool spreads = prng_chance(&process->random, 1, 2);
-    int key = (int)prng_below(&process->random, ACTIVE_KEYS);
+    int key = (int)prng_below(&process->random, KEYS);
     int64_t most = max_i64(TXN_STEPS_MAX, process->program->options->burst);
     queue->count = (int)prng_range(&process->random, 1, most);
     for (int i = 0; i < queue->count; i++) {
-        queue->steps[i] = queue_draw_send(process, (key + (spreads ? i : 0)) % ACTIVE_KEYS);
+        queue->steps[i] = queue_draw_send(process, (key + (spreads ? i : 0)) % KEYS);
     }
     return queue_operate(process);
 }
@@ -233,7 +234,9 @@ static bool final(struct process *process)
 {
     struct share *share = process->program->share;
     share->hurries = true;
-    bool done = queue_final(process); /* behind its barriers no thread sends any more */
+    queue_write_last(process, KEYS);
+    bool done = queue_read_last(process); /* behind its barriers no thread sends any more */
+    queue_probe(process);
     share->drains = true;
     for (bool has_time = true; has_time && !share->is_drained;) {
         has_time = process_may_retry(process);

@@ -149,6 +149,14 @@ static bool comes_after(const struct check *c, const struct queue_event *deliver
             (delivery->term == ack->term && delivery->sent_us == ack->sent_us));
 }
 
+/* Did a delivery follow another in the same leader epoch, as their counts show? */
+static bool follows(const struct check *c, const struct queue_event *delivery,
+                    const struct queue_event *earlier)
+{
+    return delivery->count > earlier->count && delivery->answered_us > earlier->sent_us &&
+           in_same_epoch(c, delivery, earlier);
+}
+
 /* The highest delivery count that the record can have. X-SHARE-UNSEEN: any lost fetch counts. */
 static int64_t count_max(const struct check *c)
 {
@@ -231,8 +239,7 @@ static void check_final(const struct check *c, const struct queue_event *ack)
     EACH_EVENT(e, c)
     {
         if (e->kind == QUEUE_DELIVERED &&
-            (comes_after(c, e, ack) ||
-             (held != NULL && in_same_epoch(c, e, ack) && e->count > held->count))) {
+            (comes_after(c, e, ack) || (held != NULL && follows(c, e, held)))) {
             report(c, "redelivered", "a record was delivered after it was accepted or rejected", e,
                    ack);
         }
@@ -266,8 +273,7 @@ static void check_release(const struct check *c, const struct queue_event *relea
             report(c, "count-forgotten", "a released record came again without a higher count", e,
                    release);
         }
-        if (c->rules->backoff_us > 0 && e->count > held->count && e->answered_us < until_us &&
-            in_same_epoch(c, e, release)) {
+        if (c->rules->backoff_us > 0 && follows(c, e, held) && e->answered_us < until_us) {
             report(c, "early-redelivery", "a released record came again within its back-off", e,
                    release);
         }
