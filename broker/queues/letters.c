@@ -273,12 +273,13 @@ static void begin_job(struct queue_partition *p, struct replica *r, struct buf *
     p->letters.job = job;
     job->partition = p;
     job->runs = *take_runs;
-    job->letters = (struct share_letters){.group = arena_dup(&job->arena, p->key.group),
-                                          .topic = arena_dup(&job->arena, slice_str(r->topic)),
-                                          .partition = r->index,
-                                          .runs = (const void *)job->runs.data,
-                                          .count = job->runs.len / sizeof(struct share_run),
-                                          .now_ms = net_wall_ms(r->broker->loop)};
+    job->letters =
+        (struct share_letters){.group = arena_dup(&job->arena, p->key.group),
+                               .topic = arena_dup(&job->arena, slice_str(r->topic)),
+                               .partition = r->index,
+                               .runs = (const void *)job->runs.data,
+                               .count = job->runs.len / sizeof(struct share_run),
+                               .now_ms = p->letters.untimed ? -1 : net_wall_ms(r->broker->loop)};
     job->last = job->letters.runs[0].first;
     job->topic = queue_letter_topic(p, &job->arena);
     if (job->topic == NULL) {
@@ -328,6 +329,7 @@ static void note_failure(struct queue_partition *p, const struct queue_letter_jo
     }
     p->letters.failure = job->failure;
     p->letters.round_failed = true;
+    p->letters.untimed = p->letters.untimed || job->error == ERR_INVALID_TIMESTAMP;
     if (job->failure != QUEUE_LETTER_TOO_LARGE && job->failure != QUEUE_LETTER_READ) {
         p->letters.from = INT64_MAX; /* the others would fail too */
     }

@@ -55,6 +55,7 @@ struct queue_partition {
         int64_t from; /* a round goes through the window once */
         int64_t after_ms;
         bool round_failed;
+        bool untimed; /* the topic's leader has refused the time of this broker's clock */
         enum queue_letter_failure failure;
     } letters;
 

@@ -16,7 +16,7 @@ struct share_letters {
      * offset that has no record there gets a letter without them. */
     struct slice source;
     size_t bytes_max; /* of the batch, unless it has only one letter */
-    int64_t now_ms;
+    int64_t now_ms;   /* their timestamp; -1: none */
 };
 
 /* Builds one batch with a letter for each offset of the runs up to `*last`: as many as fit and as

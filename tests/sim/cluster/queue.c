@@ -222,12 +222,18 @@ static bool is_idle(const struct sim_worker *w)
            ((const struct queue *)w)->is_drained;
 }
 
+static void stop_consumers(struct queue *q)
+{
+    for (; q->count > 0; q->count--) {
+        queue_consumer_free(q->consumers[q->count - 1]);
+    }
+    net_timer_stop(&q->worker.timer);
+}
+
 static void fini(struct sim_worker *w)
 {
     struct queue *q = (struct queue *)w;
-    for (int i = 0; i < q->count; i++) {
-        queue_consumer_free(q->consumers[i]);
-    }
+    stop_consumers(q);
     arena_fini(&q->arena);
 }
 
@@ -276,6 +282,26 @@ static void fail(void *arg, const struct queue_anomaly *anomaly)
     }
 }
 
+/* The requests in flight enter the history when their consumers stop. */
+static void stop_all(const struct sim_load *first)
+{
+    struct sim_world *world = world_of(first);
+    for (struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
+        if (m->client == NULL) {
+            continue;
+        }
+        sim_host_enter(m->host);
+        LIST_EACH(at, &m->client->workers)
+        {
+            struct sim_worker *w = LIST_ENTRY(at, struct sim_worker, link);
+            if (w->load->kind == first->kind && first_load(w->load) == first) {
+                stop_consumers((struct queue *)w);
+            }
+        }
+        sim_host_leave();
+    }
+}
+
 static void check(const struct sim_load *load, const struct metadata_image *image)
 {
     (void)image;
@@ -283,6 +309,7 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     if (load != first) {
         return;
     }
+    stop_all(first);
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         add_records(load, key);
     }
