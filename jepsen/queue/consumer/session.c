@@ -305,7 +305,7 @@ static void next_request(struct queue_session *s)
     s->epoch = ends ? EPOCH_CLOSE : s->epoch;
     if (ends || (acks && prng_chance(&c->prng, 1, 2))) {
         acknowledge(s, renews);
-    } else if (has_work) {
+    } else if (has_work && !c->leaves) { /* or its end would lose a fetch */
         fetch(s, renews);
     } else {
         net_timer_set(&s->timer, QUEUE_PAUSE_MS);

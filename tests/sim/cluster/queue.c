@@ -14,6 +14,7 @@ enum { LOOK_MS = 200, CONSUMERS_MAX = 8, BACKOFF_MAX_FACTOR = 4 };
 struct group {
     struct queue_history history;
     int64_t members;
+    bool has_ended; /* it has no lag, so the fetches in flight acquire nothing */
 };
 
 struct queue {
@@ -110,6 +111,9 @@ static void emit(void *arg, const struct queue_event *event)
     struct sim_world *world = world_of(q->worker.load);
     struct queue_history *history = &group_of(q->worker.load)->history;
     struct queue_event numbered = *event;
+    if (event->kind == QUEUE_LOST_FETCH && group_of(q->worker.load)->has_ended) {
+        return;
+    }
     numbered.line = (int64_t)history->count;
     queue_history_add(history, &numbered);
     if (event->kind == QUEUE_ALIVE) {
@@ -309,6 +313,7 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     if (load != first) {
         return;
     }
+    group_of(first)->has_ended = true;
     stop_all(first);
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         add_records(load, key);
