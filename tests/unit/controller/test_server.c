@@ -1,4 +1,8 @@
 /* One controller with its real log, over loopback. */
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "tests/unit/controller/server_fixture.h"
@@ -8,7 +12,6 @@ START_TEST(a_broker_lives_and_dies)
     struct fixture f;
     set_up(&f);
     start(&f);
-    ck_assert_int_eq(create(&f, "early", 1), ERR_NOT_CONTROLLER);
     WAIT_FOR(&f, controller_server_is_active(f.server));
     ck_assert_int_eq(create(&f, "t", 1), ERR_INVALID_REPLICATION_FACTOR);
     int64_t epoch = register_broker(&f, 1);
@@ -123,6 +126,33 @@ static struct answer forward(struct fixture *f, int16_t api, int16_t version, co
     return a;
 }
 
+/* The other voter's port is bound and refuses connections, so there is never a majority. */
+START_TEST(a_controller_that_is_not_active_says_so)
+{
+    struct fixture f;
+    struct wire_create_topics_request_topics topic = topic_request("t", 2);
+    struct wire_create_topics_request request = {.topics = &topic, .topics_count = 1};
+    struct sockaddr_in other = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof other;
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    ck_assert_int_eq(bind(fd, (struct sockaddr *)&other, size), 0);
+    ck_assert_int_eq(getsockname(fd, (struct sockaddr *)&other, &size), 0);
+    set_up(&f);
+    set(&f,
+        arena_printf(&f.arena, "controller.quorum.voters=3001@127.0.0.1:19999,3002@127.0.0.1:%d",
+                     ntohs(other.sin_port)));
+    start(&f);
+    ck_assert_int_eq(create(&f, "early", 1), ERR_NOT_CONTROLLER);
+    struct answer a = forward(&f, WIRE_API_CREATE_TOPICS, 5, &request);
+    const struct wire_envelope_response *envelope = a.response;
+    ck_assert_int_eq(envelope->error_code, ERR_NOT_CONTROLLER);
+    ck_assert(slice_is_null(envelope->response_data));
+    forget(&a);
+    tear_down(&f);
+    close(fd);
+}
+END_TEST
+
 START_TEST(envelopes_are_opened)
 {
     struct fixture f;
@@ -130,15 +160,10 @@ START_TEST(envelopes_are_opened)
     struct wire_create_topics_request request = {.topics = &topic, .topics_count = 1};
     set_up(&f);
     start(&f);
-    struct answer a = forward(&f, WIRE_API_CREATE_TOPICS, 5, &request);
-    const struct wire_envelope_response *envelope = a.response;
-    ck_assert_int_eq(envelope->error_code, ERR_NOT_CONTROLLER);
-    ck_assert(slice_is_null(envelope->response_data));
-    forget(&a);
     WAIT_FOR(&f, controller_server_is_active(f.server));
     ck_assert(!beat(&f, 1, register_broker(&f, 1)));
-    a = forward(&f, WIRE_API_CREATE_TOPICS, 5, &request);
-    envelope = a.response;
+    struct answer a = forward(&f, WIRE_API_CREATE_TOPICS, 5, &request);
+    const struct wire_envelope_response *envelope = a.response;
     ck_assert_int_eq(envelope->error_code, 0);
     struct reader r = reader_of(envelope->response_data);
     int32_t correlation_id;
@@ -347,5 +372,5 @@ END_TEST
 
 UNIT_MAIN("server", refuses_to_start, who_listens_on_every_address_advertises_where_it_is_dialled,
           a_broker_lives_and_dies, the_log_survives_a_restart, controllers_describe_themselves,
-          envelopes_are_opened, an_election_that_waits_takes_no_more_memory_each_time,
-          many_partitions)
+          a_controller_that_is_not_active_says_so, envelopes_are_opened,
+          an_election_that_waits_takes_no_more_memory_each_time, many_partitions)
