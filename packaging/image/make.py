@@ -23,7 +23,7 @@ import tempfile
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-ROOTS = os.path.join(HERE, "../../build/roots")
+ROOTS = os.path.join(os.path.dirname(os.path.dirname(HERE)), "build/roots")
 PROGRAMS = ["craft", "craft-broker", "craft-controller"]
 # Testcontainers' scripts and </dev/tcp/… need bash; BusyBox's nc has no -z.
 TOOLS = ["bash", "busybox", "nc.openbsd"]
