@@ -53,6 +53,7 @@ struct partition {
     int64_t last_value;  /* that was sent in this epoch; −1: none */
     int64_t acked_value; /* the last one of the batches that are done with; −1: none */
     bool rewound;        /* the leader may have stored an old batch again, and go on from there */
+    bool abandoned;      /* an attempt of this epoch got no response, and may still arrive */
     struct net_timer retry;
 };
 
@@ -271,12 +272,14 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 
 /* The first batch that is not acknowledged must be the next one for the leader (G-ORDER). It may
  * not be if it failed before or was overtaken, and the leader, which did not know the producer
- * (X-NEW-PRODUCER) or had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch. */
+ * (X-NEW-PRODUCER) or had forgotten it (X-FORGOTTEN-PRODUCER), took a later batch; or if
+ * that leader has stored an abandoned attempt at an earlier batch again. */
 static bool may_be_out_of_order(const struct batch *b)
 {
     const struct partition *p = b->partition;
     bool unknown = p->acked_value < 0 || sim_ledger_may_be_forgotten(ledger_of(p), p->acked_value);
-    return p->rewound || (((b->failed && b->followed) || b->overtaken) && unknown);
+    bool late_copy = p->abandoned && p->acked_value >= 0;
+    return p->rewound || (((b->failed && b->followed) || b->overtaken || late_copy) && unknown);
 }
 
 /* As clients do after an error in the sequence (KIP-360). */
@@ -289,6 +292,7 @@ static void bump_epoch(struct partition *p)
     p->last_value = -1;
     p->acked_value = -1;
     p->rewound = false;
+    p->abandoned = false;
 }
 
 static void batch_refused(struct batch *b, enum err e)
@@ -319,6 +323,7 @@ static void on_produced(void *arg, enum err e, const void *response, struct net_
     int64_t offset = -1;
     b->call = NULL;
     p->in_flight--;
+    p->abandoned |= e != ERR_NONE;
     if (e == ERR_NONE) {
         const struct wire_produce_response_responses_partition_responses *answer =
             &r->responses[0].partition_responses[0];
