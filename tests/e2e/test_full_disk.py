@@ -390,11 +390,12 @@ def journal_on_a_full_disk(kind: str) -> None:
         def write(count: int) -> None:
             wait_for(lambda: node.produce("synced") == NONE, PATIENCE_S, "a write")
             wait_for(lambda: metric("craft_journal_size_bytes"), PATIENCE_S, "a journal")
+            before = metric("craft_journal_entries_total")
             assert [node.produce("synced") for _ in range(count - 1)] == [NONE] * (count - 1)
+            assert metric("craft_journal_entries_total") == before + count - 1
         node.wait_until_ready()
         node.craft("topic", "create", "synced", "--config", "flush.messages=1")
         write(100)
-        assert metric("craft_journal_entries_total") == 99
         node.kill()
         disk.lose_power()
         assert os.path.getsize(segment) < 50 * 20000, "the power cut took too little"

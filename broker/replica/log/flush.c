@@ -154,7 +154,10 @@ void replica_flush_committed(struct replica *r)
 
 void replica_flush_directly(struct replica *r)
 {
-    r->flush.names_only = false;
+    if (r->flush.names_only) { /* they go with this flush */
+        net_timer_stop(&r->flush.timer);
+        r->flush.names_only = false;
+    }
     begin(r);
 }
 
@@ -162,8 +165,7 @@ void replica_flush_directly(struct replica *r)
 static void begin_due(struct replica *r)
 {
     if (!goes_to_journal(r) && r->flush.running == NULL) {
-        r->flush.names_only = false;
-        begin(r);
+        replica_flush_directly(r);
     }
 }
 

@@ -331,6 +331,7 @@ START_TEST(with_flush_messages_records_count_when_they_are_durable)
     for (int i = 0; i < WRITES; i++) {
         lead(r, &append);
         ck_assert_int_eq(append.base_offset, i);
+        ck_assert(!net_timer_is_set(&r->flush.timer)); /* the new log's names go with this flush */
         acks[i].only_here = true;
         acks[i].done = on_written;
         ck_assert(!replica_wait_acked(r, &acks[i], append.required_offset, &e));
