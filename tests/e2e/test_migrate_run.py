@@ -65,7 +65,8 @@ def install_package() -> bool:
                                 "-a", "-x", DIR], capture_output=True).returncode == 0
     owner = CRAFT_ID if has_users else 0
     for name, text in (("passwd", f"root:x:0:0::/:/bin/sh\ncraft:x:{owner}:{owner}::/:/bin/sh\n"),
-                       ("hosts", "".join(f"127.0.1.{10 + n} kafka-{n}\n" for n in (1, 2, 3)))):
+                       ("hosts", "127.0.0.1 localhost\n" +
+                        "".join(f"127.0.1.{10 + n} kafka-{n}\n" for n in (1, 2, 3)))):
         os.rename(write(f"/etc/{name}.new", text), f"/etc/{name}")
     os.chown("/etc/craft", 0, owner)
     os.chmod("/etc/craft", 0o750)

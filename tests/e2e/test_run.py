@@ -138,7 +138,10 @@ def the_first_process_of_a_container_stops_on_an_early_sigterm() -> None:
     first = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"]
     if subprocess.run([*first, "true"], capture_output=True).returncode != 0:
         raise Skip("no PID namespace can be made")
-    node = Node()
+    node = Node(PROCESS_ROLES="broker,controller", NODE_ID="1")  # with a quorum there is no note
+    controller = node.env["KAFKA_LISTENERS"].split("CONTROLLER://")[1]
+    node.env |= {"KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{controller}",
+                 "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER"}
     # The pipe is full, so it waits with the line about formatting, before the node has a handler.
     source, sink = os.pipe()
     os.write(sink, b" " * fcntl.fcntl(sink, fcntl.F_GETPIPE_SZ))

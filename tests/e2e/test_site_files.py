@@ -253,6 +253,8 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
         assert create(admin, "t", {}) == 0
         heartbeat = admin.call("ConsumerGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
         assert heartbeat["ErrorCode"] == UNSUPPORTED_VERSION, heartbeat
+        heartbeat = admin.call("StreamsGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
+        assert heartbeat["ErrorCode"] != UNSUPPORTED_VERSION, heartbeat
         voter = admin.call("AddRaftVoter", 0, ClusterId=ID, TimeoutMs=1, VoterId=2,
                            VoterDirectoryId=b"\1" * 16,
                            Listeners=[{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": 1}])
@@ -263,7 +265,6 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
             pass
         else:
             raise AssertionError("a request over the listener's own limit was read")
-    assert "names share or streams" in site.log.read_text()
 
 
 @case
