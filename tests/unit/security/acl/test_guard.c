@@ -89,6 +89,18 @@ static void fill_below(const struct wire_message *item, void *in, const struct w
     fill_below(next, below, inner + 1, arena);
 }
 
+/* An item may name both a group and a topic, and then needs both. */
+static void name_item(const struct wire_message *item, void *at, const char *field,
+                      const char *name)
+{
+    int16_t version = wire_version_max(item);
+    if (wire_field_has(item, "GroupId", version) && wire_field_has(item, "Topic", version)) {
+        *(struct slice *)wire_field_at(item, at, "GroupId") = slice_str(SEEN);
+        *(struct slice *)wire_field_at(item, at, "Topic") = slice_str(SEEN);
+    }
+    *(struct slice *)wire_field_at(item, at, field) = slice_str(name);
+}
+
 /* A list of two: structures with names, or names. */
 static void put_two(const struct wire_message *owner, void *in, const char *list, const char *field,
                     struct arena *arena)
@@ -102,8 +114,8 @@ static void put_two(const struct wire_message *owner, void *in, const char *list
         return;
     }
     char *items = wire_new_array(item, arena, 2);
-    *(struct slice *)wire_field_at(item, items, field) = slice_str(SEEN);
-    *(struct slice *)wire_field_at(item, items + wire_size(item), field) = slice_str(HIDDEN);
+    name_item(item, items, field, SEEN);
+    name_item(item, items + wire_size(item), field, HIDDEN);
     if (wire_field_has(item, "ResourceType", wire_version_max(item))) {
         wire_field_set(item, items, "ResourceType", METADATA_CONFIG_TOPIC);
         wire_field_set(item, items + wire_size(item), "ResourceType", METADATA_CONFIG_TOPIC);
