@@ -4,7 +4,8 @@
     scripts/clang_tidy.py            all of them
     scripts/clang_tidy.py FILE...    only these, unless they are exempt
 
-A file is skipped if it has passed with the same checks and the same preprocessed text.
+A file is skipped if it has passed with the same release, checks and preprocessed text, in another
+clone too: that is noted in ~/.cache/craft-clang-tidy.
 """
 import concurrent.futures
 import hashlib
@@ -17,7 +18,9 @@ import sys
 from tree import ROOT, Report, make_values, read, tracked
 
 EXEMPT = "scripts/clang_tidy_exempt.txt"
-PASSED = os.path.join(ROOT, "build/.clang-tidy")
+CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+RELEASE = hashlib.sha256(subprocess.check_output(["clang-tidy", "--version"])).hexdigest()[:16]
+PASSED = os.path.join(CACHE, "craft-clang-tidy", RELEASE)
 
 
 def exempt_files() -> set[str]:
