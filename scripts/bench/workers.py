@@ -59,7 +59,9 @@ def backlog_of(records: int, record_bytes: int, per_batch: int, per_fetch: int) 
             written = pump_fleet(cluster, topic, 600, "--connections", 4, "--batches", 1,
                                  "--records", per_batch, "--record-bytes", record_bytes,
                                  "--total", records)
+            # Apache Kafka scans all that fetch.max.bytes allows, however few records are wanted.
             yield lambda seconds: consume(cluster, topic, seconds, "--records", per_fetch,
+                                          "--bytes", 2 * per_fetch * record_bytes,
                                           "--total", int(written["records"] * READ_SHARE))
 
     return load

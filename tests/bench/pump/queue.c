@@ -6,6 +6,7 @@
  *
  *     --consumers N       50
  *     --records N         of a fetch: 500, the default of max.poll.records
+ *     --bytes N           of a fetch: 50 MiB, the default of fetch.max.bytes
  *     --total N           ends after so many records, if that is earlier
  *
  * A record counts when its acceptance is confirmed; the time runs from the first delivery. */
@@ -30,6 +31,7 @@ struct consumer {
 struct queue {
     size_t consumers;
     size_t records;
+    size_t bytes;
     size_t total;
     const char *group;
     struct topic topic;
@@ -49,7 +51,7 @@ static void send_fetch(const struct queue *q, struct consumer *c,
                                                .share_session_epoch = c->epoch,
                                                .max_wait_ms = MAX_WAIT_MS,
                                                .min_bytes = 1,
-                                               .max_bytes = RESPONSE_BYTES_MAX,
+                                               .max_bytes = (int32_t)q->bytes,
                                                .max_records = (int32_t)q->records,
                                                .batch_size = (int32_t)q->records,
                                                .topics = &topic,
@@ -114,9 +116,10 @@ static void read_options(struct queue *q, int argc, char **argv)
 {
     static const struct option options[] = {{"consumers", required_argument, NULL, 0},
                                             {"records", required_argument, NULL, 0},
+                                            {"bytes", required_argument, NULL, 0},
                                             {"total", required_argument, NULL, 0},
                                             {NULL, 0, NULL, 0}};
-    size_t *values[] = {&q->consumers, &q->records, &q->total};
+    size_t *values[] = {&q->consumers, &q->records, &q->bytes, &q->total};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -146,7 +149,8 @@ static void run(struct queue *q, int epoll, int64_t duration_ns)
 void pump_queue(int argc, char **argv)
 {
     struct arena arena = {0};
-    struct queue q = {.consumers = 50, .records = 500, .total = INT32_MAX};
+    struct queue q = {
+        .consumers = 50, .records = 500, .bytes = RESPONSE_BYTES_MAX, .total = INT32_MAX};
     read_options(&q, argc, argv);
     q.topic = topic_describe(argv[optind], argv[optind + 1], &arena);
     q.group = argv[optind + 2];
