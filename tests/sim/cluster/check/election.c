@@ -117,6 +117,9 @@ static bool has_more(struct log_end a, struct log_end b, int64_t least)
     if ((a.offset < least) != (b.offset < least)) {
         return b.offset < least;
     }
+    if (b.epoch < 0) {
+        return a.offset > b.offset;
+    }
     return a.epoch != b.epoch ? a.epoch > b.epoch : a.offset > b.offset;
 }
 
