@@ -1,10 +1,10 @@
 /* Reading batch headers one after the other, a page at a time where batches are small. */
 #include "store/log_private.h"
 
-static enum err begin(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end,
-                      bool nowait)
+/* Takes over a pin of the file. */
+static void start(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end,
+                  bool nowait)
 {
-    TRY(store_file_pin_to_read(file, nowait));
     walk->nowait = nowait;
     walk->file = file;
     walk->position = position;
@@ -12,6 +12,13 @@ static enum err begin(struct walk *walk, struct store_file *file, uint32_t posit
     walk->chunk_at = 0;
     walk->chunk_len = 0;
     walk->want = WALK_CHUNK;
+}
+
+static enum err begin(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end,
+                      bool nowait)
+{
+    TRY(store_file_pin_to_read(file, nowait));
+    start(walk, file, position, end, nowait);
     return ERR_NONE;
 }
 
@@ -88,7 +95,8 @@ enum err store_read_scan(const struct store_read *read, bool nowait, store_batch
         return ERR_NONE;
     }
     uint32_t position = (uint32_t)read->position;
-    TRY(begin(&walk, read->file, position, position + read->length, nowait));
+    store_file_pin_again(read->file); /* the log may have dropped it since the piece was found */
+    start(&walk, read->file, position, position + read->length, nowait);
     while (goes_on) {
         e = next(&walk, &batch, &goes_on, true);
         goes_on = e == ERR_NONE && goes_on && each(arg, &batch);

@@ -127,6 +127,13 @@ START_TEST(nothing_above_the_end_offset_is_read)
 }
 END_TEST
 
+static bool count_batch(void *count, const struct store_batch *batch)
+{
+    (void)batch;
+    ++*(int *)count;
+    return true;
+}
+
 START_TEST(a_piece_outlives_its_segment)
 {
     struct log_bench b;
@@ -141,6 +148,9 @@ START_TEST(a_piece_outlives_its_segment)
     ck_assert_uint_le(read.length, sizeof bytes);
     ck_assert_int_eq(store_read_copy(&read, bytes), ERR_NONE);
     ck_assert_uint_eq(load_u64(bytes), 0);
+    int batches = 0;
+    ck_assert_int_eq(store_read_scan(&read, false, count_batch, &batches), ERR_NONE);
+    ck_assert_int_eq(batches, 3);
     store_read_done(&read);
     log_bench_fini(&b);
 }
