@@ -191,7 +191,8 @@ static void on_failed(void *arg, const char *what)
 {
     struct sim_machine *m = arg;
     sim_net_trace(m->world->net, "the process ends: %s", what);
-    if (m->end != SIM_END_NOT) {
+    /* A crashed process that is being freed may still call its halted disk. */
+    if (m->end != SIM_END_NOT || !sim_host_is_up(m->host)) {
         return;
     }
     m->end = SIM_END_FAILED;
