@@ -7,6 +7,7 @@
  *   queues/       share partitions and share sessions; drives share/
  *   clients/      listeners, fetch sessions, what is known of a client, hints of new leaders
  *   coordinator/  drives the coordinators of groups, transactions and share state that are led here
+ *   tiered/       copies logs to the object store, and reads them from there
  *   fetcher/      followers pull from their leaders
  *   cleaner/      compacts logs
  *   link/         to the controllers: the channel, registration and heartbeats, forwarded requests,
@@ -51,6 +52,7 @@ struct broker_sessions;
 struct broker_share_asks;
 struct broker_share_states;
 struct broker_telemetry;
+struct broker_tiered;
 struct broker_console;
 struct broker_peers;
 struct broker_txn_asks;
@@ -58,6 +60,7 @@ struct broker_txns;
 struct daemon_alterer;
 struct daemon_door;
 struct node;
+struct objects;
 struct replica;
 
 /* What lower rooms tell upper ones, each of which knows those below it and nobody above.
@@ -69,6 +72,7 @@ enum broker_news {
     BROKER_NEWS_READY,     /* its log is there again */
     BROKER_NEWS_LOG,       /* its log has more records or another start */
     BROKER_NEWS_TRUNCATED, /* its log was truncated */
+    BROKER_NEWS_REMOTE,    /* its remote pointer, or what it needs of the store, has changed */
     BROKER_NEWS_STOPS,     /* what it was it is no more; who waited has been told */
     BROKER_NEWS_GOES,      /* it is about to be freed */
     BROKER_NEWS_ISR,       /* it wants another ISR */
@@ -142,6 +146,8 @@ struct broker {
     struct broker_producer_ids *producer_ids;
     struct broker_replicas *replicas;
     struct broker_cleaner *cleaner; /* NULL: logs are not compacted */
+    struct objects *objects;        /* NULL: this broker has no object store */
+    struct broker_tiered *tiered;
     struct broker_fetchers *fetchers;
     struct broker_isr *isr;
     struct broker_assign *assign;

@@ -63,6 +63,8 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
     case BROKER_NEWS_TRUNCATED:
         replica_move_cut(r);
         break;
+    case BROKER_NEWS_REMOTE:
+        break;
     case BROKER_NEWS_STOPS:
         forget(r);
         resign(broker, r);

@@ -15,7 +15,7 @@ FLOORS = {
     "lib/net/os": 1,  # tests/sim/net takes its place in simulations
     "raft": 2, "metadata": 2, "lib/store": 2,
     "lib/security": 2.3, "lib/net": 2.6,
-    "raft/node": 3,
+    "raft/node": 3, "lib/objects": 3, "lib/remote": 3,
     "lib/daemon": 3.5,  # the landing in front of the executables: what they have in common
     "migrate": 3.7,  # from Apache Kafka's ZooKeeper
     "controller": 4, "broker": 4, "cli": 4,
@@ -51,6 +51,7 @@ ROOMS = {
     "broker/broker": 1,  # what all share
     "broker/permit": 2, "broker/replica": 2,
     "broker/link": 3, "broker/fetcher": 3,
+    "broker/tiered": 3.5,
     "broker/cleaner": 4, "broker/coordinator": 4,
     "broker/clients": 5,
     "broker/queues": 5,
@@ -76,6 +77,8 @@ PUBLIC = {
     "lib/security/security": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
+    "lib/objects": "objects.h",
+    "lib/remote": "remote.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
     "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "
                   "node_login.h providers.h settings_load.h",
@@ -101,6 +104,7 @@ PUBLIC = {
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",
+    "broker/tiered": "tiered.h",
     "broker/cleaner": "cleaner.h",
     "broker/coordinator": ["groups.h", "log_ends.h", "txns.h", "txn_ask.h", "share_ask.h",
                            "share_states.h"],

@@ -13,6 +13,7 @@
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
+ *   log/remote.h     the part of the log that is in the object store
  *   log/cut.h        truncating a log that has diverged from its leader's
  *   log/compact.h    what compaction needs of it
  *   log/log.h        its settings
@@ -62,6 +63,7 @@ struct replica_claim;
 struct replica_flush;
 struct replica_job;
 struct replica_move;
+struct replica_remote;
 
 struct replica {
     struct broker *broker;
@@ -120,6 +122,9 @@ struct replica {
         bool running;    /* a thread reads the log */
         bool impossible; /* it has bytes that are no records */
     } compaction;
+
+    /* Of log/remote.h and broker/tiered; NULL: the partition is not tiered. */
+    struct replica_remote *remote;
 
     /* Of broker/link/assign.c, which tells the controller the directory. */
     struct {

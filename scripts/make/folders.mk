@@ -1,5 +1,6 @@
 # One static library for each folder, and which others it may use.
 FOLDERS := lib/base proto proto/kafka raft metadata lib/store lib/security lib/net/os lib/net \
+           lib/objects lib/remote \
            raft/node lib/daemon migrate controller broker broker/combined cli cli/dev \
            tests/sim/net tests/sim/fs tests/sim/cluster jepsen/client jepsen/check \
            jepsen/queue jepsen/queue/consumer
@@ -35,8 +36,11 @@ NEEDS_lib/store := $(PROTOCOL) lib/store
 NEEDS_lib/security := $(NEEDS_metadata) lib/security
 NEEDS_lib/net/os := lib/base lib/net/os
 NEEDS_lib/net := $(PROTOCOL) lib/security lib/net/os lib/net
+NEEDS_lib/objects := $(NEEDS_metadata) lib/store lib/net lib/objects
+NEEDS_lib/remote := $(NEEDS_metadata) lib/store lib/remote
 NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
-NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net raft/node lib/daemon
+NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
+                    raft/node lib/daemon
 NEEDS_migrate := $(NEEDS_lib/daemon) migrate
 NEEDS_controller := $(NEEDS_lib/daemon) controller
 NEEDS_broker := $(NEEDS_lib/daemon) broker

@@ -1,0 +1,26 @@
+/* Tiered storage on a broker: leaders copy their logs to the object store, and every replica reads
+ * from there what it no longer has. docs/tiered-storage-design.md has the protocol.
+ *
+ *   cache.h   manifests, footers and blocks, downloaded once
+ *
+ * Everything here runs on the main loop, and never waits for the store or a disk. */
+#ifndef BROKER_TIERED_TIERED_H
+#define BROKER_TIERED_TIERED_H
+
+#include "broker/replica/replica.h"
+#include "broker/tiered/cache.h"
+
+/* Opens the store if the settings name one. Errors: ERR_CONFIG, with a sentence in `why`. */
+enum err broker_tiered_start(struct broker *broker, struct buf *why) MUST_USE;
+void broker_tiered_stop(struct broker *broker);
+
+/* Every event about a replica. */
+void broker_tiered_notify(struct replica *r, enum broker_news news);
+
+/* NULL: this broker has no store. */
+struct tiered_cache *broker_tiered_cache(const struct broker *broker);
+
+/* Where the replica's objects are. `r->remote` is not NULL. */
+struct remote_partition tiered_partition(const struct replica *r);
+
+#endif
