@@ -20,6 +20,7 @@ struct daemon_own_controller;
 struct metadata_image;
 struct net_loop;
 struct node;
+struct objects_backend;
 struct partition;
 struct producers;
 struct settings;
@@ -33,6 +34,7 @@ struct broker_server_options {
     int socket_loop_count;
     struct net_offload *offload; /* for replication, beside them; may be NULL */
     const struct store_fs *fs;
+    const struct objects_backend *objects; /* NULL: the object store that the settings name */
     const struct settings *settings;
     struct log *log;
     uint64_t seed;

@@ -21,6 +21,7 @@ struct controller_server;
 struct metadata_image;
 struct net_loop;
 struct node;
+struct objects_backend;
 struct settings;
 struct store_fs;
 
@@ -28,6 +29,7 @@ struct store_fs;
 struct controller_server_options {
     struct net_loop *loop;
     const struct store_fs *fs;
+    const struct objects_backend *objects; /* NULL: the object store that the settings name */
     const struct settings *settings;
     struct log *log;
     uint64_t seed; /* of timers, placement and ids; differs between nodes and between runs */

@@ -77,7 +77,7 @@ PUBLIC = {
     "lib/security/security": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
-    "lib/objects": "objects.h",
+    "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
     "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "

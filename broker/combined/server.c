@@ -36,6 +36,7 @@ static enum err make_controller(struct combined_server *server, struct buf *why)
     const struct broker_server_options *given = &server->options;
     struct controller_server_options options = {.loop = given->loop,
                                                 .fs = given->fs,
+                                                .objects = given->objects,
                                                 .settings = given->settings,
                                                 .log = given->log,
                                                 .seed = ~given->seed,

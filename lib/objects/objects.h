@@ -21,6 +21,7 @@
 struct log;
 struct net_loop;
 struct objects;
+struct objects_backend;
 struct objects_op;
 struct settings;
 struct store_fs;
@@ -79,11 +80,13 @@ struct objects_options {
     const struct log *log;
     const struct settings *settings; /* craft.remote.*; read during the call */
     const struct store_fs *fs;       /* for a directory store */
+    uint64_t seed;                   /* of the jitter of retries */
     /* Not NULL: used in place of what the settings name (backend.h). For the simulator. */
     const struct objects_backend *backend;
 };
 
-/* `*out` is NULL if remote.log.storage.system.enable is off. Sends nothing.
+/* `*out` is NULL if remote.log.storage.system.enable is off, or if no store is configured, which is
+ * logged as a warning. Sends nothing.
  * Errors: ERR_CONFIG, with a sentence in `why`. */
 enum err objects_open(const struct objects_options *options, struct objects **out,
                       struct buf *why) MUST_USE;
@@ -103,5 +106,9 @@ struct objects_health {
 
 /* Its strings are valid until the loop goes on. */
 struct objects_health objects_health(const struct objects *store);
+
+/* A reader has found an object missing or corrupt. The store counts as failing for a minute,
+ * whatever other requests do. */
+void objects_report_damage(struct objects *store, const char *why);
 
 #endif

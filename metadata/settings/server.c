@@ -85,68 +85,7 @@ const struct setting settings_server_rows[] = {
     KNOWN("controller.socket.timeout.ms", INT, "30000", NULL, READ_ONLY, NULL),
     ACTS("cordoned.log.dirs", LIST, "", NULL, PER_BROKER, NULL,
          "Log directories that keep their replicas and take no new ones; * means all."),
-    ACTS("craft.broker.disconnect.grace.ms", INT, "1000", "0..", READ_ONLY, NULL,
-         "A broker whose connection to the controller closed is fenced unless it reconnects within "
-         "this time; broker.session.timeout.ms also applies."),
-    ACTS("craft.client.telemetry.interval.ms", INT, "0", "0..", READ_ONLY, NULL,
-         "With craft.http.listener: the interval at which clients push their metrics (KIP-714) for "
-         "/metrics; 0: never."),
-    ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
-         "The console may create, configure and delete topics, produce records, and reset or "
-         "delete groups, within its user's ACLs."),
-    ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
-         "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
-         "disk, so that the node can run and start when the disk is full; 0: none."),
-    ACTS_INTERNAL(
-        "craft.features.max", STRING, "", NULL, READ_ONLY, NULL,
-        "For tests of upgrades: FEATURE=LEVEL,… this node supports no higher levels than these, "
-        "as if it were an older release."),
-    ACTS("craft.format.cluster.id", STRING, NULL, NULL, READ_ONLY, NULL,
-         "Format empty log directories with this cluster id at startup, for containers and "
-         "development. Unsafe for a static voter that has lost its disk. Data of another cluster "
-         "is rejected."),
-    ACTS("craft.http.listener", STRING, "", NULL, READ_ONLY, NULL,
-         "HTTP address for /metrics, /health/live, /health/ready and a broker's console, such as "
-         "127.0.0.1:9404 or :9404. https://:9404 uses TLS, with the settings ssl.… or "
-         "listener.name.https.ssl.…. Off if not set. /metrics names all topics and groups; see "
-         "craft.http.metrics.token."),
-    ACTS("craft.http.metrics.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-         "The bearer token that /metrics requires. If not set, /metrics is open."),
-    ACTS("craft.ignored.settings", LIST, "", NULL, READ_ONLY, NULL,
-         "Unsupported settings, and system properties of KAFKA_OPTS, to ignore instead of "
-         "rejecting. Their restrictions are then not enforced."),
-    ACTS("craft.ignored.stored.settings", LIST, "", NULL, READ_ONLY, NULL,
-         "For repairs: per-broker settings whose stored values this node ignores in favour of its "
-         "file, even if the file is less strict."),
-    ACTS("craft.jaas.file", STRING, NULL, NULL, READ_ONLY, NULL,
-         "A JAAS file, read at startup. The default is -Djava.security.auth.login.config in "
-         "KAFKA_OPTS."),
-    ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-                  "Set by the node: what the JAAS file held at start."),
-    ACTS("craft.journal.bytes", LONG, "134217728", "0..2147483648", READ_ONLY, NULL,
-         "Size of the journal of a log directory that has topics with flush.messages or flush.ms; "
-         "at most a sixteenth of its disk and at least 64 KiB. 0: each log is synced by itself."),
-    ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-                  "Set by the node: the JVM options of its environment."),
-    ACTS("craft.log.inline.write.bytes", INT, "262144", "0..", READ_ONLY, NULL,
-         "When the I/O threads of a log directory are idle, the main loop appends up to this many "
-         "bytes itself, which lowers the latency of a quiet broker. 0: it never does."),
-    ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
-         "/metrics has series for every partition; false: sums per topic, for nodes with many "
-         "thousands."),
-    ACTS("craft.migration.cluster.id", STRING, NULL, NULL, READ_ONLY, NULL,
-         "A craft-controller whose directory is not formatted waits for `craft migrate run` to "
-         "send it the metadata of this cluster. Until then it takes no part in the quorum. Needs "
-         "controller.quorum.voters."),
-    ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
-         "Decompress produced batches to validate their records, as Kafka does; false saves CPU "
-         "time but may store a batch that no consumer can read."),
-    ACTS("craft.sasl.oauthbearer.unsecured", BOOLEAN, "false", NULL, READ_ONLY, NULL,
-         "OAUTHBEARER accepts only unsigned tokens, so any client can claim any identity. For "
-         "development only."),
-    ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
-         "When every eligible replica of a partition has crashed, the controller waits this long "
-         "for replicas that are still down before it elects the longest log."),
+#include "metadata/settings/server_craft.inc"
     KNOWN("create.topic.policy.class.name", CLASS, NULL, NULL, READ_ONLY, NULL),
     ACTS("default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
          "Default replication factor of new topics."),
@@ -527,7 +466,9 @@ const struct setting settings_server_rows[] = {
     KNOWN("remote.log.storage.manager.class.name", STRING, NULL, "!", READ_ONLY, NULL),
     KNOWN("remote.log.storage.manager.class.path", STRING, NULL, NULL, READ_ONLY, NULL),
     KNOWN("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", "!", READ_ONLY, NULL),
-    KNOWN("remote.log.storage.system.enable", BOOLEAN, "false", NULL, READ_ONLY, NULL),
+    ACTS("remote.log.storage.system.enable", BOOLEAN, "false", NULL, READ_ONLY, NULL,
+         "Tiered storage, on brokers and controllers. It needs a store: craft.remote.s3.endpoint "
+         "and craft.remote.s3.bucket, or craft.remote.directory."),
     ACTS("replica.fetch.backoff.ms", INT, "1000", "0..", READ_ONLY, NULL,
          "Backoff after a failed fetch of a partition."),
     ACTS("replica.fetch.max.bytes", INT, "1048576", "0..", READ_ONLY, NULL,

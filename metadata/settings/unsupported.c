@@ -8,9 +8,6 @@
 #define PROVIDERS "org.apache.kafka.common.config.provider."
 #define PROVIDER_CLASS "config.providers.ALIAS.class"
 #define NO_JAVA "craft runs no Java classes, so "
-#define NO_TIERS \
-    "craft has no tiered storage: all records stay on the brokers' disks until retention.ms or " \
-    "retention.bytes deletes them. Size those for the disks"
 #define NO_TIME_DIFFERENCE \
     "it was removed in Apache Kafka 4, so timestamps would not be checked. Set " \
     "[log.]message.timestamp.before.max.ms and [log.]message.timestamp.after.max.ms"
@@ -55,8 +52,6 @@ static const struct settings_unsupported rows[] = {
     {"principal.builder.class", SECURITY "authenticator.DefaultKafkaPrincipalBuilder",
      NO_JAVA "clients would have other names, which ACLs and quotas would miss. Use "
              "ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"},
-    {"remote.log.storage.system.enable", NULL, NO_TIERS},
-    {"remote.storage.enable", NULL, NO_TIERS},
     {"replica.selector.class",
      "org.apache.kafka.common.replica.RackAwareReplicaSelector,"
      "org.apache.kafka.common.replica.LeaderSelector",

@@ -316,22 +316,23 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
     for name in ("create.topic.policy.class.name", handler, "com.sun.net.ssl.checkRevocation"):
         assert f"{name} is not supported" in said, said
     named = f"create.topic.policy.class.name,{handler},com.sun.net.ssl.checkRevocation"
-    tiered = {"remote.storage.enable": "true"}
+    limit = "max.decompressed.message.bytes"
+    limited = {limit: "1000"}
     builder: dict[str, str | None] = {"principal.builder.class": "com.example.Names"}
-    lenient = f"craft.ignored.settings={named},remote.storage.enable,principal.builder.class"
+    lenient = f"craft.ignored.settings={named},{limit},principal.builder.class"
     with site.running("--override", lenient), site.admin() as admin:
-        assert create(admin, "old", tiered) == create(admin, "older", tiered) == 0
-        assert create(admin, "local", {"remote.storage.enable": "false"}) == 0
+        assert create(admin, "old", limited) == create(admin, "older", limited) == 0
+        assert create(admin, "local", {limit: "2147483639"}) == 0
         assert alter(admin, BROKER, "1", builder) == (0, "")
     with site.running("--override", f"craft.ignored.settings={named}"), site.admin() as admin:
-        assert create(admin, "new", tiered) == INVALID_CONFIG
-        assert create(admin, "new", {"remote.storage.enable": "false"}) == 0
-        code, message = alter(admin, TOPIC, "new", {**tiered})
-        assert code == INVALID_CONFIG and "no tiered storage" in message, message
-        assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **tiered}) == (0, "")
+        assert create(admin, "new", limited) == INVALID_CONFIG
+        assert create(admin, "new", {limit: "2147483639"}) == 0
+        code, message = alter(admin, TOPIC, "new", {**limited})
+        assert code == INVALID_CONFIG and "larger records" in message, message
+        assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **limited}) == (0, "")
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
         assert "is not supported name=principal.builder.class" in site.log.read_text()
-        assert site.log.read_text().count("name=remote.storage.enable topics=2 first=old ") == 1
+        assert site.log.read_text().count(f"name={limit} topics=2 first=old ") == 1
         assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
         assert alter(admin, BROKER, "1", builder)[0] == INVALID_CONFIG
 

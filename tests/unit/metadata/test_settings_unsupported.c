@@ -17,8 +17,9 @@ static const char *const harmless[] = {
     "compression.*.level", "*.topic.compression.codec", "*preallocate",
     /* A node that cannot register keeps trying, and is not ready meanwhile. */
     "initial.broker.registration.timeout.ms", "server.max.startup.time.ms",
-    /* They configure a feature whose switch is refused, or whose requests are. */
+    /* They tune or name the plug-ins of Kafka's tiered storage. */
     "remote.*", "log.remote.*", "*local.retention.*", "follower.fetch.last.tiered.offset.enable",
+    /* They configure a feature whose requests are refused. */
     "unstable.*",
     /* Apache Kafka 4 has dropped them, and they neither admit nor refuse a client or a record. */
     "zookeeper.*", "password.encoder.*", "broker.id.generation.enable", "reserved.broker.max.id",

@@ -1,0 +1,119 @@
+/* The rows craft.… of server.c's table: the settings that Apache Kafka does not have. */
+    ACTS("craft.broker.disconnect.grace.ms", INT, "1000", "0..", READ_ONLY, NULL,
+         "A broker whose connection to the controller closed is fenced unless it reconnects within "
+         "this time; broker.session.timeout.ms also applies."),
+    ACTS("craft.client.telemetry.interval.ms", INT, "0", "0..", READ_ONLY, NULL,
+         "With craft.http.listener: the interval at which clients push their metrics (KIP-714) for "
+         "/metrics; 0: never."),
+    ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
+         "The console may create, configure and delete topics, produce records, and reset or "
+         "delete groups, within its user's ACLs."),
+    ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
+         "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
+         "disk, so that the node can run and start when the disk is full; 0: none."),
+    ACTS_INTERNAL(
+        "craft.features.max", STRING, "", NULL, READ_ONLY, NULL,
+        "For tests of upgrades: FEATURE=LEVEL,… this node supports no higher levels than these, "
+        "as if it were an older release."),
+    ACTS("craft.format.cluster.id", STRING, NULL, NULL, READ_ONLY, NULL,
+         "Format empty log directories with this cluster id at startup, for containers and "
+         "development. Unsafe for a static voter that has lost its disk. Data of another cluster "
+         "is rejected."),
+    ACTS("craft.http.listener", STRING, "", NULL, READ_ONLY, NULL,
+         "HTTP address for /metrics, /health/live, /health/ready and a broker's console, such as "
+         "127.0.0.1:9404 or :9404. https://:9404 uses TLS, with the settings ssl.… or "
+         "listener.name.https.ssl.…. Off if not set. /metrics names all topics and groups; see "
+         "craft.http.metrics.token."),
+    ACTS("craft.http.metrics.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The bearer token that /metrics requires. If not set, /metrics is open."),
+    ACTS("craft.ignored.settings", LIST, "", NULL, READ_ONLY, NULL,
+         "Unsupported settings, and system properties of KAFKA_OPTS, to ignore instead of "
+         "rejecting. Their restrictions are then not enforced."),
+    ACTS("craft.ignored.stored.settings", LIST, "", NULL, READ_ONLY, NULL,
+         "For repairs: per-broker settings whose stored values this node ignores in favour of its "
+         "file, even if the file is less strict."),
+    ACTS("craft.jaas.file", STRING, NULL, NULL, READ_ONLY, NULL,
+         "A JAAS file, read at startup. The default is -Djava.security.auth.login.config in "
+         "KAFKA_OPTS."),
+    ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+                  "Set by the node: what the JAAS file held at start."),
+    ACTS("craft.journal.bytes", LONG, "134217728", "0..2147483648", READ_ONLY, NULL,
+         "Size of the journal of a log directory that has topics with flush.messages or flush.ms; "
+         "at most a sixteenth of its disk and at least 64 KiB. 0: each log is synced by itself."),
+    ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+                  "Set by the node: the JVM options of its environment."),
+    ACTS("craft.log.inline.write.bytes", INT, "262144", "0..", READ_ONLY, NULL,
+         "When the I/O threads of a log directory are idle, the main loop appends up to this many "
+         "bytes itself, which lowers the latency of a quiet broker. 0: it never does."),
+    ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
+         "/metrics has series for every partition; false: sums per topic, for nodes with many "
+         "thousands."),
+    ACTS("craft.migration.cluster.id", STRING, NULL, NULL, READ_ONLY, NULL,
+         "A craft-controller whose directory is not formatted waits for `craft migrate run` to "
+         "send it the metadata of this cluster. Until then it takes no part in the quorum. Needs "
+         "controller.quorum.voters."),
+    ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
+         "Decompress produced batches to validate their records, as Kafka does; false saves CPU "
+         "time but may store a batch that no consumer can read."),
+    ACTS("craft.remote.backup.passphrase", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "Encrypts the metadata backups in the object store. `craft restore` needs the same "
+         "passphrase."),
+    ACTS("craft.remote.cache.bytes", LONG, "268435456", "1048576..", READ_ONLY, NULL,
+         "Memory that a broker may use to cache what it reads from the object store."),
+    ACTS("craft.remote.deleted.topic.grace.ms", LONG, "86400000", "0..", READ_ONLY, NULL,
+         "How long the objects of a deleted topic are kept, so that the topic can be restored."),
+    ACTS("craft.remote.directory", STRING, NULL, NULL, READ_ONLY, NULL,
+         "An existing directory that serves as the object store, in place of S3. All nodes must "
+         "see the same files in it."),
+    ACTS("craft.remote.max.lag.ms", LONG, "300000", "100..", READ_ONLY, NULL,
+         "How far the object store may be behind the cluster, and so the most that a restore "
+         "loses."),
+    ACTS("craft.remote.prefix", STRING, "", NULL, READ_ONLY, NULL,
+         "The cluster's objects have keys below this prefix."),
+    ACTS("craft.remote.s3.access.key.id", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The access key for S3."),
+    ACTS("craft.remote.s3.addressing", STRING, "path", "path|virtual", READ_ONLY, NULL,
+         "path: requests go to ENDPOINT/BUCKET/KEY; virtual: to BUCKET.ENDPOINT/KEY."),
+    ACTS("craft.remote.s3.bucket", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The bucket, which must exist."),
+    ACTS("craft.remote.s3.ca.file", STRING, NULL, NULL, READ_ONLY, NULL,
+         "PEM file with the CAs to trust for S3 and its credential services, in place of the "
+         "system's."),
+    ACTS("craft.remote.s3.credentials", STRING, "auto",
+         "auto|settings|environment|web-identity|profile|container|instance", READ_ONLY, NULL,
+         "Where the keys for S3 come from. auto: the first of settings, environment, web-identity "
+         "and profile that is configured."),
+    ACTS("craft.remote.s3.credentials.endpoint", STRING, NULL, NULL, READ_ONLY, NULL,
+         "URL of the credential service for web-identity (STS), container or instance. There is no "
+         "default."),
+    ACTS("craft.remote.s3.endpoint", STRING, NULL, NULL, READ_ONLY, NULL,
+         "URL of the S3 service, without the bucket: https://HOST[:PORT] or http://HOST[:PORT]."),
+    ACTS("craft.remote.s3.profile", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The section of the profile file. If not set: AWS_PROFILE, or default."),
+    ACTS("craft.remote.s3.profile.file", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The profile file. If not set: AWS_SHARED_CREDENTIALS_FILE, or ~/.aws/credentials."),
+    ACTS("craft.remote.s3.proxy", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "URL of an HTTP proxy for S3 and STS, which may hold a user and a password. Proxy "
+         "variables of the environment are ignored."),
+    ACTS("craft.remote.s3.region", STRING, "us-east-1", "!", READ_ONLY, NULL,
+         "The region that requests are signed for."),
+    ACTS("craft.remote.s3.role.arn", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The role for web-identity. If not set: AWS_ROLE_ARN."),
+    ACTS("craft.remote.s3.secret.access.key", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The secret of craft.remote.s3.access.key.id."),
+    ACTS("craft.remote.s3.session.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The session token of craft.remote.s3.access.key.id, if that key is temporary."),
+    ACTS("craft.remote.s3.web.identity.token.file", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The token for web-identity, read at each renewal. If not set: "
+         "AWS_WEB_IDENTITY_TOKEN_FILE."),
+    ACTS("craft.remote.sweep.interval.ms", LONG, "3600000", "100..", READ_ONLY, NULL,
+         "How often leaders search the object store for objects that nothing refers to."),
+    ACTS("craft.remote.timeout.ms", INT, "30000", "100..", READ_ONLY, NULL,
+         "A request to the object store is retried for this long, and fails after this long "
+         "without progress."),
+    ACTS("craft.sasl.oauthbearer.unsecured", BOOLEAN, "false", NULL, READ_ONLY, NULL,
+         "OAUTHBEARER accepts only unsigned tokens, so any client can claim any identity. For "
+         "development only."),
+    ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
+         "When every eligible replica of a partition has crashed, the controller waits this long "
+         "for replicas that are still down before it elects the longest log."),
