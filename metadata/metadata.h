@@ -18,6 +18,7 @@
  * image.h     what is true now: immutable, shared by reference, read without locks
  * users.h     users of SCRAM and delegation tokens in it
  * delta.h     from one image to the next: the one replay, and the difference of two images
+ * remote.h    tiered storage: the archive, and the pointers of partitions
  * batch.h     one batch of the log, applied as a whole
  * snapshot.h  an image as records, for snapshots; load.h: the other way round
  * settings.h  names, types, defaults and ranges of server, topic and group settings; the reader of

@@ -48,9 +48,14 @@ struct metadata_remote {
     int64_t segments;
 };
 
-/* NULL: the partition has never been tiered. */
+/* NULL: the partition has never been tiered. A deleted topic keeps its pointers (image.h). */
 const struct metadata_remote *metadata_remote(const struct metadata_image *image,
                                               struct uuid topic_id, int32_t index);
+
+bool metadata_remote_equal(const struct metadata_remote *a, const struct metadata_remote *b);
+
+/* NULL if the pointer is possible, whatever came before it; else what is wrong. */
+const char *metadata_remote_flaw(const struct metadata_remote *remote);
 
 static inline bool metadata_remote_has_records(const struct metadata_remote *remote)
 {

@@ -91,7 +91,8 @@ static void take_latest(struct cli *cli, struct update *out)
         const struct wire_api_versions_response_supported_features *feature =
             &response->supported_features[i];
         bool is_for_good = slice_eq_str(feature->name, METADATA_KRAFT_FEATURE) ||
-                           slice_eq_str(feature->name, METADATA_ENCODING_FEATURE);
+                           slice_eq_str(feature->name, METADATA_ENCODING_FEATURE) ||
+                           slice_eq_str(feature->name, METADATA_REMOTE_FEATURE);
         if (is_for_good || features_finalized(response, feature->name) >= feature->max_version) {
             continue;
         }

@@ -24,7 +24,8 @@ int16_t releases_read(struct cli *cli, const char *option)
 bool releases_have(const char *feature)
 {
     return strcmp(feature, METADATA_VERSION_FEATURE) != 0 &&
-           strcmp(feature, METADATA_ENCODING_FEATURE) != 0;
+           strcmp(feature, METADATA_ENCODING_FEATURE) != 0 &&
+           strcmp(feature, METADATA_REMOTE_FEATURE) != 0;
 }
 
 void releases_print_levels(struct cli *cli)

@@ -106,6 +106,11 @@ int16_t metadata_record_level(const struct metadata_record *r)
     case METADATA_RECORD_ABORT_TRANSACTION:
         return METADATA_LEVEL_3_6_IV1;
     case METADATA_RECORD_REGISTER_CONTROLLER:
+    /* Below that level nobody knows whether all controllers support METADATA_REMOTE_FEATURE. */
+    case METADATA_RECORD_ARCHIVE:
+    case METADATA_RECORD_REMOTE_POINTER:
+    case METADATA_RECORD_DELETED_TOPIC:
+    case METADATA_RECORD_FORGET_TOPIC:
         return METADATA_LEVEL_3_7_IV0;
     case METADATA_RECORD_UNREGISTER_CONTROLLER:
         return METADATA_LEVEL_4_4_IV2;

@@ -22,6 +22,9 @@ struct settings;
 #define METADATA_ELR_FEATURE "eligible.leader.replicas.version"
 #define METADATA_SHARE_FEATURE "share.version"
 #define METADATA_STREAMS_FEATURE "streams.version"
+/* Tiered storage (metadata/remote.h). It is raised when the cluster claims its archive, so that a
+ * cluster without an object store stays open to older releases. */
+#define METADATA_REMOTE_FEATURE "craft.remote.version"
 /* A feature of the quorum: its level is no record of the metadata, but whether the voters are
  * records of the log (KIP-853). */
 #define METADATA_KRAFT_FEATURE "kraft.version"

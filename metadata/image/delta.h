@@ -84,6 +84,13 @@ struct metadata_visitor {
                 const struct metadata_stored_acl *after);
     void (*quotas)(void *arg, const struct metadata_quotas *before,
                    const struct metadata_quotas *after);
+    void (*archive)(void *arg, const struct metadata_archive *before,
+                    const struct metadata_archive *after);
+    void (*deleted_topic)(void *arg, const struct metadata_deleted_topic *before,
+                          const struct metadata_deleted_topic *after);
+    /* Not called when a topic is deleted or restored, since its pointers stay. */
+    void (*pointer)(void *arg, const struct metadata_pointer *before,
+                    const struct metadata_pointer *after);
 };
 
 /* Walks what differs, in the order of the visitor's members, in O(changes · log n) when `after`

@@ -94,14 +94,19 @@ static bool scram_equal(const struct metadata_scram *a, const struct metadata_sc
            slice_eq(a->stored_key, b->stored_key) && slice_eq(a->server_key, b->server_key);
 }
 
-static bool token_equal(const struct metadata_token *a, const struct metadata_token *b)
+static bool texts_equal(struct metadata_texts a, struct metadata_texts b)
 {
-    for (size_t i = 0; i < a->renewers.count && i < b->renewers.count; i++) {
-        if (!slice_eq(a->renewers.items[i], b->renewers.items[i])) {
+    for (size_t i = 0; i < a.count && i < b.count; i++) {
+        if (!slice_eq(a.items[i], b.items[i])) {
             return false;
         }
     }
-    return a->renewers.count == b->renewers.count && slice_eq(a->owner, b->owner) &&
+    return a.count == b.count;
+}
+
+static bool token_equal(const struct metadata_token *a, const struct metadata_token *b)
+{
+    return texts_equal(a->renewers, b->renewers) && slice_eq(a->owner, b->owner) &&
            slice_eq(a->requester, b->requester) && a->issued_ms == b->issued_ms &&
            a->max_ms == b->max_ms && a->expires_ms == b->expires_ms;
 }
@@ -140,6 +145,33 @@ static bool quotas_equal(const struct metadata_quotas *a, const struct metadata_
 }
 
 ON_PAIR(quotas, metadata_quotas)
+
+/* ---- tiered storage ---- */
+
+static bool archive_equal(const struct metadata_archive *a, const struct metadata_archive *b)
+{
+    return uuid_eq(a->id, b->id) && a->generation == b->generation &&
+           a->backup_offset == b->backup_offset && a->superseded == b->superseded;
+}
+
+static bool deleted_topic_equal(const struct metadata_deleted_topic *before,
+                                const struct metadata_deleted_topic *after)
+{
+    const struct metadata_deleted_topic_record *a = &before->record;
+    const struct metadata_deleted_topic_record *b = &after->record;
+    return slice_eq(a->name, b->name) && a->deleted_ms == b->deleted_ms &&
+           a->partition_count == b->partition_count &&
+           a->replication_factor == b->replication_factor && a->leader_epoch == b->leader_epoch &&
+           texts_equal(a->settings, b->settings);
+}
+
+static bool pointer_equal(const struct metadata_pointer *a, const struct metadata_pointer *b)
+{
+    return metadata_remote_equal(&a->remote, &b->remote);
+}
+
+ON_PAIR(deleted_topic, metadata_deleted_topic)
+ON_PAIR(pointer, metadata_pointer)
 
 /* ---- topics ---- */
 
@@ -238,5 +270,14 @@ void metadata_diff(const struct metadata_image *before, const struct metadata_im
     }
     if (visitor->quotas != NULL) {
         pmap_diff(&before->quotas, &after->quotas, on_quotas, &d);
+    }
+    if (visitor->archive != NULL && !archive_equal(&before->archive, &after->archive)) {
+        visitor->archive(visitor->arg, metadata_archive(before), metadata_archive(after));
+    }
+    if (visitor->deleted_topic != NULL) {
+        pmap_diff(&before->deleted_topics, &after->deleted_topics, on_deleted_topic, &d);
+    }
+    if (visitor->pointer != NULL) {
+        pmap_diff(&before->pointers, &after->pointers, on_pointer, &d);
     }
 }

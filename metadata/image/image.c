@@ -22,7 +22,9 @@
     X(acls_by_resource, metadata_acl_resource_ops) \
     X(acls_by_principal, metadata_acl_principal_ops) \
     X(acl_twins, metadata_acl_twin_ops) \
-    X(quotas, metadata_quota_ops)
+    X(quotas, metadata_quota_ops) \
+    X(pointers, metadata_pointer_ops) \
+    X(deleted_topics, metadata_deleted_topic_ops)
 
 struct metadata_image *metadata_image_new(struct slice cluster_id)
 {

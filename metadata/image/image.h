@@ -229,6 +229,44 @@ struct slice metadata_config_get(const struct metadata_image *image, int8_t type
 struct metadata_iter metadata_configs(const struct metadata_image *image); /* by type, name */
 const struct metadata_config_resource *metadata_config_next(struct metadata_iter *it);
 
+/* ---- tiered storage; metadata/remote.h has the lookups ---- */
+
+struct metadata_pointer_key {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+/* Kept apart from the partitions: a change of it is no change of a topic or a partition. */
+struct metadata_pointer {
+    struct ref refs;
+    struct metadata_pointer_key key;
+    struct metadata_remote remote;
+};
+
+/* By topic id and index; those of deleted topics too. */
+struct metadata_iter metadata_pointers(const struct metadata_image *image);
+const struct metadata_pointer *metadata_pointer_next(struct metadata_iter *it);
+bool metadata_topic_has_pointers(const struct metadata_image *image, struct uuid topic_id);
+
+/* A topic that had pointers when it was deleted. It stays, with its pointers, until a record
+ * forgets it. A topic that is created with its id takes its place and keeps the pointers, but not
+ * the settings. Several may have one name. */
+struct metadata_deleted_topic {
+    struct ref refs;
+    struct metadata_deleted_topic_record record;
+    struct arena memory; /* private */
+};
+
+/* NULL: there is none. */
+const struct metadata_deleted_topic *metadata_deleted_topic(const struct metadata_image *image,
+                                                            struct uuid id);
+struct metadata_iter metadata_deleted_topics(const struct metadata_image *image); /* by id */
+const struct metadata_deleted_topic *metadata_deleted_topic_next(struct metadata_iter *it);
+
+/* One of its record.settings.count settings. */
+struct metadata_config_entry metadata_deleted_setting(const struct metadata_deleted_topic *topic,
+                                                      size_t index);
+
 /* ---- features and producer ids ---- */
 
 struct metadata_feature {

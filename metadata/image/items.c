@@ -60,6 +60,24 @@ static int scram_order(struct metadata_scram_key a, struct metadata_scram_key b)
 KEY_FUNCTIONS(scram, metadata_scram, key, struct metadata_scram_key, scram_order)
 KEY_FUNCTIONS(token, metadata_token, id, struct slice, slice_cmp)
 
+static int pointer_order(struct metadata_pointer_key a, struct metadata_pointer_key b)
+{
+    int order = uuid_cmp(a.topic_id, b.topic_id);
+    return order != 0 ? order : compare_i64(a.index, b.index);
+}
+
+KEY_FUNCTIONS(pointer, metadata_pointer, key, struct metadata_pointer_key, pointer_order)
+KEY_FUNCTIONS(deleted_topic, metadata_deleted_topic, record.topic_id, struct uuid, uuid_cmp)
+
+static void deleted_topic_unref(void *item)
+{
+    struct metadata_deleted_topic *topic = item;
+    if (ref_put(&topic->refs)) {
+        arena_fini(&topic->memory);
+        mem_free(topic);
+    }
+}
+
 static void broker_unref(void *item)
 {
     struct metadata_broker *broker = item;
@@ -114,3 +132,5 @@ OPS(set, set_unref);
 OPS(dir_id, item_unref);
 OPS(dir_number, item_unref);
 OPS(chunk, item_unref);
+OPS(pointer, item_unref);
+OPS(deleted_topic, deleted_topic_unref);

@@ -45,6 +45,9 @@ struct metadata_image {
     struct pmap acls_by_principal;
     struct pmap acl_twins; /* those of `acls` that are not in these two: by content, then id */
     struct pmap quotas;    /* by entity: struct metadata_quotas */
+    struct metadata_archive archive; /* generation 0: none */
+    struct pmap pointers;            /* by topic id and index: struct metadata_pointer */
+    struct pmap deleted_topics;      /* by id: struct metadata_deleted_topic */
 };
 
 /* Partitions come by the thousand, and name the same few things: what was looked up for the last
@@ -122,6 +125,8 @@ extern const struct pmap_ops metadata_set_ops;
 extern const struct pmap_ops metadata_dir_id_ops;
 extern const struct pmap_ops metadata_dir_number_ops;
 extern const struct pmap_ops metadata_chunk_ops;
+extern const struct pmap_ops metadata_pointer_ops;
+extern const struct pmap_ops metadata_deleted_topic_ops;
 extern const struct pmap_ops metadata_quota_ops;  /* quotas.c */
 extern const struct pmap_ops metadata_acl_id_ops; /* acls.c */
 extern const struct pmap_ops metadata_acl_resource_ops;
@@ -243,5 +248,14 @@ enum err metadata_replay_acl(struct metadata_delta *d,
                              const struct metadata_access_control_entry *r);
 enum err metadata_replay_remove_acl(struct metadata_delta *d,
                                     const struct metadata_remove_access_control_entry *r);
+enum err metadata_replay_archive(struct metadata_delta *d, const struct metadata_archive *r);
+enum err metadata_replay_pointer(struct metadata_delta *d, const struct metadata_remote_pointer *r);
+enum err metadata_replay_deleted_topic(struct metadata_delta *d,
+                                       const struct metadata_deleted_topic_record *r);
+enum err metadata_replay_forget_topic(struct metadata_delta *d,
+                                      const struct metadata_forget_topic *r);
+
+/* Before the topic is removed: keeps it as a deleted topic if it has pointers. */
+void metadata_maybe_keep_deleted(struct metadata_delta *d, const struct metadata_topic *topic);
 
 #endif

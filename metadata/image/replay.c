@@ -86,6 +86,14 @@ static enum err replay(struct metadata_delta *d, const struct metadata_record *r
         return metadata_replay_remove_acl(d, &r->remove_access_control_entry);
     case METADATA_RECORD_CLIENT_QUOTA:
         return metadata_replay_quota(d, &r->client_quota);
+    case METADATA_RECORD_ARCHIVE:
+        return metadata_replay_archive(d, &r->archive);
+    case METADATA_RECORD_REMOTE_POINTER:
+        return metadata_replay_pointer(d, &r->remote_pointer);
+    case METADATA_RECORD_DELETED_TOPIC:
+        return metadata_replay_deleted_topic(d, &r->deleted_topic);
+    case METADATA_RECORD_FORGET_TOPIC:
+        return metadata_replay_forget_topic(d, &r->forget_topic);
     case METADATA_RECORD_NO_OP:
         return ERR_NONE;
     }

@@ -32,6 +32,7 @@ enum err metadata_replay_topic(struct metadata_delta *d, const struct metadata_t
         return metadata_delta_fail(d, ERR_CORRUPT, "topic id %s of \"%.*s\" is in use already",
                                    uuid_text(r->topic_id).text, SLICE_ARG(r->name));
     }
+    pmap_remove(&image->deleted_topics, &r->topic_id);
     struct metadata_identity *identity = identity_new(image, r);
     struct metadata_topic *topic = MEM_NEW(struct metadata_topic);
     ref_init(&topic->refs);
@@ -56,6 +57,7 @@ enum err metadata_replay_remove_topic(struct metadata_delta *d,
         return metadata_delta_fail(d, ERR_CORRUPT, "topic id %s is removed, but there is none",
                                    uuid_text(r->topic_id).text);
     }
+    metadata_maybe_keep_deleted(d, topic);
     uint64_t number = topic->identity->number;
     for (int32_t i = -1; (i = metadata_topic_next_index(topic, i + 1)) >= 0;) {
         metadata_sets_update(d, metadata_set_member(number, i), metadata_partition(topic, i), NULL);

@@ -17,6 +17,9 @@ enum stage {
     STAGE_TOKENS,
     STAGE_ACLS,
     STAGE_QUOTAS,
+    STAGE_ARCHIVE,
+    STAGE_DELETED_TOPICS,
+    STAGE_POINTERS,
     STAGE_END,
 };
 
@@ -142,6 +145,13 @@ struct metadata_record metadata_record_of_token(const struct metadata_token *tok
         .token_id = token->id,
     };
     return record;
+}
+
+struct metadata_record metadata_record_of_pointer(const struct metadata_pointer *pointer)
+{
+    return (struct metadata_record){
+        .type = METADATA_RECORD_REMOTE_POINTER,
+        .remote_pointer = {pointer->key.topic_id, pointer->key.index, pointer->remote}};
 }
 
 /* ---- the stages ---- */
@@ -309,7 +319,7 @@ static bool next_quota(struct metadata_snapshot *s, struct metadata_record *out)
             s->quota_key = 0;
         }
         if (s->quotas == NULL) {
-            s->stage = STAGE_END;
+            s->stage = STAGE_ARCHIVE;
             return false;
         }
         enum metadata_quota_key key = (enum metadata_quota_key)s->quota_key++;
@@ -323,6 +333,39 @@ static bool next_quota(struct metadata_snapshot *s, struct metadata_record *out)
             return true;
         }
     }
+}
+
+static bool next_archive(struct metadata_snapshot *s, struct metadata_record *out)
+{
+    s->stage = STAGE_DELETED_TOPICS;
+    s->iter = metadata_deleted_topics(s->image);
+    out->type = METADATA_RECORD_ARCHIVE;
+    out->archive = s->image->archive;
+    return metadata_archive(s->image) != NULL;
+}
+
+static bool next_deleted_topic(struct metadata_snapshot *s, struct metadata_record *out)
+{
+    const struct metadata_deleted_topic *topic = metadata_deleted_topic_next(&s->iter);
+    if (topic == NULL) {
+        s->stage = STAGE_POINTERS;
+        s->iter = metadata_pointers(s->image);
+        return false;
+    }
+    out->type = METADATA_RECORD_DELETED_TOPIC;
+    out->deleted_topic = topic->record;
+    return true;
+}
+
+static bool next_pointer(struct metadata_snapshot *s, struct metadata_record *out)
+{
+    const struct metadata_pointer *pointer = metadata_pointer_next(&s->iter);
+    if (pointer == NULL) {
+        s->stage = STAGE_END;
+        return false;
+    }
+    *out = metadata_record_of_pointer(pointer);
+    return true;
 }
 
 bool metadata_snapshot_next(struct metadata_snapshot *s, struct metadata_record *out)
@@ -340,6 +383,9 @@ bool metadata_snapshot_next(struct metadata_snapshot *s, struct metadata_record 
         [STAGE_TOKENS] = next_token,
         [STAGE_ACLS] = next_acl,
         [STAGE_QUOTAS] = next_quota,
+        [STAGE_ARCHIVE] = next_archive,
+        [STAGE_DELETED_TOPICS] = next_deleted_topic,
+        [STAGE_POINTERS] = next_pointer,
     };
     while (s->stage != STAGE_END) {
         if (stages[s->stage](s, out)) {

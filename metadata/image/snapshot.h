@@ -1,8 +1,8 @@
 /* An image as the list of records that builds it, for snapshots.
  *
  * Order: features (metadata.version first), controllers, brokers, topics with their partitions,
- * configurations, producer ids, users, delegation tokens. Replaying them onto the empty image gives
- * an equal image. */
+ * configurations, producer ids, users, delegation tokens, ACLs, quotas, the archive, deleted
+ * topics, pointers. Replaying them onto the empty image gives an equal image. */
 #ifndef METADATA_IMAGE_SNAPSHOT_H
 #define METADATA_IMAGE_SNAPSHOT_H
 
@@ -32,6 +32,7 @@ struct metadata_record metadata_record_of_controller(const struct metadata_contr
 struct metadata_record metadata_record_of_broker(const struct metadata_broker *b);
 struct metadata_record metadata_record_of_scram(const struct metadata_scram *scram);
 struct metadata_record metadata_record_of_token(const struct metadata_token *token);
+struct metadata_record metadata_record_of_pointer(const struct metadata_pointer *pointer);
 struct metadata_record metadata_record_of_partition(const struct metadata_image *image,
                                                     const struct metadata_topic *topic,
                                                     int32_t index, struct uuid *dirs);

@@ -17,6 +17,11 @@ static const char *const event_texts[] = {
     [METADATA_EVENT_BROKER_GONE] = "broker %d: its heartbeat connection closed and its address "
                                    "refuses new ones",
     [METADATA_EVENT_TOKENS_EXPIRED] = "delegation tokens had expired",
+    [METADATA_EVENT_ARCHIVE_CLAIMED] = "the cluster claimed its archive in the object store",
+    [METADATA_EVENT_BACKUP_CONFIRMED] = "a metadata backup was written to the object store",
+    [METADATA_EVENT_ARCHIVE_SUPERSEDED] = "a restored cluster has claimed the archive",
+    [METADATA_EVENT_TOPIC_PURGED] = "purge of a deleted topic from the object store",
+    [METADATA_EVENT_BALANCER] = "automatic balancing",
 };
 
 /* The same for programs. */
@@ -32,6 +37,11 @@ static const char *const event_names[] = {
     [METADATA_EVENT_QUORUM_FORCED] = "quorum-forced",
     [METADATA_EVENT_BROKER_GONE] = "broker-gone",
     [METADATA_EVENT_TOKENS_EXPIRED] = "tokens-expired",
+    [METADATA_EVENT_ARCHIVE_CLAIMED] = "archive-claimed",
+    [METADATA_EVENT_BACKUP_CONFIRMED] = "backup-confirmed",
+    [METADATA_EVENT_ARCHIVE_SUPERSEDED] = "archive-superseded",
+    [METADATA_EVENT_TOPIC_PURGED] = "topic-purged",
+    [METADATA_EVENT_BALANCER] = "balancer",
 };
 
 _Static_assert(ARRAY_LEN(event_texts) == ARRAY_LEN(event_names), "one of each for every event");

@@ -31,6 +31,11 @@ enum metadata_event {
     METADATA_EVENT_QUORUM_FORCED = 8,    /* craft quorum recover */
     METADATA_EVENT_BROKER_GONE = 9, /* `node` closed its connection and nobody listens there now */
     METADATA_EVENT_TOKENS_EXPIRED = 10, /* of delegation tokens, looked for from time to time */
+    METADATA_EVENT_ARCHIVE_CLAIMED = 11,
+    METADATA_EVENT_BACKUP_CONFIRMED = 12,
+    METADATA_EVENT_ARCHIVE_SUPERSEDED = 13,
+    METADATA_EVENT_TOPIC_PURGED = 14, /* the objects of a deleted topic */
+    METADATA_EVENT_BALANCER = 15,     /* replicas are moved; `reason` says why */
 };
 
 /* A client may call itself anything; more than this of a text is not written. */

@@ -45,6 +45,16 @@ static struct metadata_ids ids_from(const int32_t *items, size_t count)
     return (struct metadata_ids){.items = items, .count = count};
 }
 
+static struct metadata_texts texts_from(struct decoder *d, const ProtobufCBinaryData *list,
+                                        size_t count)
+{
+    struct slice *items = ARENA_ARRAY(d->arena, count, struct slice);
+    for (size_t i = 0; i < count; i++) {
+        items[i] = slice_from(list[i]);
+    }
+    return (struct metadata_texts){.items = items, .count = count};
+}
+
 static struct metadata_dirs dirs_from(struct decoder *d, ProtobufCBinaryData b)
 {
     if (b.len % 16 != 0) {
@@ -309,19 +319,59 @@ static void read_user(struct decoder *d, const Craft__UserScramCredential *m,
 static void read_token(struct decoder *d, const Craft__DelegationToken *m,
                        struct metadata_record *out)
 {
-    struct slice *renewers = ARENA_ARRAY(d->arena, m->n_renewers, struct slice);
-    for (size_t i = 0; i < m->n_renewers; i++) {
-        renewers[i] = slice_from(m->renewers[i]);
-    }
     out->type = METADATA_RECORD_DELEGATION_TOKEN;
     out->delegation_token = (struct metadata_delegation_token){
         .owner = slice_from(m->owner),
         .requester = slice_from(m->requester),
-        .renewers = {renewers, m->n_renewers},
+        .renewers = texts_from(d, m->renewers, m->n_renewers),
         .issue_timestamp_ms = m->issue_timestamp_ms,
         .max_timestamp_ms = m->max_timestamp_ms,
         .expiration_timestamp_ms = m->expiration_timestamp_ms,
         .token_id = slice_from(m->token_id),
+    };
+}
+
+static void read_archive(struct decoder *d, const Craft__Archive *m, struct metadata_record *out)
+{
+    out->type = METADATA_RECORD_ARCHIVE;
+    out->archive = (struct metadata_archive){
+        .id = uuid_from(d, m->id),
+        .generation = m->generation,
+        .backup_offset = m->backup_offset,
+        .superseded = m->superseded,
+    };
+}
+
+static void read_remote_pointer(struct decoder *d, const Craft__RemotePointer *m,
+                                struct metadata_record *out)
+{
+    out->type = METADATA_RECORD_REMOTE_POINTER;
+    out->remote_pointer.topic_id = uuid_from(d, m->topic_id);
+    out->remote_pointer.partition_id = m->partition_id;
+    out->remote_pointer.remote = (struct metadata_remote){
+        .version = m->version,
+        .manifest = {m->manifest_generation, m->manifest_leader_epoch, m->manifest_random},
+        .start_offset = m->start_offset,
+        .end_offset = m->end_offset,
+        .end_epoch = m->end_epoch,
+        .cleaned_offset = m->cleaned_offset,
+        .bytes = m->bytes,
+        .segments = m->segments,
+    };
+}
+
+static void read_deleted_topic(struct decoder *d, const Craft__DeletedTopic *m,
+                               struct metadata_record *out)
+{
+    out->type = METADATA_RECORD_DELETED_TOPIC;
+    out->deleted_topic = (struct metadata_deleted_topic_record){
+        .topic_id = uuid_from(d, m->topic_id),
+        .name = slice_from(m->name),
+        .deleted_ms = m->deleted_ms,
+        .partition_count = m->partition_count,
+        .replication_factor = m->replication_factor,
+        .leader_epoch = m->leader_epoch,
+        .settings = texts_from(d, m->settings, m->n_settings),
     };
 }
 
@@ -360,6 +410,9 @@ static void read_small(struct decoder *d, const Craft__MetadataRecord *m,
     } else if (m->kind_case == CRAFT__METADATA_RECORD__KIND_REMOVE_ACCESS_CONTROL_ENTRY) {
         out->type = METADATA_RECORD_REMOVE_ACCESS_CONTROL_ENTRY;
         out->remove_access_control_entry.id = uuid_from(d, m->remove_access_control_entry->id);
+    } else if (m->kind_case == CRAFT__METADATA_RECORD__KIND_FORGET_TOPIC) {
+        out->type = METADATA_RECORD_FORGET_TOPIC;
+        out->forget_topic.topic_id = uuid_from(d, m->forget_topic->topic_id);
     } else if (m->kind_case == CRAFT__METADATA_RECORD__KIND_CLEAR_ELR) {
         out->type = METADATA_RECORD_CLEAR_ELR;
         out->clear_elr.topic_name = slice_from(m->clear_elr->topic_name);
@@ -427,6 +480,15 @@ static enum err read_message(struct decoder *d, const Craft__MetadataRecord *m,
     case CRAFT__METADATA_RECORD__KIND_ACCESS_CONTROL_ENTRY:
         read_access_control_entry(d, m->access_control_entry, out);
         break;
+    case CRAFT__METADATA_RECORD__KIND_ARCHIVE:
+        read_archive(d, m->archive, out);
+        break;
+    case CRAFT__METADATA_RECORD__KIND_REMOTE_POINTER:
+        read_remote_pointer(d, m->remote_pointer, out);
+        break;
+    case CRAFT__METADATA_RECORD__KIND_DELETED_TOPIC:
+        read_deleted_topic(d, m->deleted_topic, out);
+        break;
     case CRAFT__METADATA_RECORD__KIND_BEGIN_TRANSACTION:
     case CRAFT__METADATA_RECORD__KIND_END_TRANSACTION:
     case CRAFT__METADATA_RECORD__KIND_ABORT_TRANSACTION:
@@ -436,6 +498,7 @@ static enum err read_message(struct decoder *d, const Craft__MetadataRecord *m,
     case CRAFT__METADATA_RECORD__KIND_UNREGISTER_CONTROLLER:
     case CRAFT__METADATA_RECORD__KIND_TOPIC:
     case CRAFT__METADATA_RECORD__KIND_REMOVE_TOPIC:
+    case CRAFT__METADATA_RECORD__KIND_FORGET_TOPIC:
     case CRAFT__METADATA_RECORD__KIND_FEATURE_LEVEL:
     case CRAFT__METADATA_RECORD__KIND_PRODUCER_IDS:
     case CRAFT__METADATA_RECORD__KIND_CLEAR_ELR:

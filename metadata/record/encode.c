@@ -54,6 +54,15 @@ static Craft__FeatureRange **features_of(struct metadata_feature_ranges from, st
     return list;
 }
 
+static ProtobufCBinaryData *texts_of(struct metadata_texts from, struct arena *arena)
+{
+    ProtobufCBinaryData *list = ARENA_ARRAY(arena, from.count, ProtobufCBinaryData);
+    for (size_t i = 0; i < from.count; i++) {
+        list[i] = bytes_of(from.items[i]);
+    }
+    return list;
+}
+
 static Craft__BrokerIds *ids_of(bool present, struct metadata_ids from, struct arena *arena)
 {
     if (!present) {
@@ -307,10 +316,7 @@ static void fill_token(const struct metadata_delegation_token *from, Craft__Meta
     m->owner = bytes_of(from->owner);
     m->requester = bytes_of(from->requester);
     m->n_renewers = from->renewers.count;
-    m->renewers = ARENA_ARRAY(arena, from->renewers.count, ProtobufCBinaryData);
-    for (size_t i = 0; i < from->renewers.count; i++) {
-        m->renewers[i] = bytes_of(from->renewers.items[i]);
-    }
+    m->renewers = texts_of(from->renewers, arena);
     m->issue_timestamp_ms = from->issue_timestamp_ms;
     m->max_timestamp_ms = from->max_timestamp_ms;
     m->expiration_timestamp_ms = from->expiration_timestamp_ms;
@@ -376,6 +382,55 @@ static void fill_client_quota(const struct metadata_client_quota *from, Craft__M
     }
 }
 
+static void fill_archive(const struct metadata_archive *from, Craft__MetadataRecord *out,
+                         struct arena *arena)
+{
+    NEW_MESSAGE(m, Archive, archive, ARCHIVE, archive);
+    m->id = uuid_of(from->id, arena);
+    m->generation = from->generation;
+    m->backup_offset = from->backup_offset;
+    m->superseded = from->superseded;
+}
+
+static void fill_remote_pointer(const struct metadata_remote_pointer *from,
+                                Craft__MetadataRecord *out, struct arena *arena)
+{
+    NEW_MESSAGE(m, RemotePointer, remote_pointer, REMOTE_POINTER, remote_pointer);
+    m->topic_id = uuid_of(from->topic_id, arena);
+    m->partition_id = from->partition_id;
+    m->version = from->remote.version;
+    m->manifest_generation = from->remote.manifest.generation;
+    m->manifest_leader_epoch = from->remote.manifest.leader_epoch;
+    m->manifest_random = from->remote.manifest.random;
+    m->start_offset = from->remote.start_offset;
+    m->end_offset = from->remote.end_offset;
+    m->end_epoch = from->remote.end_epoch;
+    m->cleaned_offset = from->remote.cleaned_offset;
+    m->bytes = from->remote.bytes;
+    m->segments = from->remote.segments;
+}
+
+static void fill_deleted_topic(const struct metadata_deleted_topic_record *from,
+                               Craft__MetadataRecord *out, struct arena *arena)
+{
+    NEW_MESSAGE(m, DeletedTopic, deleted_topic, DELETED_TOPIC, deleted_topic);
+    m->topic_id = uuid_of(from->topic_id, arena);
+    m->name = bytes_of(from->name);
+    m->deleted_ms = from->deleted_ms;
+    m->partition_count = from->partition_count;
+    m->replication_factor = from->replication_factor;
+    m->leader_epoch = from->leader_epoch;
+    m->n_settings = from->settings.count;
+    m->settings = texts_of(from->settings, arena);
+}
+
+static void fill_forget_topic(const struct metadata_forget_topic *from, Craft__MetadataRecord *out,
+                              struct arena *arena)
+{
+    NEW_MESSAGE(m, ForgetTopic, forget_topic, FORGET_TOPIC, forget_topic);
+    m->topic_id = uuid_of(from->topic_id, arena);
+}
+
 static void fill(const struct metadata_record *r, Craft__MetadataRecord *out, struct arena *arena)
 {
     switch (r->type) {
@@ -425,6 +480,14 @@ static void fill(const struct metadata_record *r, Craft__MetadataRecord *out, st
         return fill_remove_entry(&r->remove_access_control_entry, out, arena);
     case METADATA_RECORD_CLIENT_QUOTA:
         return fill_client_quota(&r->client_quota, out, arena);
+    case METADATA_RECORD_ARCHIVE:
+        return fill_archive(&r->archive, out, arena);
+    case METADATA_RECORD_REMOTE_POINTER:
+        return fill_remote_pointer(&r->remote_pointer, out, arena);
+    case METADATA_RECORD_DELETED_TOPIC:
+        return fill_deleted_topic(&r->deleted_topic, out, arena);
+    case METADATA_RECORD_FORGET_TOPIC:
+        return fill_forget_topic(&r->forget_topic, out, arena);
     case METADATA_RECORD_NO_OP:
         break; /* has no message */
     }

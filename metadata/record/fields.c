@@ -182,6 +182,40 @@ static const struct metadata_field client_quota[] = {
     {"remove", BOOL, AT(client_quota.remove)},
     {0}};
 
+static const struct metadata_field archive[] = {{"id", UUID, AT(archive.id)},
+                                                {"generation", INT32, AT(archive.generation)},
+                                                {"backupOffset", INT64, AT(archive.backup_offset)},
+                                                {"superseded", BOOL, AT(archive.superseded)},
+                                                {0}};
+
+static const struct metadata_field remote_pointer[] = {
+    {"topicId", UUID, AT(remote_pointer.topic_id)},
+    {"partitionId", INT32, AT(remote_pointer.partition_id)},
+    {"version", INT64, AT(remote_pointer.remote.version)},
+    {"manifestGeneration", INT32, AT(remote_pointer.remote.manifest.generation)},
+    {"manifestLeaderEpoch", INT32, AT(remote_pointer.remote.manifest.leader_epoch)},
+    {"manifestRandom", INT64, AT(remote_pointer.remote.manifest.random)},
+    {"startOffset", INT64, AT(remote_pointer.remote.start_offset)},
+    {"endOffset", INT64, AT(remote_pointer.remote.end_offset)},
+    {"endEpoch", INT32, AT(remote_pointer.remote.end_epoch)},
+    {"cleanedOffset", INT64, AT(remote_pointer.remote.cleaned_offset)},
+    {"bytes", INT64, AT(remote_pointer.remote.bytes)},
+    {"segments", INT64, AT(remote_pointer.remote.segments)},
+    {0}};
+
+static const struct metadata_field deleted_topic[] = {
+    {"topicId", UUID, AT(deleted_topic.topic_id)},
+    {"name", TEXT, AT(deleted_topic.name)},
+    {"deletedMs", INT64, AT(deleted_topic.deleted_ms)},
+    {"partitionCount", INT32, AT(deleted_topic.partition_count)},
+    {"replicationFactor", INT32, AT(deleted_topic.replication_factor)},
+    {"leaderEpoch", INT32, AT(deleted_topic.leader_epoch)},
+    {"settings", TEXTS, AT(deleted_topic.settings)},
+    {0}};
+
+static const struct metadata_field forget_topic[] = {{"topicId", UUID, AT(forget_topic.topic_id)},
+                                                     {0}};
+
 static const struct metadata_field none[] = {{0}};
 
 static const struct {
@@ -217,6 +251,10 @@ static const struct {
     {METADATA_RECORD_ACCESS_CONTROL_ENTRY, "ACCESS_CONTROL_ENTRY_RECORD", access_control_entry},
     {METADATA_RECORD_REMOVE_ACCESS_CONTROL_ENTRY, "REMOVE_ACCESS_CONTROL_ENTRY_RECORD",
      remove_access_control_entry},
+    {METADATA_RECORD_ARCHIVE, "ARCHIVE_RECORD", archive},
+    {METADATA_RECORD_REMOTE_POINTER, "REMOTE_POINTER_RECORD", remote_pointer},
+    {METADATA_RECORD_DELETED_TOPIC, "DELETED_TOPIC_RECORD", deleted_topic},
+    {METADATA_RECORD_FORGET_TOPIC, "FORGET_TOPIC_RECORD", forget_topic},
 };
 
 const struct metadata_field *metadata_record_fields(enum metadata_record_type type)

@@ -26,6 +26,7 @@
 #include "base/uuid.h"
 #include "metadata/security/acl.h"
 #include "metadata/record/cause.h"
+#include "metadata/remote.h"
 #include "metadata/security/quota_entity.h"
 
 /* The tag of our field in the NoOpRecord. Apache Kafka defines no tagged field for it up to 4.4. */
@@ -57,6 +58,11 @@ enum metadata_record_type {
     METADATA_RECORD_REGISTER_CONTROLLER = 27,
     METADATA_RECORD_CLEAR_ELR = 28,
     METADATA_RECORD_UNREGISTER_CONTROLLER = 29,
+    /* Ours. They need METADATA_REMOTE_FEATURE, and have no form in Kafka's encoding. */
+    METADATA_RECORD_ARCHIVE = 1000,
+    METADATA_RECORD_REMOTE_POINTER = 1001,
+    METADATA_RECORD_DELETED_TOPIC = 1002,
+    METADATA_RECORD_FORGET_TOPIC = 1003,
 };
 
 /* Values of the `leader` fields beside broker ids. */
@@ -320,6 +326,31 @@ struct metadata_client_quota {
     bool remove;
 };
 
+/* Sets the pointer of a partition of a topic, or of a deleted topic. The partition need not exist
+ * yet, so that a restore can write the pointer first. */
+struct metadata_remote_pointer {
+    struct uuid topic_id;
+    int32_t partition_id;
+    struct metadata_remote remote;
+};
+
+/* A deleted topic that had pointers. Removing such a topic implies this record; it is written in
+ * snapshots and by a restore. */
+struct metadata_deleted_topic_record {
+    struct uuid topic_id;
+    struct slice name;
+    int64_t deleted_ms;
+    int32_t partition_count;
+    int32_t replication_factor;     /* of partition 0 */
+    int32_t leader_epoch;           /* the highest of its partitions */
+    struct metadata_texts settings; /* "name=value" */
+};
+
+/* Removes a deleted topic, and its pointers, from the image. */
+struct metadata_forget_topic {
+    struct uuid topic_id;
+};
+
 /* NO_OP and END_TRANSACTION have no fields. */
 struct metadata_record {
     enum metadata_record_type type;
@@ -346,6 +377,10 @@ struct metadata_record {
         struct metadata_remove_delegation_token remove_delegation_token;
         struct metadata_access_control_entry access_control_entry;
         struct metadata_remove_access_control_entry remove_access_control_entry;
+        struct metadata_archive archive;
+        struct metadata_remote_pointer remote_pointer;
+        struct metadata_deleted_topic_record deleted_topic;
+        struct metadata_forget_topic forget_topic;
     };
 };
 

@@ -295,6 +295,50 @@ static void see_quotas(void *arg, const struct metadata_quotas *before,
     buf_fini(&about);
 }
 
+static struct metadata_record *archive_record(struct diff *d, const struct metadata_archive *a)
+{
+    return a == NULL
+               ? NULL
+               : keep(d, (struct metadata_record){.type = METADATA_RECORD_ARCHIVE, .archive = *a});
+}
+
+static void see_archive(void *arg, const struct metadata_archive *before,
+                        const struct metadata_archive *after)
+{
+    tell(arg, "archive", archive_record(arg, before), archive_record(arg, after));
+}
+
+static struct metadata_record *deleted_record(struct diff *d,
+                                              const struct metadata_deleted_topic *topic)
+{
+    return topic == NULL ? NULL
+                         : keep(d, (struct metadata_record){.type = METADATA_RECORD_DELETED_TOPIC,
+                                                            .deleted_topic = topic->record});
+}
+
+static void see_deleted_topic(void *arg, const struct metadata_deleted_topic *before,
+                              const struct metadata_deleted_topic *after)
+{
+    struct diff *d = arg;
+    struct slice name = (before != NULL ? before : after)->record.name;
+    tell(d, arena_printf(&d->arena, "deleted topic %.*s", SLICE_ARG(name)),
+         deleted_record(d, before), deleted_record(d, after));
+}
+
+static void see_pointer(void *arg, const struct metadata_pointer *before,
+                        const struct metadata_pointer *after)
+{
+    struct diff *d = arg;
+    struct metadata_pointer_key key = (after != NULL ? after : before)->key;
+    const struct metadata_image *image = after != NULL ? d->after : d->before;
+    const struct metadata_topic *topic = metadata_topic_by_id(image, key.topic_id);
+    struct slice name =
+        topic != NULL ? topic->name : metadata_deleted_topic(image, key.topic_id)->record.name;
+    tell(d, arena_printf(&d->arena, "remote part of %.*s-%" PRId32, SLICE_ARG(name), key.index),
+         before == NULL ? NULL : keep(d, metadata_record_of_pointer(before)),
+         after == NULL ? NULL : keep(d, metadata_record_of_pointer(after)));
+}
+
 static void print(struct cli *cli, const struct metadata_image *before,
                   const struct metadata_image *after)
 {
@@ -315,7 +359,10 @@ static void print(struct cli *cli, const struct metadata_image *before,
                                        .scram = see_scram,
                                        .token = see_token,
                                        .acl = see_acl,
-                                       .quotas = see_quotas};
+                                       .quotas = see_quotas,
+                                       .archive = see_archive,
+                                       .deleted_topic = see_deleted_topic,
+                                       .pointer = see_pointer};
     put_head(&d);
     metadata_diff(d.before, d.after, &visitor);
     if (d.json) {
