@@ -182,7 +182,8 @@ void producers_expire_compacted(struct producers *ps, int64_t before_ms)
     for (struct producer *p; ps->compacted_below > 0 && (p = map_next(&ps->by_id, &at)) != NULL;) {
         const struct producer_batch *last = last_batch(p);
         bool may_lack_batches = last == NULL || last->last_offset < ps->compacted_below;
-        if (may_lack_batches && p->last_used_ms < before_ms && p->txn == NULL) {
+        int64_t used_ms = min_i64(p->last_used_ms, p->timestamp_ms);
+        if (may_lack_batches && used_ms < before_ms && p->txn == NULL) {
             forget(ps, p);
         }
     }

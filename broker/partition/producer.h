@@ -97,7 +97,8 @@ const struct producer *producers_find(const struct producers *ps, int64_t produc
 void producers_expire(struct producers *ps, int64_t before_ms);
 
 /* The same for those whose last batch lies below `compacted_below`. Compaction may have removed the
- * true last batch of an expired producer, so that its sequence number here is too low. */
+ * true last batch of an expired producer, so that its sequence number here is too low. The
+ * timestamp of its batch counts too: a delayed fetch response makes an old batch look new. */
 void producers_expire_compacted(struct producers *ps, int64_t before_ms);
 
 /* Forgets all: the log was cut and is about to be scanned again. */

@@ -156,6 +156,21 @@ START_TEST(a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_p
 }
 END_TEST
 
+/* The first response was under way while the producer wrote offset 1 and expired. */
+START_TEST(so_does_a_follower_whose_fetch_response_was_delayed)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate(&f, 0, IDLE, 0);
+    replicate(&f, 2, BUSY, 3);
+    lead(&f);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, 3);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(behind_the_compacted_part_it_knows_retries_and_gaps)
 {
     struct replica_fixture f;
@@ -175,4 +190,5 @@ UNIT_MAIN("producer expiry", a_restart_does_not_bring_an_expired_producer_back,
           a_restart_does_not_make_a_producer_younger,
           only_a_follower_that_catches_up_goes_by_timestamps,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
+          so_does_a_follower_whose_fetch_response_was_delayed,
           behind_the_compacted_part_it_knows_retries_and_gaps)

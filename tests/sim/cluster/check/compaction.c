@@ -150,7 +150,8 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
     for (int i = 0; i < p->model->producer_count; i++) {
         const struct producer_batch *last = &p->model->producers[i];
         const struct producer *known = producers_find(view->producers, last->producer_id);
-        if (known == NULL || (may_expire && known->last_used_ms < expired_before_ms)) {
+        if (known == NULL ||
+            (may_expire && min_i64(known->last_used_ms, known->timestamp_ms) < expired_before_ms)) {
             continue;
         }
         if (known->batches_count > 0 &&
