@@ -10,7 +10,7 @@
 /* ".<32 hex digits>-future" must fit behind the name of the partition's directory. */
 enum { FUTURE_SUFFIX_LEN = 40 };
 
-/* The response waits until cancelled moves would stay cancelled after a restart. */
+/* The response waits until a restart would know of the moves and the cancellations. */
 struct altering {
     struct broker *broker;
     struct net_request *req;
@@ -82,7 +82,7 @@ void broker_api_alter_replica_log_dirs(void *broker, struct net_request *req)
 {
     const struct wire_alter_replica_log_dirs_request *request = req->body;
     struct altering *a = ARENA_NEW(&req->arena, struct altering);
-    *a = (struct altering){.broker = broker, .req = req, .wait.done = respond};
+    *a = (struct altering){.broker = broker, .req = req, .wait = {.pending = 1, .done = respond}};
     wire_init(wire_response(WIRE_API_ALTER_REPLICA_LOG_DIRS), &a->response);
     int32_t topics = 0;
     for (int32_t d = 0; d < request->dirs_count; d++) {
@@ -96,7 +96,7 @@ void broker_api_alter_replica_log_dirs(void *broker, struct net_request *req)
                        &a->response.results[a->response.results_count++]);
         }
     }
-    if (a->wait.pending == 0) {
+    if (--a->wait.pending == 0) {
         respond(&a->wait);
     }
 }

@@ -339,22 +339,6 @@ void replica_open(struct replica *r)
 
 /* ---- future logs ---- */
 
-/* Nothing in the checkpoints says which log they mean: they must not speak of an old one when one
- * of its name is made. */
-static enum err make_future(struct replica *r, struct broker_dir *in, const char *path,
-                            struct store_error *why)
-{
-    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    if (replicas_checkpoint_find(in, name.text) != NULL || replica_job_is_left(in, name.text)) {
-        replicas_checkpoint_note_gone(in, name.text);
-        enum err e = replicas_checkpoints_write(in);
-        if (e != ERR_NONE) {
-            return store_fail_errno(why, e, "write the checkpoints before making", path);
-        }
-    }
-    return make_dir(r->broker->fs, path, r->topic_id, why);
-}
-
 enum err replica_open_future(struct replica *r, const char *path, int64_t base,
                              struct store_log **out, struct store_error *why)
 {
@@ -367,7 +351,7 @@ enum err replica_open_future(struct replica *r, const char *path, int64_t base,
     }
     if (base >= 0) {
         options.log_start_offset = base;
-        TRY(make_future(r, dir, path, why));
+        TRY(make_dir(r->broker->fs, path, r->topic_id, why));
     }
     TRY(store_log_open(&options, out, why));
     if (known != NULL) {

@@ -9,8 +9,6 @@
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/producers.h"
 
-enum { NAME_TAKEN_MS = 100 }; /* until it is looked at again */
-
 static void step(void *arg);
 static const struct replica_op_type swap_type;
 
@@ -21,7 +19,7 @@ static size_t count_running(const struct broker *broker)
     size_t count = 0;
     LIST_EACH(node, &broker->replicas->moves)
     {
-        count += LIST_ENTRY(node, struct replica_move, node)->state != MOVE_WAITING;
+        count += LIST_ENTRY(node, struct replica_move, node)->state > MOVE_WAITING;
     }
     return count;
 }
@@ -48,30 +46,39 @@ void move_note_log(struct replica_move *move)
     move->view.size = store_log_size(move->log);
 }
 
-void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_log)
+struct replica_move *move_new(struct replica *r, struct broker_dir *to)
 {
     struct broker *broker = r->broker;
     struct replica_move *move = MEM_NEW(struct replica_move);
     move->broker = broker;
     move->replica = r;
     move->view.to = to;
-    move->log = take_log;
-    move->cut_to = INT64_MAX;
-    move->end_seen = INT64_MAX;
-    /* A future log that was found at the start may lack any of them: recovery removes indexes. */
-    move->aborted_to = store_log_base_offset(take_log);
     replica_op_init(&move->swap, &swap_type);
     net_timer_init(&move->timer, broker->loop, step, move);
     list_add_tail(&broker->replicas->moves, &move->node);
     to->logs++;
     r->move = move;
     r->future = &move->view;
+    return move;
+}
+
+void move_begin(struct replica_move *move, struct store_log *take_log)
+{
+    struct broker *broker = move->broker;
+    const struct replica *r = move->replica;
+    move->state = MOVE_WAITING;
+    move->log = take_log;
+    move->cut_to = INT64_MAX;
+    move->end_seen = INT64_MAX;
+    /* A future log that was found at the start may lack any of them: recovery removes indexes. */
+    move->aborted_to = store_log_base_offset(take_log);
     if (broker->replicas->move_queue == NULL) {
         broker->replicas->move_queue = net_work_queue_new(broker->loop, "craft-move", 1);
     }
     move_note_log(move);
     log_info(broker->log, "move", "begun", "partition=%s-%d from=%s to=%s", r->topic, r->index,
-             r->dir->path, to->path);
+             r->dir->path, move->view.to->path);
+    move_end_wait(move);
     start_waiting(broker);
 }
 
@@ -80,6 +87,7 @@ static void move_free(struct replica_move *move)
 {
     struct broker *broker = move->broker;
     ASSERT(!move->busy);
+    move_end_wait(move);
     if (move->log != NULL && !move->keep) {
         replica_job_delete(move->view.to, move->log);
     } else {
@@ -552,7 +560,7 @@ static void step_of_swap(struct replica_move *move)
 {
     if (!is_told(move) || is_name_taken(move)) {
         move_end_swap(move);
-        net_timer_set(&move->timer, NAME_TAKEN_MS);
+        net_timer_set(&move->timer, MOVE_POLL_MS);
     } else if (!has_all(move)) {
         copy_on(move);
     } else if (!is_durable(move)) {
@@ -568,6 +576,10 @@ static void step(void *arg)
     struct replica *r = move->replica;
     if (r == NULL || move->busy || !replica_is_online(r) || !move->view.to->online) {
         return; /* who took it offline ends the move, too */
+    }
+    if (move->state == MOVE_CREATING) {
+        move_create_log(move);
+        return;
     }
     enum err e = follow_log(move);
     if (e != ERR_NONE) {
@@ -591,7 +603,7 @@ static void step(void *arg)
     }
     if (move->state == MOVE_COPYING && caught_up) {
         if (has_old_log(r)) {
-            net_timer_set(&move->timer, NAME_TAKEN_MS);
+            net_timer_set(&move->timer, MOVE_POLL_MS);
             return;
         }
         move->state = MOVE_TELLING;

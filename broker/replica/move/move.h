@@ -7,7 +7,7 @@
  * operation in the replica's queue: appends wait for it, reads go on all the while. A move survives
  * a restart and is given up when the other directory fails.
  *
- *     WAITING → COPYING → (told to the controller) → TELLING → (in the metadata) → over
+ *     CREATING → WAITING → COPYING → (told to the controller) → TELLING → (in the metadata) → over
  *
  * What happens to the log meanwhile must be told here: appends, truncations, changed metadata. */
 #ifndef BROKER_REPLICA_MOVE_MOVE_H
@@ -23,8 +23,8 @@
 /* Copied side by side; others wait their turn. */
 enum { REPLICA_MOVES_MAX = 8 };
 
-/* Counts the cancellations that a restart would not know of yet. `done` is called whenever that
- * falls to zero. */
+/* Counts the moves and cancellations that a restart would not know of yet. `done` is called
+ * whenever that falls to zero. */
 struct replica_move_wait {
     int pending;
     void (*done)(struct replica_move_wait *wait);

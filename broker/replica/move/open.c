@@ -1,6 +1,7 @@
 /* Future logs: made, found again after a restart, closed. */
 #include "base/mem.h"
 #include "broker/replica/move/private.h"
+#include "broker/replica/log/job.h"
 #include "broker/replica/log/open.h"
 #include "broker/replica/replica_place.h"
 
@@ -69,12 +70,31 @@ static void write_mark(void *arg)
     }
 }
 
+static void wait_hold(struct replica_move_wait *wait)
+{
+    if (wait != NULL) {
+        wait->pending++;
+    }
+}
+
+static void wait_release(struct replica_move_wait *wait)
+{
+    if (wait != NULL && --wait->pending == 0) {
+        wait->done(wait);
+    }
+}
+
+void move_end_wait(struct replica_move *move)
+{
+    struct replica_move_wait *wait = move->wait;
+    move->wait = NULL;
+    wait_release(wait);
+}
+
 static void mark_written(void *arg)
 {
     struct cancellation *c = arg;
-    if (c->wait != NULL && --c->wait->pending == 0) {
-        c->wait->done(c->wait);
-    }
+    wait_release(c->wait);
     mem_free(c->path);
     mem_free(c);
 }
@@ -85,9 +105,7 @@ static void mark_cancelled(const struct replica_move *move, struct replica_move_
 {
     struct cancellation *c = MEM_NEW(struct cancellation);
     *c = (struct cancellation){move->broker->fs, cancel_mark_of(store_log_dir(move->log)), wait};
-    if (wait != NULL) {
-        wait->pending++;
-    }
+    wait_hold(wait);
     net_work_on(move->view.to->log_queue, write_mark, mark_written, c);
 }
 
@@ -99,6 +117,46 @@ static bool is_cancelled(const struct broker *broker, const char *future)
     return exists;
 }
 
+/* A failure ends the move. */
+static enum err create_log(struct replica_move *move)
+{
+    struct replica *r = move->replica;
+    struct broker_dir *to = move->view.to;
+    char *path = future_path(r, to);
+    struct store_log *log = NULL;
+    r->broker->waits = REPLICA_MOVE_WAITS;
+    enum err e = make_log(r, path, &log);
+    r->broker->waits = NULL;
+    mem_free(path);
+    if (e == ERR_NONE) {
+        move_begin(move, log);
+        return ERR_NONE;
+    }
+    store_log_abandon(log);
+    replica_move_give_up(r, false);
+    if (e == ERR_IO || e == ERR_NOT_FOUND) {
+        broker_dir_fail(to, "a future log cannot be made");
+    }
+    return ERR_KAFKA_STORAGE_ERROR;
+}
+
+void move_create_log(struct replica_move *move)
+{
+    struct replica *r = move->replica;
+    const struct broker_dir *to = move->view.to;
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    if (replicas_checkpoint_find(to, name.text) == NULL) {
+        enum err logged = create_log(move);
+        (void)logged;
+    } else if (to->checkpoint_lost && daemon_space_state(to->space).full) {
+        log_error(r->broker->log, "move", "failed: the disk is full", "partition=%s-%d to=%s",
+                  r->topic, r->index, to->path);
+        replica_move_give_up(r, false);
+    } else {
+        net_timer_set(&move->timer, MOVE_POLL_MS);
+    }
+}
+
 enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replica_move_wait *wait)
 {
     if (r->move != NULL && r->move->view.to == to) {
@@ -107,7 +165,7 @@ enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replic
     if (r->move != NULL && r->move->renaming != NULL) {
         return ERR_REPLICA_NOT_AVAILABLE;
     }
-    if (r->move != NULL) {
+    if (r->move != NULL && r->move->log != NULL) {
         mark_cancelled(r->move, wait);
     }
     replica_move_give_up(r, false);
@@ -115,21 +173,17 @@ enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replic
     if (r->dir == to) {
         return ERR_NONE;
     }
-    char *path = future_path(r, to);
-    struct store_log *log = NULL;
-    r->broker->waits = REPLICA_MOVE_WAITS;
-    enum err e = make_log(r, path, &log);
-    r->broker->waits = NULL;
-    mem_free(path);
-    if (e == ERR_NONE) {
-        move_add(r, to, log);
-        return ERR_NONE;
+    struct replica_move *move = move_new(r, to);
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    if (replicas_checkpoint_find(to, name.text) == NULL && !replica_job_is_left(to, name.text)) {
+        return create_log(move);
     }
-    store_log_abandon(log);
-    if (e == ERR_IO || e == ERR_NOT_FOUND) {
-        broker_dir_fail(to, "a future log cannot be made");
-    }
-    return ERR_KAFKA_STORAGE_ERROR;
+    /* Checkpoints do not say which log they mean, so they must forget the old one first. */
+    replicas_checkpoint_gone(to, name.text);
+    wait_hold(wait);
+    move->wait = wait;
+    move_step_soon(move);
+    return ERR_NONE;
 }
 
 /* ---- finding ---- */
@@ -252,7 +306,7 @@ static enum err resume(struct replica *r, struct broker_dir *to, const char *pat
         e = settle(r, to, log, &why);
     }
     if (e == ERR_NONE) {
-        move_add(r, to, log);
+        move_begin(move_new(r, to), log);
     } else {
         log_warn(r->broker->log, "move", "not resumed", "dir=%s error=%s reason=\"%s\"", path,
                  err_name(e), why.text);
@@ -333,6 +387,9 @@ void replica_moves_close(struct broker *broker)
         struct replica_move *move = LIST_ENTRY(node, struct replica_move, node);
         struct broker_dir *to = move->view.to;
         net_timer_stop(&move->timer);
+        if (move->state == MOVE_CREATING) {
+            continue;
+        }
         move_note_log(move);
         if (close_log(move)) {
             move->view.recovery_point = move->view.end_offset;
@@ -349,6 +406,7 @@ void replica_moves_free(struct broker *broker)
     while (!list_empty(&replicas->moves)) {
         struct replica_move *move = LIST_ENTRY(replicas->moves.next, struct replica_move, node);
         move_end_swap(move);
+        move_end_wait(move);
         if (move->replica != NULL) {
             move->replica->move = NULL;
             move->replica->future = NULL;

@@ -8,12 +8,14 @@
 
 enum {
     MOVE_PIECE_BYTES = 1 << 20,
+    MOVE_POLL_MS = 100, /* while an earlier log of the partition is in the way */
     /* The swap flushes at most about this much, while appends wait; more is flushed before. */
     MOVE_REST_UNFLUSHED_BYTES = 8 << 20
 };
 
 enum move_state {
-    MOVE_WAITING, /* for one of REPLICA_MOVES_MAX places */
+    MOVE_CREATING, /* no future log yet: the directory's checkpoints must forget an earlier log */
+    MOVE_WAITING,  /* for one of REPLICA_MOVES_MAX places */
     MOVE_COPYING,
     MOVE_TELLING /* it has caught up once; the metadata do not name the new directory yet */
 };
@@ -36,6 +38,7 @@ struct replica_move {
     int64_t aborted_to; /* aborted transactions with a marker below it are in the future log */
     bool backfilled;    /* some were added below its recovery point, so it needs another flush */
     struct net_timer timer;
+    struct replica_move_wait *wait; /* for the future log to be created, or NULL */
     /* The work under way. */
     struct replica_lookup *lookup; /* for the position of the next piece, or NULL */
     int64_t lookup_end;            /* the log end when it was started */
@@ -66,8 +69,17 @@ static inline void move_step_soon(struct replica_move *move)
 /* Where a copy of the replica's log has to begin: the base of its first batch. */
 enum err move_first_offset(struct replica *r, int64_t *base) MUST_USE;
 
-/* Begins a move with a future log that is open. */
-void move_add(struct replica *r, struct broker_dir *to, struct store_log *take_log);
+/* A move in the state MOVE_CREATING. */
+struct replica_move *move_new(struct replica *r, struct broker_dir *to);
+
+/* Begins it with a future log that is open. */
+void move_begin(struct replica_move *move, struct store_log *take_log);
+
+/* The step of MOVE_CREATING. */
+void move_create_log(struct replica_move *move);
+
+/* Releases the caller that waits for the future log, if there is one. */
+void move_end_wait(struct replica_move *move);
 
 /* Takes the swap out of the replica's queue, and releases what the rename needed. */
 void move_end_swap(struct replica_move *move);

@@ -149,7 +149,8 @@ static void moves_on_when_it_is_gone(int to)
     start(NULL);
     move_and_leave_the_old_log();
     ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
-    for (int turns = 0; turns < TURNS_MAX && f.r->future->end_offset < RECORDS; turns++) {
+    for (int turns = 0; to != FIRST && turns < TURNS_MAX && f.r->future->end_offset < RECORDS;
+         turns++) {
         turn();
     }
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
@@ -195,14 +196,48 @@ static struct line line_of(const char *path)
     return line;
 }
 
+static void ignore_wait(struct replica_move_wait *wait)
+{
+    (void)wait;
+}
+
+/* A thread rewrites them, and the copy and the response wait for that. */
 START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
 {
+    static const char path[] = "/data/" STORE_RECOVERY_POINT_FILE;
+    struct replica_move_wait wait = {.done = ignore_wait};
+    start(NULL);
+    ck_assert_int_eq(store_log_flush(f.r->log), ERR_NONE);
+    ck_assert_int_eq(replicas_checkpoints_write(dir(FIRST)), ERR_NONE);
+    move_and_leave_the_old_log();
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
+    for (int turns = 0; turns < IDLE_TURNS; turns++) {
+        turn();
+    }
+    ck_assert(line_of(path).is_there);
+    ck_assert(wait.pending == 1 && f.r->future->end_offset == 0);
+    sem_post(&first_disk.released);
+    for (int turns = 0; turns < TURNS_MAX && wait.pending > 0; turns++) {
+        turn();
+    }
+    ck_assert(wait.pending == 0 && !line_of(path).is_there);
+    turn_until_in(FIRST);
+    stop();
+}
+END_TEST
+
+START_TEST(a_move_that_waits_for_the_checkpoints_can_be_cancelled)
+{
+    struct replica_move_wait wait = {.done = ignore_wait};
     start(NULL);
     move_and_leave_the_old_log();
-    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), NULL), ERR_NONE);
-    ck_assert(!line_of("/data/" STORE_HIGH_WATERMARK_FILE).is_there);
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), &wait), ERR_NONE);
+    ck_assert(wait.pending == 0 && f.r->move == NULL);
+    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
     sem_post(&first_disk.released);
     stop();
+    ck_assert_int_eq(wait.pending, 0);
 }
 END_TEST
 
@@ -437,11 +472,6 @@ START_TEST(the_copy_of_a_compacted_log_starts_again)
     ck_assert_int_eq(resumed_at(true, SECOND), RECORDS);
 }
 END_TEST
-
-static void ignore_wait(struct replica_move_wait *wait)
-{
-    (void)wait;
-}
 
 /* The broker was killed while it made the directory of the copy. */
 START_TEST(a_copy_without_a_topic_id_is_not_resumed)
@@ -683,7 +713,7 @@ START_TEST(a_resumed_move_copies_those_that_are_missing)
     ck_assert_int_eq(store_log_append(future, &batches, 1, 0), ERR_NONE);
     ck_assert_int_eq(store_log_flush(future), ERR_NONE);
     hold_disk(SECOND, &second_disk);
-    move_add(f.r, dir(SECOND), future);
+    move_begin(move_new(f.r, dir(SECOND)), future);
     moves_durably(&second_disk);
     store_files_free(files);
     buf_fini(&bytes);
@@ -735,6 +765,7 @@ END_TEST
 UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, a_copy_without_a_topic_id_is_not_resumed,
           back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
+          a_move_that_waits_for_the_checkpoints_can_be_cancelled,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
           two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
