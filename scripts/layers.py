@@ -38,7 +38,7 @@ PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
         "migrate/tree"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
-GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group"}}
+GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"}}
 
 # Rooms of a folder, and files that stand alone in it, by their floors in there. A room includes
 # itself and public headers of lower ones; news for upper ones have a way of their own (enum

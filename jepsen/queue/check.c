@@ -15,7 +15,9 @@ struct check {
     size_t term_count;
     /* Of the partition: */
     int64_t lost_fetches;
-    bool has_begun; /* an offset up to this one was delivered */
+    int64_t first_lost_us;          /* when the first of those was sent */
+    bool has_begun;                 /* an offset up to this one was delivered */
+    const struct queue_event *last; /* behind the history's events */
     /* Of the record, in the order of their sending: */
     const struct queue_event *first;
     const struct queue_event *end;
@@ -314,14 +316,36 @@ static void check_letter(const struct check *c, const struct queue_event *letter
     }
 }
 
+/* Records are first acquired in the order of their offsets. So a record that reached nobody was
+ * skipped if a later one was delivered before it was removed, and before any fetch was lost that
+ * may have acquired it (X-SHARE-UNSEEN). Returns that delivery. */
+static const struct queue_event *skipped_by(const struct check *c)
+{
+    const struct queue_event *removed = find(c, QUEUE_REMOVED);
+    if (removed == NULL || find(c, QUEUE_DELIVERED) != NULL) {
+        return NULL;
+    }
+    int64_t before_us = min_i64(removed->sent_us, c->first_lost_us);
+    for (const struct queue_event *e = c->end; e < c->last && e->key == removed->key; e++) {
+        if (e->kind == QUEUE_DELIVERED && e->answered_us < before_us) {
+            return e;
+        }
+    }
+    return NULL;
+}
+
 /* G-SHARE-DELIVER and G-SHARE-LETTER. */
 static void check_end(const struct check *c, const struct queue_event *sent)
 {
     bool lacks_letter = c->rules->letters && find(c, QUEUE_LETTER) == NULL;
     const struct queue_event *rejected = finished_by(c, QUEUE_REJECTED);
-    bool is_owed = (c->has_begun || !c->rules->latest) && find(c, QUEUE_ACCEPTED) == NULL &&
+    bool is_covered = c->has_begun || !c->rules->latest;
+    bool is_owed = is_covered && find(c, QUEUE_ACCEPTED) == NULL &&
                    find(c, QUEUE_REMOVED) == NULL; /* X-DELETED, X-COMPACTED */
-    if (is_owed && !may_be_dead(c)) {
+    const struct queue_event *later = is_covered ? skipped_by(c) : NULL;
+    if (later != NULL) {
+        report(c, "skipped", "a record was passed over before it was removed", sent, later);
+    } else if (is_owed && !may_be_dead(c)) {
         report(c, "undelivered", "a record was given up before it was finished or at its limit",
                sent, find(c, QUEUE_DELIVERED));
     } else if (lacks_letter && (is_owed || rejected != NULL)) {
@@ -382,6 +406,7 @@ void queue_history_check(struct queue_history *history, const struct queue_rules
     struct check c = {.rules = rules, .report = report_fn, .arg = arg};
     const struct queue_event *e = history->events;
     const struct queue_event *end = e + history->count;
+    c.last = end;
     qsort(history->events, history->count, sizeof *e, by_subject);
     for (; e < end && e->kind == QUEUE_ALIVE; e++) {
         if (c.term_count == 0 || c.terms[c.term_count - 1].term != e->term) {
@@ -393,8 +418,10 @@ void queue_history_check(struct queue_history *history, const struct queue_rules
     while (e < end) {
         int64_t key = e->key;
         c.has_begun = false;
+        c.first_lost_us = INT64_MAX;
         for (c.lost_fetches = 0; e < end && e->key == key && e->kind == QUEUE_LOST_FETCH; e++) {
             c.lost_fetches++;
+            c.first_lost_us = min_i64(c.first_lost_us, e->sent_us);
         }
         while (e < end && e->key == key) {
             for (c.first = e; e < end && e->key == key && e->offset == c.first->offset;) {

@@ -15,7 +15,7 @@
 
 enum queue_kind {
     QUEUE_SENT,      /* a producer's record is at the offset; `outcome` is of its transaction */
-    QUEUE_REMOVED,   /* retention or compaction may have removed the record */
+    QUEUE_REMOVED,   /* retention or compaction may have removed the record, from `sent_us` on */
     QUEUE_DELIVERED, /* a fetch acquired the offset */
     QUEUE_ACCEPTED,  /* also: acknowledged as a gap */
     QUEUE_RELEASED,

@@ -69,7 +69,9 @@ static void kill_one(struct draw *d)
     struct name name = victim(d);
     const char *how = how_to_end(d, &name);
     if (chance(d, 60)) {
-        AT(d, 0, "crash %s %s within %" PRId64, name.text, how, some(d, 1, 60));
+        int64_t calls = some(d, 1, 60);
+        bool in_sync = calls % 2 == 0 && syncs_all(d, &name);
+        AT(d, 0, "crash %s %s %s %" PRId64, name.text, how, in_sync ? "in-sync" : "within", calls);
     } else {
         AT(d, 0, "crash %s %s", name.text, how);
     }

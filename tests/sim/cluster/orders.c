@@ -180,6 +180,9 @@ static void crash(struct sim_world *world, const struct sim_order *order)
         m->halt_how = power ? SIM_CRASH_POWER : SIM_CRASH_KILL;
         m->doomed = power;
         sim_disk_halt_after(m->disk, (uint32_t)within, on_halted, m);
+        if (strcmp(order->argv[3], "in-sync") == 0) {
+            sim_disk_halt_only_in(m->disk, SIM_OP_SYNC);
+        }
         return;
     }
     sim_struck(m, power ? "power cut" : "kill");

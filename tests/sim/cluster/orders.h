@@ -2,6 +2,7 @@
  *
  *     crash M kill|power [within N]     now, or in the N-th change of its disk from now; a
  *                                       supervisor starts it again. hold M: not before `start`
+ *     crash M kill|power in-sync N      in its N-th sync from now
  *     blackout                          all brokers lose their power, whatever that costs
  *     hold M · start M · stop M         stop leaves in order
  *     pause M · resume M                SIGSTOP

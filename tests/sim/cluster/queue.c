@@ -264,10 +264,11 @@ static void add_records(const struct sim_load *load, int32_t key)
             event.outcome = outcomes[fate];
             queue_history_add(history, &event);
         }
-        if (offset < sim_ledger_trimmed(ledger, log) ||
-            sim_check_need(sim_ledger_partition(ledger, log), offset) == CHECK_OBSOLETE) {
-            queue_history_add(history, &(struct queue_event){
-                                           .kind = QUEUE_REMOVED, .key = key, .offset = offset});
+        int64_t removed_us = sim_check_removed_us(sim_ledger_partition(ledger, log), offset);
+        if (removed_us != INT64_MAX) {
+            event = (struct queue_event){
+                .kind = QUEUE_REMOVED, .key = key, .offset = offset, .sent_us = removed_us};
+            queue_history_add(history, &event);
         }
     }
 }

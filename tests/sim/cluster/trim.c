@@ -65,7 +65,7 @@ static void tick(void *arg)
         return;
     }
     int64_t offset = prng_range(&c->prng, from, end);
-    sim_check_asked(sim_ledger_partition(c->world->ledger, log), offset);
+    sim_check_may_delete(c->world, sim_ledger_partition(c->world->ledger, log), offset);
     delete_before(t, &leader, index, offset);
 }
 

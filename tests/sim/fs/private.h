@@ -44,6 +44,7 @@ struct sim_disk {
     int64_t sync_us;           /* of syncs alone */
     int64_t write_bytes_per_s; /* 0: writes take no time */
     uint32_t halt_after;
+    uint32_t halt_ops; /* the calls that count */
     bool observed;
     bool halts; /* `halt_after` counts */
     bool halted;

@@ -81,8 +81,14 @@ void sim_disk_halt_after(struct sim_disk *disk, uint32_t changes, void (*halted)
     ASSERT(changes > 0);
     disk->halts = true;
     disk->halt_after = changes;
+    disk->halt_ops = SIM_OPS_CHANGING;
     disk->on_halted = halted;
     disk->on_halted_arg = arg;
+}
+
+void sim_disk_halt_only_in(struct sim_disk *disk, uint32_t ops)
+{
+    disk->halt_ops &= ops;
 }
 
 void sim_disk_halt(struct sim_disk *disk)
@@ -142,7 +148,7 @@ enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path)
         return ERR_NONE;
     }
     spend(disk, op, path);
-    if (disk->halts && (op & SIM_OPS_CHANGING) != 0 && --disk->halt_after == 0) {
+    if (disk->halts && (op & disk->halt_ops) != 0 && --disk->halt_after == 0) {
         sim_disk_halt(disk);
         disk->fs->died[__builtin_ctz(op)]++;
         if (disk->on_halted != NULL) {

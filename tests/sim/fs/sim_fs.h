@@ -182,6 +182,9 @@ void sim_disk_write_back(struct sim_disk *disk);
 void sim_disk_halt_after(struct sim_disk *disk, uint32_t changes, void (*halted)(void *arg),
                          void *arg);
 
+/* Of that halt: only calls of these kinds count. */
+void sim_disk_halt_only_in(struct sim_disk *disk, uint32_t ops);
+
 /* Now: nothing that a dying server still calls has an effect. */
 void sim_disk_halt(struct sim_disk *disk);
 

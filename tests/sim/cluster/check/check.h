@@ -21,7 +21,8 @@
  *
  * election.c (G-ELECTION, G-LONGEST): EligibleStays, UncleanLeaderHasMost.
  *
- * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps.
+ * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps. share_state.c
+ * (X-SHARE-PRUNED): PruningKeeps.
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
  * of each partition.
@@ -88,8 +89,8 @@ bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check
 /* A client was told that its record is at this offset. */
 void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset);
 
-/* A client asks to delete what lies below the offset. */
-void sim_check_asked(struct check_partition *p, int64_t offset);
+/* What lies below the offset may be deleted from now on: a client asks for that. */
+void sim_check_may_delete(struct sim_world *world, struct check_partition *p, int64_t offset);
 
 /* Records below it may be gone (X-DELETED). */
 int64_t sim_check_deleted_to(const struct check_partition *p);
@@ -105,5 +106,8 @@ enum check_need {
 };
 
 enum check_need sim_check_need(const struct check_partition *p, int64_t offset);
+
+/* The record was neither deleted nor compacted away before this time; INT64_MAX: it never was. */
+int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset);
 
 #endif

@@ -93,9 +93,12 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
                             .max_timestamp = batch->max_timestamp,
                             .seen_us = sim_now_us(r->checks->world)};
     struct wire_batch whole;
-    if (p->model != NULL || b.max_timestamp < 0 || r->m->unsound) {
+    if (p->model != NULL || p->share_state != NULL || b.max_timestamp < 0 || r->m->unsound) {
         TRY(check_read_batch(batch, &r->bytes, &whole));
         TRY(p->model == NULL ? ERR_NONE : check_model_add(r->checks->world, p->model, &whole));
+        TRY(p->share_state == NULL
+                ? ERR_NONE
+                : check_share_state_add(r->checks->world, p->share_state, &whole));
         TRY(b.max_timestamp >= 0 ? ERR_NONE : read_sent_us(&whole, &b.sent_us));
     }
     check_log_add(&p->log, &b);

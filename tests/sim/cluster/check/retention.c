@@ -1,5 +1,6 @@
 /* Invariants of the log start offset. A replica deletes what clients asked for and what the topic's
  * retention lets go (X-DELETED); a follower also what its leader has deleted. */
+#include "base/grow.h"
 #include "tests/sim/cluster/check/state.h"
 
 /* The last committed batch below the offset that the checks have seen; NULL: none. */
@@ -54,10 +55,15 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                  "%s %s-%d begins at %" PRId64 ", which %s does not have", m->name, view->topic,
                  view->index, start, lacks->name);
     }
-    /* X-SHARE-PRUNED. If a needed record goes, the next coordinator's queues show it. */
-    bool is_pruned = strcmp(view->topic, "__share_group_state") == 0;
-    if (!is_pruned && !is_too_old(m, p, start, is_new) &&
-        !is_too_much(p, before, view->log, is_new)) {
+    if (p->share_state != NULL) { /* X-SHARE-PRUNED */
+        int64_t needed = check_share_state_needed(p->share_state);
+        sim_tally(checks->world->report, "share state logs pruned", 1);
+        if (start > needed) {
+            sim_fail(checks->world, "PruningKeeps: no snapshot has replaced what is deleted",
+                     "%s %s-%d begins at %" PRId64 ", and %" PRId64 " is needed", m->name,
+                     view->topic, view->index, start, needed);
+        }
+    } else if (!is_too_old(m, p, start, is_new) && !is_too_much(p, before, view->log, is_new)) {
         sim_fail(checks->world, "RetentionKeeps: what is deleted had to stay",
                  "%s %s-%d begins at %" PRId64 " instead of %" PRId64 " and has %" PRIu64 " bytes",
                  m->name, view->topic, view->index, start, p->deleted_to,
@@ -71,15 +77,33 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
     int64_t start = store_log_start_offset(view->log);
     if (start > p->deleted_to) {
         judge(checks, m, p, view);
-        p->deleted_to = start;
+        sim_check_may_delete(checks->world, p, start);
     }
     p->replicas[m->index].start = start;
     p->replicas[m->index].size = (int64_t)store_log_size(view->log);
 }
 
-void sim_check_asked(struct check_partition *p, int64_t offset)
+void sim_check_may_delete(struct sim_world *world, struct check_partition *p, int64_t offset)
 {
-    p->deleted_to = max_i64(p->deleted_to, offset);
+    if (offset > p->deleted_to) {
+        p->deleted_to = offset;
+        p->deletions = GROW(&world->arena, p->deletions, p->deletion_count);
+        p->deletions[p->deletion_count++] = (struct check_deletion){offset, sim_now_us(world)};
+    }
+}
+
+int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset)
+{
+    if (sim_check_need(p, offset) == CHECK_OBSOLETE) {
+        const struct check_batch *batch = check_log_find(&p->log, offset);
+        return batch == NULL ? 0 : batch->seen_us;
+    }
+    for (int i = 0; i < p->deletion_count; i++) {
+        if (offset < p->deletions[i].offset) {
+            return p->deletions[i].since_us;
+        }
+    }
+    return INT64_MAX;
 }
 
 int64_t sim_check_deleted_to(const struct check_partition *p)

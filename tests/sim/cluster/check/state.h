@@ -68,6 +68,12 @@ struct check_replica {
     int32_t leader_epoch;
 };
 
+/* Records below the offset may be gone since then. */
+struct check_deletion {
+    int64_t offset;
+    int64_t since_us;
+};
+
 /* One partition of one topic. */
 struct check_partition {
     struct uuid topic_id;
@@ -76,14 +82,17 @@ struct check_partition {
     const struct sim_machine *last_leader; /* NULL: it never had one */
     struct check_log log; /* it lacks batches that were deleted before a check saw them */
     struct check_replica replicas[SIM_MACHINES_MAX];
-    int64_t deleted_to;   /* what clients asked to delete, or retention has */
+    int64_t deleted_to;               /* what clients asked to delete, or retention has */
+    struct check_deletion *deletions; /* the values that it has had */
+    int deletion_count;
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;  /* by its cleanup.policy */
     bool compacted; /* the batches of its replicas differ */
     int64_t delete_retention_ms;
-    struct check_model *model; /* of a compacted one that is not internal */
-    struct list watched_link;  /* in checks->watched */
+    struct check_model *model;             /* of a compacted one that is not internal */
+    struct check_share_state *share_state; /* of a share coordinator's log */
+    struct list watched_link;              /* in checks->watched */
 };
 
 struct check_image {
@@ -175,6 +184,18 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 /* Has the replica deleted records? Before its `life` is noted. */
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view);
+
+/* ---- share_state.c ---- */
+
+/* In the world's arena. */
+struct check_share_state *check_share_state_new(struct sim_world *world);
+
+/* The next committed batch. */
+enum err check_share_state_add(struct sim_world *world, struct check_share_state *state,
+                               const struct wire_batch *batch) MUST_USE;
+
+/* The lowest offset that no newer snapshot has replaced; INT64_MAX: there is none. */
+int64_t check_share_state_needed(const struct check_share_state *state);
 
 /* ---- compaction.c ---- */
 

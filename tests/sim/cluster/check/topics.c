@@ -68,8 +68,12 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
             p->model = check_model_new(world);
         }
+        if (slice_eq_str(topic->name, "__share_group_state") && p->share_state == NULL) {
+            p->share_state = check_share_state_new(world);
+        }
         list_remove(&p->watched_link);
-        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacted) {
+        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacted ||
+            p->share_state != NULL) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }

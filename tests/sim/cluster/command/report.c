@@ -74,6 +74,7 @@ static const struct floor floors[] = {
     {"load queue renew", 40},
     {"load queue accept refused", 10},
     {"load queue dead-letter", 15},
+    {"share state logs pruned", 20},
     {"load fetches from followers", 500},
     {"load large records", 15},
     {"load log directory moves", 100},

@@ -42,6 +42,12 @@ enum { LIMIT = 3, LOCK = 100, EVENTS_MAX = 10, VALUE = 7 };
     { \
         .kind = QUEUE_REMOVED \
     }
+#define REMOVED_AT(time) \
+    { \
+        .kind = QUEUE_REMOVED, .sent_us = US(time) \
+    }
+#define NEXT_IS_ACCEPTED(time) \
+    SENT(.offset = 1), GETS(1, time, A, .offset = 1), ACK(ACCEPTED, (time) + 2, A, .offset = 1)
 #define LETTER(copy) \
     { \
         .kind = QUEUE_LETTER, .value = (copy) \
@@ -73,6 +79,12 @@ static const struct example {
     {"undelivered", PLAIN, {RECORD}},
     {"", PLAIN, {SENT(UNKNOWN)}},
     {"", PLAIN, {RECORD, REMOVED}},
+    {"skipped", PLAIN, {RECORD, REMOVED_AT(20), NEXT_IS_ACCEPTED(10)}},
+    {"", PLAIN, {RECORD, REMOVED_AT(10), NEXT_IS_ACCEPTED(10)}},
+    {"", PLAIN, {RECORD, REMOVED_AT(20), NEXT_IS_ACCEPTED(10), LOST}},
+    {"skipped",
+     PLAIN,
+     {RECORD, REMOVED_AT(20), NEXT_IS_ACCEPTED(10), {.kind = QUEUE_LOST_FETCH, .sent_us = US(15)}}},
     {"undelivered", PLAIN, {RECORD, GETS(1, 0, A), ACK(ACCEPTED, 5, A, REFUSED)}},
     {"undelivered", PLAIN, {RECORD, GETS(1, 0, A), GETS(2, 200, A)}},
     {"", PLAIN, {RECORD, GETS(1, 0, A), GETS(2, 200, A), GETS(3, 400, A)}},
