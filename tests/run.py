@@ -27,6 +27,7 @@ from programs import ROOT, Test, all_tests
 
 SKIPPED = 77
 TAIL_LINES = 40
+REPEATED_LINES = 20
 CORES = 2
 SLOWEST = 20
 
@@ -60,6 +61,7 @@ def execute(test: Test) -> int | None:
 
 
 CHECK_SUMMARY = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
+NOISE = re.compile(r"ok +\d|%\d\|")  # cases that passed, and what librdkafka logs
 OUR_SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.M)
 
 
@@ -172,6 +174,16 @@ def show_slowest(tests: list[Test]) -> None:
         print(f"     {test.seconds:7.1f}s {test.cpu_s:7.1f}s  {test.name}")
 
 
+def show_failures(tests: list[Test]) -> None:
+    """Once more, where a reader of the last lines finds them."""
+    for test in (test for test in tests if test.failed):
+        with open(test.log, errors="replace", encoding="utf-8") as log:
+            lines = log.read().rstrip().split("\n")
+        print(f"failed: {test.name}")
+        for line in [line for line in lines if not NOISE.match(line)][-REPEATED_LINES:]:
+            print("    | " + line)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -190,6 +202,7 @@ def main() -> None:
     Runner(tests).run()
     if len(tests) > 1:
         show_slowest(tests)
+    show_failures(tests)
     print(f"{len(tests)} programs in {time.monotonic() - start:.0f} s")
     passed = sum(test.passed for test in tests)
     failed = sum(test.failed for test in tests)

@@ -29,7 +29,7 @@ from grpc import Grpc, bytes_field, fields
 from measure import ROOT, Cluster, machine, options_of, save, show, wait_for
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
-from lib import is_free  # noqa: E402
+from ports import is_free  # noqa: E402
 from wire import Connection, request  # noqa: E402
 
 SKIPPED = 77

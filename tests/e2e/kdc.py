@@ -5,6 +5,7 @@ import socket
 import subprocess
 
 from lib import DIR, wait_for
+from ports import free_port
 
 HOME = os.path.join(DIR, "kerberos")
 REALM = "CRAFT.TEST"
@@ -41,9 +42,7 @@ def start(keytabs: dict[str, str]) -> subprocess.Popen[bytes]:
     """Each principal gets its keys in HOME/NAME.keytab. The caller ends the process."""
     shutil.rmtree(HOME, ignore_errors=True)
     os.makedirs(HOME)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+    port = free_port()
     for name, text in (("krb5.conf", CLIENT), ("kdc.conf", CENTRE)):
         with open(f"{HOME}/{name}", "w") as file:
             file.write(text.format(realm=REALM, port=port, home=HOME))

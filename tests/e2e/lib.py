@@ -19,7 +19,6 @@ import fcntl
 import itertools
 import json
 import os
-import random
 import re
 import shutil
 import signal
@@ -36,6 +35,7 @@ from typing import Any, NoReturn
 from confluent_kafka import Consumer, Message, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from ports import free_port_base as free_port_base
 from wire import Connection
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -76,29 +76,6 @@ def wait_for(condition: Callable[[], Any], deadline_s: float, what: str) -> Any:
                                  (f" (last: {last!r})" if last else ""))
         time.sleep(pause_s)
         pause_s = min(2 * pause_s, 0.1)
-
-
-def is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        try:
-            probe.bind(("127.0.0.1", port))
-            return True
-        except OSError:
-            return False
-
-
-def free_port_base(controllers: int, brokers: int) -> int:
-    """A base such that every port of such a cluster is free. Below the ephemeral ports, so that no
-    client's socket takes one meanwhile."""
-    rng = random.Random(os.getpid() * 1000003 + time.time_ns())
-    while True:
-        base = rng.randrange(12000, 30000)
-        ports = [base + i for i in range(1, brokers + 1)]
-        ports += [base + 2000 + i for i in range(1, brokers + 1)]  # if secured, among themselves
-        ports += [base + 1000 + i for i in range(1, controllers + 1)]
-        ports += [base + 3000 + i for i in range(1, brokers + 1)]  # of those that are controllers
-        if all(is_free(port) for port in ports):
-            return base
 
 
 SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP = 0x8913, 0x8914, 1

@@ -1,24 +1,16 @@
 """Controllers beside those of cluster.sh, with settings of their own, and craft quorum …: for tests
 that change the voters."""
-import itertools
 import os
 import shutil
 import signal
 import subprocess
 
-from lib import BIN, Cluster, is_free, wait_for
+from lib import BIN, Cluster, wait_for
+from ports import free_port
 
 
 def ids(quorum, kind="voters"):
     return [replica["id"] for replica in quorum[kind]]
-
-
-PORTS = itertools.count(31000 + os.getpid() % 700)
-
-
-def free_port():
-    """One that nobody has and that was not given before."""
-    return next(port for port in PORTS if is_free(port))
 
 
 def lonely(name):

@@ -8,6 +8,7 @@ import socket
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_LOG_APPEND_TIME
 
 from lib import case, main, new_topic, produce_all, read_all, wait_for
+from ports import free_port
 from raw import APPEND, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Raw, SET, SUBTRACT, TOPIC
 
 UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG, INVALID_REQUEST = 3, 40, 42
@@ -261,12 +262,6 @@ def the_limit_of_connections_follows(cluster):
         for each in held:
             each.close()
         wait_for(lambda: connections(12) == 12, 10, "all are served again")
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def is_open(port):

@@ -5,7 +5,6 @@ import math
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import urllib.parse
@@ -15,6 +14,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import DIR, ROOT, SKIPPED, Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from ports import free_port
 from queues import Queue
 from wire import Connection
 
@@ -22,12 +22,6 @@ SHIPPED = ROOT + "/packaging/monitoring"
 PROGRAM = shutil.which("prometheus", path=f"{os.environ['PATH']}:{ROOT}/build/prometheus/usr/bin")
 ALERT = re.compile(r"alert: (\w+)\s+expr: (.*)")
 COMPARED = re.compile(r"(.*) (?:[<>]|[!=]=) [\d.]+")
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
 
 
 class Prometheus:

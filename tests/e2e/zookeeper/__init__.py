@@ -31,7 +31,8 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 from kazoo.client import KazooClient
 
-from lib import Skip, free_port_base, is_free, wait_for
+from lib import Skip, wait_for
+from ports import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TREE = os.path.join(HERE, "tree.json")
@@ -112,8 +113,7 @@ class ZooKeeper:
         os.makedirs(directory)
         if data:
             unpack(directory, "zookeeper")
-        self.port = free_port_base(1, 1)
-        assert is_free(self.port)
+        self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         config = os.path.join(directory, "zoo.cfg")
         with open(config, "w", encoding="utf-8") as file:
