@@ -1,10 +1,11 @@
 /* What all rooms of a broker ask of it. */
 #include "broker/broker.h"
 
+#include "metadata/topic_name.h"
+
 bool broker_topic_is_internal(struct slice name)
 {
-    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
-           slice_eq_str(name, "__share_group_state");
+    return metadata_topic_is_internal(name);
 }
 
 struct settings_view broker_settings_view(const struct broker *broker)

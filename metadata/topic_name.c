@@ -37,3 +37,9 @@ enum err metadata_topic_name_check(struct slice name, struct arena *arena, struc
     }
     return ERR_NONE;
 }
+
+bool metadata_topic_is_internal(struct slice name)
+{
+    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
+           slice_eq_str(name, "__share_group_state");
+}

@@ -12,4 +12,7 @@ enum { METADATA_TOPIC_NAME_BYTES_MAX = 249 };
 enum err MUST_USE metadata_topic_name_check(struct slice name, struct arena *arena,
                                             struct slice *why);
 
+/* The topics that only coordinators write. */
+bool metadata_topic_is_internal(struct slice name);
+
 #endif

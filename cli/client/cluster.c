@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "metadata/topic_name.h"
 #include "proto/kafka/field.h"
 
 enum {
@@ -368,8 +369,7 @@ struct cluster_health cluster_health(const struct cli *cli)
 
 bool cluster_is_internal(struct slice name)
 {
-    return slice_eq_str(name, "__consumer_offsets") || slice_eq_str(name, "__transaction_state") ||
-           slice_eq_str(name, "__share_group_state");
+    return metadata_topic_is_internal(name);
 }
 
 static int compare_topics(const void *a, const void *b)

@@ -11,6 +11,7 @@
 #include "controller/decide/producer_ids.h"
 #include "controller/decide/quotas.h"
 #include "controller/decide/reassign.h"
+#include "controller/decide/remote.h"
 #include "controller/decide/topics.h"
 #include "controller/api/dispatch.h"
 #include "controller/api/handlers.h"
@@ -38,6 +39,7 @@ DECIDES(unregister_broker)
 DECIDES(unregister_controller)
 DECIDES(register_controller)
 DECIDES(alter_quotas)
+DECIDES(commit_remote)
 
 /* Who asks, where nodes do. */
 #define ASKS(api, member) \
@@ -52,6 +54,7 @@ ASKS(broker_heartbeat, broker_id)
 ASKS(allocate_producer_ids, broker_id)
 ASKS(assign_replicas_to_dirs, broker_id)
 ASKS(controller_registration, controller_id)
+ASKS(commit_remote, broker_id)
 
 static bool standby_serves(const struct rpc *rpc)
 {
@@ -331,6 +334,11 @@ static const struct rpc_api rows[] = {
      .max_version = 0,
      .before = controller_before_migrate,
      .decide = controller_decide_migrate},
+    {.key = WIRE_API_COMMIT_REMOTE,
+     .min_version = 0,
+     .max_version = 0,
+     .asker = commit_remote_asker,
+     .decide = decide_commit_remote_rpc},
 };
 
 const struct rpc_api *controller_api_find(int16_t key)

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
+#include "controller/decide/tiers.h"
 #include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
@@ -322,6 +323,9 @@ static enum err alter_resource(const struct decide_input *in, struct resource *r
     map_fini(&names);
     if (e == ERR_NONE && resource->type == METADATA_CONFIG_TOPIC) {
         e = decide_check_changed_lags(in, resource->name, out, first, why);
+    }
+    if (e == ERR_NONE && resource->type == METADATA_CONFIG_TOPIC && out->count > first) {
+        e = decide_check_tiers(in, resource->name, &out->records[first], out->count - first, why);
     }
     maybe_clear_elr(in, resource, first, out);
     return e;

@@ -109,6 +109,62 @@ static enum err check_voters_known(const struct decide_input *in,
     return ERR_NONE;
 }
 
+/* Does this controller know the level? What it does not know is at level 0. */
+static enum err check_range(const struct decide_input *in, struct slice name, int16_t level,
+                            struct slice *why)
+{
+    const struct metadata_supported_feature *row = metadata_supported_find(in->supported, name);
+    if (row == NULL && level != 0) {
+        *why = decide_text(in->arena,
+                           "Invalid update version %d for feature %.*s. Controller %d does not "
+                           "support this feature.",
+                           level, SLICE_ARG(name), in->node_id);
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    if (row != NULL && (level < row->min || level > row->max)) {
+        *why = decide_text(in->arena,
+                           "Invalid update version %d for feature %.*s. Controller %d supports "
+                           "versions %d-%d.",
+                           level, SLICE_ARG(name), in->node_id, row->min, row->max);
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    return ERR_NONE;
+}
+
+enum err decide_features_check_remote(const struct decide_input *in,
+                                      const struct decide_quorum *quorum, struct slice *why)
+{
+    struct slice name = slice_str(METADATA_REMOTE_FEATURE);
+    if (metadata_format_encoding(in->image) == METADATA_ENCODING_KAFKA) {
+        *why = slice_str(METADATA_REMOTE_FEATURE
+                         " 1 needs " METADATA_ENCODING_FEATURE
+                         " 1: nodes of Apache Kafka cannot read records from the object store.");
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    if (!decide_has(in->image, METADATA_RECORD_ARCHIVE)) {
+        *why = decide_text(in->arena, METADATA_REMOTE_FEATURE " 1 needs metadata.version %d (%s).",
+                           METADATA_LEVEL_3_7_IV0, metadata_level_name(METADATA_LEVEL_3_7_IV0));
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    TRY(check_range(in, name, 1, why));
+    TRY(check_nodes(in, name, 1, why));
+    return check_voters_known(in, quorum, 1, why);
+}
+
+static enum err check_remote(const struct decide_input *in, const struct decide_quorum *quorum,
+                             int16_t level, struct slice *why)
+{
+    if (level > 0) {
+        return decide_features_check_remote(in, quorum, why);
+    }
+    if (metadata_archive(in->image) != NULL) {
+        *why = slice_str("Can't downgrade the version of this feature: the cluster has an archive "
+                         "in an object store, which older releases cannot read.");
+        return ERR_INVALID_UPDATE_VERSION;
+    }
+    return ERR_NONE;
+}
+
 struct update {
     const struct decide_input *in;
     const struct decide_quorum *quorum;
@@ -215,28 +271,6 @@ static enum err update_encoding(struct update *u, int16_t level, struct slice *w
     return ERR_NONE;
 }
 
-/* Does this controller know the level? What it does not know is at level 0. */
-static enum err check_range(const struct decide_input *in, struct slice name, int16_t level,
-                            struct slice *why)
-{
-    const struct metadata_supported_feature *row = metadata_supported_find(in->supported, name);
-    if (row == NULL && level != 0) {
-        *why = decide_text(in->arena,
-                           "Invalid update version %d for feature %.*s. Controller %d does not "
-                           "support this feature.",
-                           level, SLICE_ARG(name), in->node_id);
-        return ERR_INVALID_UPDATE_VERSION;
-    }
-    if (row != NULL && (level < row->min || level > row->max)) {
-        *why = decide_text(in->arena,
-                           "Invalid update version %d for feature %.*s. Controller %d supports "
-                           "versions %d-%d.",
-                           level, SLICE_ARG(name), in->node_id, row->min, row->max);
-        return ERR_INVALID_UPDATE_VERSION;
-    }
-    return ERR_NONE;
-}
-
 static enum err check_direction(const struct decide_input *in, int8_t type, int16_t from,
                                 int16_t to, struct slice *why)
 {
@@ -289,6 +323,9 @@ static enum err update_one(struct update *u,
         TRY(check_voters(u, level, why));
         TRY(check_downgrade(in, level, type, why));
         maybe_end_elr(u, level);
+    }
+    if (level != now && slice_eq_str(update->feature, METADATA_REMOTE_FEATURE)) {
+        TRY(check_remote(in, u->quorum, level, why));
     }
     bool of_elr = slice_eq_str(update->feature, METADATA_ELR_FEATURE);
     TRY(of_elr ? check_elr(u, level, why) : ERR_NONE);

@@ -24,6 +24,11 @@ struct decide_quorum {
     int voter_count;
 };
 
+/* Can every node have METADATA_REMOTE_FEATURE raised? Errors: ERR_INVALID_UPDATE_VERSION. */
+enum err MUST_USE decide_features_check_remote(const struct decide_input *in,
+                                               const struct decide_quorum *quorum,
+                                               struct slice *why);
+
 /* UpdateFeatures. Versions 0 and 1 answer each feature by itself, version 2 takes all or none.
  * Errors: INVALID_REQUEST, INVALID_UPDATE_VERSION. */
 void decide_update_features(const struct decide_input *in, const struct decide_quorum *quorum,

@@ -7,6 +7,7 @@
 #include "controller/decide/lags.h"
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
+#include "controller/decide/tiers.h"
 
 /* From which versions on the answers changed. */
 enum {
@@ -40,6 +41,19 @@ static struct slice given_config(const struct wire_create_topics_request_topics 
     return SLICE_NULL;
 }
 
+static void add_configs(const struct wire_create_topics_request_topics *topic, struct decision *out)
+{
+    for (int32_t i = 0; i < topic->configs_count; i++) {
+        struct metadata_record *record = decision_add(out, METADATA_RECORD_CONFIG);
+        record->config = (struct metadata_config_record){
+            .resource_type = METADATA_CONFIG_TOPIC,
+            .resource_name = topic->name,
+            .name = topic->configs[i].name,
+            .value = topic->configs[i].value,
+        };
+    }
+}
+
 static enum err check_configs(const struct decide_input *in,
                               const struct wire_create_topics_request_topics *topic,
                               struct slice *why)
@@ -59,21 +73,12 @@ static enum err check_configs(const struct decide_input *in,
         }
         TRY(decide_config_check(in, SETTINGS_TOPIC, name, topic->configs[i].value, why));
     }
+    struct decision configs;
+    decision_init(&configs, in->arena);
+    add_configs(topic, &configs);
+    TRY(decide_check_tiers(in, topic->name, configs.records, configs.count, why));
     return decide_check_lags(in, given_config(topic, "min.compaction.lag.ms"),
                              given_config(topic, "max.compaction.lag.ms"), why);
-}
-
-static void add_configs(const struct wire_create_topics_request_topics *topic, struct decision *out)
-{
-    for (int32_t i = 0; i < topic->configs_count; i++) {
-        struct metadata_record *record = decision_add(out, METADATA_RECORD_CONFIG);
-        record->config = (struct metadata_config_record){
-            .resource_type = METADATA_CONFIG_TOPIC,
-            .resource_name = topic->name,
-            .name = topic->configs[i].name,
-            .value = topic->configs[i].value,
-        };
-    }
 }
 
 static void make_defaults(struct creation *c)

@@ -120,6 +120,15 @@ enum err metadata_first_levels_check(const struct metadata_first_levels *levels,
                       elr->initial, METADATA_LEVEL_4_0_IV1,
                       metadata_level_name(METADATA_LEVEL_4_0_IV1));
     }
+    const struct metadata_supported_feature *remote =
+        metadata_supported_find(&levels->supported, slice_str(METADATA_REMOTE_FEATURE));
+    struct metadata_format format = metadata_format_first(levels);
+    if (remote->initial > 0 && (format.is_kafka || format.level < METADATA_LEVEL_3_7_IV0)) {
+        return REFUSE(why,
+                      METADATA_REMOTE_FEATURE "=1 needs " METADATA_ENCODING_FEATURE
+                                              "=1 and metadata.version %d (%s) or higher",
+                      METADATA_LEVEL_3_7_IV0, metadata_level_name(METADATA_LEVEL_3_7_IV0));
+    }
     return ERR_NONE;
 }
 
