@@ -266,7 +266,7 @@ out:
 
 static void tell_effects(const struct controller *c, const struct decision *decision)
 {
-    if (c->options.hooks.decided != NULL && decision->wanted_count + decision->losses_count > 0) {
+    if (c->options.hooks.decided != NULL) {
         c->options.hooks.decided(c->options.hooks.arg, decision);
     }
 }

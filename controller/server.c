@@ -158,11 +158,28 @@ static void committed(void *arg)
     controller_dynamic_poke(&s->dynamic);
 }
 
+static bool sets_unclean_elections(const struct decision *decision)
+{
+    for (size_t i = 0; i < decision->count; i++) {
+        const struct metadata_record *record = &decision->records[i];
+        if (record->type == METADATA_RECORD_CONFIG &&
+            slice_eq_str(record->config.name, "unclean.leader.election.enable")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void decided(void *arg, const struct decision *decision)
 {
     struct controller_server *s = arg;
     s->metrics.unclean_elections += (int64_t)decision->losses_count;
     controller_survivors_obey(&s->survivors, decision);
+    /* Before the commit: brokers send a heartbeat when they apply the setting, and its response
+     * must ask for their logs. The next one comes a whole interval later. */
+    if (sets_unclean_elections(decision)) {
+        controller_periodic_elect(&s->periodic);
+    }
 }
 
 static void stale(void *arg, int32_t broker_id, enum metadata_event event)

@@ -1,5 +1,4 @@
-/* Around the decision on settings: loggers and trials before it, and what follows from it at once.
- */
+/* Before the decision on settings: loggers and trials. */
 #include "controller/api/dispatch.h"
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
@@ -25,17 +24,4 @@ void controller_before_alter_configs(struct rpc *rpc)
                                                    .forwarded = rpc->enveloped,
                                                    .done = on_tried,
                                                    .arg = rpc});
-}
-
-void controller_after_alter_configs(struct rpc *rpc, enum err e)
-{
-    const struct decision *decision = &rpc->op.decision;
-    for (size_t i = 0; e == ERR_NONE && i < decision->count; i++) {
-        const struct metadata_record *record = &decision->records[i];
-        if (record->type == METADATA_RECORD_CONFIG &&
-            slice_eq_str(record->config.name, "unclean.leader.election.enable")) {
-            controller_periodic_elect(&rpc->server->periodic);
-            return;
-        }
-    }
 }

@@ -48,7 +48,6 @@ void controller_decide_delete_acls(struct rpc *rpc, const struct decide_input *i
 
 /* configs.c: what comes before settings are altered, and what follows from it. */
 void controller_before_alter_configs(struct rpc *rpc);
-void controller_after_alter_configs(struct rpc *rpc, enum err e);
 
 /* migrate.c */
 void controller_before_migrate(struct rpc *rpc);

@@ -9,7 +9,8 @@ import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import BIN, case, create_topic, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import (BIN, case, create_topic, main, new_topic, produce_all, read_all, unique, views,
+                 wait_for)
 from load import Load
 from moves import move, raw, replicas, wait_until_known
 from raw import BROKER, DELETE, PREFERRED, TOPIC, UNCLEAN
@@ -262,7 +263,7 @@ def the_leader_dies_while_its_partition_moves(cluster):
         cluster.wait_until_whole()
         with raw(cluster) as admin:
             wait_for(lambda: not admin.list_reassignments(), 30, "the move ends")
-        assert {p: r[0] for p, r in replicas(cluster, load.topic).items()} == targets
+        wait_until_known(cluster, load.topic, targets)
 
 
 @case
@@ -321,10 +322,12 @@ def unclean_elections_follow_their_setting_at_once(cluster):
     wait_for(lambda: replicas(cluster, topic)[0][2] == {first}, 10, "the second one has left")
     cluster.stop(f"broker-{first}")
     cluster.start(f"broker-{second}")
+    wait_for(lambda: second in cluster.unfenced(), 20, f"broker {second} to be unfenced")
     with raw(cluster) as admin:
         assert cluster.metadata(topic).partitions[0].leader == -1
         admin.set_config(TOPIC, topic, "unclean.leader.election.enable", "true")
-        wait_for(lambda: cluster.metadata(topic).partitions[0].leader == second, 2, "it leads")
+        wait_for(lambda: cluster.metadata(topic).partitions[0].leader == second, 10,
+                 "it leads, without the periodic check after five minutes")
         assert admin.alter_configs(TOPIC, topic, [
             ("unclean.leader.election.enable", DELETE, None)])[0] == 0
     cluster.start(f"broker-{first}")
@@ -342,7 +345,8 @@ def lead(cluster, topic, partition, brokers):
     move(cluster, topic, {partition: brokers})
     with raw(cluster) as admin:
         admin.elect_leaders(PREFERRED, [(topic, partition)])
-    wait_for(lambda: cluster.leader_of(topic, partition) == f"broker-{brokers[0]}", 10, "it leads")
+    wait_for(lambda: all(view[partition]["LeaderId"] == brokers[0]
+                         for view in views(cluster, topic)), 10, "all know that it leads")
 
 
 def produce_code(connection, topic, partition):

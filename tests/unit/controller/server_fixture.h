@@ -14,6 +14,7 @@ enum { DEADLINE_MS = 10000, GRACE_MS = 200 };
 
 struct fixture {
     char dir[64];
+    struct store_fs fs;
     struct net_loop *loop;
     struct settings *settings;
     struct log log;
@@ -40,7 +41,7 @@ static inline void start(struct fixture *f)
 {
     struct buf why = {0};
     struct controller_server_options options = {.loop = f->loop,
-                                                .fs = store_fs_posix(),
+                                                .fs = &f->fs,
                                                 .settings = f->settings,
                                                 .log = &f->log,
                                                 .seed = 5,
@@ -65,7 +66,7 @@ static inline void stop(struct fixture *f)
 
 static inline void set_up(struct fixture *f)
 {
-    *f = (struct fixture){.log = {LOG_WARN, log_to_stderr, NULL}};
+    *f = (struct fixture){.fs = *store_fs_posix(), .log = {LOG_WARN, log_to_stderr, NULL}};
     snprintf(f->dir, sizeof f->dir, "/tmp/craft-controller-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(f->dir));
     struct store_meta meta = {.version = 1, .node_id = 3001, .directory_id = {9, 9}};
