@@ -27,6 +27,9 @@ void traffic_add(struct traffic_counts *to, const struct traffic_counts *counts)
     to->failed_fetches += counts->failed_fetches;
     to->replicated_in += counts->replicated_in;
     to->replicated_out += counts->replicated_out;
+    to->remote_fetches += counts->remote_fetches;
+    to->remote_fetch_bytes += counts->remote_fetch_bytes;
+    to->remote_fetch_errors += counts->remote_fetch_errors;
     to->isr_shrinks += counts->isr_shrinks;
     to->isr_expands += counts->isr_expands;
 }

@@ -17,7 +17,10 @@ struct traffic_counts {
     int64_t failed_fetches;
     int64_t replicated_in;  /* bytes, as a follower */
     int64_t replicated_out; /* to followers */
-    int64_t isr_shrinks;    /* of partitions led here */
+    int64_t remote_fetches; /* pieces that consumers got from the object store */
+    int64_t remote_fetch_bytes;
+    int64_t remote_fetch_errors;
+    int64_t isr_shrinks; /* of partitions led here */
     int64_t isr_expands;
 };
 

@@ -23,6 +23,7 @@ struct store_files {
 struct store_file {
     struct list node; /* in `idle`, or alone */
     struct store_files *files;
+    struct store_memory *memory; /* not NULL: of the other members only `pins` is used */
     const char *const *dir;
     const char *suffix;
     int64_t base;
@@ -94,6 +95,18 @@ struct store_file *store_file_new(struct store_files *files, const char *const *
     file->serial = ++files->serials;
     pthread_mutex_unlock(&files->lock);
     return file;
+}
+
+struct store_file *store_file_of_memory(struct store_memory *memory)
+{
+    struct store_file *file = MEM_NEW(struct store_file);
+    *file = (struct store_file){.memory = memory, .fd = -1, .pins = 1};
+    return file;
+}
+
+struct store_memory *store_file_in_memory(const struct store_file *file)
+{
+    return file->memory;
 }
 
 /* Takes the descriptor of the least recently used idle file, if more than `keep` are open; −1 if
@@ -223,6 +236,10 @@ int store_file_fd(const struct store_file *file)
 
 void store_file_pin_again(struct store_file *file)
 {
+    if (file->memory != NULL) {
+        file->pins++;
+        return;
+    }
     pthread_mutex_lock(&file->files->lock);
     ASSERT(file->pins > 0);
     file->pins++;
@@ -246,6 +263,13 @@ static void finish(struct store_file *file)
 
 void store_file_unpin(struct store_file *file)
 {
+    if (file->memory != NULL) {
+        if (--file->pins == 0) {
+            file->memory->release(file->memory);
+            mem_free(file);
+        }
+        return;
+    }
     struct store_files *files = file->files;
     pthread_mutex_lock(&files->lock);
     ASSERT(file->pins > 0);
@@ -284,6 +308,12 @@ void store_file_drop(struct store_file *file)
 
 enum err store_file_pread(struct store_file *file, struct store_room into, uint64_t position)
 {
+    if (file->memory != NULL) {
+        struct slice bytes = file->memory->bytes;
+        ASSERT(position + into.len <= bytes.len);
+        memcpy(into.data, bytes.data + position, into.len);
+        return ERR_NONE;
+    }
     size_t got = 0;
     TRY(store_fs_pread(file->files->fs, store_file_fd(file), into, position, &got));
     return got == into.len ? ERR_NONE : ERR_CORRUPT;
@@ -292,8 +322,9 @@ enum err store_file_pread(struct store_file *file, struct store_room into, uint6
 enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
                          bool nowait)
 {
-    return nowait ? store_fs_pread_nowait(file->files->fs, store_file_fd(file), into, position)
-                  : store_file_pread(file, into, position);
+    return nowait && file->memory == NULL
+               ? store_fs_pread_nowait(file->files->fs, store_file_fd(file), into, position)
+               : store_file_pread(file, into, position);
 }
 
 const struct store_fs *store_file_fs(const struct store_file *file)

@@ -41,6 +41,19 @@ void store_file_pin_again(struct store_file *file);
 /* Gives a pin back. */
 void store_file_unpin(struct store_file *file);
 
+/* Bytes in memory that stand in for a file, so that pieces of them are read like those of a log.
+ * Embedded in its owner; release() is called with the last unpin. */
+struct store_memory {
+    struct slice bytes;
+    void (*release)(struct store_memory *memory);
+};
+
+/* Pinned once. It has no descriptor, and is pinned and unpinned on one thread only. */
+struct store_file *store_file_of_memory(struct store_memory *memory);
+
+/* NULL: it is a real file. */
+struct store_memory *store_file_in_memory(const struct store_file *file);
+
 /* Fills `into` from a pinned file; ERR_CORRUPT if the file ends before. */
 enum err store_file_pread(struct store_file *file, struct store_room into,
                           uint64_t position) MUST_USE;

@@ -70,6 +70,7 @@ struct net_file {
     size_t len;
     net_fn *release; /* may be NULL */
     void *arg;
+    const uint8_t *memory; /* not NULL: the `len` bytes themselves, in place of `fd` and `pos` */
 };
 
 /* Like net_reply() for a response with external records fields: one file range for each of them,

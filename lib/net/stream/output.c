@@ -18,7 +18,7 @@ struct pieces {
     int count;
     size_t bytes;
     size_t scratch_used;
-    bool has_copy; /* bytes that a thread has read */
+    bool has_copy; /* bytes of a range that are in memory */
     bool more;     /* a large range of a file follows at once */
 };
 
@@ -82,7 +82,9 @@ static void add_piece(struct pieces *p, uint8_t *data, size_t len)
  * cannot be read, the stream has failed. */
 static size_t add_file(struct stream *s, struct pieces *p, struct output_file *file, size_t sent)
 {
-    struct slice copy = warm_copy(file, sent);
+    struct slice copy = file->file.memory != NULL
+                            ? slice_of(file->file.memory + sent, file->file.len - sent)
+                            : warm_copy(file, sent);
     if (copy.len > 0) {
         add_piece(p, (uint8_t *)(uintptr_t)copy.data, copy.len);
         p->has_copy = true;
@@ -113,7 +115,8 @@ static size_t add_file(struct stream *s, struct pieces *p, struct output_file *f
 /* Is the rest of the range one for sendfile? */
 static bool is_large(const struct stream *s, const struct output_file *file, size_t sent)
 {
-    return file->file.len - sent > WRITE_COPY_MAX && s->tls == NULL && file->copy == NULL;
+    return file->file.len - sent > WRITE_COPY_MAX && s->tls == NULL && file->copy == NULL &&
+           file->file.memory == NULL;
 }
 
 /* The unsent pieces of `out`. True if all of them fitted. */

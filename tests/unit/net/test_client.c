@@ -340,7 +340,7 @@ START_TEST(responses_can_be_kept)
     ck_assert_int_eq(pwrite(f.file_fd, "records", 7, 3), 7);
     f.file_count = 1;
     for (int i = 0; i < 3; i++) {
-        f.files[0] = (struct net_file){f.file_fd, 3, sizes[i], fix_release, &f};
+        f.files[0] = (struct net_file){f.file_fd, 3, sizes[i], fix_release, &f, NULL};
         struct wire_fetch_request rq;
         wire_init(&wire_msg_fetch_request, &rq);
         net_call(client, &(struct net_call_args){.api = WIRE_API_FETCH,

@@ -76,7 +76,8 @@ static void reply_fetch(struct storm *s, struct net_request *req)
     rs.responses_count = 1;
     topic.partitions = &part;
     topic.partitions_count = 1;
-    struct net_file file = {s->file_fd, rq->min_bytes % 1000, (size_t)rq->max_bytes, file_gone, s};
+    struct net_file file = {s->file_fd, rq->min_bytes % 1000, (size_t)rq->max_bytes, file_gone, s,
+                            NULL};
     part.records = slice_of(WIRE_EXTERNAL, file.len);
     s->files_out++;
     net_reply_files(req, &rs, &file, 1);
