@@ -153,7 +153,8 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
                                       .broker_epoch = fetch->broker_epoch,
                                       .fetch_offset = result->entry->fetch_offset,
                                       .log_start_offset = result->entry->log_start_offset,
-                                      .disk_full = result->entry->disk_full};
+                                      .disk_full = result->entry->disk_full,
+                                      .recalled = result->entry->recalled};
     struct partition_effects effects;
     TRY(partition_fetched(&r->part, &fetched, net_now_ms(fetch->broker->loop), &may_join,
                           &effects));

@@ -83,6 +83,7 @@ static void update_entries(struct fetch_session *session, const struct wire_fetc
             entry->log_start_offset = p->log_start_offset;
             entry->max_bytes = p->partition_max_bytes;
             entry->disk_full = p->disk_full;
+            entry->recalled = p->recalled;
             /* Who names a partition again may have dropped the last answer, which was for another
              * position or epoch, and the high watermark with it. */
             entry->answered_hw = -1;

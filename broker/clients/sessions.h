@@ -33,6 +33,7 @@ struct fetch_entry {
     int64_t log_start_offset;
     int32_t max_bytes;
     bool disk_full;
+    bool recalled;
     /* What was answered last. */
     int64_t answered_hw;
     int64_t answered_log_start;

@@ -48,6 +48,7 @@ static void fill_position(struct fetch_partition *p,
     out->last_fetched_epoch = fetch_last_epoch(r);
     out->log_start_offset = r->part.log_start_offset;
     out->disk_full = replica_lacks_space(r);
+    out->recalled = r->recall.complete;
     out->partition_max_bytes = p->source->limits.partition_bytes_max;
     p->sent_offset = end;
     p->sent_epoch = r->part.state.leader_epoch;

@@ -2,6 +2,7 @@
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/log/rebuild.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/legacy.h"
 
@@ -199,6 +200,9 @@ static void take_error(struct fetch_partition *p, enum err error)
               "partition=%s-%d leader=%d epoch=%d error=%s", r->topic, r->index,
               p->source->lane.leader_id, p->sent_epoch, err_name(error));
     fetch_partition_back_off(p);
+    if (error == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        replica_rebuild_request(r); /* last: it may take the partition out of the fetcher */
+    }
 }
 
 /* Only an answer to the present position counts: the partition may have been cut, may have got a

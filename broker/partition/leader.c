@@ -104,6 +104,7 @@ static void note_fetch(struct partition *p, struct partition_remote *remote,
     remote->log_end_offset = fetch->fetch_offset;
     remote->log_start_offset = fetch->log_start_offset;
     remote->disk_full = fetch->disk_full;
+    remote->recalled = fetch->recalled;
     remote->last_fetch_leader_leo = p->log_end_offset;
     remote->last_fetch_ms = now_ms;
 }

@@ -91,6 +91,12 @@ static enum partition_change become_leader(struct partition *p, bool new_epoch, 
 enum partition_change partition_apply(struct partition *p, const struct partition_state *state,
                                       int64_t now_ms, struct partition_effects *effects)
 {
+    if (p->suspended) {
+        /* A response to AlterPartition may have been ahead of the image. */
+        state = state->partition_epoch < p->state.partition_epoch ? &p->state : state;
+        p->suspended = false;
+        p->known = false;
+    }
     *effects = (struct partition_effects){0};
     ASSERT(state->replicas_count <= PARTITION_REPLICAS_MAX);
     ASSERT(state->isr_count <= PARTITION_REPLICAS_MAX);
@@ -116,6 +122,20 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
     }
     p->role = PARTITION_ROLE_FOLLOWER;
     return new_epoch || !was_follower ? PARTITION_CHANGE_NEW_FOLLOWER : PARTITION_CHANGE_SAME_EPOCH;
+}
+
+void partition_suspend(struct partition *p, const struct partition_state *state)
+{
+    if (state->partition_epoch > p->state.partition_epoch) {
+        p->state = *state;
+    }
+    p->known = true;
+    p->suspended = true;
+    p->role = PARTITION_ROLE_OFFLINE;
+    p->proposal_in_flight = false;
+    p->withdrawing = false;
+    p->remotes_count = 0;
+    p->written_end_offset = 0;
 }
 
 enum err partition_check_epoch(const struct partition *p, int32_t current_leader_epoch)

@@ -74,6 +74,7 @@ struct partition_remote {
     int64_t last_fetch_leader_leo; /* our log end offset when it fetched last */
     int64_t last_caught_up_ms;
     bool disk_full; /* as its last fetch said */
+    bool recalled;  /* the same: it has the remote part on its own disk */
 };
 
 /* The ISR as it would be, offered to the controller, always with LeaderRecoveryState RECOVERED: a
@@ -101,6 +102,7 @@ struct partition {
     enum partition_role role;
     struct partition_state state; /* the newest committed state */
     bool known;                   /* a state was applied at least once */
+    bool suspended;               /* see partition_suspend() */
 
     int64_t log_start_offset;
     int64_t log_end_offset;
@@ -138,6 +140,10 @@ enum partition_change {
 enum partition_change partition_apply(struct partition *p, const struct partition_state *state,
                                       int64_t now_ms, struct partition_effects *effects);
 
+/* Takes note of a committed state, but takes no role: the log is not fit for one. The next
+ * partition_apply() does, as in a new epoch, even with the same state. */
+void partition_suspend(struct partition *p, const struct partition_state *state);
+
 /* ---- leader (broker/partition/leader.c) ---- */
 
 /* The leader's log grew to `log_end`. */
@@ -161,6 +167,7 @@ struct partition_fetch {
     int64_t fetch_offset; /* everything below it is in the follower's log */
     int64_t log_start_offset;
     bool disk_full;
+    bool recalled;
 };
 
 /* A follower fetched. UNKNOWN_LEADER… checks are the caller's; an id that is not a replica gives

@@ -194,6 +194,7 @@ void producers_clear(struct producers *ps)
     size_t at = 0;
     ps->compacted_below = 0;
     ps->markers_unknown_below = 0;
+    ps->history_unknown = false;
     producers_expire_guards(ps, INT64_MAX);
     producers_clear_txns(ps);
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {

@@ -58,6 +58,7 @@ struct producers {
     /* A snapshot was loaded that does not say where its markers are: any transaction that has ended
      * below this offset may be unstable until the high watermark is there. */
     int64_t markers_unknown_below;
+    bool history_unknown; /* the log is empty, and no snapshot tells who wrote before its start */
 };
 
 void producers_fini(struct producers *ps);

@@ -14,6 +14,7 @@
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
  *   log/remote.h     the part of the log that is in the object store
+ *   log/rebuild.h    making the local log agree with that part
  *   log/cut.h        truncating a log that has diverged from its leader's
  *   log/compact.h    what compaction needs of it
  *   log/log.h        its settings
@@ -64,6 +65,8 @@ struct replica_flush;
 struct replica_job;
 struct replica_move;
 struct replica_remote;
+struct tiered_rebuild;
+struct tiered_recall;
 
 struct replica {
     struct broker *broker;
@@ -125,6 +128,19 @@ struct replica {
 
     /* Of log/remote.h and broker/tiered; NULL: the partition is not tiered. */
     struct replica_remote *remote;
+
+    /* Of log/rebuild.h. */
+    struct {
+        bool requested;                  /* by the leader */
+        int32_t markers_epoch;           /* of the last leadership that has appended lost markers */
+        struct tiered_rebuild *download; /* of broker/tiered/rebuild.c, or NULL */
+    } rebuild;
+
+    /* Of broker/tiered/recall.c. */
+    struct {
+        struct tiered_recall *state; /* NULL: the topic is not being recalled */
+        bool complete;               /* the remote part is durable in the local log */
+    } recall;
 
     /* Of broker/link/assign.c, which tells the controller the directory. */
     struct {

@@ -9,6 +9,7 @@
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/read.h"
+#include "broker/replica/log/rebuild.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/compact.h"
@@ -93,6 +94,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->compaction.done_to = -1;
     r->copied_from = REPLICA_COPY_UNKNOWN;
     r->checkpointed.compacted = -1;
+    r->rebuild.markers_epoch = -1;
     if (broker->replicas->scanned) {
         replica_open(r);
     }
@@ -226,6 +228,9 @@ static void after_change(struct replica *r)
 /* A write belongs to the leader epoch in which it began. Another ISR is no concern of it. */
 static bool must_wait(struct replica *r, const struct metadata_partition *after)
 {
+    if (replica_rebuild_is_due(r, after->leader, after->leader_epoch)) {
+        return queue_end_of_role(r, ERR_NOT_LEADER_OR_FOLLOWER);
+    }
     if (after->leader_epoch == r->part.state.leader_epoch) {
         return false;
     }
@@ -245,6 +250,13 @@ static void apply_state(struct replica *r, const struct metadata_partition *afte
         replica_has_uncounted(r)) {
         return; /* it leads from the end of its log on: when that counts, log_ready() */
     }
+    if (replica_rebuild_is_due(r, after->leader, after->leader_epoch)) {
+        partition_suspend(&r->part, &state);
+        stop_serving(r, ERR_NOT_LEADER_OR_FOLLOWER);
+        replica_tell(r, BROKER_NEWS_PLACE);
+        return;
+    }
+    replica_rebuild_not_due(r);
     struct partition_effects effects;
     bool led = r->part.role == PARTITION_ROLE_LEADER;
     switch (partition_apply(&r->part, &state, net_now_ms(broker->loop), &effects)) {

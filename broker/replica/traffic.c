@@ -32,6 +32,9 @@ void traffic_add(struct traffic_counts *to, const struct traffic_counts *counts)
     to->remote_fetch_errors += counts->remote_fetch_errors;
     to->isr_shrinks += counts->isr_shrinks;
     to->isr_expands += counts->isr_expands;
+    to->rebuilds += counts->rebuilds;
+    to->rebuild_errors += counts->rebuild_errors;
+    to->recalled_bytes += counts->recalled_bytes;
 }
 
 void traffic_leave(struct traffic *traffic, struct topic_traffic *topic)

@@ -22,6 +22,9 @@ struct traffic_counts {
     int64_t remote_fetch_errors;
     int64_t isr_shrinks; /* of partitions led here */
     int64_t isr_expands;
+    int64_t rebuilds; /* attempts to rebuild a log from the remote part */
+    int64_t rebuild_errors;
+    int64_t recalled_bytes; /* brought back from the object store */
 };
 
 struct topic_traffic {

@@ -102,6 +102,19 @@ void epochs_assign(struct epochs *x, int32_t epoch, int64_t start)
     changed(x);
 }
 
+void epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
+{
+    if (x->count > 0 && (x->at[0].epoch < epoch || x->at[0].start <= start)) {
+        return;
+    }
+    if (x->count == 0 || x->at[0].epoch > epoch) {
+        push(x, epoch, start);
+        memmove(x->at + 1, x->at, (x->count - 1) * sizeof *x->at);
+    }
+    x->at[0] = (struct epoch_entry){start, epoch};
+    changed(x);
+}
+
 void epochs_lead(struct epochs *x, int32_t epoch, int64_t start)
 {
     x->leads = true;

@@ -11,8 +11,8 @@ struct epoch_entry {
     int32_t epoch;
 };
 
-/* Epochs and starts both rise strictly. The list and its file tell of batches that are in the log,
- * and of nothing else. */
+/* Epochs and starts both rise strictly. The list and its file tell of batches that are in the log
+ * or were removed from its start (prefix.h), and of nothing else. */
 struct epochs {
     struct epoch_entry *at;
     uint32_t count;
@@ -36,6 +36,9 @@ void epochs_print(const struct epochs *x, struct buf *out);
 /* `epoch` begins at `start` unless it is known to begin before; entries that contradict it (not
  * smaller in both) are forgotten. */
 void epochs_assign(struct epochs *x, int32_t epoch, int64_t start);
+
+/* The same in front of the oldest entry, which may begin earlier then. Anything else is ignored. */
+void epochs_prepend(struct epochs *x, int32_t epoch, int64_t start);
 
 /* The log's owner leads from now on, and writes `epoch` from `start` on, where the log ends. That
  * is known beside the list until a batch of another epoch comes: who led without a write may follow

@@ -73,6 +73,7 @@ struct store_log_options {
     /* For who promises: store_log_truncate_fully() syncs after each segment, so that a power cut
      * leaves the beginning of the old log, and nothing that looks like damage. */
     bool empties_in_order;
+    bool keeps_epochs; /* those below the log start, until store_log_keep_epochs() says which */
     int64_t now_ms;
     const struct log *log; /* NULL: silent */
     /* After a roll: a new segment begins at `base_offset`, and nothing is in it yet. Here the owner

@@ -101,6 +101,7 @@ struct store_log {
     uint32_t shrinks;              /* truncations, and failed writes that were taken back */
     struct journal_member *member; /* NULL: the journal has no entry of it */
     int64_t promised_end;
+    int64_t epochs_from;  /* prefix.h */
     int64_t last_aborted; /* no .txnindex has a later marker */
     bool empties_in_order;
     uint64_t size;
@@ -136,6 +137,11 @@ static inline struct segment *log_active(struct store_log *log)
 static inline int64_t log_segment_end(const struct store_log *log, uint32_t i)
 {
     return i + 1 < log->segment_count ? log->segments[i + 1].base : log->end;
+}
+
+static inline void log_cut_epochs(struct store_log *log)
+{
+    epochs_cut_start(&log->epochs, min_i64(log->start, log->epochs_from));
 }
 
 /* A segment other than the active one has something new to sync. */

@@ -35,6 +35,7 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->gapless = options->gapless;
     log->promised_end = options->promised_end;
     log->empties_in_order = options->empties_in_order;
+    log->epochs_from = options->keeps_epochs ? 0 : INT64_MAX;
     log->recovery.cut_offset = -1;
     log->last_aborted = -1;
     log->durable = POSITION_UNKNOWN;
@@ -143,7 +144,12 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
     }
     log->recovery_point = min_i64(log->recovery_point, log->end);
     epochs_cut_end(&log->epochs, log->end);
-    epochs_cut_start(&log->epochs, log->start);
+    /* Segments that were removed before they were flushed may have had epochs that the file lacks.
+     */
+    if (!options->clean && options->recovery_point < log->segments[0].base) {
+        epochs_cut_start(&log->epochs, log->start);
+    }
+    log_cut_epochs(log);
     if (!options->clean && log->config.flush_messages < INT64_MAX && log->size > 0) {
         uint64_t max = options->unsynced_bytes_max;
         e = log_write_again(log, max > 0 ? max : UINT64_MAX);

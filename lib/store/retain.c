@@ -138,7 +138,7 @@ enum err store_log_set_start(struct store_log *log, int64_t offset)
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     log->start = offset;
-    epochs_cut_start(&log->epochs, offset);
+    log_cut_epochs(log);
     return store_log_trim(log);
 }
 

@@ -62,6 +62,23 @@ enum err store_snapshot_write(const struct store_fs *fs, const char *dir, int64_
     return e;
 }
 
+static enum err sync_file(const struct store_fs *fs, const char *dir, int64_t offset)
+{
+    char path[STORE_PATH_MAX];
+    int fd = -1;
+    store_segment_path(path, dir, offset, SNAPSHOT_SUFFIX);
+    TRY(store_fs_open(fs, path, STORE_OPEN_WRITE, &fd));
+    enum err e = store_fs_sync(fs, fd);
+    store_fs_close(fs, fd);
+    return e;
+}
+
+enum err store_snapshot_sync(const struct store_fs *fs, const char *dir, int64_t offset)
+{
+    TRY(sync_file(fs, dir, offset));
+    return store_fs_sync_dir(fs, dir);
+}
+
 static void read_entry(struct reader *r, struct store_producer_entry *out)
 {
     out->producer_id = reader_i64(r);
@@ -147,6 +164,31 @@ enum err store_snapshot_remove(const struct store_fs *fs, const char *dir, int64
     }
     mem_free(offsets.at);
     return e;
+}
+
+static enum err copy_one(const struct store_fs *fs, const char *dir, int64_t offset, const char *to)
+{
+    struct store_producer_entry *entries = NULL;
+    size_t count = 0;
+    enum err e = store_snapshot_read(fs, dir, offset, &entries, &count);
+    if (e != ERR_NONE) {
+        return e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_NONE : e;
+    }
+    e = store_snapshot_write(fs, to, offset, entries, count);
+    mem_free(entries);
+    return e == ERR_NONE ? sync_file(fs, to, offset) : e;
+}
+
+enum err store_snapshots_copy(const struct store_fs *fs, const char *dir, int64_t offset,
+                              const char *to)
+{
+    struct offsets offsets = {0};
+    enum err e = store_fs_list(fs, dir, gather, &offsets);
+    for (size_t i = 0; i < offsets.count && e == ERR_NONE; i++) {
+        e = offsets.at[i] < offset ? ERR_NONE : copy_one(fs, dir, offsets.at[i], to);
+    }
+    mem_free(offsets.at);
+    return e == ERR_NONE ? store_fs_sync_dir(fs, to) : e;
 }
 
 /* The largest that is ≤ `max`, −1: none. */

@@ -22,6 +22,13 @@ struct store_producer_entry {
 enum err store_snapshot_write(const struct store_fs *fs, const char *dir, int64_t offset,
                               const struct store_producer_entry *entries, size_t count) MUST_USE;
 
+/* Makes it durable, with its name. */
+enum err store_snapshot_sync(const struct store_fs *fs, const char *dir, int64_t offset) MUST_USE;
+
+/* Copies the whole ones from `offset` on into another directory, durably. */
+enum err store_snapshots_copy(const struct store_fs *fs, const char *dir, int64_t offset,
+                              const char *to) MUST_USE;
+
 /* `*entries` (mem_free()). ERR_NOT_FOUND; ERR_CORRUPT: remove it and use an older one. */
 enum err store_snapshot_read(const struct store_fs *fs, const char *dir, int64_t offset,
                              struct store_producer_entry **entries, size_t *count) MUST_USE;

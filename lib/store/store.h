@@ -6,6 +6,7 @@
  *   journal.h   one sync for appends to many logs of a directory
  *   view.h      reading a log without waiting for its disk
  *   cleaning.h  compaction of a log; what is kept of it is decided in store/clean/
+ *   prefix.h    a log whose oldest records are kept elsewhere
  *   ahead.h     room that a log of many syncs writes before it is needed
  *   batch_header.h  what a scan of a log reports
  *   snapshot.h  producer snapshots

@@ -23,6 +23,7 @@ static enum err cut_log(struct cut *cut)
     struct replica_job *job = &cut->job;
     if (cut->anew) {
         producers_clear(&job->producers);
+        job->producers.history_unknown = cut->offset > 0;
         return store_log_truncate_fully(job->log, cut->offset);
     }
     TRY(store_log_truncate_to(job->log, cut->offset));

@@ -8,6 +8,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
+#include "metadata/remote.h"
 #include "metadata/way_back.h"
 
 /* A partition that came while the broker was running has no log yet. */
@@ -259,16 +260,18 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                             const char *path,
                                             const struct replicas_checkpoint *known)
 {
-    return (struct store_log_options){.files = r->broker->replicas->files,
-                                      .dir = path,
-                                      .config = replica_log_config(r),
-                                      .recovery_point = known ? known->recovery_point : 0,
-                                      .log_start_offset = known ? known->log_start : 0,
-                                      .clean = dir->clean,
-                                      .gapless = !r->config.compact && r->compaction.done_to < 0 &&
-                                                 (known == NULL || known->compacted < 0),
-                                      .now_ms = net_wall_ms(r->broker->loop),
-                                      .log = r->broker->log};
+    return (struct store_log_options){
+        .files = r->broker->replicas->files,
+        .dir = path,
+        .config = replica_log_config(r),
+        .recovery_point = known ? known->recovery_point : 0,
+        .log_start_offset = known ? known->log_start : 0,
+        .clean = dir->clean,
+        .gapless = !r->config.compact && r->compaction.done_to < 0 &&
+                   (known == NULL || known->compacted < 0),
+        .keeps_epochs = metadata_remote(r->broker->image, r->topic_id, r->index) != NULL,
+        .now_ms = net_wall_ms(r->broker->loop),
+        .log = r->broker->log};
 }
 
 /* Is it in the ISR, or has it been, without anybody taking its place since? */

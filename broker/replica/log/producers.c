@@ -59,6 +59,7 @@ static enum err note(struct reading *r, const struct store_batch *batch, struct 
         r->producers->compacted_below = batch->base_offset;
     }
     r->next_offset = batch->last_offset + 1;
+    r->producers->history_unknown = false;
     if (batch->producer_id < 0) {
         return ERR_NONE;
     }
@@ -234,6 +235,7 @@ enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
     if (e == ERR_NONE) {
         e = scan_tail(&reading);
     }
+    ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot.offset < end;
     mem_free(snapshot.entries);
     return e;
 }
@@ -260,7 +262,8 @@ static struct store_producer_entry entry_of(const struct producer *p)
 struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset)
 {
     struct store_snapshot snapshot = {
-        .offset = offset, .entries = mem_zalloc(ps->by_id.count + 1, sizeof *snapshot.entries)};
+        .offset = ps->history_unknown ? 0 : offset,
+        .entries = mem_zalloc(ps->by_id.count + 1, sizeof *snapshot.entries)};
     size_t at = 0;
     for (const struct producer *p = producers_next(ps, &at); p != NULL;
          p = producers_next(ps, &at)) {
@@ -273,7 +276,7 @@ enum err replica_snapshot_write(const struct store_snapshot *snapshot, const str
                                 const struct store_log *log)
 {
     if (snapshot->offset == 0) {
-        return ERR_NONE; /* nobody ever wrote: a broker has thousands of such logs to close */
+        return ERR_NONE; /* nothing is known: a broker has thousands of such logs to close */
     }
     return store_snapshot_write(fs, store_log_dir(log), snapshot->offset, snapshot->entries,
                                 snapshot->count);

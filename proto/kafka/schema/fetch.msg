@@ -26,6 +26,8 @@ request 0-18 flexible 12+
             HighWatermark int64 18+ tag 1 default 9223372036854775807 ignorable
             # craft's own: the follower's disk has no space for more records.
             DiskFull bool 12+ tag 100 ignorable
+            # craft's own: the follower has brought the whole remote part back to its disk.
+            Recalled bool 12+ tag 101 ignorable
     ForgottenTopicsData []struct 7+
         Topic string 7-12 ignorable
         TopicId uuid 13+ ignorable

@@ -1,0 +1,365 @@
+/* When a log must be rebuilt, and the job that does it: see rebuild.h. */
+#include "broker/replica/log/rebuild.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/compact.h"
+#include "broker/replica/log/job.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/log/producers.h"
+#include "broker/replica/log/txn.h"
+#include "remote/segment.h"
+#include "store/prefix.h"
+
+enum { RETRY_MS = 500 /* without a descriptor or space left */ };
+
+/* ---- deciding ---- */
+
+static const struct metadata_remote *pointer_of(const struct replica *r)
+{
+    return metadata_remote(r->broker->image, r->topic_id, r->index);
+}
+
+/* Two logs that have the same epoch at an offset are the same up to there. */
+static bool contradicts(const struct store_log *log, const struct metadata_remote *pointer)
+{
+    int64_t end = pointer->end_offset;
+    if (store_log_start_offset(log) >= end || store_log_end_offset(log) < end ||
+        pointer->end_epoch < 0) {
+        return false;
+    }
+    /* Compaction may have removed a whole epoch before this log was copied. But a leader that knew
+     * the pointer has vouched for everything below its own records. */
+    if (store_log_latest_epoch(log) >= pointer->manifest.leader_epoch &&
+        store_log_epoch_at(log, end - 1) < pointer->end_epoch) {
+        return false;
+    }
+    struct store_epoch_end own = store_log_epoch_end(log, pointer->end_epoch);
+    return own.epoch != pointer->end_epoch || own.end_offset < end;
+}
+
+static bool has_lost_producers(const struct replica *r, const struct metadata_remote *pointer)
+{
+    int64_t end = store_log_end_offset(r->log);
+    return r->producers.history_unknown && end > pointer->start_offset &&
+           end <= pointer->end_offset;
+}
+
+bool replica_agrees_with_remote(const struct replica *r)
+{
+    const struct metadata_remote *pointer = pointer_of(r);
+    return pointer == NULL || !metadata_remote_has_records(pointer) ||
+           (store_log_end_offset(r->log) >= pointer->end_offset && !contradicts(r->log, pointer) &&
+            !has_lost_producers(r, pointer));
+}
+
+/* KIP-1023. */
+static bool skips_to_end(const struct replica *r)
+{
+    return (store_log_end_offset(r->log) == 0 || r->producers.history_unknown) &&
+           settings_bool(r->broker->settings, "follower.fetch.last.tiered.offset.enable");
+}
+
+/* Why the log has to restart at the pointer's end, or NULL. */
+static const char *restart_reason(const struct replica *r, const struct metadata_remote *pointer,
+                                  bool leads)
+{
+    bool is_behind = store_log_end_offset(r->log) < pointer->end_offset;
+    if (leads && is_behind) {
+        return "the log of the new leader ends below the remote part";
+    }
+    if (!metadata_remote_has_records(pointer)) {
+        return NULL;
+    }
+    if (contradicts(r->log, pointer)) {
+        return "the log has diverged from the remote part";
+    }
+    if (has_lost_producers(r, pointer)) {
+        return "the log is empty and has no producer snapshot";
+    }
+    if (is_behind && r->rebuild.requested) {
+        return "the leader no longer has the next records";
+    }
+    return is_behind && skips_to_end(r) ? "follower.fetch.last.tiered.offset.enable" : NULL;
+}
+
+static bool is_open_below(const struct producer *p, int64_t offset)
+{
+    return p != NULL && p->txn != NULL && p->txn->first_offset < offset;
+}
+
+static bool lacks_markers(const struct replica *r, const struct metadata_remote *pointer)
+{
+    if (!metadata_remote_has_records(pointer) ||
+        producers_first_unstable(&r->producers) >= pointer->end_offset) {
+        return false;
+    }
+    size_t at = 0;
+    for (const struct producer *p; (p = producers_next(&r->producers, &at)) != NULL;) {
+        if (is_open_below(p, pointer->end_offset)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool replica_rebuild_is_due(const struct replica *r, int32_t leader, int32_t leader_epoch)
+{
+    const struct metadata_remote *pointer = pointer_of(r);
+    if (pointer == NULL || leader == PARTITION_NO_LEADER || !replica_is_online(r)) {
+        return false;
+    }
+    bool leads = leader == r->broker->id;
+    bool has_begun =
+        r->part.role == PARTITION_ROLE_LEADER && r->part.state.leader_epoch == leader_epoch;
+    return restart_reason(r, pointer, leads) != NULL ||
+           (leads && !has_begun && r->rebuild.markers_epoch != leader_epoch &&
+            lacks_markers(r, pointer));
+}
+
+void replica_rebuild_not_due(struct replica *r)
+{
+    const struct metadata_remote *pointer = pointer_of(r);
+    r->rebuild.requested = false;
+    if (pointer != NULL && metadata_remote_has_records(pointer) &&
+        r->part.role != PARTITION_ROLE_LEADER && replica_agrees_with_remote(r)) {
+        int64_t committed = min_i64(pointer->end_offset, r->part.log_end_offset);
+        r->part.high_watermark = max_i64(r->part.high_watermark, committed);
+    }
+}
+
+void replica_rebuild_check(struct replica *r)
+{
+    if (!replica_is_online(r) || r->job != NULL || r->broker->replicas->stopped) {
+        return;
+    }
+    const struct metadata_remote *pointer = pointer_of(r);
+    bool has_records = pointer != NULL && metadata_remote_has_records(pointer);
+    store_log_keep_epochs(r->log, has_records ? pointer->start_offset : INT64_MAX);
+    const struct partition_state *state = &r->part.state;
+    if (r->part.suspended != replica_rebuild_is_due(r, state->leader, state->leader_epoch)) {
+        r->broker->replicas->log_ready(r);
+    }
+}
+
+bool replica_rebuild_is_wanted(const struct replica *r)
+{
+    return r->part.suspended && r->job == NULL && !r->broker->replicas->stopped &&
+           replica_rebuild_is_due(r, r->part.state.leader, r->part.state.leader_epoch);
+}
+
+void replica_rebuild_request(struct replica *r)
+{
+    const struct metadata_remote *pointer = pointer_of(r);
+    r->rebuild.requested = pointer != NULL && metadata_remote_has_records(pointer) &&
+                           store_log_end_offset(r->log) < pointer->end_offset;
+    replica_rebuild_check(r);
+}
+
+static bool remembers_epoch(const struct store_log *log, int32_t epoch)
+{
+    int32_t oldest = INT32_MAX;
+    int64_t start = 0;
+    if (store_log_epoch_count(log) > 0) {
+        store_log_epoch_get(log, 0, &oldest, &start);
+    }
+    return oldest <= epoch;
+}
+
+bool replica_follower_must_rebuild(const struct replica *r, int64_t fetch_offset,
+                                   int32_t last_epoch)
+{
+    const struct metadata_remote *pointer = r->remote == NULL ? NULL : pointer_of(r);
+    if (pointer == NULL || !metadata_remote_has_records(pointer) ||
+        fetch_offset > pointer->end_offset) {
+        return false;
+    }
+    if (fetch_offset == pointer->end_offset) {
+        return last_epoch >= 0 && last_epoch != pointer->end_epoch &&
+               !remembers_epoch(r->log, last_epoch);
+    }
+    int64_t local = max_i64(store_log_start_offset(r->log), pointer->cleaned_offset);
+    if (fetch_offset < local) {
+        return local > pointer->start_offset;
+    }
+    /* Nothing here says where that epoch ended: the follower may have records of a lost branch. */
+    return fetch_offset > pointer->start_offset && last_epoch >= 0 &&
+           !remembers_epoch(r->log, last_epoch);
+}
+
+/* ---- on the thread ---- */
+
+struct rebuild {
+    struct replica_job job;
+    struct net_timer retry;
+    struct replica *owner; /* of the log; never followed */
+    struct arena arena;
+    struct store_prefix prefix;
+    struct store_aborted_txn *aborted; /* whose markers were at or behind the prefix's end */
+    size_t aborted_count;
+    bool restarts;
+    int32_t leader_epoch; /* −1: it does not lead */
+    int markers;
+};
+
+static bool was_aborted(const struct rebuild *rb, int64_t producer_id)
+{
+    for (size_t i = 0; i < rb->aborted_count; i++) {
+        if (rb->aborted[i].producer_id == producer_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* With the transaction's own producer epoch, which fences nobody. */
+static enum err append_marker(struct rebuild *rb, const struct producer *p)
+{
+    struct replica_job *job = &rb->job;
+    struct replica_marker marker = {.producer_id = p->id,
+                                    .producer_epoch = p->epoch,
+                                    .commit = !was_aborted(rb, p->id),
+                                    .coordinator_epoch = (int32_t)max_i64(p->coordinator_epoch, 0)};
+    struct buf batch = {0};
+    replica_marker_build(&marker, job->now_ms, &batch);
+    struct replica_appended appended = {.batches = buf_slice(&batch),
+                                        .previous_end = store_log_end_offset(job->log),
+                                        .now_ms = job->now_ms};
+    wire_batch_stamp(batch.data, appended.previous_end, rb->leader_epoch);
+    enum err e = store_log_append(job->log, &appended.batches, 1, job->now_ms);
+    if (e == ERR_NONE) {
+        e = replica_producers_note(&job->producers, job->log, &appended);
+    }
+    buf_fini(&batch);
+    rb->markers += e == ERR_NONE;
+    return e;
+}
+
+static enum err append_markers(struct rebuild *rb)
+{
+    for (size_t i = 0; i < rb->prefix.producer_count; i++) {
+        const struct store_producer_entry *entry = &rb->prefix.producers[i];
+        const struct producer *p = producers_find(&rb->job.producers, entry->producer_id);
+        if (entry->txn_first_offset >= 0 && is_open_below(p, rb->prefix.end_offset)) {
+            TRY(append_marker(rb, p));
+        }
+    }
+    return rb->markers > 0 ? store_log_flush(rb->job.log) : ERR_NONE;
+}
+
+static enum err rebuild_log(struct rebuild *rb)
+{
+    struct replica_job *job = &rb->job;
+    if (rb->restarts) {
+        rb->markers = 0;
+        TRY(store_log_restart(job->log, &rb->prefix));
+        TRY(replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms));
+    }
+    if (rb->leader_epoch >= 0) {
+        TRY(append_markers(rb));
+    }
+    return store_log_prepare_writes(job->log);
+}
+
+static void work(struct replica_job *job)
+{
+    struct rebuild *rb = container_of(job, struct rebuild, job);
+    store_log_set_owner(job->log, NULL, NULL); /* a marker may roll it */
+    job->result = rebuild_log(rb);
+    store_log_set_owner(job->log, replica_log_rolled, rb->owner);
+}
+
+/* ---- on the loop ---- */
+
+static void retry(void *arg)
+{
+    replica_job_again(arg);
+}
+
+static void done(struct replica_job *job)
+{
+    struct rebuild *rb = container_of(job, struct rebuild, job);
+    struct replica *r = job->replica;
+    r->traffic->counts.rebuild_errors += job->result != ERR_NONE;
+    if (job->result == ERR_BUSY || replica_note_no_space(r, job->result, 0)) {
+        net_timer_set(&rb->retry, RETRY_MS);
+        return;
+    }
+    if (job->result != ERR_NONE) {
+        replica_job_give_back(job);
+        replica_offline(r, "a log cannot be rebuilt from the remote part");
+        return;
+    }
+    int64_t end = store_log_end_offset(job->log);
+    partition_set_log(&r->part, store_log_start_offset(job->log), end,
+                      rb->restarts ? rb->prefix.end_offset : r->part.high_watermark);
+    log_info(r->broker->log, "replica", "log agrees with the remote part",
+             "partition=%s-%d start=%" PRId64 " end=%" PRId64 " producers=%zu markers=%d", r->topic,
+             r->index, r->part.log_start_offset, end, rb->prefix.producer_count, rb->markers);
+    r->rebuild.requested = false;
+    r->rebuild.markers_epoch = rb->leader_epoch;
+    if (rb->restarts) {
+        replica_compact_cut(r, job->log);
+        replica_tell(r, BROKER_NEWS_TRUNCATED);
+        replicas_checkpoints_hurry(r->broker);
+    }
+    replica_job_finish(job);
+}
+
+static void rebuild_free(struct replica_job *job)
+{
+    struct rebuild *rb = container_of(job, struct rebuild, job);
+    net_timer_stop(&rb->retry);
+    arena_fini(&rb->arena);
+    mem_free(rb);
+}
+
+static void copy_state(struct rebuild *rb, const struct remote_state *state, int64_t end_offset)
+{
+    struct store_epoch *epochs = ARENA_ARRAY(&rb->arena, state->epoch_count, struct store_epoch);
+    for (size_t i = 0; i < state->epoch_count; i++) {
+        epochs[i] = (struct store_epoch){state->epochs[i].epoch, state->epochs[i].start_offset};
+    }
+    struct store_producer_entry *producers =
+        ARENA_ARRAY(&rb->arena, state->producer_count, struct store_producer_entry);
+    for (size_t i = 0; i < state->producer_count; i++) {
+        producers[i] = state->producers[i];
+    }
+    rb->prefix = (struct store_prefix){.end_offset = end_offset,
+                                       .epochs = epochs,
+                                       .epoch_count = state->epoch_count,
+                                       .producers = producers,
+                                       .producer_count = state->producer_count};
+    rb->aborted = ARENA_ARRAY(&rb->arena, state->aborted_count, struct store_aborted_txn);
+    for (size_t i = 0; i < state->aborted_count; i++) {
+        const struct store_aborted_txn *txn = &state->aborted[i];
+        if (txn->first_offset < end_offset && txn->last_offset >= end_offset) {
+            rb->aborted[rb->aborted_count++] = *txn;
+        }
+    }
+}
+
+bool replica_rebuild(struct replica *r, const struct remote_state *state)
+{
+    ASSERT(r->part.suspended);
+    /* A flush writes the file of epochs, and might replace the new one. */
+    if (replica_queue_first(r) != NULL || r->flush.running != NULL) {
+        return false;
+    }
+    const struct metadata_remote *pointer = pointer_of(r);
+    bool leads = r->part.state.leader == r->broker->id;
+    const char *reason = restart_reason(r, pointer, leads);
+    if (reason != NULL) {
+        log_info(r->broker->log, "replica", "log restarts at the end of the remote part",
+                 "partition=%s-%d from=%" PRId64 " to=%" PRId64 " reason=\"%s\"", r->topic,
+                 r->index, store_log_end_offset(r->log), pointer->end_offset, reason);
+    }
+    struct rebuild *rb = MEM_NEW(struct rebuild);
+    rb->job = (struct replica_job){.work = work, .done = done, .free = rebuild_free};
+    rb->owner = r;
+    rb->restarts = reason != NULL;
+    rb->leader_epoch = leads ? r->part.state.leader_epoch : -1;
+    copy_state(rb, state, pointer->end_offset);
+    net_timer_init(&rb->retry, r->broker->loop, retry, &rb->job);
+    replica_job_start(r, &rb->job);
+    return true;
+}
