@@ -93,6 +93,8 @@ const struct net_api broker_apis[] = {
     {WIRE_API_UNREGISTER_CONTROLLER, 0, 0, .handle = broker_api_forward},
     {WIRE_API_DESCRIBE_BROKERS, 0, 0, .handle = broker_api_forward},
     {WIRE_API_DESCRIBE_BROKER_STATS, 0, 0, .handle = broker_console_describe_stats},
+    {WIRE_API_DESCRIBE_ARCHIVES, 0, 0, .handle = broker_api_forward},
+    {WIRE_API_RESTORE_ARCHIVE, 0, 0, .handle = broker_api_forward},
 };
 
 const int broker_apis_count = (int)ARRAY_LEN(broker_apis);

@@ -113,6 +113,7 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     gather_listeners(m, page);
     gather_cluster(m, page);
     gather_channel(m, page);
+    controller_archive_gather(m->server->archive, page);
 }
 
 /* It leads or follows in the present epoch, and has what is committed there. */

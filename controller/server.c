@@ -138,6 +138,7 @@ static void activated(void *arg)
     controller_heartbeats_begin(&s->heartbeats, controller_latest(s->controller));
     controller_periodic_start(&s->periodic);
     controller_periodic_elect(&s->periodic); /* the one before may have been about to */
+    controller_archive_start(s->archive);
     controller_registration_poke(&s->registration);
 }
 
@@ -148,6 +149,7 @@ static void deactivated(void *arg)
     decide_full_clear(&s->full);
     controller_periodic_stop(&s->periodic);
     controller_survivors_clear(&s->survivors);
+    controller_archive_stop(s->archive);
 }
 
 static void committed(void *arg)
@@ -156,6 +158,7 @@ static void committed(void *arg)
     controller_registration_poke(&s->registration);
     controller_survivors_look(&s->survivors);
     controller_dynamic_poke(&s->dynamic);
+    controller_archive_committed(s->archive);
 }
 
 static bool sets_unclean_elections(const struct decision *decision)
@@ -430,6 +433,20 @@ static enum err make_node(struct controller_server *s, struct buf *why)
     return e;
 }
 
+static enum err make_archive(struct controller_server *s, struct buf *why)
+{
+    struct controller_archive_options options = {.store = {.loop = s->options.loop,
+                                                           .log = s->options.log,
+                                                           .settings = s->options.settings,
+                                                           .fs = s->options.fs,
+                                                           .seed = s->options.seed,
+                                                           .backend = s->options.objects},
+                                                 .controller = s->controller,
+                                                 .node = s->node,
+                                                 .seed = s->options.seed + 1};
+    return controller_archive_new(&options, &s->archive, why);
+}
+
 static enum err make_pages(struct controller_server *s, struct buf *why)
 {
     controller_metrics_init(&s->metrics, s);
@@ -491,6 +508,10 @@ enum err controller_server_new(const struct controller_server_options *options,
     if (e != ERR_NONE) {
         goto out;
     }
+    e = make_archive(s, why);
+    if (e != ERR_NONE) {
+        goto out;
+    }
     watch_space(s);
     e = make_listeners(s, why);
     if (e != ERR_NONE) {
@@ -545,6 +566,7 @@ void controller_server_free(struct controller_server *server)
     if (server->registration.loop != NULL) {
         controller_registration_fini(&server->registration);
     }
+    controller_archive_stop(server->archive);
     /* Requests parked in the node and in the controller are answered while they can be. */
     node_free(server->node);
     if (server->controller != NULL) {
@@ -554,6 +576,7 @@ void controller_server_free(struct controller_server *server)
         controller_heartbeats_fini(&server->heartbeats);
         controller_free(server->controller);
     }
+    controller_archive_free(server->archive);
     for (int i = 0; server->listeners != NULL && i < server->config.listener_count; i++) {
         net_listener_free(server->listeners[i]);
     }

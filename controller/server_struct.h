@@ -2,6 +2,7 @@
 #ifndef CONTROLLER_SERVER_STRUCT_H
 #define CONTROLLER_SERVER_STRUCT_H
 
+#include "controller/archive/archive.h"
 #include "controller/config.h"
 #include "controller/controller.h"
 #include "controller/decide/full.h"
@@ -43,6 +44,7 @@ struct controller_server {
     struct settle settle;
     struct periodic periodic;
     struct survivors survivors;
+    struct controller_archive *archive; /* NULL: this controller has no object store */
     struct registration registration;
     struct controller_dynamic dynamic;
     struct token_index tokens;

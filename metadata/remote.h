@@ -19,6 +19,10 @@ struct metadata_archive {
     bool superseded; /* a higher generation has claimed it: nothing more is written or deleted */
 };
 
+/* A restore adds this to a topic's leader epochs, far more than the old cluster can have used since
+ * its backup. */
+enum { METADATA_RESTORE_EPOCH_JUMP = 1 << 20 };
+
 /* NULL: the cluster has no store yet. */
 const struct metadata_archive *metadata_archive(const struct metadata_image *image);
 

@@ -4,6 +4,8 @@
 #include "base/mem.h"
 #include "broker/coordinator/group_share_calls.h"
 #include "broker/coordinator/host.h"
+#include "broker/coordinator/offsets_backup.h"
+#include "broker/coordinator/offsets_restore.h"
 #include "broker/group/records.h"
 #include "broker/permit.h"
 #include "broker/replica/logdir/dirs.h"
@@ -18,6 +20,18 @@ struct broker_groups {
     int64_t acls_offset;     /* of the image that shards have */
     struct list share_calls; /* see group_share_calls.h */
 };
+
+struct group_host {
+    struct shard_host host;
+    bool has_restore_marker;
+    struct offsets_restore *restore; /* between the loading and the activation; or NULL */
+    struct offsets_backup *backup;   /* or NULL */
+};
+
+static struct group_host *group_host_of(struct shard_host *host)
+{
+    return container_of(host, struct group_host, host);
+}
 
 static struct group_time group_now(const struct broker *broker)
 {
@@ -148,6 +162,10 @@ static enum err replay(struct shard_host *host, const struct wire_batch *batch,
     if (wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         return end_transaction(host, batch, record);
     }
+    if (offsets_restore_is_marker(record->key)) {
+        group_host_of(host)->has_restore_marker = true;
+        return ERR_NONE;
+    }
     bool transactional = wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL);
     /* A record that cannot be read is logged by the shard and left out. */
     enum err ignored = group_shard_replay(host->shard, transactional ? batch->producer_id : -1,
@@ -156,18 +174,41 @@ static enum err replay(struct shard_host *host, const struct wire_batch *batch,
     return ERR_NONE;
 }
 
+static void activate(struct shard_host *host, struct group_effects *out)
+{
+    group_shard_loaded(host->shard, group_now(host->hosts->broker), out);
+    group_host_of(host)->backup = offsets_backup_new(host);
+}
+
+static void on_restored(struct shard_host *host)
+{
+    struct group_effects out = {0};
+    offsets_restore_free(group_host_of(host)->restore);
+    group_host_of(host)->restore = NULL;
+    activate(host, &out);
+    shard_host_apply(host, &out);
+}
+
 static void step(struct shard_host *host, struct shard_event event, void *out)
 {
+    struct group_host *own = group_host_of(host);
     struct group_time now = group_now(host->hosts->broker);
     switch (event.kind) {
     case SHARD_LOADED:
-        group_shard_loaded(host->shard, now, out);
+        own->restore = own->has_restore_marker ? NULL : offsets_restore_new(host, on_restored);
+        if (own->restore == NULL) {
+            activate(host, out);
+        }
         break;
     case SHARD_TICK:
         group_shard_tick(host->shard, now, out);
         break;
     case SHARD_APPEND_DONE:
-        group_shard_append_done(host->shard, event.append_id, event.error, now, out);
+        if (own->restore != NULL) {
+            offsets_restore_append_done(own->restore, event.error);
+        } else {
+            group_shard_append_done(host->shard, event.append_id, event.error, now, out);
+        }
         break;
     case SHARD_UNLOAD:
         group_shard_unload(host->shard, out);
@@ -202,8 +243,10 @@ static void deliver(struct shard_host *host, void *out)
 static void free_host(struct shard_host *host)
 {
     group_share_calls_cancel(share_calls_of(host), host);
+    offsets_restore_free(group_host_of(host)->restore);
+    offsets_backup_free(group_host_of(host)->backup);
     group_shard_free(host->shard);
-    mem_free(host);
+    mem_free(group_host_of(host));
 }
 
 static const struct shard_type group_type = {
@@ -229,7 +272,7 @@ static bool is_guarded(const struct broker *broker)
 void broker_groups_elected(struct broker_groups *groups, struct replica *r)
 {
     broker_groups_resigned(groups, r->index);
-    struct shard_host *host = MEM_NEW(struct shard_host);
+    struct shard_host *host = &MEM_NEW(struct group_host)->host;
     struct group_config config = groups->config;
     config.seed = uuid_random().lo;
     config.from_zookeeper = groups->hosts.broker->dirs->from_zookeeper;

@@ -304,6 +304,7 @@ struct group_committed {
     struct slice topic;
     int32_t partition;
     int64_t offset;
+    struct slice metadata;
 };
 struct group_visitor {
     void (*group)(void *arg, const struct group_view *view); /* before its offsets; may be NULL */

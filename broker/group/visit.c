@@ -20,7 +20,8 @@ static void visit_offsets(const struct group *g, const struct group_visitor *vis
                 visitor->offset(visitor->arg, &(struct group_committed){.group = g->id,
                                                                         .topic = t->name,
                                                                         .partition = o->partition,
-                                                                        .offset = o->offset});
+                                                                        .offset = o->offset,
+                                                                        .metadata = o->metadata});
             }
         }
     }

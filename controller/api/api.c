@@ -81,6 +81,7 @@ SETTLES_IN_TIME(create_topics)
 SETTLES_IN_TIME(delete_topics)
 SETTLES_IN_TIME(create_partitions)
 SETTLES_IN_TIME(elect_leaders)
+SETTLES_IN_TIME(restore_archive)
 
 /* Settings have no leader that could be waited for; a moment for all brokers is enough. */
 static int64_t settle_soon(const void *body)
@@ -336,7 +337,21 @@ static const struct rpc_api rows[] = {
      .min_version = 0,
      .max_version = 0,
      .asker = commit_remote_asker,
-     .decide = decide_commit_remote_rpc},
+     .decide = decide_commit_remote_rpc,
+     .after = controller_after_commit_remote},
+    {.key = WIRE_API_DESCRIBE_ARCHIVES,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .serve = controller_serve_describe_archives,
+     .reads = true},
+    {.key = WIRE_API_RESTORE_ARCHIVE,
+     .min_version = 0,
+     .max_version = 0,
+     .forwarded = true,
+     .before = controller_before_restore,
+     .decide = controller_decide_restore,
+     .settle_ms = settle_restore_archive},
 };
 
 const struct rpc_api *controller_api_find(int16_t key)

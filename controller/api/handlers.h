@@ -54,6 +54,13 @@ void controller_before_migrate(struct rpc *rpc);
 void controller_decide_migrate(struct rpc *rpc, const struct decide_input *in,
                                struct decision *out);
 
+/* archives.c */
+void controller_serve_describe_archives(struct rpc *rpc);
+void controller_before_restore(struct rpc *rpc);
+void controller_decide_restore(struct rpc *rpc, const struct decide_input *in,
+                               struct decision *out);
+void controller_after_commit_remote(struct rpc *rpc, enum err e);
+
 /* describe_brokers.c */
 void controller_serve_describe_brokers(struct rpc *rpc);
 

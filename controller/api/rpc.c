@@ -1,6 +1,7 @@
 /* A request and its answer; see rpc.h. */
 #include "controller/api/rpc.h"
 
+#include "controller/decide/restore.h"
 #include "daemon/alter.h"
 #include "daemon/door.h"
 #include "security/acl/guard.h"
@@ -53,6 +54,7 @@ static void reply_enveloped(struct rpc *rpc, const void *response, enum err e)
 static void answer(struct rpc *rpc, const void *response, enum err e)
 {
     struct arena decided = rpc->decided; /* the rpc is gone after the reply */
+    const struct metadata_image *backup = rpc->backup == NULL ? NULL : rpc->backup->image;
     if (rpc->alter != NULL) {
         response = daemon_alter_response(rpc->alter, response);
     }
@@ -66,6 +68,7 @@ static void answer(struct rpc *rpc, const void *response, enum err e)
         net_reply(rpc->request, response);
     }
     arena_fini(&decided);
+    metadata_image_unref(backup);
 }
 
 void controller_rpc_reply(struct rpc *rpc, const void *response)

@@ -15,6 +15,7 @@ struct rpc;
 struct controller_server;
 struct daemon_alter;
 struct daemon_door;
+struct decide_backup;
 
 /* One line of the table of APIs (api.c). */
 struct rpc_api {
@@ -71,6 +72,7 @@ struct rpc {
     struct acl_pass *pass; /* of an enveloped request: what ACLs leave to its answer; or NULL */
     struct daemon_alter *alter; /* has a part of the answer, and `body` is the rest; or NULL */
     enum decide_broker_state next_state; /* BrokerHeartbeat: what was decided */
+    struct decide_backup *backup; /* RestoreArchive: its image is released with the response */
 };
 
 /* One that came over the wire, from its arena. `server` may be NULL if it is only refused. */

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const SUFFIXES[] = {
-    [REMOTE_SEGMENT] = ".segment", [REMOTE_PAGE] = ".page", [REMOTE_MANIFEST] = ".manifest"};
+static const char *const SUFFIXES[] = {[REMOTE_SEGMENT] = ".segment",
+                                       [REMOTE_PAGE] = ".page",
+                                       [REMOTE_MANIFEST] = ".manifest",
+                                       [REMOTE_OFFSETS] = ".offsets"};
 
 #define TOPICS "/topics/"
 

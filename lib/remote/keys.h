@@ -2,13 +2,14 @@
  *
  *     ARCHIVE/topics/TOPIC ID/PARTITION/GENERATION-LEADER EPOCH-RANDOM.{segment,page,manifest}
  *
+ * The partitions of __consumer_offsets have objects that end in .offsets (offsets.h).
  * A key that does not parse exactly is not ours, and is never deleted. */
 #ifndef REMOTE_KEYS_H
 #define REMOTE_KEYS_H
 
 #include "metadata/remote.h"
 
-enum remote_kind { REMOTE_SEGMENT, REMOTE_PAGE, REMOTE_MANIFEST };
+enum remote_kind { REMOTE_SEGMENT, REMOTE_PAGE, REMOTE_MANIFEST, REMOTE_OFFSETS };
 
 struct remote_partition {
     struct uuid archive;

@@ -1,16 +1,22 @@
 /* What tiered storage keeps in the object store: names and formats. No I/O.
  *
- *   keys.h      the layout of an archive
- *   segment.h   a remote segment: record batches, and a footer that describes them
- *   manifest.h  the list of a partition's remote segments
+ *   keys.h          the keys of a partition's objects
+ *   segment.h       a remote segment: record batches, and a footer that describes them
+ *   manifest.h      the list of a partition's remote segments
+ *   archive_keys.h  the keys of claims and metadata backups
+ *   backup.h        a metadata backup
+ *   offsets.h       a backup of committed offsets
  *
  * Objects never change, and all their bytes are covered by a CRC-32C. Integers are big-endian.
  * docs/tiered-storage-design.md has the protocol. */
 #ifndef REMOTE_REMOTE_H
 #define REMOTE_REMOTE_H
 
+#include "remote/archive_keys.h"
+#include "remote/backup.h"
 #include "remote/keys.h"
 #include "remote/manifest.h"
+#include "remote/offsets.h"
 #include "remote/segment.h"
 
 #endif

@@ -8,6 +8,7 @@
  * sasl/    mechanisms by which a client proves its name
  * acl/     may this principal do that to this resource
  * quota/   how much, and how long to wait for more
+ * passphrase.h  encryption of backups
  *
  * A principal is text, "User:alice"; who has not proved a name is SECURITY_ANONYMOUS. Which of TLS
  * and SASL a listener speaks: metadata_listener_protocol() in metadata/settings/addresses.h. The

@@ -37,7 +37,7 @@ NEEDS_lib/security := $(NEEDS_metadata) lib/security
 NEEDS_lib/net/os := lib/base lib/net/os
 NEEDS_lib/net := $(PROTOCOL) lib/security lib/net/os lib/net
 NEEDS_lib/objects := $(NEEDS_metadata) lib/store lib/net lib/objects
-NEEDS_lib/remote := $(NEEDS_metadata) lib/store lib/remote
+NEEDS_lib/remote := $(NEEDS_lib/security) lib/store lib/remote
 NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
 NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
                     raft/node lib/daemon

@@ -382,6 +382,8 @@ PROBES = [
           at_controller=CLUSTER),
     Probe("DescribeBrokers", "", CLUSTER, lambda n: {}),
     Probe("DescribeBrokerStats", "", CLUSTER, lambda n: {}, reveals=True),
+    Probe("DescribeArchives", "", CLUSTER, lambda n: {}),
+    Probe("RestoreArchive", "", CLUSTER, lambda n: dict(ArchiveId=SOME_ID)),
     Probe("DescribeQuorum", "", CLUSTER, lambda n: dict(Topics=quorum()["Topics"])),
     Probe("UpdateFeatures", "", CLUSTER, lambda n: dict(
         FeatureUpdates=[dict(Feature="group.version", MaxVersionLevel=1)])),

@@ -205,6 +205,8 @@ const struct acl_need acl_needs[] = {
     {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, TOPIC), LEFT_OUT, .names = "Queues.Topic"},
     {API(DESCRIBE_BROKER_STATS), MAY(DESCRIBE, GROUP), LEFT_OUT, .names = "Queues.GroupId"},
     {API(COMMIT_REMOTE), MAY(CLUSTER_ACTION, CLUSTER), WHOLE},
+    {API(DESCRIBE_ARCHIVES), MAY(DESCRIBE, CLUSTER), WHOLE},
+    {API(RESTORE_ARCHIVE), MAY(ALTER, CLUSTER), WHOLE},
 };
 const size_t acl_needs_count = ARRAY_LEN(acl_needs);
 

@@ -1,0 +1,311 @@
+/* craft restore: lists the archives of the object store, and restores a cluster or a topic. */
+#include <stdio.h>
+
+#include "cli/client/ask.h"
+#include "cli/frame/times.h"
+
+/* The controller reads the backup from the store before it responds. */
+enum { STORE_WAIT_MS = 120000, LEADERS_WAIT_MS = 10000 };
+
+static const char *date_of(struct cli *cli, int64_t ms)
+{
+    if (ms < 0) {
+        return NULL;
+    }
+    char *text = arena_alloc(&cli->arena, TIMES_DATE_BYTES);
+    times_put_date(ms, text);
+    return text;
+}
+
+static const void *call(struct cli *cli, int16_t api, const void *request)
+{
+    const void *response;
+    enum err e = ask_try(
+        cli, NULL, &(struct client_call){ASK_ACTIVE, api, 0, request, STORE_WAIT_MS}, &response);
+    bool is_explained =
+        e == ERR_INVALID_REQUEST || e == ERR_UNKNOWN_SERVER_ERROR || e == ERR_REQUEST_TIMED_OUT;
+    if (is_explained && cli->message.len > 0) {
+        cli_fail(cli, "%.*s", SLICE_ARG(cli->message));
+    }
+    ask_need(cli, NULL, e);
+    return response;
+}
+
+static void print_table(struct cli *cli, struct table *table)
+{
+    struct buf out = {0};
+    table_print(table, cli->format, &out);
+    table_fini(table);
+    cli_print(cli, &out);
+}
+
+/* ---- the list ---- */
+
+static void list_archives(struct cli *cli)
+{
+    static const struct table_column columns[] = {
+        {"ARCHIVE", "archive", TABLE_TEXT},     {"GENERATION", "generation", TABLE_NUMBER},
+        {"CLUSTER", "clusterId", TABLE_TEXT},   {"TOPICS", "topics", TABLE_NUMBER},
+        {"BACKUP", "backupTime", TABLE_TEXT},   {"RECORDS UP TO", "recordsUpTo", TABLE_TEXT},
+        {"ENCRYPTED", "encrypted", TABLE_BOOL}, {"THIS CLUSTER'S", "own", TABLE_BOOL}};
+    const struct wire_describe_archives_response *response =
+        call(cli, WIRE_API_DESCRIBE_ARCHIVES,
+             &(struct wire_describe_archives_request){.list_store = true});
+    struct table table;
+    table_init(&table, columns, ARRAY_LEN(columns));
+    for (int32_t i = 0; i < response->archives_count; i++) {
+        const struct wire_describe_archives_response_archives *a = &response->archives[i];
+        bool is_own =
+            uuid_eq(a->archive_id, response->archive_id) && a->generation == response->generation;
+        TABLE_ROW(&table, a->archive_id, a->generation, a->cluster_id, a->topics,
+                  date_of(cli, a->backup_time_ms), date_of(cli, a->copied_up_to_ms), a->encrypted,
+                  is_own);
+    }
+    table_sort(&table);
+    print_table(cli, &table);
+    if (response->problem.len > 0) {
+        cli_say(cli, "this cluster is not backed up: %.*s", SLICE_ARG(response->problem));
+    }
+}
+
+/* ---- what comes back ---- */
+
+static const char *coverage_of(const struct wire_restore_archive_response_topics *topic)
+{
+    return topic->coverage == 0   ? "none"
+           : topic->coverage == 1 ? "tiered"
+                                  : "until copying stopped";
+}
+
+static void fill_topics(struct table *table, const struct wire_restore_archive_response *plan)
+{
+    static const struct table_column columns[] = {
+        {"TOPIC", "topic", TABLE_TEXT},         {"PARTITIONS", "partitions", TABLE_NUMBER},
+        {"REPLICAS", "replicas", TABLE_NUMBER}, {"RECORDS", "records", TABLE_TEXT},
+        {"OFFSETS", "offsets", TABLE_NUMBER},   {"BYTES", "bytes", TABLE_NUMBER}};
+    table_init(table, columns, ARRAY_LEN(columns));
+    for (int32_t i = 0; i < plan->topics_count; i++) {
+        const struct wire_restore_archive_response_topics *topic = &plan->topics[i];
+        int64_t offsets = 0;
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
+            offsets += topic->partitions[p].end_offset - topic->partitions[p].start_offset;
+        }
+        TABLE_ROW(table, topic->name, topic->partitions_count, topic->replication_factor,
+                  coverage_of(topic), offsets, topic->bytes);
+    }
+}
+
+static void fill_partitions(struct table *table, const struct wire_restore_archive_response *plan)
+{
+    static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
+                                                  {"PARTITION", "partition", TABLE_NUMBER},
+                                                  {"START OFFSET", "startOffset", TABLE_NUMBER},
+                                                  {"END OFFSET", "endOffset", TABLE_NUMBER}};
+    table_init(table, columns, ARRAY_LEN(columns));
+    for (int32_t i = 0; i < plan->topics_count; i++) {
+        const struct wire_restore_archive_response_topics *topic = &plan->topics[i];
+        for (int32_t p = 0; p < topic->partitions_count; p++) {
+            TABLE_ROW(table, topic->name, p, topic->partitions[p].start_offset,
+                      topic->partitions[p].end_offset);
+        }
+    }
+}
+
+static void print_time(struct cli *cli, const struct wire_restore_archive_response *plan)
+{
+    if (plan->copied_up_to_ms < 0) {
+        puts("The old cluster did not know up to when its tiered topics were copied.");
+    } else {
+        printf("Tiered topics have all records that were acknowledged before %s.\n",
+               date_of(cli, plan->copied_up_to_ms));
+    }
+}
+
+static void explain_cluster(struct cli *cli, const struct wire_restore_archive_response *plan)
+{
+    struct table table;
+    printf("Backup of cluster %.*s, written %s. (An idle cluster writes none.)\n\n",
+           SLICE_ARG(plan->cluster_id), date_of(cli, plan->backup_time_ms));
+    fill_topics(&table, plan);
+    print_table(cli, &table);
+    putchar('\n');
+    print_time(cli, plan);
+    printf(
+        "Topics with RECORDS \"none\" are not tiered, and come back empty.\n"
+        "Also restored: settings %d, SCRAM credentials %d, ACLs %d, quotas %d, delegation tokens "
+        "%d,\ngroups with committed offsets %d, deleted topics within their grace time %d.\n"
+        "Not restored: the state of transactions and of share groups, settings of single "
+        "brokers, and\nwhat the old nodes' files said. This cluster's default retention applies "
+        "to topics without their own.\n"
+        "If the old cluster still runs, it loses the archive for good.\n",
+        plan->settings, plan->users, plan->acls, plan->quotas, plan->tokens, plan->groups,
+        plan->deleted_topics);
+}
+
+static void explain_topic(struct cli *cli, const struct wire_restore_archive_response *plan)
+{
+    struct table table;
+    for (int32_t i = 0; i < plan->topics_count; i++) {
+        printf("Topic %.*s (id %s), deleted %s, with %d settings.\n\n",
+               SLICE_ARG(plan->topics[i].name), uuid_text(plan->topics[i].topic_id).text,
+               date_of(cli, plan->topics[i].deleted_at_ms), plan->settings);
+    }
+    fill_partitions(&table, plan);
+    print_table(cli, &table);
+    puts("\nNot restored: records from END OFFSET on, which had not been copied, and the offsets "
+         "that groups had\ncommitted.");
+}
+
+static void print_json(struct cli *cli, const struct wire_restore_archive_response *plan,
+                       bool restored)
+{
+    struct table topics;
+    struct table partitions;
+    struct buf out = {0};
+    json_t *warnings = json_array();
+    fill_topics(&topics, plan);
+    fill_partitions(&partitions, plan);
+    for (int32_t i = 0; i < plan->warnings_count; i++) {
+        json_array_append_new(warnings, table_json_text(plan->warnings[i]));
+    }
+    table_print_json(
+        json_pack(
+            "{sb sb so ss? ss? si si si si si si si so so so}", "restored", restored,
+            "alreadyRestored", plan->already_restored, "clusterId",
+            table_json_text(plan->cluster_id), "backupTime", date_of(cli, plan->backup_time_ms),
+            "recordsUpTo", date_of(cli, plan->copied_up_to_ms), "settings", plan->settings,
+            "scramCredentials", plan->users, "acls", plan->acls, "quotas", plan->quotas, "tokens",
+            plan->tokens, "groups", plan->groups, "deletedTopics", plan->deleted_topics, "warnings",
+            warnings, "topics", table_json(&topics), "partitions", table_json(&partitions)),
+        &out);
+    table_fini(&topics);
+    table_fini(&partitions);
+    cli_print(cli, &out);
+}
+
+static void print_for_programs(struct cli *cli, const struct wire_restore_archive_response *plan,
+                               bool restored)
+{
+    struct table table;
+    if (cli->format == TABLE_JSON) {
+        print_json(cli, plan, restored);
+        return;
+    }
+    fill_partitions(&table, plan);
+    print_table(cli, &table);
+}
+
+static void print_warnings(struct cli *cli, const struct wire_restore_archive_response *plan)
+{
+    fflush(stdout);
+    for (int32_t i = 0; i < plan->warnings_count; i++) {
+        cli_say(cli, "warning: %.*s", SLICE_ARG(plan->warnings[i]));
+    }
+}
+
+/* ---- restoring ---- */
+
+static void confirm(struct cli *cli)
+{
+    char line[16] = "";
+    if (cli_has(cli, "yes")) {
+        return;
+    }
+    fputs("Type yes to restore: ", stdout);
+    fflush(stdout);
+    if (fgets(line, sizeof line, stdin) == NULL) {
+        line[0] = '\0';
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    if (strcmp(line, "yes") != 0) {
+        cli_fail(cli, "nothing was changed");
+    }
+}
+
+static void restore_for_people(struct cli *cli, struct wire_restore_archive_request *request)
+{
+    bool is_topic = cli_has(cli, "topic");
+    request->validate_only = true;
+    const struct wire_restore_archive_response *plan = call(cli, WIRE_API_RESTORE_ARCHIVE, request);
+    if (plan->already_restored) {
+        puts("This cluster has restored that archive already.");
+        return;
+    }
+    (is_topic ? explain_topic : explain_cluster)(cli, plan);
+    print_warnings(cli, plan);
+    if (cli_has(cli, "dry-run")) {
+        return;
+    }
+    int32_t warnings = plan->warnings_count;
+    confirm(cli);
+    request->validate_only = false;
+    plan = call(cli, WIRE_API_RESTORE_ARCHIVE, request);
+    puts("Restored.");
+    if (!is_topic && !plan->already_restored) {
+        print_time(cli, plan); /* an old cluster that still runs has got further meanwhile */
+    }
+    if (plan->warnings_count != warnings) {
+        print_warnings(cli, plan);
+    }
+}
+
+static void run(struct cli *cli)
+{
+    struct wire_restore_archive_request *request = cli->state;
+    if (request == NULL) {
+        list_archives(cli);
+    } else if (cli->format == TABLE_FOR_PEOPLE) {
+        restore_for_people(cli, request);
+    } else {
+        request->validate_only = cli_has(cli, "dry-run");
+        const struct wire_restore_archive_response *plan =
+            call(cli, WIRE_API_RESTORE_ARCHIVE, request);
+        print_for_programs(cli, plan, !request->validate_only);
+        print_warnings(cli, plan);
+    }
+}
+
+static void read_options(struct cli *cli)
+{
+    bool has_archive = cli->args.word_count > 0;
+    bool is_decided = cli_has(cli, "yes") || cli_has(cli, "dry-run");
+    cli_allow_one(cli, (const char *const[]){"yes", "dry-run", NULL});
+    cli_require(cli, !has_archive || !cli_has(cli, "topic"),
+                "--topic restores from this cluster's own archive, and takes no ARCHIVE");
+    if (!has_archive && !cli_has(cli, "topic")) {
+        cli_require(cli, !is_decided, "ARCHIVE or --topic is missing");
+        return;
+    }
+    cli_require(cli, is_decided || cli->format == TABLE_FOR_PEOPLE,
+                "--format needs --yes or --dry-run");
+    struct wire_restore_archive_request *request = cli->state =
+        wire_new(&wire_msg_restore_archive_request, &cli->arena);
+    request->topic = slice_str(cli_text(cli, "topic"));
+    request->timeout_ms = LEADERS_WAIT_MS;
+    if (has_archive && !uuid_parse(slice_str(cli->args.words[0]), &request->archive_id)) {
+        cli_misuse(cli, "\"%s\" is no archive id; craft restore lists them", cli->args.words[0]);
+    }
+}
+
+static const struct args_option options[] = {
+    ARGS_TEXT("topic", "NAME", "restore this deleted topic; its id if several had the name"),
+    ARGS_FLAG("dry-run", "only show what would be restored"),
+    ARGS_FLAG("yes", "do not prompt"),
+    {0}};
+
+const struct cli_verb cli_restore = {
+    .name = "restore",
+    .words = "[ARCHIVE]",
+    .uses = CLI_USES_CONTROLLERS | CLI_USES_FORMAT,
+    .about = "Restores a cluster, or a deleted topic, from the object store",
+    .more = "Without arguments, lists the archives in the cluster's object store. With ARCHIVE, "
+            "shows what\n"
+            "would be restored into this new, empty cluster and up to when, and asks before it "
+            "does so.",
+    .examples = "craft restore {B}\n"
+                "craft restore 3Vx2nVDmRbq1o0qNWkSWcQ --dry-run {B}\n"
+                "craft restore --topic clicks {B}",
+    .options = options,
+    .check = read_options,
+    .ask = run,
+};

@@ -1,0 +1,247 @@
+/* Opens the store, schedules backups and purges, and reports their state; see archive.h. */
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "controller/archive/private.h"
+#include "proto/kafka/wire.h"
+#include "security/sasl/secret.h"
+
+enum {
+    BACKUPS_PER_LAG = 5, /* leaves the rest of craft.remote.max.lag.ms to the brokers' copying */
+    RETRY_MS = 5000,     /* after a failed backup, unless the interval is shorter */
+    /* The controllers of a new cluster register one by one, and all must before it has an archive.
+     */
+    STARTUP_MS = 10000,
+    STARTUP_RETRY_MS = 100,
+};
+
+/* ---- scheduling ---- */
+
+static void on_purged(struct controller_archive *a, enum err e, const char *why)
+{
+    a->purging = false;
+    if (e == ERR_NONE) {
+        a->purge_due_ms = net_now_ms(a->runner.loop) + a->sweep_interval_ms;
+    } else if (e != ERR_NOT_CONTROLLER) {
+        a->purge_due_ms = 0;
+        log_warn(a->log, "archive", "purge failed", "reason=\"%s\"", why);
+    }
+}
+
+static void on_discarded(struct controller_archive *a, enum err e, const char *why)
+{
+    if (e == ERR_NONE) {
+        a->abandoned = UUID_ZERO;
+    }
+    on_purged(a, e, why);
+    a->purge_due_ms = 0;
+}
+
+/* Between two backups, so that none of them adds to an archive that is being deleted. */
+static void maybe_purge(struct controller_archive *a)
+{
+    if (a->purging) {
+        return;
+    }
+    if (!uuid_is_zero(a->abandoned)) {
+        a->purging = true;
+        archive_discard(a, a->abandoned, on_discarded);
+    } else if (net_now_ms(a->runner.loop) >= a->purge_due_ms || archive_has_expired_topic(a)) {
+        a->purging = true;
+        archive_purge(a, on_purged);
+    }
+}
+
+/* A problem is logged when it begins or changes, and when it is over. */
+static void set_problem(struct controller_archive *a, const char *why)
+{
+    const char *store = objects_health(a->runner.store).name;
+    if (why == NULL && a->problem != NULL) {
+        log_info(a->log, "archive", "backups work again", "store=\"%s\"", store);
+    } else if (!slice_eq(slice_str(why), slice_str(a->problem))) {
+        log_error(a->log, "archive", "no backup", "store=\"%s\" reason=\"%s\"", store, why);
+    }
+    mem_free(a->problem);
+    a->problem = mem_strdup(why);
+}
+
+static void on_backed_up(struct controller_archive *a, enum err e, const char *why)
+{
+    a->backing_up = false;
+    if (!a->active) {
+        return;
+    }
+    if (e == ERR_UNSUPPORTED && a->began_ms - a->backups.confirmed_ms < STARTUP_MS) {
+        net_timer_set(&a->timer, STARTUP_RETRY_MS);
+        return;
+    }
+    if (e != ERR_NOT_CONTROLLER) { /* of an earlier leadership, or this one is about to end */
+        set_problem(a, why);
+    }
+    if (e != ERR_NONE) {
+        net_timer_set(&a->timer, min_i64(a->backup_interval_ms, RETRY_MS));
+        return;
+    }
+    /* Nothing can be deleted before there are two backups of this archive. */
+    bool has_two = uuid_eq(a->backups.previous.object.archive, a->id);
+    int64_t next_ms = a->began_ms + a->backup_interval_ms;
+    net_timer_set(&a->timer, has_two ? next_ms - net_now_ms(a->runner.loop) : 0);
+    maybe_purge(a);
+}
+
+static void on_timer(void *arg)
+{
+    struct controller_archive *a = arg;
+    if (!a->backing_up) {
+        a->backing_up = true;
+        a->began_ms = net_now_ms(a->runner.loop);
+        archive_back_up(a, on_backed_up);
+    }
+}
+
+void controller_archive_start(struct controller_archive *a)
+{
+    if (a == NULL) {
+        return;
+    }
+    a->active = true;
+    a->id = UUID_ZERO;
+    a->purge_due_ms = 0;
+    a->backups = (struct archive_backups){
+        .copied_up_to_ms = -1, .restorable_ms = -1, .confirmed_ms = net_now_ms(a->runner.loop)};
+    controller_archive_committed(a);
+    net_timer_set(&a->timer, 0);
+}
+
+void controller_archive_stop(struct controller_archive *a)
+{
+    if (a == NULL) {
+        return;
+    }
+    a->active = false;
+    net_timer_stop(&a->timer);
+    archive_tasks_cancel(&a->runner);
+    archive_progress_clear(&a->progress);
+    mem_free(a->problem);
+    a->problem = NULL;
+}
+
+void controller_archive_committed(struct controller_archive *a)
+{
+    if (a == NULL || !a->active) {
+        return;
+    }
+    archive_progress_follow(&a->progress, controller_committed(a->runner.controller));
+    const struct metadata_archive *archive = metadata_archive(a->progress.image);
+    if (archive == NULL || uuid_eq(archive->id, a->id)) {
+        return;
+    }
+    log_info(a->log, "archive", "in use", "id=%s generation=%d store=\"%s\"",
+             uuid_text(archive->id).text, archive->generation,
+             objects_health(a->runner.store).name);
+    if (!uuid_is_zero(a->id)) {
+        a->abandoned = a->id;
+    }
+    a->id = archive->id;
+    net_timer_set(&a->timer, 0);
+}
+
+void controller_archive_report(struct controller_archive *a, int32_t broker_id,
+                               int64_t metadata_offset, int64_t copied_up_to_ms)
+{
+    if (a != NULL && a->active) {
+        archive_progress_report(&a->progress, broker_id, metadata_offset, copied_up_to_ms);
+    }
+}
+
+/* ---- state ---- */
+
+void controller_archive_describe(const struct controller_archive *a, struct arena *arena,
+                                 struct wire_describe_archives_response *out)
+{
+    if (a == NULL) {
+        return;
+    }
+    out->store = arena_dup(arena, slice_str(objects_health(a->runner.store).name));
+    out->backup_age_ms = net_now_ms(a->runner.loop) - a->backups.confirmed_ms;
+    out->backup_interval_ms = a->backup_interval_ms;
+    out->copied_up_to_ms = a->backups.restorable_ms;
+    out->problem = arena_dup(arena, slice_str(a->problem));
+    out->foreign_keys = a->foreign_keys;
+}
+
+enum { BACKUP_AGE, RESTORE_LAG, FAILING, SUPERSEDED, FOREIGN };
+
+static const struct metric METRICS[] = {
+    [BACKUP_AGE] = {"craft_archive_backup_age_seconds", METRIC_GAUGE,
+                    "Time since the metadata were last known to be in the object store."},
+    [RESTORE_LAG] = {"craft_archive_restore_lag_seconds", METRIC_GAUGE,
+                     "Age of the oldest record of a tiered topic that a restore could lose."},
+    [FAILING] = {"craft_archive_backup_failing", METRIC_GAUGE,
+                 "1 if the last metadata backup has failed."},
+    [SUPERSEDED] = {"craft_archive_superseded", METRIC_GAUGE,
+                    "1 if a restored cluster has taken the archive over."},
+    [FOREIGN] = {"craft_archive_foreign_keys", METRIC_GAUGE,
+                 "Objects that the last purge has left because they are not this cluster's."},
+};
+
+void controller_archive_gather(const struct controller_archive *a, struct metrics_page *page)
+{
+    if (a == NULL || !a->active) {
+        return;
+    }
+    const struct metadata_archive *archive = metadata_archive(a->progress.image);
+    double *row = metrics_row(metrics_sheet(page, METRICS, ARRAY_LEN(METRICS)));
+    row[BACKUP_AGE] = (double)(net_now_ms(a->runner.loop) - a->backups.confirmed_ms) / 1000;
+    if (a->backups.restorable_ms >= 0) {
+        row[RESTORE_LAG] =
+            (double)max_i64(net_wall_ms(a->runner.loop) - a->backups.restorable_ms, 0) / 1000;
+    }
+    row[FAILING] = a->problem != NULL;
+    row[SUPERSEDED] = archive != NULL && archive->superseded;
+    row[FOREIGN] = (double)a->foreign_keys;
+}
+
+/* ---- life ---- */
+
+enum err controller_archive_new(const struct controller_archive_options *options,
+                                struct controller_archive **out, struct buf *why)
+{
+    struct objects *store = NULL;
+    *out = NULL;
+    TRY(objects_open(&options->store, &store, why));
+    if (store == NULL) {
+        return ERR_NONE;
+    }
+    const struct settings *settings = options->store.settings;
+    const char *passphrase = settings_str(settings, "craft.remote.backup.passphrase");
+    struct controller_archive *a = MEM_NEW(struct controller_archive);
+    *a = (struct controller_archive){
+        .runner = {.loop = options->store.loop,
+                   .controller = options->controller,
+                   .store = store,
+                   .worker = net_work_queue_new(options->store.loop, "craft-archive", 1)},
+        .node = options->node,
+        .log = options->store.log,
+        .passphrase.text = passphrase == NULL || passphrase[0] == '\0' ? NULL : passphrase,
+        .backup_interval_ms = settings_long(settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG,
+        .sweep_interval_ms = settings_long(settings, "craft.remote.sweep.interval.ms"),
+        .grace_ms = settings_long(settings, "craft.remote.deleted.topic.grace.ms"),
+    };
+    list_init(&a->runner.tasks);
+    prng_init(&a->prng, options->seed);
+    net_timer_init(&a->timer, a->runner.loop, on_timer, a);
+    *out = a;
+    return ERR_NONE;
+}
+
+void controller_archive_free(struct controller_archive *a)
+{
+    if (a == NULL) {
+        return;
+    }
+    net_work_queue_free(a->runner.worker);
+    ASSERT(list_empty(&a->runner.tasks));
+    objects_close(a->runner.store);
+    secret_wipe(&a->passphrase, sizeof a->passphrase);
+    mem_free(a);
+}

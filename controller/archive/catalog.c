@@ -1,0 +1,142 @@
+/* Lists the archives of the store: the claims of each, and the header of its newest backup. */
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "controller/archive/private.h"
+#include "proto/kafka/wire.h"
+
+static int newest_first(const void *a, const void *b)
+{
+    return remote_archive_object_cmp(b, a);
+}
+
+struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind)
+{
+    struct archive_objects found = {
+        ARENA_ARRAY(&task->arena, task->count + 1, struct remote_archive_object), 0};
+    for (size_t i = 0; i < task->count; i++) {
+        struct remote_archive_object *next = &found.items[found.count];
+        found.count += remote_archive_key_parse(task->entries[i].key, next) && next->kind == kind;
+    }
+    qsort(found.items, found.count, sizeof *found.items, newest_first);
+    return found;
+}
+
+struct catalog {
+    struct archive_task task;
+    struct controller_archive_call call;
+    struct wire_describe_archives_response *out;
+    struct uuid *ids; /* of the prefixes that are still to be read */
+    size_t ids_count;
+    struct archive_objects backups; /* of the archive being read, that are still to be tried */
+};
+
+static struct catalog *catalog_of(struct archive_task *task)
+{
+    return container_of(task, struct catalog, task);
+}
+
+static struct wire_describe_archives_response_archives *current(const struct catalog *c)
+{
+    return &c->out->archives[c->out->archives_count - 1];
+}
+
+static void next_archive(struct archive_task *task);
+static void on_header(struct archive_task *task);
+
+static void next_backup(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    if (c->backups.count == 0) {
+        next_archive(task);
+        return;
+    }
+    c->backups.count--;
+    archive_get(task, remote_archive_key(c->backups.items++), REMOTE_BACKUP_HEADER_BYTES,
+                on_header);
+}
+
+static void on_header(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    struct remote_backup_header header;
+    if (task->error != ERR_NONE ||
+        remote_backup_decode_header(buf_slice(&task->body), &header) != ERR_NONE) {
+        next_backup(task);
+        return;
+    }
+    struct wire_describe_archives_response_archives *archive = current(c);
+    archive->cluster_id = arena_dup(c->call.arena, slice_str(header.cluster_id));
+    archive->backup_time_ms = header.time_ms;
+    archive->copied_up_to_ms = header.copied_up_to_ms;
+    archive->topics = header.topics;
+    archive->encrypted = header.encrypted;
+    next_archive(task);
+}
+
+static void on_backups(struct archive_task *task)
+{
+    catalog_of(task)->backups = archive_listed(task, REMOTE_BACKUP);
+    next_backup(task);
+}
+
+static void on_claims(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
+    if (claims.count == 0) {
+        next_archive(task);
+        return;
+    }
+    c->out->archives_count++;
+    current(c)->archive_id = claims.items[0].archive;
+    current(c)->generation = claims.items[0].generation;
+    archive_list(task, remote_archive_prefix(claims.items[0].archive, REMOTE_BACKUP), false,
+                 on_backups);
+}
+
+static void next_archive(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    if (c->ids_count == 0) {
+        archive_task_finish(task);
+        return;
+    }
+    archive_list(task, remote_archive_prefix(c->ids[--c->ids_count], REMOTE_CLAIM), false,
+                 on_claims);
+}
+
+static void on_prefixes(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    c->ids = ARENA_ARRAY(&task->arena, task->count + 1, struct uuid);
+    for (size_t i = 0; i < task->count; i++) {
+        const char *key = task->entries[i].key;
+        c->ids_count += strlen(key) == UUID_TEXT_LEN + 1 && key[UUID_TEXT_LEN] == '/' &&
+                        uuid_parse(slice_of(key, UUID_TEXT_LEN), &c->ids[c->ids_count]);
+    }
+    c->out->archives = wire_new_array(&wire_msg_describe_archives_response_archives, c->call.arena,
+                                      (int32_t)c->ids_count);
+    next_archive(task);
+}
+
+static void begin(struct archive_task *task)
+{
+    archive_list(task, (struct remote_key){""}, true, on_prefixes);
+}
+
+static void on_ended(struct archive_task *task, enum err e, const char *why)
+{
+    struct controller_archive_call call = catalog_of(task)->call;
+    mem_free(catalog_of(task));
+    call.done(call.arg, e, arena_dup(call.arena, slice_str(why)));
+}
+
+void controller_archive_list(struct controller_archive *a, struct controller_archive_call call,
+                             struct wire_describe_archives_response *out)
+{
+    struct catalog *c = MEM_NEW(struct catalog);
+    c->call = call;
+    c->out = out;
+    archive_task_start(&a->runner, &c->task, begin, on_ended);
+}

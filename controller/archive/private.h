@@ -1,0 +1,71 @@
+/* What the files of this folder share. */
+#ifndef CONTROLLER_ARCHIVE_PRIVATE_H
+#define CONTROLLER_ARCHIVE_PRIVATE_H
+
+#include "controller/archive/archive.h"
+#include "controller/archive/progress.h"
+#include "controller/archive/task.h"
+
+/* A backup that this controller has uploaded. */
+struct archive_upload {
+    struct remote_archive_object object; /* generation 0: none */
+    struct passphrase_digest digest;     /* of its records */
+    int64_t copied_up_to_ms;
+};
+
+/* Starts afresh with each leadership, and with each archive. */
+struct archive_backups {
+    struct archive_upload newest;
+    struct archive_upload previous;
+    int64_t changed_ms;      /* wall time of the first backup with the newest one's records */
+    int64_t copied_up_to_ms; /* the last one that was known; or −1 */
+    int64_t restorable_ms;   /* that of the last confirmed round; or −1 */
+    int64_t confirmed_ms;    /* monotonic; at first, when the leadership began */
+};
+
+struct controller_archive {
+    struct archive_runner runner;
+    struct node *node;
+    const struct log *log;
+    struct prng prng;
+    struct passphrase passphrase; /* its key belongs to the worker thread */
+    int64_t backup_interval_ms;
+    int64_t sweep_interval_ms;
+    int64_t grace_ms;
+
+    bool active;
+    struct net_timer timer; /* the next backup */
+    int64_t began_ms;       /* of the last one; monotonic */
+    struct archive_progress progress;
+    struct archive_backups backups;
+    char *problem; /* why the last backup has failed; NULL: it has not */
+    bool backing_up;
+    bool purging;
+    bool restoring;
+    int64_t purge_due_ms; /* monotonic */
+    int64_t foreign_keys;
+    struct uuid id;        /* of the archive in the committed image; or zero */
+    struct uuid abandoned; /* the one before a restore, until it is deleted; or zero */
+};
+
+/* Each starts a task, and calls `ended` at its end; `why` is NULL on success. */
+typedef void archive_ended(struct controller_archive *a, enum err e, const char *why);
+
+/* backup.c */
+void archive_back_up(struct controller_archive *a, archive_ended *ended);
+
+/* purge.c */
+bool archive_has_expired_topic(const struct controller_archive *a);
+void archive_purge(struct controller_archive *a, archive_ended *ended);
+void archive_discard(struct controller_archive *a, struct uuid id, archive_ended *ended);
+
+/* ---- listings, in catalog.c ---- */
+
+/* The objects of this kind in the task's last listing, newest first; in the task's arena. */
+struct archive_objects {
+    struct remote_archive_object *items;
+    size_t count;
+};
+struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind);
+
+#endif

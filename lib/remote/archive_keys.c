@@ -1,0 +1,71 @@
+/* Writes and parses the keys of claims and backups. */
+#include "remote/archive_keys.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct remote_key remote_archive_prefix(struct uuid archive, enum remote_archive_kind kind)
+{
+    struct remote_key key;
+    snprintf(key.text, sizeof key.text, "%s/%s/", uuid_text(archive).text,
+             kind == REMOTE_CLAIM ? "owners" : "backups");
+    return key;
+}
+
+struct remote_key remote_archive_key(const struct remote_archive_object *object)
+{
+    struct remote_key key = remote_archive_prefix(object->archive, object->kind);
+    size_t len = strlen(key.text);
+    if (object->kind == REMOTE_CLAIM) {
+        snprintf(key.text + len, sizeof key.text - len, "%" PRId32 "-%016" PRIx64 ".claim",
+                 object->generation, object->random);
+    } else {
+        snprintf(key.text + len, sizeof key.text - len,
+                 "%" PRId32 "-%" PRId64 "-%016" PRIx64 ".backup", object->generation,
+                 object->offset, object->random);
+    }
+    return key;
+}
+
+/* Steps over a number and the '-' behind it. Negative: there is none. */
+static int64_t take_number(const char **at)
+{
+    char *end;
+    long long value = strtoll(*at, &end, 10);
+    if (*end != '-') {
+        return -1;
+    }
+    *at = end + 1;
+    return value;
+}
+
+bool remote_archive_key_parse(const char *text, struct remote_archive_object *out)
+{
+    const char *at = strrchr(text, '/');
+    if (at == NULL || at - text <= UUID_TEXT_LEN ||
+        !uuid_parse(slice_of(text, UUID_TEXT_LEN), &out->archive)) {
+        return false;
+    }
+    at++;
+    out->kind = strstr(at, ".claim") != NULL ? REMOTE_CLAIM : REMOTE_BACKUP;
+    int64_t generation = take_number(&at);
+    out->offset = out->kind == REMOTE_CLAIM ? 0 : take_number(&at);
+    /* The highest number is left out, so that there is always a next generation. */
+    if (generation <= 0 || generation >= INT32_MAX || out->offset < 0) {
+        return false;
+    }
+    out->generation = (int32_t)generation;
+    out->random = strtoull(at, NULL, 16);
+    return strcmp(remote_archive_key(out).text, text) == 0;
+}
+
+int remote_archive_object_cmp(const struct remote_archive_object *a,
+                              const struct remote_archive_object *b)
+{
+    if (a->generation != b->generation) {
+        return a->generation < b->generation ? -1 : 1;
+    }
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}

@@ -1,0 +1,39 @@
+/* The committed offsets of the groups of one partition of __consumer_offsets, as one object of kind
+ * REMOTE_OFFSETS. Its id is the writer's generation and leader epoch and, in place of a random
+ * number, the partition's high watermark, so the highest id is the newest.
+ *
+ *     "CRGO", version 1 (u32)
+ *     one zstd frame of any number of: group (u16 size, bytes), topic id, partition (i32),
+ *                                      offset (i64), metadata (u16 size, bytes)
+ *     size of the object (u32), CRC of all before (u32) */
+#ifndef REMOTE_OFFSETS_H
+#define REMOTE_OFFSETS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "remote/keys.h"
+
+struct remote_group_offset {
+    struct slice group;
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t offset;
+    struct slice metadata;
+};
+
+/* Appends one entry to a list. Texts have less than 64 KiB, as in the group coordinator's log. */
+void remote_offsets_add(struct buf *list, const struct remote_group_offset *entry);
+
+/* The next entry of a list, which it borrows from. False at the end. */
+bool remote_offsets_next(struct reader *list, struct remote_group_offset *out);
+
+/* Appends the object of a list to `out`. */
+void remote_offsets_encode(struct slice list, struct buf *out);
+
+/* Appends the list of an object to `list`. Errors: ERR_CORRUPT, ERR_UNSUPPORTED. */
+enum err remote_offsets_decode(struct slice bytes, struct buf *list) MUST_USE;
+
+/* Was `a` written before `b`? */
+bool remote_offsets_is_older(struct metadata_object_id a, struct metadata_object_id b);
+
+#endif
