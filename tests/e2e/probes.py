@@ -410,6 +410,7 @@ PROBES = [
     Probe("Migrate", "", CLUSTER, lambda n: dict(ClusterId=OTHER_CLUSTER)),
     Probe("BrokerHeartbeat", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("AllocateProducerIds", "", CLUSTER, lambda n: STALE_BROKER),
+    Probe("CommitRemote", "", CLUSTER, lambda n: STALE_BROKER),
     Probe("AlterPartition", "", CLUSTER, lambda n: dict(STALE_BROKER, Topics=[
         dict(TopicName=n.topic, TopicId=n.topic_id, Partitions=[dict(PartitionIndex=0)])])),
     Probe("AssignReplicasToDirs", "", CLUSTER, lambda n: STALE_BROKER),
