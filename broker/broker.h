@@ -125,6 +125,9 @@ struct broker {
 
     struct broker_throttle leader_throttle;   /* what is served to throttled replicas */
     struct broker_throttle follower_throttle; /* what is fetched for them */
+    /* The same for the replicas that the balancer adds. */
+    struct broker_throttle balancer_leader_throttle;
+    struct broker_throttle balancer_follower_throttle;
 
     const struct metadata_image *image; /* never NULL once started */
     int64_t metadata_offset; /* of the last record replayed, published or not; −1: none */

@@ -17,6 +17,9 @@ void broker_dynamic_set_rates(struct broker *broker)
     broker_throttle_set_rate(
         &broker->follower_throttle,
         settings_long(broker->settings, "follower.replication.throttled.rate"));
+    int64_t balancer_rate = settings_long(broker->settings, "craft.balancer.rate.bytes");
+    broker_throttle_set_rate(&broker->balancer_leader_throttle, balancer_rate);
+    broker_throttle_set_rate(&broker->balancer_follower_throttle, balancer_rate);
 }
 
 /* It decides what is acknowledged, and the metadata have it for the whole cluster: nobody should

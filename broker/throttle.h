@@ -4,7 +4,8 @@
  * follower.replication.throttled.replicas), a broker the bytes a second that it serves or fetches
  * for all of them together (leader.replication.throttled.rate,
  * follower.replication.throttled.rate). Only replicas that are not in sync are held up, so that a
- * rate that is too low slows moves down and nothing else.
+ * rate that is too low slows moves down and nothing else. Replicas that the balancer adds
+ * (metadata/moves.h) have a rate of their own, craft.balancer.rate.bytes.
  *
  * Bytes are taken from an allowance that grows with time, up to that of one second. Taking may
  * make it negative; until it is not, nothing more is to be taken. */

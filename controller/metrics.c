@@ -114,6 +114,7 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     gather_cluster(m, page);
     gather_channel(m, page);
     controller_archive_gather(m->server->archive, page);
+    controller_balancer_gather(m->server->balancer, page);
 }
 
 /* It leads or follows in the present epoch, and has what is committed there. */

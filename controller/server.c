@@ -139,6 +139,7 @@ static void activated(void *arg)
     controller_periodic_start(&s->periodic);
     controller_periodic_elect(&s->periodic); /* the one before may have been about to */
     controller_archive_start(s->archive);
+    controller_balancer_start(s->balancer);
     controller_registration_poke(&s->registration);
 }
 
@@ -148,6 +149,7 @@ static void deactivated(void *arg)
     controller_heartbeats_clear(&s->heartbeats);
     decide_full_clear(&s->full);
     controller_periodic_stop(&s->periodic);
+    controller_balancer_stop(s->balancer);
     controller_survivors_clear(&s->survivors);
     controller_archive_stop(s->archive);
 }
@@ -157,6 +159,7 @@ static void committed(void *arg)
     struct controller_server *s = arg;
     controller_registration_poke(&s->registration);
     controller_survivors_look(&s->survivors);
+    controller_balancer_poke(s->balancer);
     controller_dynamic_poke(&s->dynamic);
     controller_archive_committed(s->archive);
 }
@@ -283,6 +286,8 @@ static void make_controller(struct controller_server *s)
             settings_int(s->options.settings, "craft.unclean.recovery.wait.ms"),
     };
     controller_survivors_init(&s->survivors);
+    s->balancer = controller_balancer_new(&(struct balancer_options){
+        s->options.loop, s->options.log, s->options.settings, s->controller, &s->heartbeats});
 }
 
 static void make_registration(struct controller_server *s)
@@ -571,10 +576,12 @@ void controller_server_free(struct controller_server *server)
     node_free(server->node);
     if (server->controller != NULL) {
         controller_periodic_stop(&server->periodic);
+        controller_balancer_stop(server->balancer);
         controller_survivors_clear(&server->survivors);
         controller_settle_fini(&server->settle);
         controller_heartbeats_fini(&server->heartbeats);
         controller_free(server->controller);
+        controller_balancer_free(server->balancer);
     }
     controller_archive_free(server->archive);
     for (int i = 0; server->listeners != NULL && i < server->config.listener_count; i++) {

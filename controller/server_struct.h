@@ -3,6 +3,7 @@
 #define CONTROLLER_SERVER_STRUCT_H
 
 #include "controller/archive/archive.h"
+#include "controller/balancer.h"
 #include "controller/config.h"
 #include "controller/controller.h"
 #include "controller/decide/full.h"
@@ -45,6 +46,7 @@ struct controller_server {
     struct periodic periodic;
     struct survivors survivors;
     struct controller_archive *archive; /* NULL: this controller has no object store */
+    struct balancer *balancer;
     struct registration registration;
     struct controller_dynamic dynamic;
     struct token_index tokens;

@@ -11,7 +11,7 @@ from tree import Report, code_only, make_values, read, tracked
 
 FLOORS = {
     "lib/base": 0,
-    "proto": 1, "proto/kafka": 1,
+    "proto": 1, "proto/kafka": 1, "lib/planner": 1,
     "lib/net/os": 1,  # tests/sim/net takes its place in simulations
     "raft": 2, "metadata": 2, "lib/store": 2,
     "lib/security": 2.3, "lib/net": 2.6,
@@ -31,14 +31,16 @@ FLOORS = {
 
 # No clock, no I/O, no sockets, no globals (scripts/purity.py looks at their objects). Pure rooms of
 # an executable know their own headers and the pure floors, not the executable around them.
-PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean",
-        "controller/decide", "broker/partition", "broker/group", "broker/txn",
+PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean", "lib/planner",
+        "controller/decide", "controller/balance",
+        "broker/partition", "broker/group", "broker/txn",
         "broker/share_state",
         "broker/share",
         "migrate/tree"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
-GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"}}
+GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"},
+          "controller/balance": {"controller/decide", "lib/planner"}}
 
 # Rooms of a folder, and files that stand alone in it, by their floors in there. A room includes
 # itself and public headers of lower ones; news for upper ones have a way of their own (enum
@@ -79,6 +81,7 @@ PUBLIC = {
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
+    "lib/planner": ["plan.h"],
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
     "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "
                   "node_login.h providers.h settings_load.h",
@@ -93,6 +96,7 @@ PUBLIC = {
     "broker": ["server.h"],
     "broker/combined": ["server.h"],
     "controller/decide": "*",
+    "controller/balance": ["balance.h"],
     "broker/partition": "*",
     "broker/group": "*",
     "broker/txn": "*",
@@ -177,7 +181,7 @@ def needs():
     table = {folder: set(make["NEEDS_" + folder].split()) for folder in FLOORS}
     for room in PURE:
         if room not in FLOORS:
-            table[room] = set(PURE_ROOMS_NEED) | {room}
+            table[room] = set(PURE_ROOMS_NEED) | {room} | GUESTS.get(room, set())
     for folder in FLOORS:
         table[folder] |= {room for room in PURE
                           if room.startswith(folder + "/") and room not in FLOORS}

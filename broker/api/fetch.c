@@ -15,6 +15,7 @@
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/txn.h"
 #include "daemon/door.h"
+#include "metadata/moves.h"
 
 enum {
     FETCH_VERSION_ZSTD = 10,
@@ -162,13 +163,25 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
     return ERR_NONE;
 }
 
+static bool is_added_by_balancer(const struct fetch *fetch, const struct replica *r)
+{
+    int32_t id = fetch->session->replica_id;
+    return !partition_in_isr(&r->part, id) &&
+           metadata_move_adds(fetch->broker->image, r->topic_id, r->index, id);
+}
+
 /* A follower that catches up while its partition is moved, and the rate for that is used up. */
 static bool is_held_up(const struct fetch *fetch, const struct replica *r)
 {
-    return fetch_is_follower(fetch) && r->config.leader_throttled &&
-           !partition_in_isr(&r->part, fetch->session->replica_id) &&
-           broker_throttle_exceeded(&fetch->broker->leader_throttle,
-                                    net_now_ms(fetch->broker->loop));
+    struct broker *broker = fetch->broker;
+    if (!fetch_is_follower(fetch) || partition_in_isr(&r->part, fetch->session->replica_id)) {
+        return false;
+    }
+    int64_t now_ms = net_now_ms(broker->loop);
+    return (r->config.leader_throttled &&
+            broker_throttle_exceeded(&broker->leader_throttle, now_ms)) ||
+           (is_added_by_balancer(fetch, r) &&
+            broker_throttle_exceeded(&broker->balancer_leader_throttle, now_ms));
 }
 
 /* How far this fetcher may read. */
@@ -326,9 +339,15 @@ static void count_throttled(struct fetch *fetch)
 {
     for (size_t i = 0; fetch_is_follower(fetch) && i < fetch->count; i++) {
         const struct fetch_result *result = &fetch->results[i];
-        if (result->replica != NULL && result->replica->config.leader_throttled &&
-            result->read.length > 0) {
+        if (result->replica == NULL || result->read.length == 0) {
+            continue;
+        }
+        if (result->replica->config.leader_throttled) {
             broker_throttle_take(&fetch->broker->leader_throttle, result->read.length,
+                                 net_now_ms(fetch->broker->loop));
+        }
+        if (is_added_by_balancer(fetch, result->replica)) {
+            broker_throttle_take(&fetch->broker->balancer_leader_throttle, result->read.length,
                                  net_now_ms(fetch->broker->loop));
         }
     }

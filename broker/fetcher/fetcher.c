@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/replicas.h"
+#include "metadata/moves.h"
 #include "raft/node/node.h"
 
 enum {
@@ -218,12 +219,40 @@ void fetch_partition_leave(struct fetch_partition *p)
     p->sent_offset = -1;
 }
 
+static bool is_added_by_balancer(const struct replica *r)
+{
+    return !partition_in_isr(&r->part, r->broker->id) &&
+           metadata_move_adds(r->broker->image, r->topic_id, r->index, r->broker->id);
+}
+
+static bool is_held_up(const struct replica *r)
+{
+    struct broker *broker = r->broker;
+    int64_t now_ms = net_now_ms(broker->loop);
+    return (r->config.follower_throttled && !partition_in_isr(&r->part, broker->id) &&
+            broker_throttle_exceeded(&broker->follower_throttle, now_ms)) ||
+           (is_added_by_balancer(r) &&
+            broker_throttle_exceeded(&broker->balancer_follower_throttle, now_ms));
+}
+
+void fetch_partition_count_throttled(struct fetch_partition *p, int64_t bytes)
+{
+    struct broker *broker = p->replica->broker;
+    if (bytes == 0) {
+        return;
+    }
+    if (p->replica->config.follower_throttled) {
+        broker_throttle_take(&broker->follower_throttle, bytes, net_now_ms(broker->loop));
+    }
+    if (is_added_by_balancer(p->replica)) {
+        broker_throttle_take(&broker->balancer_follower_throttle, bytes, net_now_ms(broker->loop));
+    }
+    fetch_partition_maybe_pause(p);
+}
+
 bool fetch_partition_maybe_pause(struct fetch_partition *p)
 {
-    struct replica *r = p->replica;
-    struct broker *broker = r->broker;
-    if (!r->config.follower_throttled || partition_in_isr(&r->part, broker->id) ||
-        !broker_throttle_exceeded(&broker->follower_throttle, net_now_ms(broker->loop))) {
+    if (!is_held_up(p->replica)) {
         return false;
     }
     fetch_partition_leave(p);

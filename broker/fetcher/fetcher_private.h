@@ -110,6 +110,9 @@ void fetch_partition_back_off(struct fetch_partition *p);
  * that is not in sync; true: it pauses. */
 bool fetch_partition_maybe_pause(struct fetch_partition *p);
 
+/* Bytes for a replica that is being moved: when the rate is used up it pauses. */
+void fetch_partition_count_throttled(struct fetch_partition *p, int64_t bytes);
+
 /* fetcher_request.c: builds the request into `out`; false: there is nothing to ask for. */
 bool fetch_request_build(struct fetch_source *source, struct arena *arena,
                          struct wire_fetch_request *out);

@@ -216,23 +216,13 @@ static bool is_current(const struct fetch_source *source, const struct fetch_par
            p->sent_epoch == p->replica->part.state.leader_epoch;
 }
 
-/* Bytes for a replica that is being moved: when the rate is used up it pauses. */
-static void count_throttled(struct fetch_partition *p, int64_t bytes)
-{
-    struct replica *r = p->replica;
-    if (bytes > 0 && r->config.follower_throttled) {
-        broker_throttle_take(&r->broker->follower_throttle, bytes, net_now_ms(r->broker->loop));
-        fetch_partition_maybe_pause(p);
-    }
-}
-
 /* The answer has been used, or `e` says why not. */
 static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer, enum err e)
 {
     struct replica *r = p->replica;
     if (e == ERR_NONE) {
         p->backoff_ms = 0;
-        count_throttled(p, (int64_t)answer->records.len);
+        fetch_partition_count_throttled(p, (int64_t)answer->records.len);
         return;
     }
     if (replica_append_was_cut_off(e) || replica_note_no_space(r, e, answer->records.len)) {

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/link/replica_logs.h"
+#include "broker/link/usage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/replicas.h"
@@ -38,6 +39,7 @@ struct broker_lifecycle {
     bool fenced;
     int64_t heard_ms; /* when a heartbeat was answered last */
     bool ready;
+    bool owes_usage; /* the controller has asked for it */
     struct broker_wanted_logs wanted;
     struct net_timer timer; /* the next registration or heartbeat */
     struct net_timer shutdown_timer;
@@ -238,6 +240,7 @@ static void take_heartbeat(struct broker_lifecycle *l,
         return;
     }
     broker_wanted_logs_take(&l->wanted, l->broker, answer);
+    l->owes_usage = answer->wants_usage;
     schedule(l, l->wanted.count > 0 ? 0 : next_interval(l));
 }
 
@@ -295,6 +298,9 @@ static void send_heartbeat(struct broker_lifecycle *l)
         request.cordoned_log_dirs_count = (int32_t)cordoned.count;
     }
     broker_wanted_logs_tell(&l->wanted, broker, &arena, &request);
+    if (l->owes_usage && l->state == LIFECYCLE_RUNNING) {
+        broker_usage_report(broker, &arena, &request);
+    }
     struct broker_channel_call call = {.line = BROKER_CHANNEL_HEARTBEAT,
                                        .api = WIRE_API_BROKER_HEARTBEAT,
                                        .version =

@@ -107,6 +107,7 @@ void controller_after_heartbeat(struct rpc *rpc, enum err e)
         controller_survivors_ask(&rpc->server->survivors,
                                  controller_latest(rpc->server->controller), broker->id,
                                  controller_rpc_arena(rpc), response);
+        controller_balancer_heartbeat(rpc->server->balancer, request, response);
     }
 }
 

@@ -1,6 +1,7 @@
 /* DescribeBrokers, an API of ours: which brokers serve, and of those that do not, since when and
- * why; and how far each is behind. */
+ * why; and how far each is behind. It also tells what the balancer does. */
 #include "controller/api/handlers.h"
+#include "controller/decide/drained.h"
 #include "controller/server_struct.h"
 
 /* Values of the field State. */
@@ -48,6 +49,7 @@ static struct slice cause_bytes(const struct metadata_cause *cause, struct arena
 }
 
 static void add_broker(struct rpc *rpc, const struct metadata_broker *broker,
+                       struct metadata_ids drained,
                        struct wire_describe_brokers_response_brokers *out)
 {
     struct arena *arena = controller_rpc_arena(rpc);
@@ -58,6 +60,8 @@ static void add_broker(struct rpc *rpc, const struct metadata_broker *broker,
     out->rack = broker->rack;
     add_endpoints(broker, out, arena);
     out->state = state_of(broker);
+    out->is_drained = metadata_ids_contain(drained, broker->id);
+    out->is_cordoned = !metadata_broker_has_room(broker);
     if (broker->since.timestamp_ms >= 0) {
         out->since_ms = broker->since.timestamp_ms;
         out->cause = cause_bytes(&broker->since.cause, arena);
@@ -77,12 +81,15 @@ void controller_serve_describe_brokers(struct rpc *rpc)
     response.brokers =
         wire_new_array(&wire_msg_describe_brokers_response_brokers, controller_rpc_arena(rpc),
                        (int32_t)metadata_broker_count(image));
+    struct metadata_ids drained =
+        decide_drained(rpc->server->options.settings, image, controller_rpc_arena(rpc));
     struct metadata_iter it = metadata_brokers(image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
         if (is_wanted(rpc->body, broker->id)) {
-            add_broker(rpc, broker, &response.brokers[response.brokers_count++]);
+            add_broker(rpc, broker, drained, &response.brokers[response.brokers_count++]);
         }
     }
+    controller_balancer_describe(rpc->server->balancer, controller_rpc_arena(rpc), &response);
     controller_rpc_reply(rpc, &response);
 }

@@ -1,6 +1,7 @@
 /* Replicas of new partitions; see assignment.h. */
 #include "controller/decide/assignment.h"
 
+#include "controller/decide/drained.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/full.h"
 
@@ -61,6 +62,23 @@ enum err decide_assignment_check_room(const struct decide_input *in, struct meta
         }
     }
     return ERR_NONE;
+}
+
+enum err decide_assignment_check_new(const struct decide_input *in, struct metadata_ids brokers,
+                                     struct slice *why)
+{
+    struct metadata_ids drained = decide_drained(in->settings, in->image, in->arena);
+    for (size_t i = 0; i < brokers.count; i++) {
+        if (metadata_ids_contain(drained, brokers.items[i])) {
+            *why = decide_text(
+                in->arena,
+                "The manual partition assignment includes broker %d, but it is in " DECIDE_DRAINED
+                ".",
+                brokers.items[i]);
+            return ERR_INVALID_REPLICA_ASSIGNMENT;
+        }
+    }
+    return decide_assignment_check_room(in, brokers, why);
 }
 
 /* The active brokers, in order; with `full`, those whose disks are full, too. Returns how many. */

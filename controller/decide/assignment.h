@@ -15,6 +15,10 @@ enum err MUST_USE decide_assignment_check(const struct decide_input *in,
 enum err MUST_USE decide_assignment_check_room(const struct decide_input *in,
                                                struct metadata_ids brokers, struct slice *why);
 
+/* The same for a new partition, which drained brokers do not get either. */
+enum err MUST_USE decide_assignment_check_new(const struct decide_input *in,
+                                              struct metadata_ids brokers, struct slice *why);
+
 struct decide_new_partition {
     struct uuid topic_id;
     int32_t index;

@@ -1,6 +1,7 @@
 /* Registration of brokers and controllers; see brokers.h. */
 #include "controller/decide/brokers.h"
 
+#include "controller/decide/drained.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/features.h"
@@ -203,6 +204,7 @@ void decide_unregister_broker(const struct decide_input *in,
                             out);
     struct metadata_record *record = decision_add(out, METADATA_RECORD_UNREGISTER_BROKER);
     record->unregister_broker = (struct metadata_unregister_broker){broker->id, broker->epoch};
+    decide_forget_drained(in, broker->id, out);
 }
 
 /* ---- controllers ---- */

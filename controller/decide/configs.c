@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "controller/decide/drained.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
 #include "controller/decide/tiers.h"
@@ -172,6 +173,13 @@ static enum err check_mode(const struct decide_input *in, const struct resource 
                            SLICE_ARG(name));
         return ERR_INVALID_REQUEST;
     }
+    if (resource->name.len > 0 && decide_is_cluster_setting(name)) {
+        *why = decide_text(in->arena,
+                           "Cannot update that of one broker, only the default of all brokers: "
+                           "%.*s",
+                           SLICE_ARG(name));
+        return ERR_INVALID_REQUEST;
+    }
     return ERR_NONE;
 }
 
@@ -179,6 +187,9 @@ static enum err check_mode(const struct decide_input *in, const struct resource 
 static struct slice value_in_effect(const struct decide_input *in, const struct resource *resource,
                                     const struct setting *row, struct slice name)
 {
+    if (resource->scope == SETTINGS_SERVER && decide_is_cluster_setting(name)) {
+        return slice_str(decide_cluster_setting(in->settings, in->image, row->name, in->arena));
+    }
     if (resource->scope == SETTINGS_SERVER) {
         return metadata_config_list_start(in->image, resource->name, name);
     }

@@ -48,7 +48,7 @@ static enum err assign(const struct decide_input *in, const struct metadata_topi
         const struct wire_create_partitions_request_topics_assignments *a = &wanted->assignments[i];
         struct metadata_ids replicas = {a->broker_ids, (size_t)max_i64(a->broker_ids_count, 0)};
         TRY(decide_assignment_check(in, replicas, factor, why));
-        TRY(decide_assignment_check_room(in, replicas, why));
+        TRY(decide_assignment_check_new(in, replicas, why));
         struct decide_new_partition partition = {topic->id, topic->partition_count + i, replicas};
         TRY(decide_add_partition(in, &partition, out, why));
     }

@@ -1,11 +1,13 @@
 /* Striped replica placement; see placement.h. */
 #include "controller/decide/placement.h"
 
+#include "controller/decide/drained.h"
 #include "controller/decide/full.h"
 
-static bool is_usable(const struct metadata_broker *broker)
+static bool is_usable(const struct metadata_broker *broker, struct metadata_ids drained)
 {
-    return !broker->in_controlled_shutdown && metadata_broker_has_room(broker);
+    return !broker->in_controlled_shutdown && metadata_broker_has_room(broker) &&
+           !metadata_ids_contain(drained, broker->id);
 }
 
 /* Index of the rack called `name`; added at its place in the order of names if it is new. */
@@ -30,27 +32,28 @@ static bool has_space(const struct decide_input *in, const struct metadata_broke
     return !decide_is_full(in, broker->id, METADATA_DIR_UNASSIGNED);
 }
 
-static bool any_has_space(const struct decide_input *in)
+static bool any_has_space(const struct decide_input *in, struct metadata_ids drained)
 {
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (is_usable(broker) && !broker->fenced && has_space(in, broker)) {
+        if (is_usable(broker, drained) && !broker->fenced && has_space(in, broker)) {
             return true;
         }
     }
     return false;
 }
 
-static void collect_brokers(struct decide_placer *placer, const struct decide_input *in)
+static void collect_brokers(struct decide_placer *placer, const struct decide_input *in,
+                            struct metadata_ids drained)
 {
     size_t brokers = metadata_broker_count(in->image);
-    bool avoids_full = any_has_space(in);
+    bool avoids_full = any_has_space(in, drained);
     placer->racks = ARENA_ARRAY(in->arena, brokers + 1, struct decide_rack);
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (!is_usable(broker)) {
+        if (!is_usable(broker, drained)) {
             continue;
         }
         struct decide_rack *rack = &placer->racks[rack_of(placer, broker->rack)];
@@ -78,7 +81,9 @@ enum err decide_placer_init(struct decide_placer *placer, const struct decide_in
                            replication_factor);
         return ERR_INVALID_REPLICATION_FACTOR;
     }
-    collect_brokers(placer, in);
+    struct metadata_ids drained = decide_drained(in->settings, in->image, in->arena);
+    const char *note = drained.count == 0 ? "" : " Brokers in " DECIDE_DRAINED " do not count.";
+    collect_brokers(placer, in, drained);
     size_t total = 0;
     size_t unfenced = 0;
     for (size_t i = 0; i < placer->rack_count; i++) {
@@ -86,16 +91,18 @@ enum err decide_placer_init(struct decide_placer *placer, const struct decide_in
         unfenced += placer->racks[i].unfenced.count;
     }
     if (unfenced == 0) {
-        *why = decide_text(in->arena, "All brokers are currently fenced, or have all their log "
-                                      "directories cordoned.");
+        *why = decide_text(in->arena,
+                           "All brokers are currently fenced, or have all their log "
+                           "directories cordoned.%s",
+                           note);
         return ERR_INVALID_REPLICATION_FACTOR;
     }
     if ((size_t)replication_factor > total || replication_factor > METADATA_REPLICAS_MAX) {
         *why = decide_text(in->arena,
                            "The target replication factor of %d cannot be reached because only "
                            "%zu broker(s) are registered or some brokers have all their log "
-                           "directories cordoned.",
-                           replication_factor, total);
+                           "directories cordoned.%s",
+                           replication_factor, total, note);
         return ERR_INVALID_REPLICATION_FACTOR;
     }
     for (size_t i = 0; i < placer->rack_count; i++) {

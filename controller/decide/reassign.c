@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "controller/decide/assignment.h"
 #include "controller/decide/elect.h"
+#include "metadata/moves.h"
 
 #define WANTED struct wire_alter_partition_reassignments_request_topics_partitions
 #define RESULT struct wire_alter_partition_reassignments_response_responses_partitions
@@ -127,8 +128,8 @@ static enum err check_factor(const struct decide_input *in, const struct decide_
     return ERR_INVALID_REPLICATION_FACTOR;
 }
 
-static enum err move(const struct decide_input *in, struct decide_change *change,
-                     struct metadata_ids target, struct decision *out, struct slice *why)
+enum err decide_reassign(const struct decide_input *in, struct decide_change *change,
+                         struct metadata_ids target, struct decision *out, struct slice *why)
 {
     struct arena *arena = in->arena;
     struct metadata_ids origin = decide_ids_without(arena, change->replicas, change->adding);
@@ -182,7 +183,17 @@ static enum err alter_one(struct altering *a, const struct metadata_topic *topic
     if (!a->request->allow_replication_factor_change) {
         TRY(check_factor(in, &change, target, why));
     }
-    return move(in, &change, target, a->out, why);
+    return decide_reassign(in, &change, target, a->out, why);
+}
+
+/* The operator takes over a partition that the balancer moves, even with the same target. */
+static void unmark(struct altering *a, const struct metadata_topic *topic, int32_t index)
+{
+    const struct decide_input *in = a->in;
+    struct slice name = metadata_move_name(topic->id, index, in->arena);
+    if (metadata_move_is_marked(in->image, name)) {
+        decision_add(a->out, METADATA_RECORD_CONFIG)->config = metadata_move_unmark(name);
+    }
 }
 
 static void alter_topic(struct altering *a,
@@ -204,7 +215,9 @@ static void alter_topic(struct altering *a,
         } else {
             e = alter_one(a, topic, &wanted->partitions[i], &why);
         }
-        if (e != ERR_NONE && slice_is_null(why)) {
+        if (e == ERR_NONE) {
+            unmark(a, topic, wanted->partitions[i].partition_index);
+        } else if (slice_is_null(why)) {
             why = slice_str(err_text(e));
         }
         result->partitions[i] = (RESULT){.partition_index = wanted->partitions[i].partition_index,

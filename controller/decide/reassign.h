@@ -25,6 +25,14 @@ void decide_alter_reassignments(const struct decide_input *in,
                                 const struct wire_alter_partition_reassignments_request *request,
                                 struct decision *out);
 
+struct decide_change;
+
+/* Begins, replaces or, with the replicas of before as `target`, cancels the reassignment of one
+ * partition. `target` must be registered brokers. Errors: INVALID_REPLICA_ASSIGNMENT. */
+enum err MUST_USE decide_reassign(const struct decide_input *in, struct decide_change *change,
+                                  struct metadata_ids target, struct decision *out,
+                                  struct slice *why);
+
 /* What is being moved: of the partitions named, or everywhere. No records. What does not exist and
  * what does not move is left out. */
 void decide_list_reassignments(const struct decide_input *in,

@@ -218,7 +218,7 @@ static enum err assign_partitions(struct creation *c,
         }
         struct metadata_ids replicas = {a->broker_ids, (size_t)max_i64(a->broker_ids_count, 0)};
         TRY(decide_assignment_check(in, replicas, factor, why));
-        TRY(decide_assignment_check_room(in, replicas, why));
+        TRY(decide_assignment_check_new(in, replicas, why));
         factor = (int64_t)replicas.count;
         struct decide_new_partition partition = {result->topic_id, i, replicas};
         TRY(decide_add_partition(in, &partition, c->out, why));

@@ -140,6 +140,7 @@ enum err store_disk_check(const struct store_fs *fs, const char *dir,
         return e;
     }
     state->full = e == ERR_NO_SPACE;
+    state->space = r.space;
     state->spare = r.bytes > r.whole_bytes / 2;
     state->wanted_bytes = state->full ? state->wanted_bytes : 0;
     return ERR_NONE;

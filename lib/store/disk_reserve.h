@@ -22,6 +22,7 @@ struct store_disk_state {
     bool full;
     bool spare;            /* more than half of the reserve is left */
     uint64_t wanted_bytes; /* full: the size of the write that failed, if that is known */
+    struct store_space space;
 };
 
 /* Finds out the next state of a directory, and creates or refills its reserve if there is space.

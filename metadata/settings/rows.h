@@ -19,6 +19,7 @@
  *     "@servers"                 items host:port
  *     "@throttled"               "*", or items partition:broker
  *     "@counts"                  items host:number
+ *     "@ids"                     items that are node ids
  *     "@reset"                   latest, earliest or by_duration:…
  *     "@topic"                   empty, or the name of a topic that is not internal */
 #ifndef METADATA_SETTINGS_ROWS_H

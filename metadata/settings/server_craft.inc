@@ -1,4 +1,19 @@
 /* The rows craft.… of server.c's table: the settings that Apache Kafka does not have. */
+    ACTS("craft.balancer.dead.broker.ms", LONG, "1800000", "-1..", CLUSTER_WIDE, NULL,
+         "The balancer replaces the replicas of a broker that has been down this long; -1: never."),
+    ACTS("craft.balancer.disk.percent", INT, "85", "20..100", CLUSTER_WIDE, NULL,
+         "The balancer moves replicas off a disk that is this full, and fills none beyond 10 "
+         "points less; 100: it ignores free space."),
+    ACTS("craft.balancer.enable", BOOLEAN, "false", NULL, CLUSTER_WIDE, NULL,
+         "The active controller moves replicas by itself: to new brokers, off disks that fill, "
+         "and in place of those of dead brokers."),
+    ACTS("craft.balancer.interval.ms", INT, "300000", "100..", CLUSTER_WIDE, NULL,
+         "The time between the balancer's plans. It also waits this long after a broker has "
+         "started or stopped, and after a controller failover."),
+    ACTS("craft.balancer.max.moves", INT, "5", "1..100", CLUSTER_WIDE, NULL,
+         "Partitions that the balancer moves at a time."),
+    ACTS("craft.balancer.rate.bytes", LONG, "52428800", "1..", CLUSTER_WIDE, NULL,
+         "Bytes per second that this broker sends, and that it fetches, for the balancer's moves."),
     ACTS("craft.broker.disconnect.grace.ms", INT, "1000", "0..", READ_ONLY, NULL,
          "A broker whose connection to the controller closed is fenced unless it reconnects within "
          "this time; broker.session.timeout.ms also applies."),
@@ -11,6 +26,9 @@
     ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
          "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
          "disk, so that the node can run and start when the disk is full; 0: none."),
+    ACTS("craft.drained.brokers", LIST, "", "@ids", CLUSTER_WIDE, NULL,
+         "Brokers on which the controller places no new replicas; `craft broker drain` adds to "
+         "it."),
     ACTS_INTERNAL(
         "craft.features.max", STRING, "", NULL, READ_ONLY, NULL,
         "For tests of upgrades: FEATURE=LEVEL,… this node supports no higher levels than these, "

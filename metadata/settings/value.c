@@ -241,6 +241,7 @@ static bool items_allowed(const struct setting *row, struct slice value)
                     : strcmp(row->range, "@servers") == 0   ? is_server(item)
                     : strcmp(row->range, "@throttled") == 0 ? is_throttled(item)
                     : strcmp(row->range, "@counts") == 0    ? is_count(item)
+                    : strcmp(row->range, "@ids") == 0       ? number_within(item, 0, INT32_MAX)
                                                             : word_allowed(row->range, item);
         if (!good) {
             return false;
@@ -360,6 +361,8 @@ static void describe_text(const struct setting *row, struct buf *out)
         buf_put_str(out, "* or a list of partition:broker");
     } else if (strcmp(row->range, "@counts") == 0) {
         buf_put_str(out, "a list of host:number");
+    } else if (strcmp(row->range, "@ids") == 0) {
+        buf_put_str(out, "a list of broker ids");
     } else if (strcmp(row->range, "@reset") == 0) {
         buf_put_str(out, "latest, earliest or by_duration:PnDTnHnMn.nS");
     } else if (strcmp(row->range, "@topic") == 0) {

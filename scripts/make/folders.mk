@@ -1,6 +1,6 @@
 # One static library for each folder, and which others it may use.
 FOLDERS := lib/base proto proto/kafka raft metadata lib/store lib/security lib/net/os lib/net \
-           lib/objects lib/remote \
+           lib/objects lib/remote lib/planner \
            raft/node lib/daemon migrate controller broker broker/combined cli cli/dev \
            tests/sim/net tests/sim/fs tests/sim/cluster jepsen/client jepsen/check \
            jepsen/queue jepsen/queue/consumer
@@ -30,6 +30,7 @@ PROTOCOL := lib/base proto/kafka
 NEEDS_lib/base := lib/base
 NEEDS_proto := lib/base proto
 NEEDS_proto/kafka := $(PROTOCOL)
+NEEDS_lib/planner := lib/base lib/planner
 NEEDS_raft := lib/base raft
 NEEDS_metadata := $(PROTOCOL) proto metadata
 NEEDS_lib/store := $(PROTOCOL) lib/store
@@ -42,11 +43,11 @@ NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
 NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
                     raft/node lib/daemon
 NEEDS_migrate := $(NEEDS_lib/daemon) migrate
-NEEDS_controller := $(NEEDS_lib/daemon) controller
+NEEDS_controller := $(NEEDS_lib/daemon) lib/planner controller
 NEEDS_broker := $(NEEDS_lib/daemon) broker
-NEEDS_cli := $(NEEDS_migrate) cli
+NEEDS_cli := $(NEEDS_migrate) lib/planner cli
 # "house" is no folder: it names the tests of what both servers must agree on.
-NEEDS_house := $(NEEDS_lib/daemon) controller broker
+NEEDS_house := $(NEEDS_controller) broker
 NEEDS_sim/house := $(NEEDS_house) tests/sim/net tests/sim/fs
 NEEDS_broker/combined := $(NEEDS_house) broker/combined
 NEEDS_cli/dev := $(NEEDS_house) cli/dev

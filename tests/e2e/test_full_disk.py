@@ -427,6 +427,30 @@ def a_journal_survives_a_power_cut_on_a_full_xfs() -> None:
     journal_on_a_full_disk("xfs")
 
 
+@case
+def the_balancer_relieves_a_disk_before_it_is_full() -> None:
+    with Site("balancer") as site:
+        controller = site.node(1, "controller", craft_balancer_interval_ms=1000,
+                               craft_balancer_disk_percent=50)
+        small, large = (site.node(id, "broker", log_dirs=site.disk(kind).path + "/data",
+                                  broker_heartbeat_interval_ms=100, log_segment_delete_delay_ms=0)
+                        for id, kind in ((2, "ext4"), (3, "xfs")))
+        small.wait_until_ready()
+        large.wait_until_ready()
+        for topic, broker in ("big", 2), ("little", 2), ("empty", 3), ("void", 3):
+            small.craft("topic", "create", topic, "--assignment", str(broker))
+        small.produce_megabytes("big", 36)
+        small.produce_megabytes("little", 4)
+        small.craft("config", "set", "defaults", "craft.balancer.enable=true")
+        wait_for(lambda: "partition=big-0 reason=\"a disk of broker 2 is " in controller.log(),
+                 PATIENCE_S, "the large partition leaves")
+        wait_for(lambda: 'craft_balancer_state{state="balanced"} 1' in controller.page("/metrics"),
+                 PATIENCE_S, "the disk has space, and the brokers are even")
+        assert controller.log().count("partition=big-0") == 1
+        large.produce_megabytes("big", 1)
+        assert "disk is full" not in small.log()
+
+
 def why_nothing_mounts() -> str | None:
     if "CRAFT_OWN_MOUNTS" not in os.environ:
         unshare = ["unshare", "--mount", "--propagation", "private"]

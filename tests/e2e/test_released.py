@@ -153,5 +153,42 @@ def the_last_release_is_upgraded_node_by_node_and_back() -> None:
     compare({what: found.get(what) for what in wanted}, wanted)
 
 
+@case
+def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> None:
+    old = bin_of(RELEASES[-1])
+    if not os.path.isdir(old):
+        raise Skip("tests/e2e/released/builds.py has not built the last release")
+    cluster = Cluster("balancer", brokers=2, overrides=["broker.heartbeat.interval.ms=100"])
+    programs = cluster.options.index("--bin") + 1
+
+    def restart(node: str, directory: str) -> None:
+        cluster.stop(node)
+        cluster.options[programs] = directory
+        cluster.start(node)
+
+    def state() -> Any:
+        return cluster.craft_json("rebalance", "status", "-b", cluster.bootstrap)["state"]
+    cluster.options[programs] = old
+    cluster.start()
+    contents.craft(cluster, "topic", "create", "t", "--assignment", "1,1")
+    restart("broker-1", BIN)
+    restart("controller-1", BIN)
+    restart("controller-2", BIN)
+    cluster.stop("controller-3")  # so that a new one is active when it returns
+    cluster.active_controller()
+    contents.craft(cluster, "config", "set", "defaults", "craft.balancer.enable=true",
+                   "craft.balancer.interval.ms=200", "craft.balancer.disk.percent=100")
+    wait_for(lambda: state() == "no-sizes", 60, "the balancer waits for the old broker")
+    restart("broker-2", BIN)
+    wait_for(lambda: state() == "balanced", 60, "the brokers are even")
+    restart("broker-2", old)
+    restart("controller-3", old)
+    cluster.wait_until_whole()
+    cluster.stop("controller-1")  # nothing is committed now without the old controller
+    contents.craft(cluster, "topic", "create", "later", "--assignment", "2")
+    wait_for(lambda: {p.leader for p in cluster.metadata("t").partitions.values()} == {1, 2}, 60,
+             "the old broker leads what was moved to it")
+
+
 enter_own_network()
 main(own_clusters=True)

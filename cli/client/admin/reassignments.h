@@ -3,7 +3,7 @@
 #define CLI_CLIENT_ADMIN_REASSIGNMENTS_H
 
 #include "cli/client/cluster.h"
-#include "cli/planner/plan.h"
+#include "planner/plan.h"
 
 /* A list of brokers; count −1: the cluster does not tell. */
 struct broker_ids {

@@ -215,6 +215,13 @@ static void put_change(const struct step *step, struct buf *out)
     metadata_put_ids(step->after.isr, out);
     buf_printf(out, ", leader epoch %" PRId32 ", partition epoch %" PRId32 "\n",
                step->after.leader_epoch, step->after.partition_epoch);
+    if (step->before.exists && !metadata_ids_equal(step->before.replicas, step->after.replicas)) {
+        buf_put_str(out, "      replicas ");
+        metadata_put_ids(step->before.replicas, out);
+        buf_put_str(out, " -> ");
+        metadata_put_ids(step->after.replicas, out);
+        buf_put_str(out, "\n");
+    }
 }
 
 static void put_for_people(const struct why *why, struct buf *out)

@@ -3,6 +3,7 @@
 
 #include "cli/formats/partition_file.h"
 #include "cli/commands/rebalance/carry.h"
+#include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/plan.h"
 #include "cli/commands/rebalance/throttle.h"
 
@@ -34,6 +35,7 @@ static void apply(struct cli *cli)
         plan_take(cli, &survey);
         *moves = survey_moves(cli, &survey);
     }
+    drained_undo_for(cli, moves);
     carry_out(cli, moves, has_file ? REASSIGNMENTS_MAY_RESIZE : REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     if (!cli->has_failed) {
         printf(moves->count == 0 ? "all is even: nothing moved\n" : "%" PRId32 " partitions done\n",

@@ -3,6 +3,7 @@
 
 #include "cli/client/admin/log_dirs.h"
 #include "cli/commands/rebalance/carry.h"
+#include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/survey.h"
 
 enum { PAUSE_MS = 200 };
@@ -73,6 +74,31 @@ static void move_leaders(struct cli *cli, const struct survey *survey)
     }
 }
 
+/* ---- no new replicas ---- */
+
+/* Where that cannot be had the drain goes on: --wait moves what arrives meanwhile, too. */
+static bool close_broker(struct cli *cli, int32_t id)
+{
+    enum err e = drained_ask(cli) == NULL ? ERR_UNSUPPORTED_VERSION : drained_set(cli, id, true);
+    if (e != ERR_NONE) {
+        cli_say(cli,
+                "broker %" PRId32
+                " can still get new partitions: craft.drained.brokers cannot be set: %s",
+                id, err_name(e));
+    }
+    return e == ERR_NONE;
+}
+
+static void undo(struct cli *cli, int32_t id)
+{
+    if (drained_ask(cli) == NULL) {
+        cli_fail(cli, "the active controller keeps no list of drained brokers: it is Apache Kafka, "
+                      "or an older release");
+    }
+    ask_need(cli, "craft.drained.brokers", drained_set(cli, id, false));
+    printf("broker %" PRId32 " gets new partitions again\n", id);
+}
+
 /* ---- the command ---- */
 
 static void survey_broker(struct cli *cli, int32_t id, struct survey *out)
@@ -134,6 +160,8 @@ static void check(struct cli *cli)
     cli_require(cli, cli_has(cli, "wait") || !(cli_has(cli, "throttle") || cli_has(cli, "batch")),
                 "--throttle and --batch need --wait: somebody must begin the next batch, and take "
                 "the throttle away");
+    cli_require(cli, !cli_has(cli, "undo") || !cli_has(cli, "wait"),
+                "--undo moves nothing, so there is nothing for --wait");
     (void)cli_id(cli, "broker", cli->args.words[0]);
 }
 
@@ -143,8 +171,15 @@ static void drain(struct cli *cli)
     if (!is_registered(cli, id)) {
         cli_fail(cli, "there is no broker %" PRId32, id);
     }
+    if (cli_has(cli, "undo")) {
+        undo(cli, id);
+        return;
+    }
     struct survey survey;
     survey_broker(cli, id, &survey);
+    if (close_broker(cli, id)) {
+        survey_broker(cli, id, &survey); /* with what was created until now */
+    }
     struct parts moves = survey_moves(cli, &survey);
     move_leaders(cli, &survey);
     if (!cli_has(cli, "wait") && moves.count > 0) {
@@ -164,7 +199,10 @@ static void drain(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("wait", "wait until the broker has no replicas"), CARRY_OPTIONS, {0}};
+    ARGS_FLAG("wait", "wait until the broker has no replicas"),
+    ARGS_FLAG("undo", "let the broker get new partitions again; moves nothing"),
+    CARRY_OPTIONS,
+    {0}};
 
 const struct cli_verb cli_broker_drain = {
     .name = "broker drain",
@@ -172,10 +210,10 @@ const struct cli_verb cli_broker_drain = {
     .uses = CLI_DESTROYS,
     .about = "Moves leadership and then all replicas off a broker",
     .more = "Nothing moves if a partition has no other broker to go to. The broker may be down. "
-            "When it\n"
-            "is empty, stop it and run `craft broker unregister`, or undo the drain with `craft "
-            "rebalance\n"
-            "apply`.",
+            "It gets\n"
+            "no new partitions from now on. When it is empty, stop it and run `craft broker "
+            "unregister`,\n"
+            "or undo the drain with --undo or `craft rebalance apply`.",
     .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
     .options = options,
     .check = check,

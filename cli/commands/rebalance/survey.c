@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/client/admin/log_dirs.h"
+#include "cli/commands/rebalance/drained.h"
 
 /* ---- brokers ---- */
 
@@ -52,6 +53,16 @@ static int32_t *read_ids(struct cli *cli, const struct wire_describe_cluster_res
     return ids;
 }
 
+/* A new plan for all brokers undoes a drain that is complete, and no other. */
+static bool takes_none(struct cli *cli, const struct survey_choice *choice,
+                       const struct wire_describe_brokers_response_brokers *broker)
+{
+    return broker != NULL &&
+           (broker->is_cordoned ||
+            (broker->is_drained &&
+             (choice->drained != SURVEY_NOBODY || drained_has_replicas(cli, broker->broker_id))));
+}
+
 /* Those that may get something come first. */
 static void add_brokers(struct cli *cli, const struct survey_choice *choice,
                         const struct wire_describe_cluster_response *response,
@@ -59,6 +70,7 @@ static void add_brokers(struct cli *cli, const struct survey_choice *choice,
 {
     int32_t count;
     const int32_t *chosen = read_ids(cli, response, choice->brokers, &count);
+    const struct wire_describe_brokers_response *marks = drained_ask(cli);
     struct move_broker *brokers =
         ARENA_ARRAY(&cli->arena, (size_t)response->brokers_count + 1, struct move_broker);
     plan->brokers = brokers;
@@ -67,7 +79,8 @@ static void add_brokers(struct cli *cli, const struct survey_choice *choice,
             const struct wire_describe_cluster_response_brokers *broker = &response->brokers[i];
             bool is_chosen =
                 choice->brokers == NULL || move_plan_contains(chosen, count, broker->broker_id);
-            bool is_closed = broker->is_fenced || !is_chosen;
+            bool is_closed = broker->is_fenced || !is_chosen ||
+                             takes_none(cli, choice, drained_find(marks, broker->broker_id));
             if (broker->broker_id != choice->drained && is_closed == (closed == 1)) {
                 brokers[plan->broker_count++] =
                     (struct move_broker){broker->broker_id, broker->rack};

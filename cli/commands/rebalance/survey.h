@@ -2,7 +2,7 @@
 #ifndef CLI_COMMANDS_REBALANCE_SURVEY_H
 #define CLI_COMMANDS_REBALANCE_SURVEY_H
 
-#include "cli/planner/plan.h"
+#include "planner/plan.h"
 #include "cli/client/admin/reassignments.h"
 
 enum { SURVEY_NOBODY = -1 };

@@ -19,6 +19,16 @@ request 0-2 flexible 0+
         HighWatermark int64
     # craft's own: log directories that take no records for lack of space.
     FullLogDirs []uuid 0+ tag 101 ignorable
+    # craft's own, in the heartbeat after WantsUsage: the online log directories, and the local
+    # size of each replica.
+    Disks []struct 0+ tag 102 ignorable
+        DirectoryId uuid
+        TotalBytes int64
+        FreeBytes int64
+    LogSizes []struct 0+ tag 103 ignorable
+        TopicId uuid
+        PartitionIndex int32
+        Bytes int64
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32
@@ -31,3 +41,5 @@ response 0-2 flexible 0+
         TopicId uuid
         PartitionIndex int32
         LeaderEpoch int32
+    # craft's own: the balancer asks for Disks and LogSizes.
+    WantsUsage bool 0+ tag 101 ignorable

@@ -23,3 +23,14 @@ response 0 flexible 0+
         HeartbeatAgeMs int64 default -1      # since the last heartbeat to this controller; -1: none yet
         MetadataOffset int64 default -1      # the last one it has applied, by its heartbeat
         BehindMs int64 default -1            # since it last had all that was committed; -1: not known
+        IsDrained bool tag 0                 # craft.drained.brokers names it
+        IsCordoned bool tag 1                # all its log directories are
+    # What the balancer does, or waits for; null from a release without one.
+    BalancerState string nullable tag 0 default null
+    BalancerDetail string tag 1
+    BalancerPlanned int32 tag 2             # moves that have not begun
+    BalancerMoves []struct tag 3            # those that are running
+        Topic string
+        PartitionIndex int32
+        Origin []int32
+        Target []int32

@@ -39,6 +39,7 @@ struct world {
     int16_t api_version;
     bool clean;      /* brokers that register have closed their logs */
     int32_t min_isr; /* in their files; 0: not there */
+    int64_t wall_ms; /* the timestamp of records; 0: they have none */
     struct decide_unclean *unclean;
     struct decide_full full;
     struct decision decision; /* the last one */
@@ -193,6 +194,10 @@ static inline size_t world_apply(struct world *w)
         const struct metadata_record *record = &w->decision.records[i];
         struct metadata_delta *delta = metadata_delta_begin(w->image);
         int64_t offset = metadata_image_offset(w->image) + 1;
+        struct metadata_cause cause = metadata_cause_of(METADATA_EVENT_UNKNOWN, -1);
+        if (w->wall_ms > 0) {
+            metadata_delta_batch(delta, w->wall_ms, &cause);
+        }
         enum err e = metadata_delta_replay(delta, offset, record);
         ck_assert_msg(e == ERR_NONE, "%s", metadata_delta_error(delta));
         metadata_delta_advance(delta, offset, 1, offset);

@@ -1,10 +1,10 @@
 /* Plans of moves: which replicas must leave, and where they go; see plan.h. */
-#include "cli/planner/plan.h"
+#include "planner/plan.h"
 
 #include <stdlib.h>
 
 #include "base/grow.h"
-#include "cli/planner/mover.h"
+#include "planner/mover.h"
 
 enum {
     EVEN_PART = 10,           /* brokers are even that differ by a tenth of what they have */
@@ -172,7 +172,7 @@ static int32_t choose(const struct mover *m, const struct move_partition *part, 
     int32_t best = -1;
     int32_t best_rack = 0;
     for (int32_t i = 0; i < mover_open(m); i++) {
-        if (mover_find(part, i) >= 0) {
+        if (mover_find(part, i) >= 0 || !mover_fits(m, part, i)) {
             continue;
         }
         int32_t rack = mover_in_rack(m, part, i, but);
@@ -189,7 +189,10 @@ static void fill(struct mover *m, struct move_partition *part)
 {
     while (part->target_count < wanted_count(m->plan, part)) {
         int32_t broker = choose(m, part, -1);
-        ASSERT(broker >= 0); /* check() */
+        if (broker < 0) {
+            ASSERT(m->plan->spaces != NULL); /* check() */
+            return;
+        }
         part->target[part->target_count++] = broker;
         mover_count(m, part, part->target_count - 1, 1);
     }
@@ -209,6 +212,66 @@ static void part_racks(struct mover *m, int32_t rank)
             mover_move(m, rank, at, better);
             part->reasons |= MOVE_FOR_RACK;
         }
+    }
+}
+
+/* ---- disks ---- */
+
+static void limit_bytes(struct mover *m)
+{
+    m->bytes_max = ARENA_ARRAY(m->arena, (size_t)m->plan->broker_count + 1, int64_t);
+    for (int32_t i = 0; m->plan->spaces != NULL && i < m->plan->broker_count; i++) {
+        m->bytes_max[i] = m->loads[i][MOVE_BYTES] + m->plan->spaces[i].free_bytes;
+    }
+}
+
+static bool is_on_full_disk(const struct move_partition *part, int32_t id)
+{
+    for (int32_t i = 0; i < part->replica_count; i++) {
+        if (part->replicas[i] == id) {
+            return (part->on_full_disk >> i & 1) != 0;
+        }
+    }
+    return false;
+}
+
+/* Gives the broker's replica to one with space, in a rack that is no worse; returns its bytes. */
+static int64_t shed(struct mover *m, int32_t broker, int32_t rank)
+{
+    struct move_partition *part = mover_ranked(m, rank);
+    if (!mover_has(m, broker, rank) || part->bytes == 0 ||
+        !is_on_full_disk(part, m->plan->brokers[broker].id)) {
+        return 0;
+    }
+    int32_t at = mover_find(part, broker);
+    int32_t to = choose(m, part, at);
+    if (to < 0 || mover_in_rack(m, part, to, at) > mover_in_rack(m, part, broker, at)) {
+        return 0;
+    }
+    mover_move(m, rank, at, to);
+    part->reasons |= MOVE_FOR_SPACE;
+    return part->bytes;
+}
+
+/* Few moves, and few bytes beyond the excess: the largest replicas that are within it, until one
+ * replica can cover the rest. */
+static void relieve(struct mover *m, int32_t broker)
+{
+    int64_t excess = m->plan->spaces[broker].excess_bytes;
+    int32_t above = m->movable_count; /* the first rank that covers the excess */
+    for (int32_t next = m->movable_count - 1; excess > 0; next--) {
+        int32_t tried = above;
+        while (above > 0 && m->sizes[above - 1] >= excess) {
+            above--;
+        }
+        for (int32_t rank = above; rank < tried && excess > 0; rank++) {
+            excess -= shed(m, broker, rank);
+        }
+        next = (int32_t)min_i64(next, above - 1);
+        if (next < 0 || excess <= 0) {
+            return;
+        }
+        excess -= shed(m, broker, next);
     }
 }
 
@@ -279,12 +342,16 @@ enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf 
         part->target = ARENA_ARRAY(arena, room, int32_t);
         keep(&m, part);
     }
+    limit_bytes(&m);
     for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) { /* the largest first */
         struct move_partition *part = mover_ranked(&m, rank);
         fill(&m, part);
         for (int32_t i = 0; i < part->target_count; i++) {
             mover_shelve(&m, part->target[i], rank);
         }
+    }
+    for (int32_t i = 0; plan->spaces != NULL && i < plan->broker_count; i++) {
+        relieve(&m, i);
     }
     for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) {
         part_racks(&m, rank);
@@ -314,8 +381,8 @@ bool move_plan_changes(const struct move_partition *part)
 
 void move_plan_put_reasons(unsigned reasons, struct buf *out)
 {
-    static const char *const words[] = {"broker", "rack",    "replicas",
-                                        "bytes",  "leaders", "leaders' bytes"};
+    static const char *const words[] = {"broker",  "rack",           "replicas", "bytes",
+                                        "leaders", "leaders' bytes", "space"};
     bool is_first = true;
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
         if ((reasons & (1U << i)) != 0) {

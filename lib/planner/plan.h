@@ -4,8 +4,8 @@
  *     struct move_plan plan = {brokers, …, partitions, …};
  *     TRY(move_plan_make(&plan, &arena, &why));            plan.partitions[i].target
  */
-#ifndef CLI_PLANNER_PLAN_H
-#define CLI_PLANNER_PLAN_H
+#ifndef PLANNER_PLAN_H
+#define PLANNER_PLAN_H
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -16,6 +16,12 @@ struct move_broker {
     struct slice rack; /* null: none */
 };
 
+/* The disks of a broker. */
+struct move_space {
+    int64_t free_bytes;   /* what it may gain; negative: it gets no replica, however small */
+    int64_t excess_bytes; /* what it should give away, of replicas that are `on_full_disk` */
+};
+
 /* Why a partition changes; several may hold. */
 enum move_reason {
     MOVE_FOR_BROKER = 1,   /* its broker may have none, or another number of replicas is wanted */
@@ -24,6 +30,7 @@ enum move_reason {
     MOVE_FOR_BYTES = 8,
     MOVE_FOR_LEADERS = 16,
     MOVE_FOR_LEADER_BYTES = 32,
+    MOVE_FOR_SPACE = 64,
 };
 
 struct move_partition {
@@ -35,7 +42,8 @@ struct move_partition {
     bool is_fixed;   /* it stays as it is, and counts */
     int32_t *target; /* the answer */
     int32_t target_count;
-    unsigned reasons; /* enum move_reason */
+    unsigned reasons;      /* enum move_reason */
+    uint32_t on_full_disk; /* a bit for each of `replicas`; see struct move_space */
 };
 
 struct move_plan {
@@ -46,14 +54,18 @@ struct move_plan {
     int32_t partition_count;
     int32_t replication_factor; /* 0: as many as each partition has now */
     bool only_needed;           /* what may stay where it is does, however uneven that is */
+    /* Beside each broker; NULL: disks are endless. A target is short of the replicas for which no
+     * broker has the space. */
+    const struct move_space *spaces;
+    int64_t ignored_bytes; /* a difference up to this is no reason to even out bytes */
 };
 
-/* Replicas leave brokers that are not in the list, and racks that they share without need. Then
- * brokers that have more than their share give some away: of replicas, of bytes, of leaders and of
- * the bytes that they lead. A move that makes one of these more even makes none of them less so.
- * Brokers whose bytes differ by a fifth are evened out, to a tenth. The same input gives the same
- * answer, and a cluster that is as planned gets a plan without moves. Errors: INVALID_REQUEST with
- * a sentence in `why`: fewer brokers than replicas. */
+/* Replicas leave brokers that are not in the list, disks that are too full, and racks that they
+ * share without need. Then brokers that have more than their share give some away: of replicas, of
+ * bytes, of leaders and of the bytes that they lead. A move that makes one of these more even makes
+ * none of them less so. Brokers whose bytes differ by a fifth are evened out, to a tenth. The same
+ * input gives the same answer, and a cluster that is as planned gets a plan without moves. Errors:
+ * INVALID_REQUEST with a sentence in `why`: fewer brokers than replicas. */
 enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf *why) MUST_USE;
 
 /* Are there enough brokers for the replicas that it shall have? `*brokers` is how many. */

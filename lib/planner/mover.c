@@ -1,5 +1,5 @@
 /* Who holds what; see mover.h. */
-#include "cli/planner/mover.h"
+#include "planner/mover.h"
 
 int32_t mover_find(const struct move_partition *part, int32_t broker)
 {

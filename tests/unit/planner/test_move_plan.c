@@ -1,5 +1,5 @@
 /* Plans of moves: shares, racks, few moves, and random clusters. */
-#include "cli/planner/plan.h"
+#include "planner/plan.h"
 
 #include "base/prng.h"
 #include "tests/unit/unit.h"

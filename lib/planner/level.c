@@ -3,7 +3,7 @@
  * less so; no step of a measure changes those before it, so there is an end. */
 #include <stdlib.h>
 
-#include "cli/planner/mover.h"
+#include "planner/mover.h"
 
 enum {
     /* Of an exchange: how many are tried as what comes back, and how many for each of them. */
@@ -76,7 +76,7 @@ static bool may_go(const struct mover *m, const struct pair *pair, int32_t rank,
     step->weights[MOVE_REPLICAS] = 1;
     step->weights[MOVE_BYTES] = part->bytes;
     step->copied = part->bytes;
-    return mover_may_leave(m, part, at) &&
+    return mover_may_leave(m, part, at) && mover_fits(m, part, pair->to) &&
            mover_in_rack(m, part, pair->to, at) <= mover_in_rack(m, part, pair->from, at);
 }
 
@@ -246,8 +246,8 @@ static bool level(struct mover *m, enum move_measure measure, bool *stuck)
     struct pair pair = {.measure = measure, .thing = measure < MOVE_LEADERS ? REPLICA : LEADERSHIP};
     bool has_changed = false;
     memset(stuck, 0, (size_t)count * (size_t)count);
-    if (!widest(m, stuck, &pair) ||
-        (is_size && gap_of(m, &pair, measure) <= BEGIN_AT * m->tolerance[measure])) {
+    int64_t ignored = max_i64(BEGIN_AT * m->tolerance[measure], m->plan->ignored_bytes);
+    if (!widest(m, stuck, &pair) || (is_size && gap_of(m, &pair, measure) <= ignored)) {
         return false;
     }
     while (widest(m, stuck, &pair)) {

@@ -1,8 +1,8 @@
 /* What the steps of a plan share: who holds what, and how even that is. Pure; see plan.h. */
-#ifndef CLI_PLANNER_MOVER_H
-#define CLI_PLANNER_MOVER_H
+#ifndef PLANNER_MOVER_H
+#define PLANNER_MOVER_H
 
-#include "cli/planner/plan.h"
+#include "planner/plan.h"
 
 /* What is spread over the brokers, the most important first. */
 enum move_measure {
@@ -32,9 +32,10 @@ struct mover {
     int64_t negligible[MOVE_MEASURES];
     int64_t usual_replicas; /* a broker's equal share, and one more */
     int64_t usual_bytes;
-    int32_t *racks;   /* a number for each broker's */
-    int32_t *by_size; /* partitions that may move, the smallest first */
-    int64_t *sizes;   /* of these */
+    int64_t *bytes_max; /* of each broker */
+    int32_t *racks;     /* a number for each broker's */
+    int32_t *by_size;   /* partitions that may move, the smallest first */
+    int64_t *sizes;     /* of these */
     int32_t movable_count;
     struct move_shelf *shelves; /* of each broker */
 };
@@ -53,6 +54,13 @@ static inline bool mover_has(const struct mover *m, int32_t broker, int32_t rank
 static inline int32_t mover_open(const struct mover *m)
 {
     return m->plan->broker_count - m->plan->closed_count;
+}
+
+static inline bool mover_fits(const struct mover *m, const struct move_partition *part,
+                              int32_t broker)
+{
+    return m->plan->spaces == NULL ||
+           m->loads[broker][MOVE_BYTES] + part->bytes <= m->bytes_max[broker];
 }
 
 /* Where in `target` the broker is; −1: it is not. */

@@ -2,7 +2,7 @@
 #include <time.h>
 
 #include "base/prng.h"
-#include "cli/planner/mover.h"
+#include "planner/mover.h"
 #include "tests/unit/unit.h"
 
 enum { BROKERS_MAX = 100, FACTOR_MAX = 4, SEEDS = 30 };

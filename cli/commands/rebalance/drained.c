@@ -1,0 +1,97 @@
+/* Drained brokers; see drained.h. */
+#include "cli/commands/rebalance/drained.h"
+
+#include "cli/client/ask.h"
+#include "metadata/record/record.h"
+#include "metadata/settings/config_change.h"
+#include "planner/plan.h"
+
+#define SETTING "craft.drained.brokers"
+
+const struct wire_describe_brokers_response *drained_ask(struct cli *cli)
+{
+    struct wire_describe_brokers_request request;
+    wire_init(&wire_msg_describe_brokers_request, &request);
+    const void *body;
+    enum err e = ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, DESCRIBE_BROKERS, 0, &request), &body);
+    if (e == ERR_UNSUPPORTED_VERSION) {
+        return NULL;
+    }
+    ask_need(cli, NULL, e);
+    const struct wire_describe_brokers_response *response = body;
+    return slice_is_null(response->balancer_state) ? NULL : response;
+}
+
+const struct wire_describe_brokers_response_brokers *
+drained_find(const struct wire_describe_brokers_response *response, int32_t id)
+{
+    for (int32_t i = 0; response != NULL && i < response->brokers_count; i++) {
+        if (response->brokers[i].broker_id == id) {
+            return &response->brokers[i];
+        }
+    }
+    return NULL;
+}
+
+enum err drained_set(struct cli *cli, int32_t id, bool is_drained)
+{
+    struct wire_incremental_alter_configs_request_resources_configs change = {
+        .name = slice_str(SETTING),
+        .config_operation = is_drained ? METADATA_CONFIG_APPEND : METADATA_CONFIG_SUBTRACT,
+        .value = slice_str(arena_printf(&cli->arena, "%" PRId32, id))};
+    struct wire_incremental_alter_configs_request_resources defaults = {
+        .resource_type = METADATA_CONFIG_BROKER,
+        .resource_name = slice_str(""),
+        .configs = &change,
+        .configs_count = 1};
+    struct wire_incremental_alter_configs_request request = {.resources = &defaults,
+                                                             .resources_count = 1};
+    const void *response;
+    return ask_try(cli, SETTING, CLIENT_CALL(ASK_ACTIVE, INCREMENTAL_ALTER_CONFIGS, 1, &request),
+                   &response);
+}
+
+bool drained_has_replicas(struct cli *cli, int32_t id)
+{
+    for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
+        for (int32_t i = 0; i < (*at)->partitions_count; i++) {
+            const struct wire_metadata_response_topics_partitions *p = &(*at)->partitions[i];
+            if (move_plan_contains(p->replica_nodes, p->replica_nodes_count, id)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_target(const struct parts *moves, int32_t id)
+{
+    for (int32_t i = 0; i < moves->count; i++) {
+        if (move_plan_contains(moves->items[i].replicas, moves->items[i].replica_count, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void drained_undo_for(struct cli *cli, const struct parts *moves)
+{
+    const struct wire_describe_brokers_response *response = drained_ask(cli);
+    for (int32_t i = 0; response != NULL && i < response->brokers_count; i++) {
+        int32_t id = response->brokers[i].broker_id;
+        if (!response->brokers[i].is_drained || !is_target(moves, id)) {
+            continue;
+        }
+        cluster_ask(cli, NULL, 0);
+        if (drained_has_replicas(cli, id)) {
+            continue;
+        }
+        enum err e = drained_set(cli, id, false);
+        if (e == ERR_NONE) {
+            cli_say(cli, "broker %" PRId32 " gets replicas, so it is no longer drained", id);
+        } else {
+            cli_say(cli, "broker %" PRId32 " gets replicas, but stays in " SETTING ": %s", id,
+                    err_name(e));
+        }
+    }
+}

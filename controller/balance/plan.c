@@ -1,0 +1,223 @@
+/* From the image and the reports to the planner (planner/plan.h), and from its targets to moves. */
+#include "planner/plan.h"
+
+#include <stdlib.h>
+
+#include "base/grow.h"
+#include "controller/balance/private.h"
+
+/* Retention makes sizes rise and fall by whole segments. Brokers whose bytes differ by less than
+ * this part of the smallest broker's disks are left alone. */
+enum { IGNORED_PART = 10 };
+
+struct planning {
+    const struct balance_survey *survey;
+    enum balance_goal goal;
+    struct arena arena;
+    struct move_plan plan;
+    struct balance_partition *partitions; /* beside those of the plan */
+    int32_t movable_count;
+};
+
+/* ---- the planner's input ---- */
+
+static int64_t total_bytes(const struct balance_broker *broker)
+{
+    int64_t bytes = 0;
+    for (size_t i = 0; i < broker->disk_count; i++) {
+        bytes += broker->disks[i].total_bytes;
+    }
+    return bytes;
+}
+
+/* Those that serve; the open ones come first. */
+static void add_brokers(struct planning *p)
+{
+    const struct balance_survey *s = p->survey;
+    struct move_broker *brokers = ARENA_ARRAY(&p->arena, s->broker_count + 1, struct move_broker);
+    struct move_space *spaces = ARENA_ARRAY(&p->arena, s->broker_count + 1, struct move_space);
+    p->plan.brokers = brokers;
+    p->plan.spaces = spaces;
+    p->plan.ignored_bytes = INT64_MAX;
+    for (int closed = 0; closed <= 1; closed++) {
+        for (size_t i = 0; i < s->broker_count; i++) {
+            const struct balance_broker *broker = &s->brokers[i];
+            if (broker->registration->fenced || broker->is_open == (closed == 1)) {
+                continue;
+            }
+            int32_t at = p->plan.broker_count++;
+            brokers[at] =
+                (struct move_broker){broker->registration->id, broker->registration->rack};
+            spaces[at].free_bytes = balance_free_bytes(s, broker, BALANCE_FILL_POINTS);
+            spaces[at].excess_bytes =
+                p->goal == BALANCE_RELIEVE ? balance_excess_bytes(s, broker) : 0;
+            p->plan.closed_count += closed;
+            p->plan.ignored_bytes =
+                min_i64(p->plan.ignored_bytes, total_bytes(broker) / IGNORED_PART);
+        }
+    }
+}
+
+/* A partition that is moving counts where it will be. */
+static struct move_partition describe(const struct planning *p, struct balance_partition from)
+{
+    struct metadata_ids replicas = metadata_replicas(from.state);
+    struct move_partition part = {.topic = from.topic->name,
+                                  .partition = from.index,
+                                  .replicas = replicas.items,
+                                  .replica_count =
+                                      (int32_t)(replicas.count - from.state->removing_count)};
+    bool has_dead = false;
+    for (int32_t i = 0; i < part.replica_count; i++) {
+        has_dead = has_dead || balance_is_dead(p->survey, part.replicas[i]);
+        if (balance_full_disk(p->survey, from, part.replicas[i]) != NULL) {
+            part.on_full_disk |= UINT32_C(1) << i;
+        }
+    }
+    bool is_wanted = p->goal == BALANCE_REPAIR
+                         ? has_dead
+                         : !has_dead && (p->goal == BALANCE_EVEN || part.on_full_disk != 0);
+    int32_t brokers;
+    part.is_fixed = !is_wanted || balance_is_moving(from.state) ||
+                    from.state->leader == METADATA_NO_LEADER ||
+                    !move_plan_has_room(&p->plan, &part, &brokers);
+    return part;
+}
+
+static void add_partitions(struct planning *p)
+{
+    const struct metadata_image *image = p->survey->in->image;
+    size_t count = metadata_partition_count(image) + 1;
+    p->plan.partitions = ARENA_ARRAY(&p->arena, count, struct move_partition);
+    p->partitions = ARENA_ARRAY(&p->arena, count, struct balance_partition);
+    struct metadata_iter it = metadata_topics(image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            int32_t at = p->plan.partition_count++;
+            p->partitions[at] = (struct balance_partition){topic, i, metadata_partition(topic, i)};
+            p->plan.partitions[at] = describe(p, p->partitions[at]);
+            p->movable_count += !p->plan.partitions[at].is_fixed;
+        }
+    }
+    for (int32_t i = 0; i < p->plan.partition_count && p->movable_count > 0; i++) {
+        p->plan.partitions[i].bytes = balance_bytes(p->survey, p->partitions[i]);
+    }
+}
+
+/* ---- its output ---- */
+
+/* A broker that is no longer registered has none. */
+static int32_t count_racks(const struct balance_survey *s, const int32_t *ids, int32_t count)
+{
+    struct slice racks[METADATA_REPLICAS_MAX];
+    int32_t found = 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct balance_broker *broker = balance_broker(s, ids[i]);
+        bool is_new = broker != NULL;
+        for (int32_t k = 0; k < found && is_new; k++) {
+            is_new = slice_cmp(racks[k], broker->registration->rack) != 0;
+        }
+        if (is_new) {
+            racks[found++] = broker->registration->rack;
+        }
+    }
+    return found;
+}
+
+static bool is_good_move(const struct planning *p, const struct move_partition *part)
+{
+    bool changes = p->goal == BALANCE_EVEN ? move_plan_changes(part) : move_plan_copies(part) > 0;
+    return changes && part->target_count == part->replica_count &&
+           part->replica_count + move_plan_copies(part) <= METADATA_REPLICAS_MAX &&
+           count_racks(p->survey, part->target, part->target_count) >=
+               count_racks(p->survey, part->replicas, part->replica_count);
+}
+
+static const char *explain(const struct planning *p, int32_t at, struct arena *arena)
+{
+    const struct move_partition *part = &p->plan.partitions[at];
+    for (int32_t i = 0; i < part->replica_count && p->goal != BALANCE_EVEN; i++) {
+        int32_t id = part->replicas[i];
+        const struct balance_broker *broker = balance_broker(p->survey, id);
+        const struct balance_disk *disk = balance_full_disk(p->survey, p->partitions[at], id);
+        if (broker == NULL) {
+            return arena_printf(arena, "broker %" PRId32 " is not registered", id);
+        }
+        if (broker->is_dead) {
+            return arena_printf(arena, "broker %" PRId32 " has been down for %" PRId64 " s", id,
+                                broker->unchanged_ms / 1000);
+        }
+        if (p->goal == BALANCE_RELIEVE && disk != NULL &&
+            !move_plan_contains(part->target, part->target_count, id)) {
+            return arena_printf(arena, "a disk of broker %" PRId32 " is %d %% full", id,
+                                balance_disk_percent(disk));
+        }
+    }
+    struct buf words = {0};
+    move_plan_put_reasons(part->reasons, &words);
+    const char *why = arena_printf(arena, "to even out %.*s", SLICE_ARG(buf_slice(&words)));
+    buf_fini(&words);
+    return why;
+}
+
+static struct metadata_ids copy_ids(const int32_t *ids, int32_t count, struct arena *arena)
+{
+    int32_t *items = ARENA_ARRAY(arena, (size_t)count, int32_t);
+    memcpy(items, ids, (size_t)count * sizeof *items);
+    return (struct metadata_ids){items, (size_t)count};
+}
+
+/* The partitions that are nearest to being lost come first. */
+static int by_risk(const void *a, const void *b)
+{
+    const struct balance_move *x = a;
+    const struct balance_move *y = b;
+    if (x->in_sync != y->in_sync) {
+        return x->in_sync - y->in_sync;
+    }
+    return x->index != y->index ? x->index - y->index : uuid_cmp(x->topic_id, y->topic_id);
+}
+
+static void add_moves(const struct planning *p, struct balance_plan *out)
+{
+    for (int32_t i = 0; i < p->plan.partition_count; i++) {
+        const struct move_partition *part = &p->plan.partitions[i];
+        if (!is_good_move(p, part)) {
+            continue;
+        }
+        out->moves = GROW(&out->arena, out->moves, out->count);
+        out->moves[out->count++] = (struct balance_move){
+            .topic_id = p->partitions[i].topic->id,
+            .index = part->partition,
+            .in_sync = p->partitions[i].state->isr_count,
+            .origin = copy_ids(part->replicas, part->replica_count, &out->arena),
+            .target = copy_ids(part->target, part->target_count, &out->arena),
+            .why = explain(p, i, &out->arena)};
+    }
+    if (out->count > 0) {
+        qsort(out->moves, out->count, sizeof *out->moves, by_risk);
+    }
+}
+
+void balance_plan_make(const struct balance_survey *s, enum balance_goal goal,
+                       struct balance_plan *out)
+{
+    struct planning p = {.survey = s, .goal = goal, .plan.only_needed = goal != BALANCE_EVEN};
+    *out = (struct balance_plan){.goal = goal};
+    add_brokers(&p);
+    add_partitions(&p);
+    if (p.movable_count > 0) {
+        struct buf why = {0};
+        enum err e = move_plan_make(&p.plan, &p.arena, &why);
+        ASSERT(e == ERR_NONE); /* a partition without enough brokers is fixed */
+        buf_fini(&why);
+        add_moves(&p, out);
+    }
+    arena_fini(&p.arena);
+}
+
+void balance_plan_clear(struct balance_plan *plan)
+{
+    arena_fini(&plan->arena);
+    *plan = (struct balance_plan){0};
+}

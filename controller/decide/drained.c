@@ -1,0 +1,50 @@
+/* Drained brokers; see drained.h. */
+#include "controller/decide/drained.h"
+
+#include "base/grow.h"
+#include "metadata/settings/config_change.h"
+#include "metadata/settings/rows.h"
+
+const char *decide_cluster_setting(const struct settings *given, const struct metadata_image *image,
+                                   const char *name, struct arena *arena)
+{
+    struct settings_view view = {given, image, -1};
+    return settings_chain(&view, SETTINGS_SERVER, SLICE_NULL, name, arena).links[0].value;
+}
+
+bool decide_is_cluster_setting(struct slice name)
+{
+    static const char prefix[] = "craft.balancer.";
+    return slice_eq_str(name, DECIDE_DRAINED) ||
+           (slice_eq_str(slice_of(name.data, min_size(name.len, sizeof prefix - 1)), prefix) &&
+            !slice_eq_str(name, "craft.balancer.rate.bytes"));
+}
+
+struct metadata_ids decide_drained(const struct settings *given, const struct metadata_image *image,
+                                   struct arena *arena)
+{
+    struct slice rest = slice_str(decide_cluster_setting(given, image, DECIDE_DRAINED, arena));
+    struct slice item;
+    int32_t *ids = NULL;
+    size_t count = 0;
+    int64_t id;
+    while (settings_next_item(&rest, &item) && settings_parse_long(item, &id)) {
+        ids = GROW(arena, ids, count);
+        ids[count++] = (int32_t)id;
+    }
+    return (struct metadata_ids){ids, count};
+}
+
+void decide_forget_drained(const struct decide_input *in, int32_t broker_id, struct decision *out)
+{
+    if (!metadata_ids_contain(decide_drained(in->settings, in->image, in->arena), broker_id)) {
+        return;
+    }
+    struct metadata_config_change change = {slice_str(DECIDE_DRAINED), METADATA_CONFIG_SUBTRACT,
+                                            decide_text(in->arena, "%" PRId32, broker_id)};
+    struct slice now =
+        slice_str(decide_cluster_setting(in->settings, in->image, DECIDE_DRAINED, in->arena));
+    struct slice rest = metadata_config_change_list(&change, now, in->arena);
+    decision_add(out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
+        METADATA_CONFIG_BROKER, slice_str(""), change.name, rest.len == 0 ? slice_str("") : rest};
+}
