@@ -227,11 +227,12 @@ static void on_collected(struct archive_task *task)
 {
     struct round *r = round_of(task);
     struct archive_backups *backups = &r->owner->backups;
-    if (r->header.copied_up_to_ms < 0) {
+    if (r->header.copied_up_to_ms >= 0) {
+        backups->copied_up_to_ms = r->header.copied_up_to_ms;
+        backups->copied_offset = r->upload.object.offset;
+    } else if (backups->copied_offset >= r->progress.first_offset) {
         r->header.copied_up_to_ms = backups->copied_up_to_ms;
     }
-    /* Without pointers the time is no statement about records. */
-    backups->copied_up_to_ms = r->has_pointers ? r->header.copied_up_to_ms : -1;
     r->upload.copied_up_to_ms = r->header.copied_up_to_ms;
     archive_list(task, remote_archive_prefix(r->archive.id, REMOTE_BACKUP), false,
                  on_stored_listed);

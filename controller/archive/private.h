@@ -18,7 +18,8 @@ struct archive_backups {
     struct archive_upload newest;
     struct archive_upload previous;
     int64_t changed_ms;      /* wall time of the first backup with the newest one's records */
-    int64_t copied_up_to_ms; /* the last one that was known; or −1 */
+    int64_t copied_up_to_ms; /* the last one that was known, or −1; */
+    int64_t copied_offset;   /* and the offset of the image that it was known for */
     int64_t restorable_ms;   /* that of the last confirmed round; or −1 */
     int64_t confirmed_ms;    /* monotonic; at first, when the leadership began */
 };

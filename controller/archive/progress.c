@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 #include "metadata/image/delta.h"
+#include "metadata/settings/rows.h"
+#include "metadata/topic_name.h"
 
 struct report {
     int32_t broker_id;
@@ -10,15 +12,33 @@ struct report {
     int64_t copied_up_to_ms; /* −1: no valid report */
 };
 
-void archive_progress_clear(struct archive_progress *p)
+static void forget_reports(struct archive_progress *p)
 {
     size_t at = 0;
     for (struct report *report; (report = map_next(&p->brokers, &at)) != NULL;) {
         mem_free(report);
     }
     map_fini(&p->brokers);
+    p->brokers = (struct map){0};
+}
+
+void archive_progress_clear(struct archive_progress *p)
+{
+    forget_reports(p);
     metadata_image_unref(p->image);
     *p = (struct archive_progress){0};
+}
+
+static bool is_true(const struct metadata_image *image, struct slice topic, const char *name)
+{
+    struct slice value = metadata_config_get(image, METADATA_CONFIG_TOPIC, topic, slice_str(name));
+    return !slice_is_null(value) && settings_list_has(value, "true");
+}
+
+static bool is_copied(const struct metadata_image *image, struct slice topic)
+{
+    return is_true(image, topic, "remote.storage.enable") &&
+           !is_true(image, topic, "remote.log.copy.disable") && !metadata_topic_is_internal(topic);
 }
 
 static struct report *report_of(struct archive_progress *p, int32_t broker_id)
@@ -32,12 +52,17 @@ static struct report *report_of(struct archive_progress *p, int32_t broker_id)
     return report;
 }
 
+struct change {
+    struct archive_progress *progress; /* has the image after */
+    const struct metadata_image *before;
+};
+
 static void on_partition(void *arg, const struct metadata_partition_diff *diff)
 {
-    struct archive_progress *p = arg;
+    struct archive_progress *p = ((struct change *)arg)->progress;
     if (diff->after == NULL || diff->after->leader == METADATA_NO_LEADER ||
         (diff->before != NULL && diff->before->leader_epoch == diff->after->leader_epoch) ||
-        metadata_remote(p->image, diff->topic->id, diff->index) == NULL) {
+        !is_copied(p->image, diff->topic->name)) {
         return;
     }
     struct report *report = report_of(p, diff->after->leader);
@@ -45,16 +70,32 @@ static void on_partition(void *arg, const struct metadata_partition_diff *diff)
     report->copied_up_to_ms = -1;
 }
 
+static void on_config(void *arg, const struct metadata_config_resource *before,
+                      const struct metadata_config_resource *after)
+{
+    const struct change *change = arg;
+    struct archive_progress *p = change->progress;
+    struct metadata_config_key key = (after != NULL ? after : before)->key;
+    if (key.type == METADATA_CONFIG_TOPIC && is_copied(p->image, key.name) &&
+        !is_copied(change->before, key.name) &&
+        metadata_topic_by_name(change->before, key.name) != NULL) {
+        forget_reports(p);
+        p->first_offset = metadata_image_offset(p->image);
+    }
+}
+
 void archive_progress_follow(struct archive_progress *p, const struct metadata_image *image)
 {
-    const struct metadata_image *before = p->image;
+    struct change change = {p, p->image};
     p->image = metadata_image_ref(image);
-    if (before == NULL) {
+    if (change.before == NULL) {
         p->first_offset = metadata_image_offset(image);
         return;
     }
-    metadata_diff(before, image, &(struct metadata_visitor){.arg = p, .partition = on_partition});
-    metadata_image_unref(before);
+    metadata_diff(
+        change.before, image,
+        &(struct metadata_visitor){.arg = &change, .partition = on_partition, .config = on_config});
+    metadata_image_unref(change.before);
 }
 
 void archive_progress_report(struct archive_progress *p, int32_t broker_id, int64_t metadata_offset,
@@ -69,6 +110,7 @@ void archive_progress_report(struct archive_progress *p, int32_t broker_id, int6
 void archive_progress_copy(const struct archive_progress *from, struct archive_progress *to)
 {
     to->image = metadata_image_ref(from->image);
+    to->first_offset = from->first_offset;
     size_t at = 0;
     for (const struct report *report; (report = map_next(&from->brokers, &at)) != NULL;) {
         *report_of(to, report->broker_id) = *report;
@@ -78,13 +120,12 @@ void archive_progress_copy(const struct archive_progress *from, struct archive_p
 int64_t archive_progress_time_ms(const struct archive_progress *p, int64_t now_ms)
 {
     int64_t time_ms = now_ms;
-    struct metadata_iter it = metadata_pointers(p->image);
-    for (const struct metadata_pointer *pointer; (pointer = metadata_pointer_next(&it)) != NULL;) {
-        const struct metadata_topic *topic = metadata_topic_by_id(p->image, pointer->key.topic_id);
-        const struct metadata_partition *partition =
-            topic == NULL ? NULL : metadata_partition(topic, pointer->key.index);
-        if (partition != NULL) {
-            const struct report *report = map_get(&p->brokers, MAP_KEY(partition->leader));
+    struct metadata_iter it = metadata_topics(p->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        int32_t count = is_copied(p->image, topic->name) ? topic->partition_count : 0;
+        for (int32_t i = 0; i < count; i++) {
+            const struct report *report =
+                map_get(&p->brokers, MAP_KEY(metadata_partition(topic, i)->leader));
             time_ms = min_i64(time_ms, report == NULL ? -1 : report->copied_up_to_ms);
         }
     }

@@ -1,6 +1,7 @@
 /* Up to when the records of all tiered partitions are in the store, from the reports of their
  * leaders. A report says nothing about a partition that its broker has begun to lead since, so it
- * counts only if the broker's image had all its current leaderships. */
+ * counts only if the broker's image had all its current leaderships. When an existing topic begins
+ * to be copied, its old records void all earlier times. */
 #ifndef CONTROLLER_ARCHIVE_PROGRESS_H
 #define CONTROLLER_ARCHIVE_PROGRESS_H
 
@@ -10,7 +11,7 @@
 /* Begins as zeros. */
 struct archive_progress {
     const struct metadata_image *image; /* the last one followed */
-    int64_t first_offset;               /* of the first one */
+    int64_t first_offset;               /* what was known before this offset is void */
     struct map brokers;
 };
 
@@ -27,8 +28,8 @@ void archive_progress_report(struct archive_progress *p, int32_t broker_id, int6
 /* `to` is zeros, and can then be handed to another thread. */
 void archive_progress_copy(const struct archive_progress *from, struct archive_progress *to);
 
-/* The earliest time of the leaders of all partitions with a pointer, and at most `now_ms`. −1: one
- * of them has no leader, or no valid report. O(pointers). */
+/* The earliest time of the leaders of all tiered partitions, and at most `now_ms`. −1: one
+ * of them has no leader, or no valid report. O(partitions). */
 int64_t archive_progress_time_ms(const struct archive_progress *p, int64_t now_ms);
 
 #endif

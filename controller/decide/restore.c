@@ -6,6 +6,7 @@
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
 #include "metadata/image/snapshot.h"
+#include "metadata/settings/rows.h"
 
 enum { COVERAGE_NONE, COVERAGE_ALL, COVERAGE_STOPPED };
 
@@ -105,7 +106,7 @@ static enum err add_topic(struct restore *r, const struct old_topic *topic)
 
 static bool stops_copying(struct metadata_config_entry setting)
 {
-    bool is_true = setting.value.len > 0 && (setting.value.data[0] | 0x20) == 't';
+    bool is_true = settings_list_has(setting.value, "true");
     return slice_eq_str(setting.name,
                         is_true ? "remote.log.copy.disable" : "remote.storage.enable");
 }

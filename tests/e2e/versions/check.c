@@ -143,6 +143,9 @@ static const struct expectation {
     /* Of a client without an id, or under another subscription. */
     {WIRE_API_PUSH_TELEMETRY, 9, ERR_INVALID_REQUEST},
     {WIRE_API_PUSH_TELEMETRY, 9, ERR_UNKNOWN_SUBSCRIPTION_ID},
+    /* There is no object store. */
+    {WIRE_API_DESCRIBE_ARCHIVES, 9, ERR_INVALID_REQUEST},
+    {WIRE_API_RESTORE_ARCHIVE, 9, ERR_INVALID_REQUEST},
     /* Controllers are asked for brokers. */
     {WIRE_API_DESCRIBE_CLUSTER, 9, ERR_MISMATCHED_ENDPOINT_TYPE},
     /* It names no cluster. */

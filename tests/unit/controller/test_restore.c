@@ -1,0 +1,259 @@
+/* RestoreArchive's decisions, and the time that a backup states. */
+#include "controller/archive/progress.h"
+#include "controller/decide/restore.h"
+#include "tests/unit/controller/world.h"
+
+static const struct uuid OLD_ARCHIVE = {1, 1000};
+
+static void apply(struct world *w, struct metadata_record record)
+{
+    *decision_add(world_begin(w), record.type) = record;
+    world_apply(w);
+}
+
+/* world_apply() copies the image for each record, and checks it. */
+static void apply_at_once(struct world *w)
+{
+    struct metadata_delta *delta = metadata_delta_begin(w->image);
+    int64_t offset = metadata_image_offset(w->image);
+    for (size_t i = 0; i < w->decision.count; i++) {
+        enum err e = metadata_delta_replay(delta, ++offset, &w->decision.records[i]);
+        ck_assert_msg(e == ERR_NONE, "%s", metadata_delta_error(delta));
+    }
+    metadata_image_unref(w->image);
+    w->image = metadata_delta_finish(delta);
+}
+
+static void init(struct world *w, struct uuid archive, int32_t first_broker, int32_t brokers)
+{
+    world_init(w, archive.lo);
+    for (int32_t i = 0; i < brokers; i++) {
+        world_broker(w, first_broker + i, NULL);
+    }
+    apply(w, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
+                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
+    apply(w, (struct metadata_record){METADATA_RECORD_ARCHIVE, .archive = {archive, 1, -1, false}});
+}
+
+static struct metadata_record pointer(struct uuid topic, int32_t index)
+{
+    return (struct metadata_record){
+        METADATA_RECORD_REMOTE_POINTER,
+        .remote_pointer = {topic, index, {5, {1, 0, UINT64_MAX}, 10, 90, 0, -1, 800, 2}}};
+}
+
+static struct metadata_record user(const char *name, int8_t mechanism, const char *salt)
+{
+    return (struct metadata_record){METADATA_RECORD_USER_SCRAM_CREDENTIAL,
+                                    .user_scram_credential = {slice_str(name), mechanism,
+                                                              slice_str(salt), slice_str("stored"),
+                                                              slice_str("server"), 4096}};
+}
+
+static const struct wire_restore_archive_response *restore(struct world *w, const struct world *old,
+                                                           bool validate_only)
+{
+    struct decision *out = world_begin(w);
+    struct decide_input in = world_input(w);
+    struct decide_backup backup = {.archive_id = OLD_ARCHIVE, .generation = 2, .image = old->image};
+    decide_restore(&in, &backup, validate_only, out);
+    apply_at_once(w);
+    return out->response;
+}
+
+static const struct wire_restore_archive_response *restore_topic(struct world *w, const char *name)
+{
+    struct decision *out = world_begin(w);
+    struct decide_input in = world_input(w);
+    decide_restore_topic(&in, slice_str(name), false, out);
+    world_apply(w);
+    return out->response;
+}
+
+static void refuses(struct world *w, const struct wire_restore_archive_response *r, const char *why)
+{
+    ck_assert_int_eq(r->error_code, ERR_INVALID_REQUEST);
+    ck_assert_uint_eq(w->decision.count, 0);
+    ck_assert_msg(memmem(r->error_message.data, r->error_message.len, why, strlen(why)) != NULL,
+                  "%.*s", SLICE_ARG(r->error_message));
+}
+
+static void delete_topic(struct world *w, struct uuid id)
+{
+    apply(w, (struct metadata_record){METADATA_RECORD_REMOVE_TOPIC, .remove_topic = {id}});
+}
+
+START_TEST(a_cluster_that_was_used_is_refused)
+{
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 1);
+    world_topic(&old, "t", "1");
+    init(&w, (struct uuid){2, 2000}, 7, 1);
+    world_fence(&w, 7);
+    refuses(&w, restore(&w, &old, false), "fenced");
+    world_beat(&w, 7, (struct beat){0});
+    struct uuid own = world_topic(&w, "own", "7");
+    apply(&w, pointer(own, 0));
+    refuses(&w, restore(&w, &old, false), "topics of its own (1, such as own)");
+    delete_topic(&w, own);
+    refuses(&w, restore(&w, &old, false), "own archive is in use");
+    apply(&w, (struct metadata_record){METADATA_RECORD_PRODUCER_IDS, .producer_ids = {7, 1, 1000}});
+    refuses(&w, restore(&w, &old, false), "producer ids");
+    refuses(&old, restore(&old, &old, false), "own archive");
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+START_TEST(a_cluster_comes_back_on_other_brokers)
+{
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 3);
+    struct uuid t = world_topic(&old, "t", "1,2,3;2,3,1");
+    struct uuid gone = world_topic(&old, "gone", "1");
+    apply(&old, pointer(t, 1));
+    apply(&old, pointer(gone, 0));
+    delete_topic(&old, gone);
+    world_fence(&old, 2);
+    world_config(&old, "t", "retention.ms", "-1");
+    world_config(&old, "t", "leader.replication.throttled.replicas", "0:1");
+    apply(&old, user("admin", METADATA_SCRAM_SHA_256, "old"));
+    apply(&old, user("admin", METADATA_SCRAM_SHA_512, "old"));
+    apply(&old, user("alice", METADATA_SCRAM_SHA_256, "old"));
+    apply(&old,
+          (struct metadata_record){METADATA_RECORD_PRODUCER_IDS, .producer_ids = {1, 1, 3000}});
+    init(&w, (struct uuid){2, 2000}, 7, 2);
+    apply(&w, user("admin", METADATA_SCRAM_SHA_256, "new"));
+
+    const struct wire_restore_archive_response *plan = restore(&w, &old, true);
+    ck_assert_uint_eq(w.decision.count, 0);
+    ck_assert(plan->error_code == 0 && plan->topics_count == 1 && plan->warnings_count == 1);
+    ck_assert(plan->settings == 1 && plan->users == 1 && plan->deleted_topics == 1);
+    ck_assert(plan->topics[0].replication_factor == 2 && plan->topics[0].bytes == 800);
+    ck_assert_int_eq(plan->topics[0].partitions[1].end_offset, 90);
+
+    ck_assert_int_eq(restore(&w, &old, false)->error_code, 0);
+    check_all(w.image);
+    ck_assert_int_eq(w.decision.records[0].type, METADATA_RECORD_BEGIN_TRANSACTION);
+    ck_assert(!metadata_image_in_transaction(w.image));
+    const struct metadata_archive *archive = metadata_archive(w.image);
+    ck_assert(uuid_eq(archive->id, OLD_ARCHIVE) && archive->generation == 2);
+    ck_assert_int_eq(archive->backup_offset, -1);
+    ck_assert_int_eq(partition_of(w.image, t, 1)->leader_epoch, METADATA_RESTORE_EPOCH_JUMP + 1);
+    ck_assert(
+        metadata_remote_equal(metadata_remote(w.image, t, 1), metadata_remote(old.image, t, 1)));
+    ck_assert_int_gt(metadata_next_producer_id(w.image), INT32_MAX);
+    struct slice admin = slice_str("admin");
+    ck_assert(slice_eq_str(metadata_scram(w.image, admin, METADATA_SCRAM_SHA_256)->salt, "new"));
+    ck_assert_ptr_null(metadata_scram(w.image, admin, METADATA_SCRAM_SHA_512));
+    ck_assert(restore(&w, &old, false)->already_restored && w.decision.count == 0);
+    ck_assert_int_eq(restore_topic(&w, "gone")->topics[0].partitions[0].end_offset, 90);
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+/* Adds a tiered topic of so many partitions. */
+static void add_large_topic(struct world *w, const char *name, int32_t partitions)
+{
+    static const int32_t replicas[] = {1, 2, 3};
+    struct uuid id = decide_new_id(&w->prng);
+    struct decision *out = world_begin(w);
+    decision_add(out, METADATA_RECORD_TOPIC)->topic =
+        (struct metadata_topic_record){slice_str(name), id};
+    for (int32_t i = 0; i < partitions; i++) {
+        decision_add(out, METADATA_RECORD_PARTITION)->partition =
+            (struct metadata_partition_record){i, id, .replicas = {replicas, 3},
+                                               .isr = {replicas, 3}, .leader = 1};
+        *decision_add(out, METADATA_RECORD_REMOTE_POINTER) = pointer(id, i);
+    }
+    apply_at_once(w);
+}
+
+START_TEST(what_the_log_cannot_take_at_once_is_refused)
+{
+    enum { PARTITIONS = 12000, VALUE_BYTES = 1 << 20 };
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 3);
+    init(&w, (struct uuid){2, 2000}, 7, 3);
+    add_large_topic(&old, "large", PARTITIONS);
+    ck_assert_int_eq(restore(&w, &old, true)->topics[0].partitions_count, PARTITIONS);
+    struct decision *out = world_begin(&old);
+    struct slice value = slice_of(arena_alloc(&old.arena, VALUE_BYTES), VALUE_BYTES);
+    for (int i = 0; i < 56; i++) {
+        decision_add(out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
+            METADATA_CONFIG_GROUP, decide_text(&old.arena, "%d", i), slice_str("n"), value};
+    }
+    apply_at_once(&old);
+    refuses(&w, restore(&w, &old, false), "a restore can write 56");
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+START_TEST(one_of_several_deleted_topics_is_named_by_its_id)
+{
+    struct world w;
+    struct uuid ids[2];
+    init(&w, OLD_ARCHIVE, 1, 2);
+    for (int i = 0; i < 2; i++) {
+        ids[i] = world_topic(&w, "a.b", "1,2");
+        world_config(&w, "a.b", "retention.ms", i == 0 ? "first" : "second");
+        apply(&w, pointer(ids[i], 0));
+        delete_topic(&w, ids[i]);
+    }
+    refuses(&w, restore_topic(&w, "a.b"), uuid_text(ids[1]).text);
+    struct uuid other = world_topic(&w, "a_b", "1");
+    refuses(&w, restore_topic(&w, uuid_text(ids[0]).text), "taken by topic a_b");
+    delete_topic(&w, other);
+    refuses(&w, restore_topic(&w, "a_b"), "not tiered");
+    ck_assert_int_eq(restore_topic(&w, uuid_text(ids[0]).text)->error_code, 0);
+    ck_assert_int_eq(partition_of(w.image, ids[0], 0)->replica_count, 2);
+    ck_assert(slice_eq_str(metadata_config_get(w.image, METADATA_CONFIG_TOPIC, slice_str("a.b"),
+                                               slice_str("retention.ms")),
+                           "first"));
+    world_fini(&w);
+}
+END_TEST
+
+START_TEST(a_report_from_before_tiering_or_an_election_does_not_count)
+{
+    struct world w;
+    struct archive_progress p = {0};
+    init(&w, OLD_ARCHIVE, 1, 3);
+    world_topic(&w, "t", "1,2;2,1");
+    world_topic(&w, "untiered", "3");
+    archive_progress_follow(&p, w.image);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), 900);
+    archive_progress_report(&p, 1, metadata_image_offset(w.image), 800);
+    world_config(&w, "t", "remote.storage.enable", "TRUE");
+    archive_progress_follow(&p, w.image);
+    int64_t before = metadata_image_offset(w.image);
+    archive_progress_report(&p, 1, before - 1, 800);
+    archive_progress_report(&p, 2, before, 500);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), -1);
+    archive_progress_report(&p, 1, before, 100);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), 100);
+
+    world_fence(&w, 1);
+    archive_progress_follow(&p, w.image);
+    archive_progress_report(&p, 2, before, 600);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), -1);
+    archive_progress_report(&p, 2, metadata_image_offset(w.image), 200);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), 200);
+
+    world_fence(&w, 2);
+    archive_progress_follow(&p, w.image);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), -1);
+    archive_progress_clear(&p);
+    world_fini(&w);
+}
+END_TEST
+
+UNIT_MAIN("restore", a_cluster_that_was_used_is_refused, a_cluster_comes_back_on_other_brokers,
+          what_the_log_cannot_take_at_once_is_refused,
+          one_of_several_deleted_topics_is_named_by_its_id,
+          a_report_from_before_tiering_or_an_election_does_not_count)
