@@ -11,6 +11,7 @@
 #include "broker/link/lifecycle.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/move/move.h"
+#include "broker/tiered/tiered.h"
 
 /* Coordinators come and go with the partitions of their topics. */
 static void elect(struct broker *broker, struct replica *r)
@@ -63,8 +64,6 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
     case BROKER_NEWS_TRUNCATED:
         replica_move_cut(r);
         break;
-    case BROKER_NEWS_REMOTE:
-        break;
     case BROKER_NEWS_STOPS:
         forget(r);
         resign(broker, r);
@@ -80,6 +79,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         broker_assign_check(r);
         break;
     case BROKER_NEWS_SPACE:
+    case BROKER_NEWS_REMOTE: /* the log start may have moved */
         broker_fetcher_tell_leader(r);
         break;
     case BROKER_NEWS_HEARTBEAT:
@@ -90,5 +90,8 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
     case BROKER_NEWS_DIRS_LOST:
         broker_replicas_dirs_failed(broker);
         break;
+    }
+    if (r != NULL && r->remote != NULL) {
+        broker_tiered_notify(r, news);
     }
 }

@@ -13,6 +13,7 @@
 #include "broker/queues/queues.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
+#include "broker/tiered/tiered.h"
 #include "daemon/batch.h"
 #include "raft/node/node.h"
 
@@ -196,6 +197,26 @@ static void see_configured(void *arg, const struct metadata_config_resource *bef
     }
 }
 
+static void see_archive(void *arg, const struct metadata_archive *before,
+                        const struct metadata_archive *after)
+{
+    struct changes *changes = arg;
+    if (before == NULL || after == NULL || before->superseded != after->superseded) {
+        broker_replicas_follow_archive(changes->broker);
+    }
+    broker_tiered_archive_changed(changes->broker);
+}
+
+static void see_pointer(void *arg, const struct metadata_pointer *before,
+                        const struct metadata_pointer *after)
+{
+    (void)before;
+    if (after != NULL) {
+        broker_replicas_follow_pointer(((struct changes *)arg)->broker, after->key.topic_id,
+                                       after->key.index);
+    }
+}
+
 /* A setting that was set to the value that it has means: read again what it names. */
 static bool were_set_again(const struct changes *changes)
 {
@@ -210,7 +231,8 @@ static bool were_set_again(const struct changes *changes)
 static void apply_replicas(struct changes *changes)
 {
     struct broker *broker = changes->broker;
-    struct metadata_visitor first = {.arg = changes, .config = see_config};
+    struct metadata_visitor first = {
+        .arg = changes, .config = see_config, .archive = see_archive, .pointer = see_pointer};
     struct metadata_visitor then = {.arg = changes, .config = see_configured};
     metadata_diff(changes->before, broker->image, &first);
     bool is_first = metadata_image_offset(changes->before) < 0;

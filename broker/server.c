@@ -35,6 +35,7 @@
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
+#include "broker/tiered/tiered.h"
 #include "broker/waiting.h"
 #include "daemon/door.h"
 #include "daemon/logins.h"
@@ -292,6 +293,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     broker_read_replica_init(broker);
     new_parts(broker);
     TRY(broker_observer_new(broker, options, &server->observer, why));
+    TRY(broker_tiered_start(broker, options->objects, why));
     broker_replicas_start(broker);
     server->files = store_files_share(broker_replicas_files(broker));
     broker_dirs_watch_space(broker);
@@ -480,6 +482,7 @@ static void leave(void *arg)
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
     broker_cleaner_stop(&server->broker);
+    broker_tiered_stop(&server->broker);
     broker_replicas_close(&server->broker);
     server->stopped(server->stopped_arg);
 }
@@ -547,6 +550,7 @@ void broker_server_free(struct broker_server *server)
     broker_fetchers_free(broker);
     broker_isr_free(broker);
     broker_cleaner_stop(broker);
+    broker_tiered_stop(broker);
     broker_replicas_free(broker);
     broker_assign_free(broker->assign);
     broker_forward_free(broker->forward);

@@ -105,7 +105,8 @@ PUBLIC = {
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/permit": "*",
-    "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h",
+    "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
+                      "log/producers.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",
     "broker/tiered": "tiered.h",

@@ -1,5 +1,6 @@
 /* The follower's Fetch request: a full one to begin a session, then what changed (KIP-227). */
 #include "broker/fetcher/fetcher_private.h"
+#include "broker/replica/log/remote.h"
 #include "proto/kafka/wire.h"
 
 /* Requests are built from the list of changes; consecutive partitions of one topic share an entry.
@@ -32,7 +33,7 @@ static void not_forgotten(struct fetch_source *source, const uint8_t key[REPLICA
 int32_t fetch_last_epoch(const struct replica *r)
 {
     int64_t end = r->part.log_end_offset;
-    return end > r->part.log_start_offset ? store_log_epoch_at(r->log, end - 1) : -1;
+    return end > replica_local_start(r) ? store_log_epoch_at(r->log, end - 1) : -1;
 }
 
 static void fill_position(struct fetch_partition *p,
@@ -46,7 +47,7 @@ static void fill_position(struct fetch_partition *p,
     out->current_leader_epoch = r->part.state.leader_epoch;
     out->fetch_offset = end;
     out->last_fetched_epoch = fetch_last_epoch(r);
-    out->log_start_offset = r->part.log_start_offset;
+    out->log_start_offset = replica_local_start(r);
     out->disk_full = replica_lacks_space(r);
     out->recalled = r->recall.complete;
     out->partition_max_bytes = p->source->limits.partition_bytes_max;

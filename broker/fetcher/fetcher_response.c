@@ -3,6 +3,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/rebuild.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/legacy.h"
 
@@ -101,7 +102,7 @@ static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *an
     if (!got || first.base_offset >= end || wire_batch_last_offset(&first) < end) {
         return ERR_NONE;
     }
-    bool is_empty = r->part.log_start_offset == end;
+    bool is_empty = replica_local_start(r) == end;
     if (is_empty && !store_log_is_journaled(r->log)) {
         return replica_begin_at(r, first.base_offset);
     }
@@ -130,7 +131,7 @@ static bool must_copy_again(struct replica *r, const RESPONSE_PARTITION *answer)
     if (!r->config.compact || r->part.log_end_offset >= answer->high_watermark) {
         return false;
     }
-    if (r->part.log_end_offset == r->part.log_start_offset) {
+    if (r->part.log_end_offset == replica_local_start(r)) {
         r->copied_from = r->part.state.leader;
     }
     if (r->copied_from == REPLICA_COPY_UNKNOWN) {
@@ -143,7 +144,7 @@ static bool must_copy_again(struct replica *r, const RESPONSE_PARTITION *answer)
 static enum err follow_log_start(struct fetch_partition *p, int64_t leader_start)
 {
     struct replica *r = p->replica;
-    if (leader_start <= r->part.log_start_offset || leader_start > r->part.log_end_offset) {
+    if (leader_start <= replica_local_start(r) || leader_start > r->part.log_end_offset) {
         return ERR_NONE;
     }
     TRY(replica_follow_start(r, leader_start));
@@ -184,7 +185,7 @@ static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *
     }
     struct partition_truncation cut = partition_diverged(
         &r->part, epoch, answer->diverging_epoch.end_offset, own.epoch, own.end_offset);
-    if (!replica_cut(r, max_i64(cut.offset, r->part.log_start_offset))) {
+    if (!replica_cut(r, max_i64(cut.offset, replica_local_start(r)))) {
         fetch_partition_changed(p);
     }
 }

@@ -95,6 +95,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->copied_from = REPLICA_COPY_UNKNOWN;
     r->checkpointed.compacted = -1;
     r->rebuild.markers_epoch = -1;
+    replica_follow_remote(r);
     if (broker->replicas->scanned) {
         replica_open(r);
     }
@@ -147,6 +148,7 @@ static void free_replica(struct replica *r)
     }
     traffic_leave(&r->broker->replicas->traffic, r->traffic);
     producers_fini(&r->producers);
+    mem_free(r->remote);
     mem_free(r->topic);
     mem_free(r);
 }
@@ -304,6 +306,7 @@ static void log_ready(struct replica *r)
 {
     const struct metadata_partition *p = newest_state(r);
     if (p != NULL) {
+        replica_follow_pointer(r);
         if (!must_wait(r, p)) {
             apply_state(r, p);
         }
@@ -497,44 +500,7 @@ static void start_change(struct replica_op *op, struct replica *r)
 
 static const struct replica_op_type change_type = {.start = start_change};
 
-/* ---- settings ---- */
-
-static void go_on(struct replica *r)
-{
-    if (r->part.role == PARTITION_ROLE_LEADER && replica_is_online(r)) {
-        struct partition_eligibility may_join = replica_eligibility(r);
-        struct partition_effects effects;
-        partition_check_lag(&r->part, net_now_ms(r->broker->loop), &may_join, &effects);
-        replica_obey(r, &effects);
-    }
-}
-
-/* Calls `fn` for the replicas of the topic; a null name: for all. */
-static void each_of(struct broker *broker, struct slice topic, void (*fn)(struct replica *r))
-{
-    size_t at = 0;
-    for (struct replica *r; slice_is_null(topic) && (r = broker_replicas_next(broker, &at));) {
-        fn(r);
-    }
-    const struct metadata_topic *known =
-        slice_is_null(topic) ? NULL : metadata_topic_by_name(broker->image, topic);
-    for (int32_t i = 0; known != NULL && i < known->partition_count; i++) {
-        struct replica *r = broker_replica(broker, known->id, i);
-        if (r != NULL) {
-            fn(r);
-        }
-    }
-}
-
-void broker_replicas_configure(struct broker *broker, struct slice topic)
-{
-    each_of(broker, topic, replica_log_configure);
-}
-
-void broker_replicas_go_on(struct broker *broker, struct slice topic)
-{
-    each_of(broker, topic, go_on);
-}
+/* ---- counters ---- */
 
 const struct traffic *broker_replicas_traffic(const struct broker *broker)
 {

@@ -39,6 +39,10 @@ void broker_replicas_dirs_failed(struct broker *broker);
  * the ISR of that image may acknowledge depends on its min.insync.replicas. */
 void broker_replicas_configure(struct broker *broker, struct slice topic);
 
+/* Also before it: the cluster's archive is new or superseded; a partition has another pointer. */
+void broker_replicas_follow_archive(struct broker *broker);
+void broker_replicas_follow_pointer(struct broker *broker, struct uuid topic_id, int32_t index);
+
 /* And after it: a smaller min.insync.replicas lets high watermarks go on. */
 void broker_replicas_go_on(struct broker *broker, struct slice topic);
 

@@ -30,6 +30,11 @@ void traffic_add(struct traffic_counts *to, const struct traffic_counts *counts)
     to->remote_fetches += counts->remote_fetches;
     to->remote_fetch_bytes += counts->remote_fetch_bytes;
     to->remote_fetch_errors += counts->remote_fetch_errors;
+    to->remote_copies += counts->remote_copies;
+    to->remote_copy_bytes += counts->remote_copy_bytes;
+    to->remote_copy_errors += counts->remote_copy_errors;
+    to->remote_deletes += counts->remote_deletes;
+    to->remote_delete_errors += counts->remote_delete_errors;
     to->isr_shrinks += counts->isr_shrinks;
     to->isr_expands += counts->isr_expands;
     to->rebuilds += counts->rebuilds;

@@ -20,6 +20,11 @@ struct traffic_counts {
     int64_t remote_fetches; /* pieces that consumers got from the object store */
     int64_t remote_fetch_bytes;
     int64_t remote_fetch_errors;
+    int64_t remote_copies;     /* segments that were put */
+    int64_t remote_copy_bytes; /* of batches that were committed */
+    int64_t remote_copy_errors;
+    int64_t remote_deletes; /* segments */
+    int64_t remote_delete_errors;
     int64_t isr_shrinks; /* of partitions led here */
     int64_t isr_expands;
     int64_t rebuilds; /* attempts to rebuild a log from the remote part */

@@ -2,6 +2,7 @@
  * from there what it no longer has. docs/tiered-storage-design.md has the protocol.
  *
  *   cache.h   manifests, footers and blocks, downloaded once
+ *   change.h  how a leader changes the list of remote segments
  *
  * Everything here runs on the main loop, and never waits for the store or a disk. */
 #ifndef BROKER_TIERED_TIERED_H
@@ -9,13 +10,23 @@
 
 #include "broker/replica/replica.h"
 #include "broker/tiered/cache.h"
+#include "broker/tiered/change.h"
 
-/* Opens the store if the settings name one. Errors: ERR_CONFIG, with a sentence in `why`. */
-enum err broker_tiered_start(struct broker *broker, struct buf *why) MUST_USE;
+struct objects_backend;
+
+/* Opens the store if the settings name one; `backend` is for objects_open(). Errors: ERR_CONFIG,
+ * with a sentence in `why`. */
+enum err broker_tiered_start(struct broker *broker, const struct objects_backend *backend,
+                             struct buf *why) MUST_USE;
+
+/* Before the replicas are closed. Again is harmless. */
 void broker_tiered_stop(struct broker *broker);
 
-/* Every event about a replica. */
+/* Every event about a replica that has `r->remote`. */
 void broker_tiered_notify(struct replica *r, enum broker_news news);
+
+/* The published image has another archive record: a backup may have been confirmed. */
+void broker_tiered_archive_changed(struct broker *broker);
 
 /* NULL: this broker has no store. */
 struct tiered_cache *broker_tiered_cache(const struct broker *broker);

@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -37,6 +38,16 @@ int64_t system_now_ms(void)
 int system_process_id(void)
 {
     return getpid();
+}
+
+/* On Linux the nice value is a thread's. At 10 it gets a tenth of what another gets. */
+void system_lower_thread_priority(void)
+{
+    enum { NICE = 10 };
+    id_t thread = (id_t)gettid();
+    if (getpriority(PRIO_PROCESS, thread) < NICE) {
+        (void)setpriority(PRIO_PROCESS, thread, NICE);
+    }
 }
 
 int system_cores(void)

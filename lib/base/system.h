@@ -20,6 +20,9 @@ int system_process_id(void);
 /* How many cores the process can keep busy: by its affinity mask and its cgroup's CPU quota. */
 int system_cores(void);
 
+/* From now on the calling thread gets little CPU time while others want it. */
+void system_lower_thread_priority(void);
+
 /* What others in its network call this machine, as far as it knows. May ask a name server. */
 enum { SYSTEM_HOST_BYTES = 256 };
 void system_host_name(char out[SYSTEM_HOST_BYTES]);

@@ -3,6 +3,8 @@
  *   keys.h          the keys of a partition's objects
  *   segment.h       a remote segment: record batches, and a footer that describes them
  *   manifest.h      the list of a partition's remote segments
+ *   edit.h          from one list to the next; retention
+ *   garbage.h       which objects may be deleted
  *   archive_keys.h  the keys of claims and metadata backups
  *   backup.h        a metadata backup
  *   offsets.h       a backup of committed offsets
@@ -14,6 +16,8 @@
 
 #include "remote/archive_keys.h"
 #include "remote/backup.h"
+#include "remote/edit.h"
+#include "remote/garbage.h"
 #include "remote/keys.h"
 #include "remote/manifest.h"
 #include "remote/offsets.h"

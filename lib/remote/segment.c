@@ -2,6 +2,7 @@
 #include "remote/segment.h"
 
 #include "base/crc32c.h"
+#include "proto/kafka/legacy.h"
 #include "remote/frame.h"
 
 #define MAGIC "CRSG"
@@ -9,6 +10,14 @@
 enum { BLOCK_BYTES = 24, EPOCH_BYTES = 12, ABORTED_BYTES = 32, PRODUCER_BYTES = 46 };
 
 /* ---- writing ---- */
+
+static bool is_intact(const struct store_batch *batch, const uint8_t *bytes)
+{
+    if (batch->magic != WIRE_BATCH_MAGIC) {
+        return wire_legacy_check_crc(slice_of(bytes, batch->size)) == ERR_NONE;
+    }
+    return batch->crc == crc32c(0, bytes + WIRE_BATCH_CRC_FROM, batch->size - WIRE_BATCH_CRC_FROM);
+}
 
 /* The block that begins at `block->position`; its first batch is at `*next_offset` or above. */
 static enum err scan_block(struct slice batches, int64_t *next_offset, struct remote_block *block)
@@ -21,9 +30,7 @@ static enum err scan_block(struct slice batches, int64_t *next_offset, struct re
         if (batch.size > rest.len || batch.last_offset < *next_offset) {
             return ERR_CORRUPT;
         }
-        if (batch.magic == WIRE_BATCH_MAGIC &&
-            batch.crc !=
-                crc32c(0, rest.data + WIRE_BATCH_CRC_FROM, batch.size - WIRE_BATCH_CRC_FROM)) {
+        if (!is_intact(&batch, rest.data)) {
             return ERR_CORRUPT;
         }
         *next_offset = batch.last_offset + 1;

@@ -225,8 +225,15 @@ struct store_retention {
     int64_t ms;             /* retention.ms, −1: no limit */
     int64_t high_watermark; /* segments that end above it stay */
     int64_t now_ms;
-    bool *roll_due; /* not NULL: set in place of a roll, which is left to the caller */
+    bool *roll_due;      /* not NULL: set in place of a roll, which is left to the caller */
+    bool ignores_future; /* a segment with a timestamp in the future is as old as its last write */
 };
+
+/* How far the limits reach from the segment of `from` on, if all before it were gone: `*end` is the
+ * end of the last segment that may go, or `from`. Removes nothing. With ERR_WOULD_BLOCK (view.h)
+ * `*end` stops before the segment that was missed. */
+enum err store_log_expired_end(struct store_log *log, const struct store_retention *retention,
+                               int64_t from, int64_t *end) MUST_USE;
 
 /* Removes old segments as cleanup.policy=delete does and raises the log start offset with it; rolls
  * the active segment when it has expired too; if that fails, the closed ones are gone all the same.
@@ -327,6 +334,10 @@ struct store_read {
 enum err store_log_read(struct store_log *log, const struct store_read_query *query,
                         struct store_read *out) MUST_USE;
 void store_read_done(struct store_read *read);
+
+/* The bytes of all batches from the one with `offset` on. After an error `*bytes` lacks those in
+ * the segment of `offset`. */
+enum err store_log_bytes_from(struct store_log *log, int64_t offset, int64_t *bytes) MUST_USE;
 
 /* An offset that nothing in the piece reaches, and not far behind it. */
 enum err store_log_read_bound(struct store_log *log, const struct store_read *read,

@@ -105,6 +105,21 @@ enum err store_log_read_span(struct store_log *log, const struct store_span *spa
     return hand_out(log, segment, span, query, out);
 }
 
+enum err store_log_bytes_from(struct store_log *log, int64_t offset, int64_t *bytes)
+{
+    uint32_t first = log_segment_floor(log, offset);
+    uint32_t position = 0;
+    *bytes = 0;
+    for (uint32_t i = first + 1; i < log->segment_count; i++) {
+        *bytes += log->segments[i].size;
+    }
+    if (offset > log->segments[first].base) {
+        TRY(log->offline ? ERR_IO : find_limit(log, first, offset, &position));
+    }
+    *bytes += log->segments[first].size - position;
+    return ERR_NONE;
+}
+
 enum err store_log_read_bound(struct store_log *log, const struct store_read *read, int64_t *offset)
 {
     uint32_t i = log_segment_floor(log, read->base_offset);

@@ -153,7 +153,9 @@ static enum err is_expired(struct store_log *log, struct segment *seg,
     TRY(segment_load(log, seg));
     int64_t newest = segment_newest_ms(seg);
     *out = r->now_ms - newest > r->ms;
-    if (seg->max_timestamp > r->now_ms && !seg->future_logged) {
+    if (seg->max_timestamp > r->now_ms && r->ignores_future) {
+        *out = r->now_ms - seg->written_ms > r->ms;
+    } else if (seg->max_timestamp > r->now_ms && !seg->future_logged) {
         seg->future_logged = true;
         log_warn(log->log, "store",
                  "a timestamp in the future keeps this segment and all later ones from expiring",
@@ -163,17 +165,21 @@ static enum err is_expired(struct store_log *log, struct segment *seg,
     return ERR_NONE;
 }
 
-/* How many of the oldest segments may go. */
+/* How many segments may go, from number `first` on. */
 static enum err count_removable(struct store_log *log, const struct store_retention *r,
-                                uint32_t *out)
+                                uint32_t first, uint32_t *out)
 {
+    uint64_t size = log->size;
+    for (uint32_t i = 0; i < first; i++) {
+        size -= log->segments[i].size;
+    }
     uint64_t over = 0; /* bytes that the size limit wants gone */
-    if (r->bytes >= 0 && log->size > (uint64_t)r->bytes) {
-        over = log->size - (uint64_t)r->bytes;
+    if (r->bytes >= 0 && size > (uint64_t)r->bytes) {
+        over = size - (uint64_t)r->bytes;
     }
     bool by_size = true;
     *out = 0;
-    for (uint32_t i = 0; i < log->segment_count && i < removals_max(log); i++) {
+    for (uint32_t i = first; i < log->segment_count && i - first < removals_max(log); i++) {
         struct segment *seg = &log->segments[i];
         bool is_needed = i + 1 == log->segment_count && (seg->size == 0 || log->writing);
         if (is_needed || log_segment_end(log, i) > r->high_watermark) {
@@ -189,9 +195,19 @@ static enum err count_removable(struct store_log *log, const struct store_retent
         if (!by_size && !expired) {
             break;
         }
-        *out = i + 1;
+        *out = i + 1 - first;
     }
     return ERR_NONE;
+}
+
+enum err store_log_expired_end(struct store_log *log, const struct store_retention *retention,
+                               int64_t from, int64_t *end)
+{
+    uint32_t first = log_segment_floor(log, from);
+    uint32_t count = 0;
+    enum err e = log->offline ? ERR_IO : count_removable(log, retention, first, &count);
+    *end = count == 0 ? from : log_segment_end(log, first + count - 1);
+    return e;
 }
 
 enum err store_log_retain(struct store_log *log, const struct store_retention *retention,
@@ -204,7 +220,7 @@ enum err store_log_retain(struct store_log *log, const struct store_retention *r
         return ERR_IO;
     }
     uint32_t count = 0;
-    enum err e = count_removable(log, retention, &count);
+    enum err e = count_removable(log, retention, 0, &count);
     if (count == 0 || (e != ERR_NONE && e != ERR_WOULD_BLOCK)) {
         return e;
     }

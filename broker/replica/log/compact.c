@@ -5,6 +5,7 @@
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 
 /* ---- claims ---- */
@@ -36,7 +37,7 @@ bool replica_may_compact(const struct replica *r)
 enum err replica_compact_range(struct replica *r, struct clean_range *range)
 {
     *range = (struct clean_range){0};
-    if (store_log_active_base(r->log) <= max_i64(r->compaction.done_to, r->part.log_start_offset)) {
+    if (store_log_active_base(r->log) <= max_i64(r->compaction.done_to, replica_local_start(r))) {
         return ERR_NONE; /* as most logs are: no setting needs to be looked up */
     }
     if (r->part.high_watermark < r->producers.markers_unknown_below) {

@@ -5,6 +5,7 @@
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/producers.h"
+#include "broker/replica/log/remote.h"
 
 enum { RETRY_MS = 500 /* without a descriptor left */ };
 
@@ -58,6 +59,7 @@ static void done(struct replica_job *job)
         return;
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
+    replica_note_local_start(r, store_log_start_offset(job->log));
     if (!container_of(job, struct cut, job)->anew) {
         int64_t end = store_log_end_offset(job->log);
         r->truncation.offset = r->truncation.unsynced ? min_i64(r->truncation.offset, end) : end;
@@ -121,6 +123,7 @@ enum err replica_begin_at(struct replica *r, int64_t offset)
     TRY(store_log_truncate_fully(r->log, offset));
     producers_clear(&r->producers);
     partition_truncated(&r->part, store_log_start_offset(r->log), store_log_end_offset(r->log));
+    replica_note_local_start(r, store_log_start_offset(r->log));
     replica_compact_cut(r, r->log);
     replica_tell(r, BROKER_NEWS_TRUNCATED);
     return ERR_NONE;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/remote.h"
 
 static void run(void *arg)
 {
@@ -179,7 +180,7 @@ static bool is_promised_too_much(const struct replica *r, const struct replica_j
 {
     return r->checkpointed.recovery_point > job->recovery_point ||
            r->checkpointed.hw > r->part.log_end_offset ||
-           r->checkpointed.log_start > r->part.log_start_offset ||
+           r->checkpointed.log_start > replica_local_start(r) ||
            r->checkpointed.compacted > r->compaction.done_to;
 }
 

@@ -8,7 +8,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
-#include "metadata/remote.h"
+#include "broker/replica/log/remote.h"
 #include "metadata/way_back.h"
 
 /* A partition that came while the broker was running has no log yet. */
@@ -231,6 +231,7 @@ static void done(struct replica_job *job)
     store_log_set_owner(job->log, replica_log_rolled, r);
     partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
                       known == NULL ? 0 : known->high_watermark);
+    replica_note_local_start(r, store_log_start_offset(job->log));
     if (known != NULL) {
         r->checkpointed.recovery_point = known->recovery_point;
         r->checkpointed.log_start = known->log_start;

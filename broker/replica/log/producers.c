@@ -272,6 +272,25 @@ struct store_snapshot replica_producers_snapshot(const struct producers *ps, int
     return snapshot;
 }
 
+enum err replica_snapshot_advance(struct store_snapshot *snapshot, struct slice batches,
+                                  int64_t end_offset)
+{
+    struct producers ps = {0};
+    struct reading reading = {.producers = &ps, .snapshot = snapshot};
+    if (snapshot->count > 1) {
+        qsort(snapshot->entries, snapshot->count, sizeof *snapshot->entries, compare_entries);
+    }
+    for (size_t i = 0; i < snapshot->count; i++) {
+        restore_entry(&reading, &snapshot->entries[i]);
+    }
+    struct replica_appended appended = {.batches = batches, .previous_end = snapshot->offset};
+    enum err e = replica_producers_note(&ps, NULL, &appended);
+    mem_free(snapshot->entries);
+    *snapshot = replica_producers_snapshot(&ps, end_offset);
+    producers_fini(&ps);
+    return e;
+}
+
 enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,
                                 const struct store_log *log)
 {

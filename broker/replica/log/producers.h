@@ -26,6 +26,11 @@ enum err replica_producers_note(struct producers *ps, struct store_log *log,
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms) MUST_USE;
 
+/* Replaces `*snapshot` with the state behind `batches`, which are whole, and which follow it in a
+ * log. ERR_CORRUPT_MESSAGE and others: a transaction marker cannot be read. */
+enum err replica_snapshot_advance(struct store_snapshot *snapshot, struct slice batches,
+                                  int64_t end_offset) MUST_USE;
+
 /* A snapshot of the state at `offset`; the caller frees its entries. And writing it. */
 struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset);
 enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,

@@ -6,6 +6,7 @@
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "remote/segment.h"
 #include "store/prefix.h"
@@ -292,9 +293,10 @@ static void done(struct replica_job *job)
     int64_t end = store_log_end_offset(job->log);
     partition_set_log(&r->part, store_log_start_offset(job->log), end,
                       rb->restarts ? rb->prefix.end_offset : r->part.high_watermark);
+    replica_note_local_start(r, store_log_start_offset(job->log));
     log_info(r->broker->log, "replica", "log agrees with the remote part",
              "partition=%s-%d start=%" PRId64 " end=%" PRId64 " producers=%zu markers=%d", r->topic,
-             r->index, r->part.log_start_offset, end, rb->prefix.producer_count, rb->markers);
+             r->index, replica_local_start(r), end, rb->prefix.producer_count, rb->markers);
     r->rebuild.requested = false;
     r->rebuild.markers_epoch = rb->leader_epoch;
     if (rb->restarts) {

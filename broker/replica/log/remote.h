@@ -2,9 +2,10 @@
  *
  *     log start ≤ local start ≤ end of the remote part ≤ last stable offset
  *
- * The start offset of `r->log` is the local start. While there is a remote part, the log start is
- * the pointer's, on every replica: retention and DeleteRecords raise it through the controller.
- * Local segments are removed only below the end of a committed pointer. */
+ * `r->part.log_start_offset` is the log start, and the start offset of `r->log` is the local start.
+ * While there is a remote part, the log start is the pointer's, on every replica: retention and
+ * DeleteRecords raise it through the controller. Local segments are removed only below the end of a
+ * committed pointer, and only from a log that matches it. */
 #ifndef BROKER_REPLICA_LOG_REMOTE_H
 #define BROKER_REPLICA_LOG_REMOTE_H
 
@@ -12,13 +13,33 @@
 #include "metadata/remote.h"
 
 struct tiered_leader;
-struct tiered_rebuild;
 
-/* Exists from when the topic asks for tiering in a cluster with an archive, or has a pointer. */
+/* Limits in time and size; −1: none. */
+struct replica_limits {
+    int64_t ms;
+    int64_t bytes;
+};
+
+/* Topic settings, resolved once per change. */
+struct replica_remote_config {
+    bool enabled; /* remote.storage.enable, in an archive that is not superseded */
+    bool copies;  /* enabled, without remote.log.copy.disable and craft.remote.recall */
+    bool recall;  /* craft.remote.recall */
+    bool discard; /* switched off, with remote.log.delete.on.disable */
+    struct replica_limits retention; /* none unless cleanup.policy has "delete" */
+    struct replica_limits local_retention;
+    struct replica_limits copy_lag;
+};
+
+/* Exists from when the topic asks for tiering in a cluster with an archive, or has a pointer, until
+ * the replica goes. */
 struct replica_remote {
     struct metadata_remote pointer; /* of the published image; version 0: there is none yet */
-    struct tiered_leader *leader;   /* NULL unless it leads */
-    struct tiered_rebuild *rebuild; /* NULL unless the local log is being replaced or refilled */
+    struct replica_remote_config config;
+    int64_t local_start;
+    int64_t wanted_start; /* DeleteRecords waits for the pointer to reach it; 0: nothing waits */
+    bool committing;      /* the leader has sent a pointer, and does not know the outcome */
+    struct tiered_leader *leader; /* NULL unless it leads */
 };
 
 /* The pointer if the partition has a remote part, else NULL. */
@@ -28,11 +49,16 @@ static inline const struct metadata_remote *replica_remote_part(const struct rep
     return has ? &r->remote->pointer : NULL;
 }
 
-/* The log start offset that clients and followers are told. The replica is online. */
+/* The log start offset that clients and followers are told. */
 static inline int64_t replica_log_start(const struct replica *r)
 {
-    const struct metadata_remote *remote = replica_remote_part(r);
-    return remote != NULL ? remote->start_offset : store_log_start_offset(r->log);
+    return r->part.log_start_offset;
+}
+
+/* Where the local log begins; also known while a job has the log. */
+static inline int64_t replica_local_start(const struct replica *r)
+{
+    return r->remote != NULL ? r->remote->local_start : r->part.log_start_offset;
 }
 
 /* Must this offset be read from the store? The replica is online. */
@@ -42,5 +68,25 @@ static inline bool replica_is_remote(const struct replica *r, int64_t offset)
     return remote != NULL && offset >= remote->start_offset && offset < remote->end_offset &&
            (offset < store_log_start_offset(r->log) || offset < remote->cleaned_offset);
 }
+
+/* Is the log start raised only through the pointer? */
+static inline bool replica_is_tiered(const struct replica *r)
+{
+    return r->remote != NULL &&
+           (r->remote->config.enabled || r->remote->committing || replica_remote_part(r) != NULL);
+}
+
+/* Does the local log reach the end of the pointer, with the records that were copied? An empty
+ * pointer has no batch to compare with: its end_epoch is the epoch of the leader that wrote it, and
+ * a log matches unless it has records of a later epoch below that offset. The replica is online,
+ * and `r->remote` is not NULL. */
+bool replica_matches_pointer(const struct replica *r);
+
+/* Sets both starts. To be called whenever the start of the local log has changed, also after
+ * partition_set_log() and partition_truncated(), which are given the local start. */
+void replica_note_local_start(struct replica *r, int64_t local_start);
+
+/* Takes the pointer and the settings from the published image. False: `r->remote` is NULL. */
+bool replica_remote_load(struct replica *r);
 
 #endif

@@ -5,6 +5,7 @@
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
+#include "broker/replica/log/remote.h"
 
 /* Brings the next check of retention forward, for segments beyond REPLICA_REMOVALS_MAX. */
 static void remove_more_soon(struct broker *broker)
@@ -23,8 +24,8 @@ static enum err note_start(struct replica *r, enum err e)
     replicas_empty_later(r->broker, store_log_take_trash(r->log),
                          replica_log_setting(r, "file.delete.delay.ms"));
     TRY(e);
-    r->part.log_start_offset = store_log_start_offset(r->log);
-    r->part.high_watermark = max_i64(r->part.high_watermark, r->part.log_start_offset);
+    replica_note_local_start(r, store_log_start_offset(r->log));
+    r->part.high_watermark = max_i64(r->part.high_watermark, replica_local_start(r));
     replica_tell(r, BROKER_NEWS_LOG);
     replicas_checkpoints_hurry(r->broker);
     if (store_log_needs_trim(r->log)) {
@@ -63,12 +64,20 @@ enum err replica_trim(struct replica *r, int64_t *offset)
     if (*offset < 0 || *offset > r->part.high_watermark) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
-    if (*offset > r->part.log_start_offset) {
-        log_info(r->broker->log, "replica", "records deleted",
-                 "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
-                 r->part.log_start_offset, *offset);
+    if (*offset <= r->part.log_start_offset) {
+        return ERR_NONE;
+    }
+    if (replica_is_tiered(r) && metadata_archive(r->broker->image)->superseded) {
+        return ERR_POLICY_VIOLATION;
+    }
+    log_info(r->broker->log, "replica", "records deleted",
+             "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
+             r->part.log_start_offset, *offset);
+    if (!replica_is_tiered(r)) {
         return lead_start(r, *offset);
     }
+    r->remote->wanted_start = max_i64(r->remote->wanted_start, *offset);
+    replica_tell(r, BROKER_NEWS_REMOTE);
     return ERR_NONE;
 }
 
@@ -95,16 +104,40 @@ static void on_rolled(struct replica *r, enum err e)
     }
 }
 
+/* Of a tiered partition only what has been copied may go, and all of that if the disk is full. */
+static struct store_retention local_retention(const struct replica *r)
+{
+    const struct metadata_remote *remote = replica_remote_part(r);
+    const struct replica_remote_config *config = &r->remote->config;
+    if (remote == NULL || !config->copies || !replica_matches_pointer(r)) {
+        /* An active segment whose records are all deleted. */
+        return (struct store_retention){.high_watermark = replica_local_start(r), .ms = -1};
+    }
+    return (struct store_retention){
+        .bytes = replica_lacks_space(r) ? 0 : config->local_retention.bytes,
+        .ms = config->local_retention.ms,
+        .high_watermark = min_i64(r->part.high_watermark, remote->end_offset),
+        .ignores_future = true};
+}
+
+static struct store_retention retention_of(const struct replica *r)
+{
+    if (replica_is_tiered(r)) {
+        return local_retention(r);
+    }
+    return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),
+                                    .ms = replica_log_setting(r, "retention.ms"),
+                                    .high_watermark = r->part.high_watermark};
+}
+
 /* The active segment follows when it has been rolled. Segments whose timestamps are still on the
  * disk follow when a thread has loaded them. */
 static enum err remove_expired(struct replica *r)
 {
     bool roll_due = false;
-    struct store_retention retention = {.roll_due = &roll_due,
-                                        .bytes = replica_log_setting(r, "retention.bytes"),
-                                        .ms = replica_log_setting(r, "retention.ms"),
-                                        .high_watermark = r->part.high_watermark,
-                                        .now_ms = net_wall_ms(r->broker->loop)};
+    struct store_retention retention = retention_of(r);
+    retention.roll_due = &roll_due;
+    retention.now_ms = net_wall_ms(r->broker->loop);
     uint32_t removed = 0;
     store_log_nowait_begin(r->log);
     enum err e = store_log_retain(r->log, &retention, &removed);
@@ -123,13 +156,21 @@ static enum err remove_expired(struct replica *r)
     return e;
 }
 
+static void announce_start(struct replica *r)
+{
+    if (r->part.role == PARTITION_ROLE_LEADER) {
+        replica_log_start_moved(r);
+        replica_check_low(r);
+    }
+}
+
 void replica_retain(struct replica *r)
 {
     if (!replica_is_online(r) || r->compaction.running) {
         return;
     }
     bool trims = store_log_needs_trim(r->log);
-    if (!trims && !r->config.delete) {
+    if (!trims && !r->config.delete &&!replica_is_tiered(r)) {
         return;
     }
     int64_t start = store_log_start_offset(r->log);
@@ -145,12 +186,45 @@ void replica_retain(struct replica *r)
     if (!moved) {
         return;
     }
-    log_info(r->broker->log, "replica", "old records deleted",
+    log_info(r->broker->log, "replica",
+             replica_is_tiered(r) ? "local copy deleted" : "old records deleted",
              "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index, start,
-             r->part.log_start_offset);
-    if (r->part.role == PARTITION_ROLE_LEADER) {
-        replica_log_start_moved(r);
-        replica_check_low(r);
+             replica_local_start(r));
+    announce_start(r);
+}
+
+/* Nothing below it is served from the local log. A recall needs all that the log has. */
+static int64_t lowest_local_offset(const struct replica *r)
+{
+    const struct metadata_remote *pointer = &r->remote->pointer;
+    bool drops_compacted = replica_remote_part(r) != NULL && r->remote->config.copies;
+    return max_i64(pointer->start_offset, drops_compacted ? pointer->cleaned_offset : -1);
+}
+
+void replica_follow_pointer(struct replica *r)
+{
+    if (r->remote == NULL || !replica_is_online(r) || r->broker->replicas->stopped) {
+        return;
+    }
+    int64_t offset = lowest_local_offset(r);
+    if (offset > replica_local_start(r) && replica_matches_pointer(r)) {
+        enum err e = raise_start(r, offset);
+        if (e != ERR_NONE) {
+            retention_failed(r, e);
+            return;
+        }
+    }
+    announce_start(r);
+    if (replica_is_tiered(r)) {
+        replica_retain(r);
+    }
+}
+
+void replica_follow_remote(struct replica *r)
+{
+    if (replica_remote_load(r)) {
+        replica_follow_pointer(r);
+        replica_tell(r, BROKER_NEWS_REMOTE);
     }
 }
 

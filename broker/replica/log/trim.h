@@ -1,5 +1,7 @@
 /* The beginning of a replica's log: raised by DeleteRecords (KIP-107) at the leader, learnt by its
- * followers through Fetch, and by retention on each; segments below it go in the background. */
+ * followers through Fetch, and by retention on each; segments below it go in the background.
+ * The log start of a tiered partition is raised through its pointer (remote.h), and retention on
+ * each replica raises only the local start. */
 #ifndef BROKER_REPLICA_LOG_TRIM_H
 #define BROKER_REPLICA_LOG_TRIM_H
 
@@ -9,13 +11,21 @@
 enum { REPLICA_TRIM_TO_HIGH_WATERMARK = -1 };
 
 /* As the leader: removes what is below `*offset`, which becomes a real offset if it was
- * REPLICA_TRIM_TO_HIGH_WATERMARK. An offset below the log start changes nothing.
+ * REPLICA_TRIM_TO_HIGH_WATERMARK. An offset below the log start changes nothing. The log start
+ * of a tiered partition follows later, when the controller has committed it.
  * Errors: NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE (negative, or above the high watermark),
- * POLICY_VIOLATION (cleanup.policy has no "delete"), KAFKA_STORAGE_ERROR. */
+ * POLICY_VIOLATION (cleanup.policy has no "delete", or the archive is superseded),
+ * KAFKA_STORAGE_ERROR. */
 enum err replica_trim(struct replica *r, int64_t *offset) MUST_USE;
 
 /* As a follower whose leader's log begins at `leader_start`, which lies in our log. */
 enum err replica_follow_start(struct replica *r, int64_t leader_start) MUST_USE;
+
+/* The pointer, the archive or the topic's settings may have changed. */
+void replica_follow_remote(struct replica *r);
+
+/* Removes from the local log what the pointer allows. Call it when the log is there again. */
+void replica_follow_pointer(struct replica *r);
 
 /* Removes segments that are older or more than the topic's settings allow, on leaders and followers
  * alike; nothing for a topic whose cleanup.policy has no "delete". One call removes a bounded

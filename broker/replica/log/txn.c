@@ -131,7 +131,7 @@ enum err replica_note_control(struct producers *ps, struct store_log *log,
     }
     struct producer_marker marker = marker_of(control->batch, &found);
     struct store_aborted_txn aborted;
-    if (found.type == WIRE_CONTROL_ABORT && ends_txn(ps, &marker, &aborted)) {
+    if (log != NULL && found.type == WIRE_CONTROL_ABORT && ends_txn(ps, &marker, &aborted)) {
         TRY(store_log_add_aborted(log, &aborted)); /* an append has written it with the marker */
     }
     producer_end(ps, &marker, control->now_ms);

@@ -34,8 +34,8 @@ struct replica_control {
     int64_t now_ms;
 };
 
-/* Notes it. A transaction that was aborted goes into the .txnindex; if it cannot, nothing has
- * changed. Any thread; the caller owns what he gives. */
+/* Notes it. A transaction that was aborted goes into the .txnindex of `log`, unless that is NULL;
+ * if it cannot, nothing has changed. Any thread; the caller owns what he gives. */
 enum err replica_note_control(struct producers *ps, struct store_log *log,
                               const struct replica_control *control) MUST_USE;
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/replicas_private.h"
 
@@ -210,7 +211,7 @@ static int64_t value_of(const struct replica *r, enum column column)
     case RECOVERY_POINT:
         return recovery_point_of(r);
     case LOG_START:
-        return r->part.log_start_offset;
+        return replica_local_start(r);
     case COMPACTED:
         return r->compaction.done_to;
     }
@@ -462,12 +463,12 @@ static void note_moved(struct replica *r, bool moved[COLUMNS])
     }
     moved[HIGH_WATERMARK] |= high_watermark_of(r) != r->checkpointed.hw;
     moved[RECOVERY_POINT] |= recovery_point != r->checkpointed.recovery_point;
-    moved[LOG_START] |= r->part.log_start_offset != r->checkpointed.log_start;
+    moved[LOG_START] |= replica_local_start(r) != r->checkpointed.log_start;
     moved[COMPACTED] |= r->compaction.done_to != r->checkpointed.compacted;
     r->checkpointed.hw = high_watermark_of(r);
     r->checkpointed.compacted = r->compaction.done_to;
     r->checkpointed.recovery_point = recovery_point;
-    r->checkpointed.log_start = r->part.log_start_offset;
+    r->checkpointed.log_start = replica_local_start(r);
 }
 
 static void write_moved(struct broker_dir *dir)

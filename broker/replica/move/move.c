@@ -8,6 +8,7 @@
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/producers.h"
+#include "broker/replica/log/remote.h"
 
 static void step(void *arg);
 static const struct replica_op_type swap_type;
@@ -170,7 +171,7 @@ static enum err begin_anew(struct replica_move *move)
 
 static enum err follow_start(struct replica_move *move)
 {
-    int64_t start = move->replica->part.log_start_offset;
+    int64_t start = replica_local_start(move->replica);
     if (start <= store_log_start_offset(move->log) || start > store_log_end_offset(move->log)) {
         return ERR_NONE;
     }
@@ -182,9 +183,9 @@ static enum err follow_start(struct replica_move *move)
 /* Does to the future log what was done to the log. */
 static enum err follow_log(struct replica_move *move)
 {
-    const struct partition *part = &move->replica->part;
     int64_t cut_to = move->cut_to;
-    bool lost_start = move->view.end_offset < part->log_start_offset && move->view.size > 0;
+    bool lost_start =
+        move->view.end_offset < replica_local_start(move->replica) && move->view.size > 0;
     enum err e = ERR_NONE;
     move->aborted_to = min_i64(move->aborted_to, cut_to);
     if (lost_start || cut_to < move->view.start_offset) {
@@ -291,7 +292,7 @@ static enum err find_records(struct replica_move *move)
 {
     struct replica *r = move->replica;
     struct store_read_query query = {.offset =
-                                         max_i64(move->view.end_offset, r->part.log_start_offset),
+                                         max_i64(move->view.end_offset, replica_local_start(r)),
                                      .end_offset = move->end_seen,
                                      .max_bytes = MOVE_PIECE_BYTES,
                                      .min_one = true};

@@ -3,13 +3,14 @@
 #include "broker/replica/move/private.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/open.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/replica_place.h"
 
 /* ---- making ---- */
 
 enum err move_first_offset(struct replica *r, int64_t *base)
 {
-    struct store_read_query query = {.offset = r->part.log_start_offset,
+    struct store_read_query query = {.offset = replica_local_start(r),
                                      .end_offset = r->part.log_end_offset,
                                      .max_bytes = 1,
                                      .min_one = true};

@@ -82,6 +82,10 @@ int system_process_id(void)
     return 1000 + sim_here()->index;
 }
 
+void system_lower_thread_priority(void)
+{
+}
+
 int system_cores(void)
 {
     return 1;

@@ -1,0 +1,92 @@
+/* A replica's remote pointer and its settings; see remote.h. */
+#include "broker/replica/log/remote.h"
+
+#include "base/mem.h"
+#include "broker/replica/log/log.h"
+
+bool replica_matches_pointer(const struct replica *r)
+{
+    const struct metadata_remote *pointer = &r->remote->pointer;
+    if (r->part.log_end_offset < pointer->end_offset) {
+        return false;
+    }
+    if (replica_local_start(r) >= pointer->end_offset) {
+        return true;
+    }
+    int32_t epoch = store_log_epoch_at(r->log, pointer->end_offset - 1);
+    if (!metadata_remote_has_records(pointer)) {
+        return epoch <= pointer->end_epoch;
+    }
+    return epoch == pointer->end_epoch || pointer->end_epoch < 0;
+}
+
+void replica_note_local_start(struct replica *r, int64_t local_start)
+{
+    const struct metadata_remote *remote = replica_remote_part(r);
+    if (r->remote != NULL) {
+        r->remote->local_start = local_start;
+    }
+    /* A local log that begins below the pointer has not been checked against it yet. */
+    r->part.log_start_offset =
+        remote == NULL ? local_start : min_i64(remote->start_offset, local_start);
+}
+
+/* ---- settings ---- */
+
+static bool is_set(const struct replica *r, const char *name)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    return settings_topic_bool(&view, slice_str(r->topic), name);
+}
+
+/* The setting, or `fallback` if it has the value that asks for that. */
+static int64_t setting_or(const struct replica *r, const char *name, int64_t asks, int64_t fallback)
+{
+    int64_t value = replica_log_setting(r, name);
+    return value == asks ? fallback : value;
+}
+
+static struct replica_remote_config read_config(const struct replica *r, bool is_on,
+                                                bool superseded)
+{
+    struct replica_limits all = {replica_log_setting(r, "retention.ms"),
+                                 replica_log_setting(r, "retention.bytes")};
+    struct replica_limits local = {setting_or(r, "local.retention.ms", -2, all.ms),
+                                   setting_or(r, "local.retention.bytes", -2, all.bytes)};
+    bool enabled = is_on && !superseded;
+    bool recall = is_set(r, "craft.remote.recall");
+    return (struct replica_remote_config){
+        .enabled = enabled,
+        .copies = enabled && !recall && !is_set(r, "remote.log.copy.disable"),
+        .recall = recall,
+        .discard = !is_on && !recall && is_set(r, "remote.log.delete.on.disable"),
+        .retention = r->config.delete ? all : (struct replica_limits){-1, -1},
+        .local_retention = local,
+        .copy_lag = {setting_or(r, "remote.copy.lag.ms", -1, local.ms),
+                     setting_or(r, "remote.copy.lag.bytes", -1, local.bytes)}};
+}
+
+bool replica_remote_load(struct replica *r)
+{
+    const struct metadata_image *image = r->broker->image;
+    const struct metadata_archive *archive = metadata_archive(image);
+    if (archive == NULL || broker_topic_is_internal(slice_str(r->topic))) {
+        return false;
+    }
+    const struct metadata_remote *pointer = metadata_remote(image, r->topic_id, r->index);
+    bool is_on = is_set(r, "remote.storage.enable");
+    if (r->remote == NULL && pointer == NULL && !is_on) {
+        return false;
+    }
+    int64_t local_start = replica_local_start(r);
+    if (r->remote == NULL) {
+        r->remote = MEM_NEW(struct replica_remote);
+        r->remote->pointer = (struct metadata_remote){.end_epoch = -1, .cleaned_offset = -1};
+    }
+    if (pointer != NULL) {
+        r->remote->pointer = *pointer;
+    }
+    r->remote->config = read_config(r, is_on, archive->superseded);
+    replica_note_local_start(r, local_start);
+    return true;
+}

@@ -1,0 +1,60 @@
+/* Hands changed settings and remote pointers to the replicas that they concern; see replicas.h. */
+#include "broker/replica/log/log.h"
+#include "broker/replica/log/trim.h"
+#include "broker/replica/replicas.h"
+
+static void go_on(struct replica *r)
+{
+    if (r->part.role == PARTITION_ROLE_LEADER && replica_is_online(r)) {
+        struct partition_eligibility may_join = replica_eligibility(r);
+        struct partition_effects effects;
+        partition_check_lag(&r->part, net_now_ms(r->broker->loop), &may_join, &effects);
+        replica_obey(r, &effects);
+    }
+}
+
+/* Calls `fn` for the replicas of the topic; a null name: for all. */
+static void each_of(struct broker *broker, struct slice topic, void (*fn)(struct replica *r))
+{
+    size_t at = 0;
+    for (struct replica *r; slice_is_null(topic) && (r = broker_replicas_next(broker, &at));) {
+        fn(r);
+    }
+    const struct metadata_topic *known =
+        slice_is_null(topic) ? NULL : metadata_topic_by_name(broker->image, topic);
+    for (int32_t i = 0; known != NULL && i < known->partition_count; i++) {
+        struct replica *r = broker_replica(broker, known->id, i);
+        if (r != NULL) {
+            fn(r);
+        }
+    }
+}
+
+static void configure(struct replica *r)
+{
+    replica_log_configure(r);
+    replica_follow_remote(r);
+}
+
+void broker_replicas_configure(struct broker *broker, struct slice topic)
+{
+    each_of(broker, topic, configure);
+}
+
+void broker_replicas_follow_archive(struct broker *broker)
+{
+    each_of(broker, SLICE_NULL, replica_follow_remote);
+}
+
+void broker_replicas_follow_pointer(struct broker *broker, struct uuid topic_id, int32_t index)
+{
+    struct replica *r = broker_replica(broker, topic_id, index);
+    if (r != NULL) {
+        replica_follow_remote(r);
+    }
+}
+
+void broker_replicas_go_on(struct broker *broker, struct slice topic)
+{
+    each_of(broker, topic, go_on);
+}

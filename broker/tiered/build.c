@@ -1,0 +1,327 @@
+/* Builds a remote segment in three steps; see build.h.
+ *
+ *     thread  reads the batches, and replays their producers
+ *     loop    lists the epochs and the aborted transactions, which a view does not have
+ *     thread  checks the CRCs, and appends the footer */
+#include "broker/tiered/build.h"
+
+#include "base/mem.h"
+#include "base/system.h"
+#include "broker/replica/log/producers.h"
+#include "broker/replica/log/read.h"
+#include "broker/replica/logdir/dirs.h"
+
+/* So that appending the footer seldom moves the batches. */
+enum { FOOTER_RESERVE_BYTES = 64 << 10 };
+
+struct tiered_build {
+    struct broker_tiered *tiered;
+    struct replica *replica; /* NULL: it was freed while a thread had it */
+    tiered_built_fn *done;
+    void *arg;
+    bool running;
+
+    /* A thread has these during its step. */
+    struct store_view *view;
+    struct tiered_built built;
+    int64_t limit;
+    struct store_snapshot producers; /* at the end of the segment */
+    struct buf epochs;               /* struct remote_epoch */
+    struct buf aborted;              /* struct store_aborted_txn */
+    struct buf index_blocks;
+    enum err result;
+};
+
+static void destroy(struct tiered_build *build)
+{
+    store_view_free(build->view);
+    buf_fini(&build->built.object);
+    buf_fini(&build->epochs);
+    buf_fini(&build->aborted);
+    buf_fini(&build->index_blocks);
+    mem_free(build->producers.entries);
+    mem_free(build);
+}
+
+static void finish(struct tiered_build *build, enum err e)
+{
+    const struct replica *r = build->replica;
+    build->running = false;
+    build->tiered->building--;
+    net_timer_set(&build->tiered->check_timer, 0); /* another copy may go on */
+    if (r == NULL) {
+        destroy(build);
+        return;
+    }
+    if (e != ERR_NONE && e != ERR_BUSY) {
+        log_error(r->broker->log, "tiered", "local records cannot be copied",
+                  "partition=%s-%d dir=%s from=%" PRId64 " error=%s hint=\"they stay on the disk, "
+                  "with all later ones; let another replica lead\"",
+                  r->topic, r->index, r->dir->path, build->built.segment.base_offset, err_name(e));
+    }
+    build->done(build->arg, e, &build->built);
+}
+
+/* ---- reading ---- */
+
+/* Takes a batch that is cut short off the end. `*next` moves behind the whole ones. */
+static enum err keep_whole_batches(struct buf *object, size_t at, int64_t *next)
+{
+    struct store_batch batch;
+    for (size_t first = at; at < object->len; at += batch.size) {
+        struct slice rest = slice_of(object->data + at, object->len - at);
+        bool may_be_cut = at > first && rest.len < WIRE_BATCH_HEADER;
+        if (may_be_cut) {
+            break;
+        }
+        TRY(store_batch_parse(slice_of(rest.data, min_size(rest.len, WIRE_BATCH_HEADER)), &batch));
+        if (batch.last_offset < *next || (batch.size > rest.len && at == first)) {
+            return ERR_CORRUPT;
+        }
+        if (batch.size > rest.len) {
+            break;
+        }
+        *next = batch.last_offset + 1;
+    }
+    object->len = at;
+    return ERR_NONE;
+}
+
+/* Reads until the limit, or until the next batch does not fit. */
+static enum err read_batches(struct tiered_build *build, struct store_log *log)
+{
+    struct buf *object = &build->built.object;
+    int64_t *end = &build->built.segment.end_offset;
+    buf_room(object, min_size(store_log_size(log), REMOTE_SEGMENT_BYTES) + FOOTER_RESERVE_BYTES);
+    while (*end < build->limit && object->len < REMOTE_SEGMENT_BYTES) {
+        struct store_read_query query = {.offset = *end,
+                                         .end_offset = build->limit,
+                                         .max_bytes =
+                                             (uint32_t)(REMOTE_SEGMENT_BYTES - object->len),
+                                         .min_one = true};
+        struct store_read read;
+        size_t at = object->len;
+        TRY(store_log_read(log, &query, &read));
+        bool fits = at == 0 || read.length <= query.max_bytes;
+        enum err e = fits ? store_read_copy(&read, buf_extend(object, read.length)) : ERR_NONE;
+        store_read_done(&read);
+        if (e != ERR_NONE || !fits) {
+            return e;
+        }
+        if (read.length == 0) {
+            *end = build->limit; /* compaction has left a gap */
+        }
+        TRY(keep_whole_batches(object, at, end));
+    }
+    return *end <= build->limit ? ERR_NONE : ERR_CORRUPT;
+}
+
+static void read_view(void *arg, struct store_log *log)
+{
+    struct tiered_build *build = arg;
+    build->result = read_batches(build, log);
+}
+
+static void run_read(void *arg)
+{
+    struct tiered_build *build = arg;
+    system_lower_thread_priority();
+    store_view_run(build->view, read_view, build);
+    if (build->result == ERR_NONE) {
+        build->result = replica_snapshot_advance(&build->producers, buf_slice(&build->built.object),
+                                                 build->built.segment.end_offset);
+    }
+}
+
+/* ---- sealing ---- */
+
+static void run_seal(void *arg)
+{
+    struct tiered_build *build = arg;
+    struct remote_state state = {.epochs = (const void *)build->epochs.data,
+                                 .epoch_count = build->epochs.len / sizeof(struct remote_epoch),
+                                 .aborted = (const void *)build->aborted.data,
+                                 .aborted_count =
+                                     build->aborted.len / sizeof(struct store_aborted_txn),
+                                 .producers = build->producers.entries,
+                                 .producer_count = build->producers.count};
+    system_lower_thread_priority();
+    build->result = remote_segment_seal(&build->built.object, &state, &build->built.segment);
+}
+
+static void on_sealed(void *arg)
+{
+    struct tiered_build *build = arg;
+    finish(build, build->result);
+}
+
+/* ---- what the replica knows ---- */
+
+/* The leader's own state says which producers have expired. */
+static void drop_expired_producers(struct tiered_build *build)
+{
+    struct store_snapshot *snapshot = &build->producers;
+    size_t kept = 0;
+    for (size_t i = 0; i < snapshot->count; i++) {
+        const struct store_producer_entry *entry = &snapshot->entries[i];
+        if (entry->txn_first_offset >= 0 ||
+            producers_find(&build->replica->producers, entry->producer_id) != NULL) {
+            snapshot->entries[kept++] = *entry;
+        }
+    }
+    snapshot->count = kept;
+}
+
+static void add_epochs(struct tiered_build *build)
+{
+    const struct store_log *log = build->replica->log;
+    int64_t end = build->built.segment.end_offset;
+    struct remote_epoch last = {-1, -1};
+    if (build->epochs.len > 0) {
+        memcpy(&last, build->epochs.data + build->epochs.len - sizeof last, sizeof last);
+    }
+    for (uint32_t i = 0; i < store_log_epoch_count(log); i++) {
+        struct remote_epoch next = {0};
+        store_log_epoch_get(log, i, &next.epoch, &next.start_offset);
+        if (next.epoch > last.epoch && next.start_offset > last.start_offset &&
+            next.start_offset < end) {
+            buf_put(&build->epochs, &next, sizeof next);
+            last = next;
+        }
+    }
+    build->built.end_epoch = last.epoch;
+}
+
+static void add_aborted(void *list, const struct store_aborted_txn *txn)
+{
+    buf_put(list, txn, sizeof *txn);
+}
+
+static enum err list_aborted(struct tiered_build *build)
+{
+    const struct remote_segment *segment = &build->built.segment;
+    buf_reset(&build->aborted);
+    return store_log_aborted(build->replica->log, segment->base_offset, segment->end_offset,
+                             add_aborted, &build->aborted);
+}
+
+/* Is the result of the thread's step valid? */
+static enum err check_step(struct tiered_build *build)
+{
+    struct replica *r = build->replica;
+    if (r == NULL || !replica_is_online(r) || !store_log_view_done(r->log, build->view)) {
+        return ERR_BUSY;
+    }
+    return build->result;
+}
+
+static void maybe_seal(struct tiered_build *build, enum err e)
+{
+    if (e != ERR_NONE) {
+        finish(build, e);
+        return;
+    }
+    drop_expired_producers(build);
+    add_epochs(build);
+    build->built.segment.copied_ms = net_wall_ms(build->tiered->broker->loop);
+    net_work_on(build->tiered->threads, run_seal, on_sealed, build);
+}
+
+static void prefetch_view(void *arg, struct store_log *log)
+{
+    store_log_prefetch_aborted(log, &((struct tiered_build *)arg)->index_blocks);
+}
+
+static void run_prefetch(void *arg)
+{
+    store_view_run(((struct tiered_build *)arg)->view, prefetch_view, arg);
+}
+
+static void on_prefetched(void *arg)
+{
+    enum err e = check_step(arg);
+    maybe_seal(arg, e == ERR_NONE ? list_aborted(arg) : e);
+}
+
+static void take_view(struct tiered_build *build, uint32_t segments_max)
+{
+    const struct replica *r = build->replica;
+    store_view_free(build->view);
+    build->view = store_log_view(
+        r->log, max_i64(build->built.segment.base_offset, replica_local_start(r)), segments_max);
+}
+
+static void on_read(void *arg)
+{
+    struct tiered_build *build = arg;
+    const struct remote_segment *segment = &build->built.segment;
+    enum err e = check_step(build);
+    if (e == ERR_NONE) {
+        store_log_nowait_begin(build->replica->log);
+        e = list_aborted(build);
+        (void)store_log_nowait_end(build->replica->log);
+    }
+    if (e != ERR_WOULD_BLOCK) {
+        maybe_seal(build, e);
+        return;
+    }
+    buf_reset(&build->index_blocks);
+    build->result = store_log_aborted_blocks(build->replica->log, segment->base_offset,
+                                             segment->end_offset, &build->index_blocks);
+    take_view(build, 1);
+    net_work_on(build->tiered->threads, run_prefetch, on_prefetched, build);
+}
+
+/* ---- life ---- */
+
+struct tiered_build *tiered_build_new(struct tiered_leader *leader, int64_t base_offset,
+                                      const struct remote_state *before, tiered_built_fn *done,
+                                      void *arg)
+{
+    struct tiered_build *build = MEM_NEW(struct tiered_build);
+    build->tiered = leader->tiered;
+    build->replica = leader->replica;
+    build->done = done;
+    build->arg = arg;
+    build->built.segment.end_offset = base_offset;
+    build->producers = (struct store_snapshot){
+        .offset = base_offset,
+        .entries = mem_zalloc(before->producer_count + 1, sizeof *before->producers),
+        .count = before->producer_count};
+    for (size_t i = 0; i < before->producer_count; i++) {
+        build->producers.entries[i] = before->producers[i];
+    }
+    for (size_t i = 0; i < before->epoch_count; i++) {
+        bool is_deleted = i + 1 < before->epoch_count &&
+                          before->epochs[i + 1].start_offset <= replica_log_start(leader->replica);
+        if (!is_deleted) {
+            buf_put(&build->epochs, &before->epochs[i], sizeof before->epochs[i]);
+        }
+    }
+    return build;
+}
+
+void tiered_build_next(struct tiered_build *build, int64_t limit)
+{
+    int64_t base_offset = build->built.segment.end_offset;
+    ASSERT(!build->running);
+    ASSERT(base_offset < limit);
+    buf_fini(&build->built.object);
+    build->built.segment = (struct remote_segment){
+        .base_offset = base_offset,
+        .end_offset = max_i64(base_offset, replica_local_start(build->replica))};
+    take_view(build, REPLICA_VIEW_SEGMENTS);
+    build->limit = min_i64(limit, store_view_end(build->view));
+    build->running = true;
+    build->tiered->building++;
+    net_work_on(build->tiered->threads, run_read, on_read, build);
+}
+
+void tiered_build_free(struct tiered_build *build)
+{
+    if (build != NULL && build->running) {
+        build->replica = NULL;
+    } else if (build != NULL) {
+        destroy(build);
+    }
+}

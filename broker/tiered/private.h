@@ -1,0 +1,159 @@
+/* What the files of a tiered partition's leader share.
+ *
+ * A leader is checked each task interval and after each event. A check compares the pointer, the
+ * log and the settings, and starts or continues what is due:
+ *
+ *   change.c  commits changes, one at a time
+ *   trim.c    raises the log start, and drops what lies below it
+ *   copy.c    uploads what build.c makes of the log
+ *   sweep.c   deletes the objects that nothing refers to
+ *
+ * What has failed is tried again in the next task interval. */
+#ifndef BROKER_TIERED_PRIVATE_H
+#define BROKER_TIERED_PRIVATE_H
+
+#include "base/prng.h"
+#include "broker/link/remote.h"
+#include "broker/replica/log/remote.h"
+#include "broker/tiered/tiered.h"
+
+struct broker_tiered {
+    struct broker *broker;
+    struct tiered_cache *cache; /* NULL: this broker has no store */
+    struct broker_remote *link;
+    struct prng random;
+    struct list leaders;
+    struct list awake;            /* leaders that wait for their check */
+    struct net_timer check_timer; /* runs those checks */
+    struct net_timer task_timer;  /* set while there are leaders */
+
+    /* Of copy.c, build.c and change.c. */
+    struct net_work_queue *threads;
+    struct list copies; /* that wait for their turn to build a segment */
+    struct broker_throttle throttle;
+    int building;
+    int uploads;
+    int64_t upload_bytes;
+
+    /* Of sweep.c. */
+    struct list sweeps; /* leaders that wait for their turn to list */
+    int listing;
+};
+
+/* One kind of a leader's work. */
+struct tiered_task {
+    bool rests;   /* it has failed in this task interval */
+    bool failing; /* the last attempt has failed, which is logged once */
+};
+
+/* Lives for one leader epoch. */
+struct tiered_leader {
+    struct broker_tiered *tiered;
+    struct replica *replica;
+    int32_t epoch;
+    int64_t since_ms; /* wall clock */
+    struct list in_leaders;
+    struct list in_awake;
+
+    struct {
+        struct list open;
+        struct list queue; /* to be committed; the first is under way */
+        struct broker_remote_commit sent;
+        struct tiered_change *sender; /* NULL: it was freed */
+        bool awaited;                 /* `sent` was not refused, and is not in the image yet */
+        int64_t drops_segments;       /* by `sent` */
+        int64_t drops_bytes;
+        struct buf released; /* ids of freed changes that the sweep must still spare */
+        int64_t seen_version;
+        int64_t seen_offset; /* of the first image that had this version and this leader */
+    } changes;
+
+    struct {
+        struct tiered_task task;
+        struct tiered_change *change;
+        enum tiered_edit_kind kind;
+        struct tiered_wait wait;
+        /* What retention needs of a manifest, so that an idle partition downloads nothing. */
+        struct metadata_object_id of_manifest;
+        struct remote_segment oldest;
+        int64_t newest_ms;
+    } trim;
+
+    struct {
+        struct tiered_task task;
+        struct tiered_copy *running;
+        bool may_be_overdue;     /* the age has not been checked in this task interval */
+        int64_t copied_up_to_ms; /* all that was committed before is copied; −1: unknown */
+        int64_t mark_offset;     /* the high watermark at mark_ms; −1: none */
+        int64_t mark_ms;
+        int64_t lag_bytes; /* behind lag_from */
+        int64_t lag_from;
+    } copy;
+
+    struct {
+        struct tiered_task task;
+        struct tiered_sweep *running;
+        struct list in_queue;
+        bool listing;
+        int64_t due_ms;
+        /* Dropped from the list in this leader epoch, and not deleted yet. */
+        int64_t dropped_segments;
+        int64_t dropped_bytes;
+        int64_t foreign_keys; /* in the last listing */
+    } sweep;
+};
+
+/* Has the leader checked soon. */
+static inline void tiered_leader_wake(struct tiered_leader *leader)
+{
+    if (list_empty(&leader->in_awake)) {
+        list_add_tail(&leader->tiered->awake, &leader->in_awake);
+        net_timer_set(&leader->tiered->check_timer, 0);
+    }
+}
+
+static inline const struct metadata_remote *tiered_pointer(const struct tiered_leader *leader)
+{
+    return &leader->replica->remote->pointer;
+}
+
+/* ---- task.c ---- */
+
+/* Notes the outcome of an attempt. `what` is logged when the task begins to fail. */
+void tiered_task_ended(struct tiered_leader *leader, struct tiered_task *task, const char *what,
+                       enum err e);
+
+/* tiered_cache_manifest() for the leader's partition. ERR_CONFIG: the broker has no store. */
+enum err tiered_leader_manifest(struct tiered_leader *leader, enum remote_kind kind,
+                                struct metadata_object_id id, struct tiered_wait *wait,
+                                const struct remote_manifest **out) MUST_USE;
+
+/* store_log_expired_end() that waits for no disk: what is not loaded yet counts in a later check.
+ */
+int64_t tiered_leader_expired_end(struct tiered_leader *leader, struct store_retention retention,
+                                  int64_t from);
+
+/* ---- the parts; `stop` ends all their work when the leader epoch ends ---- */
+
+void tiered_changes_check(struct tiered_leader *leader);
+void tiered_changes_stop(struct tiered_leader *leader);
+
+/* Could a pointer that the running sweep has not seen refer to this object of the leader's? */
+bool tiered_changes_hold(const struct tiered_leader *leader, struct metadata_object_id id);
+
+void tiered_trim_start(struct tiered_leader *leader);
+void tiered_trim_check(struct tiered_leader *leader);
+void tiered_trim_stop(struct tiered_leader *leader);
+
+/* Brings copied_up_to_ms and lag_bytes up to date. The replica is online. */
+void tiered_copy_measure(struct tiered_leader *leader);
+void tiered_copy_check(struct tiered_leader *leader);
+void tiered_copy_stop(struct tiered_leader *leader);
+
+/* Lets copies that wait build their next segments, as far as the limits allow. */
+void tiered_copies_admit(struct broker_tiered *tiered);
+
+void tiered_sweep_check(struct tiered_leader *leader);
+void tiered_sweep_stop(struct tiered_leader *leader);
+
+#endif
