@@ -18,7 +18,8 @@ set -euo pipefail
 
 # The programs: compilers, the generators of metadata records and messages, the libraries.
 libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev libssl-dev
-           libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev)
+           libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev
+           libcurl4-openssl-dev libexpat1-dev)
 build=(gcc binutils python3 protobuf-c-compiler "${libraries[@]}")
 # clang with its runtime: the fuzzer. The clients that end-to-end tests speak through, and the
 # codecs of kafka-python. A centre that gives out tickets of Kerberos. Small disks that fill up.

@@ -128,9 +128,11 @@ PURE_SYSTEM = {"arpa/inet.h", "assert.h", "ctype.h", "errno.h", "inttypes.h", "l
 # Headers of libraries: where they may be included. "tests" may include any of them.
 LIBRARIES = {
     r"event2/": ["lib/net/os/"],
-    r"openssl/": ["lib/net/", "lib/security/", "migrate/zookeeper_link"],
+    r"openssl/": ["lib/net/", "lib/security/", "lib/objects/s3/sign", "migrate/zookeeper_link"],
     r"jansson\.h": ["lib/store/", "lib/security/", "raft/node/", "migrate/", "controller/",
-                    "broker/", "cli/", "jepsen/check/"],
+                    "broker/", "cli/", "jepsen/check/", "lib/objects/s3/renewal"],
+    r"curl/": ["lib/objects/s3/libcurl"],
+    r"expat\.h": ["lib/objects/s3/xml"],
     r"(lz4\w*|zstd|snappy-c)\.h": ["proto/kafka/compress"],
     r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/scan"],
     r"xxhash\.h": ["lib/store/clean/", "broker/coordinator/state_records"],

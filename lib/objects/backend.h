@@ -53,6 +53,7 @@ struct objects_attempt {
     struct objects_request request;
     struct objects_outcome outcome;
     atomic_bool has_moved; /* set by the backend when bytes move; it extends the deadline */
+    size_t keys_deleted;   /* for the backend to resume a delete; kept between attempts */
     void *backend_data;
 };
 

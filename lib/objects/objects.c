@@ -334,8 +334,10 @@ static const char *whole_key(struct objects_op *op, const char *key)
 
 static struct objects_op *submit(struct objects_op *op)
 {
-    if (op->attempt.outcome.error != ERR_NONE) {
-        op->attempts = 1;
+    const struct objects_request *request = &op->attempt.request;
+    if (op->attempt.outcome.error != ERR_NONE ||
+        (request->verb == OBJECTS_DELETE && request->count == 0)) {
+        op->attempts = 1; /* it ends with this outcome, without the backend */
         net_timer_set(&op->deadline, 0);
     } else {
         net_timer_set(&op->deadline, op->store->timeout_ms);

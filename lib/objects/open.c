@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "metadata/settings/settings.h"
 #include "objects/directory.h"
+#include "objects/s3/s3.h"
 #include "objects/store.h"
 
 #define ENABLE "remote.log.storage.system.enable"
@@ -84,8 +85,7 @@ static enum err open_backend(const struct objects_options *options, const char *
         return ERR_NONE;
     }
     if (!has(settings, DIRECTORY)) {
-        buf_put_str(why, "this build has no S3 store; set " DIRECTORY);
-        return ERR_CONFIG;
+        return objects_s3_new(options, prefix, out, why);
     }
     if (names_s3(settings)) {
         settings_put_origin(settings, DIRECTORY, why);

@@ -30,8 +30,8 @@ TOOLS = ["bash", "busybox", "nc.openbsd"]
 APPLETS = """awk basename cat chmod chown cp cut date df dirname du echo env expr false find grep
     head hostname id kill ln ls mkdir mktemp mv netstat printf ps readlink rm sed seq sleep sort
     stat tail tar tee test timeout touch tr true uname wc wget which whoami xargs""".split()
-# OpenSSL loads it for the PKCS #12 files of older Java.
-MODULES = ["ossl-modules/legacy.so"]
+# Loaded at run time: by OpenSSL for the PKCS #12 files of older Java, and by the S3 store.
+MODULES = ["ossl-modules/legacy.so", "libcurl.so.4"]
 USER = 1000
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 # The group root may write too: that is the group of a container that is given an arbitrary user.

@@ -49,4 +49,4 @@ $(O)/tests/%: private ALL_LDFLAGS += $(addprefix -B,$(wildcard /usr/libexec/mold
 endif
 ALL_LDFLAGS := $(strip $(FLAGS_$(V)) $(LINK_$(V)) -pthread -Wl,--as-needed $(LINKER) $(CFLAGS) $(LDFLAGS))
 LDLIBS := -levent_core -levent_extra -levent_openssl -levent_pthreads -lprotobuf-c -ljansson -lpcre2-8 \
-          -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lm
+          -lssl -lcrypto -lgssapi_krb5 -lz -llz4 -lzstd -lsnappy -lisal -lexpat -lm
