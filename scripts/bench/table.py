@@ -29,11 +29,13 @@ Parts, for --only:
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
+  grow        a fourth broker gets its share of --grow-gb, with tiers and without; only craft
   xfs         fleet, fleet-sync and tail on new clusters on a loop mount of XFS; needs root
 """
 import argparse
 import contextlib
 import os
+import shutil
 import signal
 import statistics
 import subprocess
@@ -44,6 +46,7 @@ from functools import partial
 from math import inf
 
 import fleet
+import fourth_broker
 import measure
 import workers
 from bench import Craft
@@ -256,6 +259,19 @@ class Bench:
             for name in "fleet", "fleet-sync", "tail":
                 self.shared_parts("xfs-")[name]()
 
+    def grow(self) -> None:
+        gb, Cluster.data = self.options.grow_gb, self.options.data
+        needed = fourth_broker.space_needed(gb)
+        if shutil.disk_usage(Cluster.data).free < needed:
+            self.say(f"SKIPPED grow: --grow-gb {gb:g} needs {needed / 1e9:.0f} GB of free space")
+            return
+        for name in "grow-local", "grow-tiered":
+            cluster = fourth_broker.FourBrokers(self.options.bin)
+            with self.running([cluster]), self.surviving(name):
+                figures = fourth_broker.measure(cluster, gb, tiered=name == "grow-tiered")
+                self.results[name] = {"craft": [figures]}
+                self.show(name)
+
     def run(self, wanted: list[str]) -> None:
         parts = self.shared_parts()
         if set(wanted) & set(parts):
@@ -263,7 +279,7 @@ class Bench:
                 for name in wanted:
                     if name in parts:
                         parts[name]()
-        for name, part in ("tls", self.tls), ("xfs", self.xfs):
+        for name, part in ("tls", self.tls), ("grow", self.grow), ("xfs", self.xfs):
             if name in wanted:
                 with self.surviving(name):
                     part()
@@ -282,6 +298,8 @@ def read_options() -> argparse.Namespace:
                         help="seconds of fleet for cold JVMs; no other warm-up is longer")
     parser.add_argument("--rate", type=int, help="records a second, from producer to consumer")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
+    parser.add_argument("--grow-gb", type=float, default=20,
+                        help="records of the part grow; it needs 2.5 times as much free space")
     parser.add_argument("--data", default=BENCH_DIR, help="a directory")
     parser.add_argument("--json", help="a file for the figures of all runs")
     parser.add_argument("--short", action="store_true",
@@ -308,7 +326,7 @@ def main() -> None:
     measure.SETTINGS["log.initial.task.delay.ms"] = 1000
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "tls", "xfs"]
+    known = [*bench.shared_parts(), "tls", "grow", "xfs"]
     wanted = options.only.split(",") if options.only else known
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")
