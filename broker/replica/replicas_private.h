@@ -6,6 +6,7 @@
 
 #include "base/histogram.h"
 #include "base/map.h"
+#include "broker/replica/logdir/checkpoint.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/idle_files.h"
 #include "broker/replica/replicas.h"
@@ -34,13 +35,6 @@ struct replicas_checkpoint {
     int64_t recovery_point;
     int64_t log_start;
     int64_t compacted; /* −1: it is in none of them */
-};
-
-/* Waits until the checkpoints of a directory say what is so now, durably. */
-struct replicas_checkpoint_wait {
-    struct list node; /* alone: does not wait */
-    struct broker_dir *dir;
-    void (*written)(struct replicas_checkpoint_wait *wait);
 };
 
 /* A thread has files of a log directory by their names. */
@@ -113,10 +107,6 @@ enum err replicas_checkpoints_read(struct broker_dir *dir) MUST_USE;
 void replicas_checkpoints_start(struct broker *broker);
 void replicas_checkpoints_stop(struct broker *broker);
 enum err replicas_checkpoints_write(struct broker_dir *dir) MUST_USE;
-
-/* Has them written soon, in the background, once for all who wait. On a full disk that takes until
- * there is room. */
-void replicas_checkpoint_wait(struct broker_dir *dir, struct replicas_checkpoint_wait *wait);
 
 /* A log of that name has left the directory. The files are written without it in the background. */
 void replicas_checkpoint_gone(struct broker_dir *dir, const char *name);

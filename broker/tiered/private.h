@@ -35,6 +35,10 @@ struct broker_tiered {
     int uploads;
     int64_t upload_bytes;
 
+    /* Of recall.c. */
+    struct list recalls; /* that have a segment to download; the first does */
+    bool stopped;        /* the threads take no more work */
+
     /* Of sweep.c. */
     struct list sweeps; /* leaders that wait for their turn to list */
     int listing;

@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/private.h"
+#include "broker/tiered/rebuild.h"
+#include "broker/tiered/recall.h"
 #include "objects/objects.h"
 
 enum {
@@ -163,6 +165,8 @@ void broker_tiered_notify(struct replica *r, enum broker_news news)
     } else if (news == BROKER_NEWS_REMOTE || news == BROKER_NEWS_READY) {
         see_remote(tiered, r);
     }
+    tiered_rebuild_notify(r, news);
+    tiered_recall_notify(r, news);
     if (news == BROKER_NEWS_GOES && tiered->cache != NULL) {
         struct remote_partition partition = tiered_partition(r);
         tiered_cache_forget(tiered->cache, &partition);
@@ -205,6 +209,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     list_init(&tiered->awake);
     list_init(&tiered->copies);
     list_init(&tiered->sweeps);
+    list_init(&tiered->recalls);
     net_timer_init(&tiered->check_timer, broker->loop, check_awake, tiered);
     net_timer_init(&tiered->task_timer, broker->loop, begin_interval, tiered);
     if (broker->objects != NULL) {
@@ -224,6 +229,12 @@ void broker_tiered_stop(struct broker *broker)
     {
         stop_leader(LIST_ENTRY(node, struct tiered_leader, in_leaders));
     }
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        tiered_rebuild_notify(r, BROKER_NEWS_GOES);
+        tiered_recall_notify(r, BROKER_NEWS_GOES);
+    }
+    tiered->stopped = true;
     net_work_queue_free(tiered->threads);
     net_timer_stop(&tiered->check_timer);
     net_timer_stop(&tiered->task_timer);

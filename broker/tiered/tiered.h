@@ -3,6 +3,8 @@
  *
  *   cache.h   manifests, footers and blocks, downloaded once
  *   change.h  how a leader changes the list of remote segments
+ *   rebuild.h the download before a log is rebuilt
+ *   recall.h  the way back to local disks
  *
  * Everything here runs on the main loop, and never waits for the store or a disk. */
 #ifndef BROKER_TIERED_TIERED_H

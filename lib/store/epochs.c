@@ -102,10 +102,10 @@ void epochs_assign(struct epochs *x, int32_t epoch, int64_t start)
     changed(x);
 }
 
-void epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
+bool epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
 {
     if (x->count > 0 && (x->at[0].epoch < epoch || x->at[0].start <= start)) {
-        return;
+        return false;
     }
     if (x->count == 0 || x->at[0].epoch > epoch) {
         push(x, epoch, start);
@@ -113,6 +113,7 @@ void epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
     }
     x->at[0] = (struct epoch_entry){start, epoch};
     changed(x);
+    return true;
 }
 
 void epochs_lead(struct epochs *x, int32_t epoch, int64_t start)

@@ -37,8 +37,8 @@ void epochs_print(const struct epochs *x, struct buf *out);
  * smaller in both) are forgotten. */
 void epochs_assign(struct epochs *x, int32_t epoch, int64_t start);
 
-/* The same in front of the oldest entry, which may begin earlier then. Anything else is ignored. */
-void epochs_prepend(struct epochs *x, int32_t epoch, int64_t start);
+/* The same in front of the oldest entry, which may begin earlier then. False: it is not older. */
+bool epochs_prepend(struct epochs *x, int32_t epoch, int64_t start);
 
 /* The log's owner leads from now on, and writes `epoch` from `start` on, where the log ends. That
  * is known beside the list until a batch of another epoch comes: who led without a write may follow

@@ -9,20 +9,15 @@ void store_log_keep_epochs(struct store_log *log, int64_t offset)
     log_cut_epochs(log);
 }
 
-void store_log_prepend_epochs(struct store_log *log, const struct store_epoch *epochs, size_t count)
+bool store_log_prepend_epoch(struct store_log *log, int32_t epoch, int64_t start_offset)
 {
-    for (size_t i = count; i-- > 0;) {
-        if (epochs[i].start_offset < log->end) {
-            epochs_prepend(&log->epochs, epochs[i].epoch, epochs[i].start_offset);
-        }
-    }
+    return start_offset < log->end && epochs_prepend(&log->epochs, epoch, start_offset);
 }
 
 void store_log_inherit_epochs(struct store_log *log, const struct store_log *original)
 {
     for (uint32_t i = original->epochs.count; i-- > 0;) {
-        const struct epoch_entry *entry = &original->epochs.at[i];
-        store_log_prepend_epochs(log, &(struct store_epoch){entry->epoch, entry->start}, 1);
+        store_log_prepend_epoch(log, original->epochs.at[i].epoch, original->epochs.at[i].start);
     }
     store_log_keep_epochs(log, original->epochs_from);
 }
@@ -44,7 +39,9 @@ enum err store_log_restart(struct store_log *log, const struct store_prefix *pre
 {
     ASSERT(log->flushes == 0);
     TRY(remove_all(log, prefix->end_offset));
-    store_log_prepend_epochs(log, prefix->epochs, prefix->epoch_count);
+    for (size_t i = prefix->epoch_count; i-- > 0;) {
+        store_log_prepend_epoch(log, prefix->epochs[i].epoch, prefix->epochs[i].start_offset);
+    }
     log->epochs.unsynced = true;
     TRY(store_log_flush(log));
     TRY(store_snapshot_write(log->fs, log->dir, prefix->end_offset, prefix->producers,
@@ -54,7 +51,7 @@ enum err store_log_restart(struct store_log *log, const struct store_prefix *pre
 
 bool store_log_is_synced(const struct store_log *log, int64_t offset)
 {
-    return log->recovery_point >= offset && log->flushes == 0 && !log->epochs.unsynced &&
+    return log->recovery_point >= offset && !log->epochs.unsynced &&
            log->dir_synced == log->dir_version;
 }
 

@@ -24,9 +24,9 @@ struct store_prefix {
  * list may lack old epochs, but none between two that it has. */
 void store_log_keep_epochs(struct store_log *log, int64_t offset);
 
-/* Adds those epochs that are older than the known ones. They must reach up to those. */
-void store_log_prepend_epochs(struct store_log *log, const struct store_epoch *epochs,
-                              size_t count);
+/* Adds the epoch before the oldest known one, or lets that begin earlier. False: it is neither, and
+ * nothing has changed. So call it for a whole list, from the newest epoch on. */
+bool store_log_prepend_epoch(struct store_log *log, int32_t epoch, int64_t start_offset);
 
 /* The same with those of a log that this one is a copy of. */
 void store_log_inherit_epochs(struct store_log *log, const struct store_log *original);

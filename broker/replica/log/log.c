@@ -10,6 +10,7 @@
 #include "broker/replica/log/producers.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/compress.h"
+#include "store/prefix.h"
 
 /* ---- producer state ---- */
 
@@ -168,6 +169,9 @@ void replica_log_replace(struct replica *r, struct store_log *log, struct broker
     replica_flush_detach(r);
     if (r->part.role == PARTITION_ROLE_LEADER) {
         store_log_assign_epoch(log, r->part.state.leader_epoch);
+    }
+    if (r->remote != NULL) {
+        store_log_inherit_epochs(log, r->log);
     }
     replica_job_retire(r->dir, r->log, to);
     r->log = log;

@@ -261,18 +261,17 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                             const char *path,
                                             const struct replicas_checkpoint *known)
 {
-    return (struct store_log_options){
-        .files = r->broker->replicas->files,
-        .dir = path,
-        .config = replica_log_config(r),
-        .recovery_point = known ? known->recovery_point : 0,
-        .log_start_offset = known ? known->log_start : 0,
-        .clean = dir->clean,
-        .gapless = !r->config.compact && r->compaction.done_to < 0 &&
-                   (known == NULL || known->compacted < 0),
-        .keeps_epochs = metadata_remote(r->broker->image, r->topic_id, r->index) != NULL,
-        .now_ms = net_wall_ms(r->broker->loop),
-        .log = r->broker->log};
+    return (struct store_log_options){.files = r->broker->replicas->files,
+                                      .dir = path,
+                                      .config = replica_log_config(r),
+                                      .recovery_point = known ? known->recovery_point : 0,
+                                      .log_start_offset = known ? known->log_start : 0,
+                                      .clean = dir->clean,
+                                      .gapless = !r->config.compact && r->compaction.done_to < 0 &&
+                                                 (known == NULL || known->compacted < 0),
+                                      .keeps_epochs = replica_is_tiered(r),
+                                      .now_ms = net_wall_ms(r->broker->loop),
+                                      .log = r->broker->log};
 }
 
 /* Is it in the ISR, or has it been, without anybody taking its place since? */

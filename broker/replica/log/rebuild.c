@@ -15,48 +15,17 @@ enum { RETRY_MS = 500 /* without a descriptor or space left */ };
 
 /* ---- deciding ---- */
 
+/* NULL: none has been committed. */
 static const struct metadata_remote *pointer_of(const struct replica *r)
 {
-    return metadata_remote(r->broker->image, r->topic_id, r->index);
-}
-
-/* Two logs that have the same epoch at an offset are the same up to there. */
-static bool contradicts(const struct store_log *log, const struct metadata_remote *pointer)
-{
-    int64_t end = pointer->end_offset;
-    if (store_log_start_offset(log) >= end || store_log_end_offset(log) < end ||
-        pointer->end_epoch < 0) {
-        return false;
-    }
-    /* Compaction may have removed a whole epoch before this log was copied. But a leader that knew
-     * the pointer has vouched for everything below its own records. */
-    if (store_log_latest_epoch(log) >= pointer->manifest.leader_epoch &&
-        store_log_epoch_at(log, end - 1) < pointer->end_epoch) {
-        return false;
-    }
-    struct store_epoch_end own = store_log_epoch_end(log, pointer->end_epoch);
-    return own.epoch != pointer->end_epoch || own.end_offset < end;
-}
-
-static bool has_lost_producers(const struct replica *r, const struct metadata_remote *pointer)
-{
-    int64_t end = store_log_end_offset(r->log);
-    return r->producers.history_unknown && end > pointer->start_offset &&
-           end <= pointer->end_offset;
-}
-
-bool replica_agrees_with_remote(const struct replica *r)
-{
-    const struct metadata_remote *pointer = pointer_of(r);
-    return pointer == NULL || !metadata_remote_has_records(pointer) ||
-           (store_log_end_offset(r->log) >= pointer->end_offset && !contradicts(r->log, pointer) &&
-            !has_lost_producers(r, pointer));
+    return r->remote == NULL || r->remote->pointer.version == 0 ? NULL : &r->remote->pointer;
 }
 
 /* KIP-1023. */
 static bool skips_to_end(const struct replica *r)
 {
-    return (store_log_end_offset(r->log) == 0 || r->producers.history_unknown) &&
+    return r->remote->config.enabled &&
+           (store_log_end_offset(r->log) == 0 || r->producers.history_unknown) &&
            settings_bool(r->broker->settings, "follower.fetch.last.tiered.offset.enable");
 }
 
@@ -71,10 +40,10 @@ static const char *restart_reason(const struct replica *r, const struct metadata
     if (!metadata_remote_has_records(pointer)) {
         return NULL;
     }
-    if (contradicts(r->log, pointer)) {
+    if (replica_contradicts_pointer(r)) {
         return "the log has diverged from the remote part";
     }
-    if (has_lost_producers(r, pointer)) {
+    if (replica_has_lost_producers(r)) {
         return "the log is empty and has no producer snapshot";
     }
     if (is_behind && r->rebuild.requested) {
@@ -119,25 +88,18 @@ bool replica_rebuild_is_due(const struct replica *r, int32_t leader, int32_t lea
 
 void replica_rebuild_not_due(struct replica *r)
 {
-    const struct metadata_remote *pointer = pointer_of(r);
+    const struct metadata_remote *remote = replica_remote_part(r);
     r->rebuild.requested = false;
-    if (pointer != NULL && metadata_remote_has_records(pointer) &&
-        r->part.role != PARTITION_ROLE_LEADER && replica_agrees_with_remote(r)) {
-        int64_t committed = min_i64(pointer->end_offset, r->part.log_end_offset);
-        r->part.high_watermark = max_i64(r->part.high_watermark, committed);
+    if (remote != NULL && r->part.role != PARTITION_ROLE_LEADER && replica_matches_pointer(r)) {
+        r->part.high_watermark = max_i64(r->part.high_watermark, remote->end_offset);
     }
 }
 
 void replica_rebuild_check(struct replica *r)
 {
-    if (!replica_is_online(r) || r->job != NULL || r->broker->replicas->stopped) {
-        return;
-    }
-    const struct metadata_remote *pointer = pointer_of(r);
-    bool has_records = pointer != NULL && metadata_remote_has_records(pointer);
-    store_log_keep_epochs(r->log, has_records ? pointer->start_offset : INT64_MAX);
     const struct partition_state *state = &r->part.state;
-    if (r->part.suspended != replica_rebuild_is_due(r, state->leader, state->leader_epoch)) {
+    if (replica_is_online(r) && r->job == NULL && !r->broker->replicas->stopped &&
+        r->part.suspended != replica_rebuild_is_due(r, state->leader, state->leader_epoch)) {
         r->broker->replicas->log_ready(r);
     }
 }
@@ -150,9 +112,8 @@ bool replica_rebuild_is_wanted(const struct replica *r)
 
 void replica_rebuild_request(struct replica *r)
 {
-    const struct metadata_remote *pointer = pointer_of(r);
-    r->rebuild.requested = pointer != NULL && metadata_remote_has_records(pointer) &&
-                           store_log_end_offset(r->log) < pointer->end_offset;
+    const struct metadata_remote *pointer = replica_remote_part(r);
+    r->rebuild.requested = pointer != NULL && store_log_end_offset(r->log) < pointer->end_offset;
     replica_rebuild_check(r);
 }
 
@@ -169,9 +130,8 @@ static bool remembers_epoch(const struct store_log *log, int32_t epoch)
 bool replica_follower_must_rebuild(const struct replica *r, int64_t fetch_offset,
                                    int32_t last_epoch)
 {
-    const struct metadata_remote *pointer = r->remote == NULL ? NULL : pointer_of(r);
-    if (pointer == NULL || !metadata_remote_has_records(pointer) ||
-        fetch_offset > pointer->end_offset) {
+    const struct metadata_remote *pointer = replica_remote_part(r);
+    if (pointer == NULL || fetch_offset > pointer->end_offset) {
         return false;
     }
     if (fetch_offset == pointer->end_offset) {
@@ -295,8 +255,9 @@ static void done(struct replica_job *job)
                       rb->restarts ? rb->prefix.end_offset : r->part.high_watermark);
     replica_note_local_start(r, store_log_start_offset(job->log));
     log_info(r->broker->log, "replica", "log agrees with the remote part",
-             "partition=%s-%d start=%" PRId64 " end=%" PRId64 " producers=%zu markers=%d", r->topic,
-             r->index, replica_local_start(r), end, rb->prefix.producer_count, rb->markers);
+             "partition=%s-%d local_start=%" PRId64 " end=%" PRId64 " producers=%zu markers=%d",
+             r->topic, r->index, replica_local_start(r), end, rb->prefix.producer_count,
+             rb->markers);
     r->rebuild.requested = false;
     r->rebuild.markers_epoch = rb->leader_epoch;
     if (rb->restarts) {

@@ -16,13 +16,8 @@
 #define BROKER_REPLICA_LOG_REBUILD_H
 
 #include "broker/replica/replica.h"
-#include "metadata/remote.h"
 
 struct remote_state;
-
-/* Has the log reached the end of the remote part, in its lineage? True if there is no such part.
- * The replica is online. */
-bool replica_agrees_with_remote(const struct replica *r);
 
 /* At a leader: is this follower's fetch to get OFFSET_MOVED_TO_TIERED_STORAGE? Call it after the
  * check for divergence. */
@@ -44,7 +39,7 @@ void replica_rebuild_check(struct replica *r);
 /* Is it suspended, and waits for replica_rebuild()? */
 bool replica_rebuild_is_wanted(const struct replica *r);
 
-/* Rebuilds it with the state at the end of the image's pointer, which is copied.
+/* Rebuilds it with the state at the end of its pointer, which is copied.
  * False: the log is busy, try again shortly. */
 bool replica_rebuild(struct replica *r, const struct remote_state *state);
 

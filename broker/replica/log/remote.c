@@ -4,20 +4,41 @@
 #include "base/mem.h"
 #include "broker/replica/log/log.h"
 
-bool replica_matches_pointer(const struct replica *r)
+/* Two logs that have the same epoch at an offset are the same up to there. */
+bool replica_contradicts_pointer(const struct replica *r)
 {
     const struct metadata_remote *pointer = &r->remote->pointer;
-    if (r->part.log_end_offset < pointer->end_offset) {
+    int64_t end = pointer->end_offset;
+    if (store_log_start_offset(r->log) >= end || store_log_end_offset(r->log) < end) {
         return false;
     }
-    if (replica_local_start(r) >= pointer->end_offset) {
-        return true;
-    }
-    int32_t epoch = store_log_epoch_at(r->log, pointer->end_offset - 1);
+    int32_t epoch = store_log_epoch_at(r->log, end - 1);
     if (!metadata_remote_has_records(pointer)) {
-        return epoch <= pointer->end_epoch;
+        return epoch > pointer->end_epoch;
     }
-    return epoch == pointer->end_epoch || pointer->end_epoch < 0;
+    /* Compaction may have removed a whole epoch before this log was copied. But a leader that knew
+     * the pointer has vouched for everything below its own records. */
+    if (pointer->end_epoch < 0 ||
+        (epoch < pointer->end_epoch &&
+         store_log_latest_epoch(r->log) >= pointer->manifest.leader_epoch)) {
+        return false;
+    }
+    struct store_epoch_end own = store_log_epoch_end(r->log, pointer->end_epoch);
+    return own.epoch != pointer->end_epoch || own.end_offset < end;
+}
+
+bool replica_has_lost_producers(const struct replica *r)
+{
+    const struct metadata_remote *remote = replica_remote_part(r);
+    int64_t end = store_log_end_offset(r->log);
+    return remote != NULL && r->producers.history_unknown && end > remote->start_offset &&
+           end <= remote->end_offset;
+}
+
+bool replica_matches_pointer(const struct replica *r)
+{
+    return r->part.log_end_offset >= r->remote->pointer.end_offset &&
+           !replica_contradicts_pointer(r) && !replica_has_lost_producers(r);
 }
 
 void replica_note_local_start(struct replica *r, int64_t local_start)

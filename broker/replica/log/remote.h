@@ -82,6 +82,11 @@ static inline bool replica_is_tiered(const struct replica *r)
  * and `r->remote` is not NULL. */
 bool replica_matches_pointer(const struct replica *r);
 
+/* The reasons for a mismatch, besides being behind: the log has other records there; or it is
+ * empty, and lacks the producer state of the remote records before it. */
+bool replica_contradicts_pointer(const struct replica *r);
+bool replica_has_lost_producers(const struct replica *r);
+
 /* Sets both starts. To be called whenever the start of the local log has changed, also after
  * partition_set_log() and partition_truncated(), which are given the local start. */
 void replica_note_local_start(struct replica *r, int64_t local_start);

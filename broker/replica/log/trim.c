@@ -6,6 +6,7 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
 #include "broker/replica/log/remote.h"
+#include "store/prefix.h"
 
 /* Brings the next check of retention forward, for segments beyond REPLICA_REMOVALS_MAX. */
 static void remove_more_soon(struct broker *broker)
@@ -84,6 +85,20 @@ enum err replica_trim(struct replica *r, int64_t *offset)
 enum err replica_follow_start(struct replica *r, int64_t leader_start)
 {
     return raise_start(r, leader_start);
+}
+
+bool replica_may_lower_start(const struct replica *r)
+{
+    const struct broker_replicas *replicas = r->broker->replicas;
+    /* Moves from before a restart are known again when all logs are open. */
+    return replica_is_online(r) && r->job == NULL && !r->part.suspended && r->move == NULL &&
+           !r->compaction.running && replicas->all_open && !replicas->stopped;
+}
+
+void replica_lower_start(struct replica *r, int64_t offset)
+{
+    store_log_lower_start(r->log, offset);
+    replica_note_local_start(r, store_log_start_offset(r->log));
 }
 
 static void retention_failed(struct replica *r, enum err e)
@@ -206,6 +221,8 @@ void replica_follow_pointer(struct replica *r)
     if (r->remote == NULL || !replica_is_online(r) || r->broker->replicas->stopped) {
         return;
     }
+    store_log_keep_epochs(r->log,
+                          replica_is_tiered(r) ? r->remote->pointer.start_offset : INT64_MAX);
     int64_t offset = lowest_local_offset(r);
     if (offset > replica_local_start(r) && replica_matches_pointer(r)) {
         enum err e = raise_start(r, offset);

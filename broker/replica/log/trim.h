@@ -27,6 +27,11 @@ void replica_follow_remote(struct replica *r);
 /* Removes from the local log what the pointer allows. Call it when the log is there again. */
 void replica_follow_pointer(struct replica *r);
 
+/* For a recall: is the log online, and is nothing that depends on its first segment under way? Then
+ * its local start may become `offset`, or else the base of that segment. */
+bool replica_may_lower_start(const struct replica *r);
+void replica_lower_start(struct replica *r, int64_t offset);
+
 /* Removes segments that are older or more than the topic's settings allow, on leaders and followers
  * alike; nothing for a topic whose cleanup.policy has no "delete". One call removes a bounded
  * number and waits for no disk; the rest follows by itself. */

@@ -108,6 +108,8 @@ void move_end_swap(struct replica_move *move)
     move->renaming = NULL;
     mem_free(move->path);
     move->path = NULL;
+    mem_free(move->snapshots_dir);
+    move->snapshots_dir = NULL;
     mem_free(move->snapshot.entries);
     move->snapshot.entries = NULL;
     if (replica_op_is_queued(&move->swap)) {
@@ -154,7 +156,9 @@ void replica_move_changed(struct replica *r)
 void replica_move_cut(struct replica *r)
 {
     if (r->move != NULL) {
-        r->move->cut_to = min_i64(r->move->cut_to, r->part.log_end_offset);
+        /* After a rebuild nothing that was copied is of use, not even what lies below the end. */
+        int64_t end = r->part.suspended ? -1 : r->part.log_end_offset;
+        r->move->cut_to = min_i64(r->move->cut_to, end);
         replica_move_changed(r);
     }
 }
@@ -416,6 +420,11 @@ static void rename_log(void *arg)
 {
     struct replica_move *move = arg;
     move->result = store_log_prepare_writes(move->log);
+    if (move->result == ERR_NONE && move->snapshots_dir != NULL) {
+        move->result =
+            store_snapshots_copy(move->broker->fs, move->snapshots_dir,
+                                 store_log_base_offset(move->log), store_log_dir(move->log));
+    }
     if (move->result == ERR_NONE) {
         move->result = store_log_rename(move->log, move->path);
     }
@@ -480,6 +489,8 @@ static void rename_on(struct replica_move *move)
     struct replica *r = move->replica;
     move->renaming = replica_claim(r, move->view.to);
     move->path = replica_path_in(r, move->view.to);
+    /* The local part of a tiered log does not have all that recovery must know of producers. */
+    move->snapshots_dir = r->remote == NULL ? NULL : mem_strdup(store_log_dir(r->log));
     move->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log));
     work(move, rename_log, renamed);
 }

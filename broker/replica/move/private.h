@@ -54,6 +54,7 @@ struct replica_move {
     /* Set while a thread gives the future log the partition's name. That cannot be cancelled. */
     struct replica_claim *renaming;
     char *path;
+    char *snapshots_dir; /* to copy the producer snapshots from, or NULL */
     struct store_snapshot snapshot;
     enum err snapshot_result;
 };

@@ -166,7 +166,9 @@ static void recall_init(struct recall *r, uint64_t seed)
     ck_assert_int_eq(store_log_set_start(r->b.log, 60), ERR_NONE);
     store_log_keep_epochs(r->b.log, INT64_MAX);
     store_log_keep_epochs(r->b.log, 0);
-    store_log_prepend_epochs(r->b.log, epochs, ARRAY_LEN(epochs));
+    ck_assert(!store_log_prepend_epoch(r->b.log, 6, 60));
+    ck_assert(store_log_prepend_epoch(r->b.log, 4, 30));
+    ck_assert(store_log_prepend_epoch(r->b.log, 1, 0));
     ck_assert(!store_log_is_synced(r->b.log, 60));
     ck_assert_int_eq(store_log_flush(r->b.log), ERR_NONE);
     ck_assert(store_log_is_synced(r->b.log, END));
