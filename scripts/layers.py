@@ -106,6 +106,7 @@ PUBLIC = {
     "broker/throttle": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
+                      "logdir/checkpoint.h "
                       "log/producers.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",

@@ -18,7 +18,7 @@ static const char *const harmless[] = {
     /* A node that cannot register keeps trying, and is not ready meanwhile. */
     "initial.broker.registration.timeout.ms", "server.max.startup.time.ms",
     /* They tune or name the plug-ins of Kafka's tiered storage. */
-    "remote.*", "log.remote.*", "*local.retention.*", "follower.fetch.last.tiered.offset.enable",
+    "remote.*", "log.remote.*", "*local.retention.*",
     /* They configure a feature whose requests are refused. */
     "unstable.*",
     /* Apache Kafka 4 has dropped them, and they neither admit nor refuse a client or a record. */
