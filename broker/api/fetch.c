@@ -6,13 +6,15 @@
  *
  * A position that cannot be found without a disk is looked up by a thread
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
- * and then makes the pass again. */
+ * and then makes the pass again. It does not wait so for the object store (fetch_remote.c). */
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
 #include "broker/replica/log/read.h"
+#include "broker/replica/log/rebuild.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "daemon/door.h"
 #include "metadata/moves.h"
@@ -122,10 +124,15 @@ static enum err check_divergence(struct fetch *fetch, struct fetch_result *resul
     return ERR_NONE;
 }
 
-static enum err check_range(const struct fetch_result *result)
+static enum err check_range(const struct fetch *fetch, const struct fetch_result *result)
 {
-    const struct partition *part = &result->replica->part;
+    const struct replica *r = result->replica;
+    const struct partition *part = &r->part;
     int64_t offset = result->entry->fetch_offset;
+    if (r->remote != NULL && fetch_is_follower(fetch) &&
+        replica_follower_must_rebuild(r, offset, result->entry->last_fetched_epoch)) {
+        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE; /* in every version, as Apache Kafka does */
+    }
     return offset < part->log_start_offset || offset > partition_replication_end(part)
                ? ERR_OFFSET_OUT_OF_RANGE
                : ERR_NONE;
@@ -198,6 +205,10 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
                          const struct store_read_query *query)
 {
     struct replica *r = result->replica;
+    if (result->remote) {
+        fetch_remote_read(fetch, result, query);
+        return ERR_NONE;
+    }
     struct replica_read read = {.query = *query,
                                 .aborted = fetch->committed ? &result->aborted : NULL};
     enum err e = read_or_look_up(fetch, result, &fetch->lookups, &read, &result->read);
@@ -240,11 +251,12 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
         fetch->req->header.api_version < FETCH_VERSION_ZSTD) {
         return ERR_UNSUPPORTED_COMPRESSION_TYPE; /* older clients may not know it (KIP-110) */
     }
-    enum err e = check_divergence(fetch, result);
+    result->remote = replica_is_remote(r, result->entry->fetch_offset) && !fetch_is_follower(fetch);
+    enum err e = result->remote ? ERR_NONE : check_divergence(fetch, result);
     if (e != ERR_NONE || result->diverging) {
         return e == ERR_WOULD_BLOCK ? ERR_NONE : e;
     }
-    TRY(check_range(result));
+    TRY(check_range(fetch, result));
     if (result->read_at != BROKER_READ_AT_LEADER) {
         return ERR_NONE;
     }
@@ -331,6 +343,9 @@ static void finish(struct fetch *fetch)
     }
     drop_reads(fetch);
     drop_lookups(fetch);
+    if (fetch->remote != NULL) {
+        fetch_remote_end(fetch);
+    }
     mem_free(fetch->results);
     mem_free(fetch);
 }
@@ -435,6 +450,9 @@ static bool maybe_answer(struct fetch *fetch, bool ready)
         return true;
     }
     drop_reads(fetch);
+    if (fetch->remote != NULL) {
+        fetch_remote_limit_wait(fetch);
+    }
     if (!complete) {
         return false;
     }
@@ -500,6 +518,9 @@ static bool read_all(struct fetch *fetch, bool first_pass)
     int64_t room = fetch->max_bytes;
     bool answer_now = false;
     collect_due(fetch);
+    if (fetch->remote != NULL) {
+        fetch_remote_begin_pass(fetch->remote);
+    }
     for (size_t i = 0; i < fetch->count; i++) {
         struct fetch_result *result = &fetch->results[i];
         result->error = read_partition(fetch, result, room, first_pass);
@@ -511,7 +532,8 @@ static bool read_all(struct fetch *fetch, bool first_pass)
             fetch_entry_rest(result->entry);
         }
     }
-    return answer_now || fetch->max_bytes - room >= fetch->min_bytes;
+    return answer_now || fetch->max_bytes - room >= fetch->min_bytes ||
+           (fetch->remote != NULL && fetch_remote_has_records(fetch->remote));
 }
 
 /* ---- arrival ---- */
@@ -596,5 +618,8 @@ void broker_api_fetch(void *arg, struct net_request *req)
     net_request_on_close(req, on_gone, fetch);
     if (!fetch->lingers && fetch->min_bytes > 0) {
         net_timer_set(&fetch->timer, wait_ms);
+    }
+    if (fetch->remote != NULL) {
+        fetch_remote_limit_wait(fetch);
     }
 }

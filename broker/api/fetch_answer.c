@@ -3,6 +3,7 @@
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
+#include "broker/tiered/read.h"
 
 enum { FETCH_VERSION_STORAGE_ERROR = 6, FETCH_VERSION_PREFERRED = 11 };
 enum { FETCH_VERSION_LEADER = 12 /* CurrentLeader in errors */, FETCH_VERSION_ENDPOINTS = 16 };
@@ -21,11 +22,13 @@ struct net_file fetch_take_file(struct store_read *piece)
     struct store_read *read = MEM_NEW(struct store_read);
     *read = *piece;
     *piece = (struct store_read){0};
-    return (struct net_file){.fd = store_file_fd(read->file),
+    const struct store_memory *memory = store_file_in_memory(read->file);
+    return (struct net_file){.fd = memory == NULL ? store_file_fd(read->file) : -1,
                              .pos = (int64_t)read->position,
                              .len = read->length,
                              .release = release_read,
-                             .arg = read};
+                             .arg = read,
+                             .memory = memory == NULL ? NULL : memory->bytes.data + read->position};
 }
 
 bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result)
@@ -134,6 +137,10 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
         fill_aborted(fetch, result, out);
     }
     entry->answered_error = result->error != ERR_NONE;
+    if (result->error == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        out->high_watermark = result->replica->part.high_watermark;
+        out->log_start_offset = result->replica->part.log_start_offset;
+    }
     if (result->error != ERR_NONE) {
         out->preferred_read_replica =
             way == FETCH_WAY_PREFERRED ? new_leader(fetch, result).leader_id : -1;
@@ -156,6 +163,9 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
         *(fetch_is_follower(fetch) ? &counts->replicated_out : &counts->bytes_out) +=
             result->read.length;
         out->records = slice_of(WIRE_EXTERNAL, result->read.length);
+    }
+    if (result->remote) {
+        tiered_piece_sent(result->replica, &result->read);
     }
 }
 

@@ -12,6 +12,7 @@ struct fetch_result {
     struct replica *replica; /* NULL with most errors */
     enum err error;
     bool diverging;
+    bool remote; /* the consumer's offset is only in the object store */
     struct store_epoch_end diverging_end;
     struct store_read read;
     struct buf aborted;    /* for read_committed: the struct store_aborted_txn of `read` */
@@ -34,7 +35,8 @@ struct fetch {
     struct map lookups; /* struct replica_lookup, by entry key: kept until a pass needs no more */
     struct map epoch_lookups; /* the same, for the last batch of a follower without an epoch */
     size_t lookups_running;
-    bool woken_meanwhile; /* so their results may be too short */
+    struct fetch_remote *remote; /* NULL: no pass has met a remote partition */
+    bool woken_meanwhile;        /* so their results may be too short */
     bool timed_out;
     bool retry_deferred;
     bool lingers;   /* a leader has moved: the answer waits a moment for it */
@@ -46,6 +48,23 @@ static inline bool fetch_is_follower(const struct fetch *fetch)
 {
     return fetch_session_is_follower(fetch->session);
 }
+
+/* ---- fetch_remote.c ---- */
+
+/* Fills the result with what the cache has; the session's `woken` is called when it may have more.
+ * The other functions need `fetch->remote`. */
+void fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
+                       const struct store_read_query *query);
+void fetch_remote_begin_pass(struct fetch_remote *remote);
+
+/* Has this pass read any? They end with their block, so they do not wait for min.bytes. */
+bool fetch_remote_has_records(const struct fetch_remote *remote);
+
+/* After a pass that leaves the request parked: applies remote.fetch.max.wait.ms. */
+void fetch_remote_limit_wait(struct fetch *fetch);
+void fetch_remote_end(struct fetch *fetch);
+
+/* ---- the response ---- */
 
 /* fetch_answer.c: the piece as a range for net_reply_files(), which unpins it. */
 struct net_file fetch_take_file(struct store_read *piece);

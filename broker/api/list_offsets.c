@@ -1,10 +1,15 @@
 /* ListOffsets: the earliest, the latest, the one with the largest timestamp, or the first at or
- * after a time. The last two take threads, and the response waits for them. */
+ * after a time. The last two take threads, and the response waits for them.
+ *
+ * It waits for the object store for a limited time. A search by time then fails. An offset whose
+ * leader epoch is only in the store is returned without it, and much sooner, as consumers and
+ * followers need the log start whatever the state of the store. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
-#include "broker/replica/log/time_search.h"
 #include "broker/replica/log/txn.h"
+#include "broker/tiered/read.h"
+#include "broker/tiered/search.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/wire.h"
 
@@ -19,11 +24,12 @@ enum {
     LIST_VERSION_MAX_TIMESTAMP = 7,
     LIST_VERSION_EARLIEST_LOCAL = 8,
     LIST_VERSION_LATEST_TIERED = 9,
+    LIST_VERSION_TIMEOUT = 10,
     LIST_VERSION_PENDING_UPLOAD = 11
 };
 
 /* Of one request, so that one for all partitions does not fill the queue ahead of others. */
-enum { SEARCHES_MAX = 4 };
+enum { SEARCHES_MAX = 4, DOWNLOADS_MAX = 64 };
 
 #define QUESTION struct wire_list_offsets_request_topics_partitions
 #define ANSWER struct wire_list_offsets_response_topics_partitions
@@ -46,37 +52,6 @@ static bool is_supported(int64_t timestamp, int16_t version)
     default:
         return timestamp >= 0;
     }
-}
-
-/* A new leader's consumers may not be told what could still be lost: not until the high watermark
- * has reached the start of its epoch. */
-static enum err find_offset(struct replica *r, struct time_search *search, bool consumer,
-                            int64_t limit, ANSWER *out)
-{
-    enum err hidden =
-        consumer && !partition_offsets_known(&r->part) ? ERR_OFFSET_NOT_AVAILABLE : ERR_NONE;
-    switch (search->timestamp) {
-    case WIRE_OFFSETS_LATEST:
-        out->offset = hidden == ERR_NONE ? limit : -1;
-        return hidden;
-    case WIRE_OFFSETS_EARLIEST:
-    case WIRE_OFFSETS_EARLIEST_LOCAL:
-        out->offset = r->part.log_start_offset;
-        return ERR_NONE;
-    case WIRE_OFFSETS_LATEST_TIERED:
-    case WIRE_OFFSETS_EARLIEST_PENDING_UPLOAD:
-        return ERR_NONE; /* there is no tiered storage: no such offset */
-    default:
-        break;
-    }
-    struct time_found found;
-    TRY(time_search_step(search, r, &found));
-    if (found.offset < 0 || found.offset >= limit) {
-        return hidden;
-    }
-    out->offset = found.offset;
-    out->timestamp = found.timestamp;
-    return ERR_NONE;
 }
 
 /* How far who asks may read. */
@@ -102,17 +77,90 @@ struct listing {
     struct wire_list_offsets_response response;
     int next_topic; /* the first partition that was not begun */
     int next_partition;
-    int searches; /* that wait for a thread */
+    struct list waiting; /* struct lookup */
+    int searches;        /* of them: those that wait for a thread, */
+    int downloads;       /* and those that wait for the store */
+    int64_t search_until_ms;
+    int64_t epoch_until_ms;
 };
 
 /* A partition that was begun. */
 struct lookup {
+    struct list node;
     struct listing *listing;
     struct slice topic;
     const QUESTION *question;
     ANSWER *answer;
-    struct time_search search;
+    struct tiered_search *search; /* NULL: none has begun */
+    bool found;                   /* only the leader epoch is missing */
+    int *counted;                 /* in which count of the listing it waits */
+    struct tiered_wait wait;      /* for the leader epoch */
+    struct net_timer timer;       /* while it waits for the store */
 };
+
+static void lookup_free(struct lookup *lookup)
+{
+    list_remove(&lookup->node);
+    list_remove(&lookup->wait.node);
+    net_timer_stop(&lookup->timer);
+    tiered_search_free(lookup->search);
+    mem_free(lookup);
+}
+
+static void on_ready(void *arg);
+
+/* A new leader's consumers may not be told what could still be lost: not until the high watermark
+ * has reached the start of its epoch. */
+static enum err find_offset(struct lookup *lookup, struct replica *r, bool consumer, int64_t limit)
+{
+    const struct metadata_remote *remote = replica_remote_part(r);
+    ANSWER *out = lookup->answer;
+    enum err hidden =
+        consumer && !partition_offsets_known(&r->part) ? ERR_OFFSET_NOT_AVAILABLE : ERR_NONE;
+    switch (lookup->question->timestamp) {
+    case WIRE_OFFSETS_LATEST:
+        out->offset = hidden == ERR_NONE ? limit : -1;
+        return hidden;
+    case WIRE_OFFSETS_EARLIEST:
+        out->offset = r->part.log_start_offset;
+        return ERR_NONE;
+    case WIRE_OFFSETS_EARLIEST_LOCAL:
+        out->offset = tiered_local_start(r);
+        return ERR_NONE;
+    case WIRE_OFFSETS_LATEST_TIERED:
+        out->offset = remote != NULL ? remote->end_offset - 1 : -1;
+        return ERR_NONE;
+    case WIRE_OFFSETS_EARLIEST_PENDING_UPLOAD:
+        if (replica_is_tiered(r)) {
+            out->offset = remote != NULL ? remote->end_offset : r->part.log_start_offset;
+        }
+        return ERR_NONE;
+    default:
+        break;
+    }
+    if (lookup->search == NULL) {
+        lookup->search = tiered_search_new(lookup->question->timestamp, on_ready, lookup);
+    }
+    struct time_found found;
+    TRY(tiered_search_step(lookup->search, r, &found));
+    if (found.offset < 0 || found.offset >= limit) {
+        return hidden;
+    }
+    out->offset = found.offset;
+    out->timestamp = found.timestamp;
+    return ERR_NONE;
+}
+
+static enum err find_epoch(struct lookup *lookup, const struct replica *r)
+{
+    ANSWER *out = lookup->answer;
+    if (out->offset >= r->part.log_end_offset) {
+        out->leader_epoch = r->part.state.leader_epoch;
+        return ERR_NONE;
+    }
+    enum err e = tiered_epoch_at(r, out->offset, &lookup->wait, &out->leader_epoch);
+    return e == ERR_WOULD_BLOCK ? e : ERR_NONE;
+}
 
 static char *asked_key(struct listing *l, struct slice topic, int32_t index)
 {
@@ -146,7 +194,6 @@ static enum err answer_partition(struct lookup *lookup)
     struct listing *l = lookup->listing;
     struct slice topic = lookup->topic;
     const QUESTION *question = lookup->question;
-    ANSWER *out = lookup->answer;
     struct replica *r;
     const struct wire_list_offsets_request *request = l->req->body;
     if (is_repeated(l, topic, question->partition_index)) {
@@ -159,14 +206,32 @@ static enum err answer_partition(struct lookup *lookup)
     TRY(request->replica_id == REPLICA_DEBUGGING
             ? partition_check_epoch(&r->part, question->current_leader_epoch)
             : replica_check_leader(r, question->current_leader_epoch));
-    TRY(find_offset(r, &lookup->search, request->replica_id == REPLICA_CONSUMER,
-                    limit_of(r, request), out));
-    if (out->offset >= 0) {
-        out->leader_epoch = out->offset >= r->part.log_end_offset
-                                ? r->part.state.leader_epoch
-                                : store_log_epoch_at(r->log, out->offset);
+    if (!lookup->found) {
+        TRY(find_offset(lookup, r, request->replica_id == REPLICA_CONSUMER, limit_of(r, request)));
+        lookup->found = true;
     }
-    return ERR_NONE;
+    bool has_epoch = l->req->header.api_version >= LIST_VERSION_LEADER_EPOCH;
+    return has_epoch && lookup->answer->offset >= 0 ? find_epoch(lookup, r) : ERR_NONE;
+}
+
+/* ERR_WOULD_BLOCK unless its time for the store is up. */
+static enum err wait_on(struct lookup *lookup)
+{
+    struct listing *l = lookup->listing;
+    if (!lookup->found && !tiered_search_is_downloading(lookup->search)) {
+        lookup->counted = &l->searches;
+        return ERR_WOULD_BLOCK;
+    }
+    bool only_epoch = lookup->search == NULL;
+    int64_t left_ms =
+        (only_epoch ? l->epoch_until_ms : l->search_until_ms) - net_now_ms(l->broker->loop);
+    if (left_ms <= 0) {
+        tiered_reads(l->broker)->expired_listings += !lookup->found;
+        return lookup->found ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
+    }
+    lookup->counted = &l->downloads;
+    net_timer_set(&lookup->timer, left_ms);
+    return ERR_WOULD_BLOCK;
 }
 
 /* Frees the lookup when the partition's response is complete. */
@@ -174,37 +239,58 @@ static void step(struct lookup *lookup)
 {
     struct listing *l = lookup->listing;
     int16_t version = l->req->header.api_version;
-    enum err e = net_request_cancelled(l->req) ? ERR_CLOSED : answer_partition(lookup);
+    enum err e = answer_partition(lookup);
+    e = e == ERR_WOULD_BLOCK ? wait_on(lookup) : e;
     if (e == ERR_WOULD_BLOCK) {
-        l->searches++;
+        ++*lookup->counted;
         return;
     }
     if (e == ERR_OFFSET_NOT_AVAILABLE && version < LIST_VERSION_NOT_AVAILABLE) {
         e = ERR_LEADER_NOT_AVAILABLE; /* the older clients' word for "ask again" */
     }
     lookup->answer->error_code = err_wire(e);
-    if (version < LIST_VERSION_LEADER_EPOCH) {
-        lookup->answer->leader_epoch = -1; /* the field is not ignorable */
+    if (e != ERR_NONE) {
+        lookup->answer->offset = -1;
+        lookup->answer->timestamp = -1;
     }
-    time_search_fini(&lookup->search);
-    mem_free(lookup);
+    lookup_free(lookup);
 }
 
 static void go_on(struct listing *l);
 
-static void search_ready(void *arg)
+static void on_ready(void *arg)
 {
-    struct listing *l = ((struct lookup *)arg)->listing;
-    l->searches--;
-    step(arg);
+    struct lookup *lookup = arg;
+    struct listing *l = lookup->listing;
+    --*lookup->counted;
+    net_timer_stop(&lookup->timer);
+    list_remove(&lookup->wait.node);
+    step(lookup);
     go_on(l);
+}
+
+static void on_epoch_ready(struct tiered_wait *wait)
+{
+    on_ready(container_of(wait, struct lookup, wait));
+}
+
+static void on_gone(void *arg)
+{
+    struct listing *l = arg;
+    LIST_EACH(node, &l->waiting)
+    {
+        lookup_free(LIST_ENTRY(node, struct lookup, node));
+    }
+    map_fini(&l->asked);
+    net_request_close(l->req);
 }
 
 /* Begins further partitions, and replies when all are done. */
 static void go_on(struct listing *l)
 {
     const struct wire_list_offsets_request *request = l->req->body;
-    while (l->next_topic < request->topics_count && l->searches < SEARCHES_MAX) {
+    while (l->next_topic < request->topics_count && l->searches < SEARCHES_MAX &&
+           l->downloads < DOWNLOADS_MAX) {
         const struct wire_list_offsets_request_topics *topic = &request->topics[l->next_topic];
         int i = l->next_partition++;
         if (i >= topic->partitions_count) {
@@ -218,15 +304,31 @@ static void go_on(struct listing *l)
         lookup->question = &topic->partitions[i];
         lookup->answer = &l->response.topics[l->next_topic].partitions[i];
         lookup->answer->partition_index = lookup->question->partition_index;
-        lookup->search.timestamp = lookup->question->timestamp;
-        lookup->search.ready = search_ready;
-        lookup->search.arg = lookup;
+        lookup->wait.ready = on_epoch_ready;
+        list_init(&lookup->wait.node);
+        list_add_tail(&l->waiting, &lookup->node);
+        net_timer_init(&lookup->timer, l->broker->loop, on_ready, lookup);
         step(lookup);
     }
-    if (l->searches == 0) {
+    if (list_empty(&l->waiting)) {
         map_fini(&l->asked);
         net_reply(l->req, &l->response);
     }
+}
+
+static void set_deadlines(struct listing *l)
+{
+    const struct wire_list_offsets_request *request = l->req->body;
+    const struct settings *settings = l->broker->settings;
+    int64_t now_ms = net_now_ms(l->broker->loop);
+    int64_t timeout_ms =
+        l->req->header.api_version >= LIST_VERSION_TIMEOUT && request->timeout_ms > 0
+            ? request->timeout_ms
+            : settings_long(settings, "remote.list.offsets.request.timeout.ms");
+    timeout_ms = min_i64(timeout_ms, INT32_MAX);
+    l->search_until_ms = now_ms + timeout_ms;
+    l->epoch_until_ms =
+        now_ms + min_i64(timeout_ms, settings_int(settings, "remote.fetch.max.wait.ms"));
 }
 
 void broker_api_list_offsets(void *broker, struct net_request *req)
@@ -235,6 +337,9 @@ void broker_api_list_offsets(void *broker, struct net_request *req)
     struct listing *l = ARENA_NEW(&req->arena, struct listing);
     l->broker = broker;
     l->req = req;
+    list_init(&l->waiting);
+    set_deadlines(l);
+    net_request_on_close(req, on_gone, l);
     wire_init(wire_response(WIRE_API_LIST_OFFSETS), &l->response);
     l->response.topics =
         wire_new_array(&wire_msg_list_offsets_response_topics, &req->arena, request->topics_count);

@@ -22,6 +22,7 @@ enum {
     FETCH_VERSION = 12,
     LIST_OFFSETS_VERSION = 5,
     ANSWER_MS = 10000,
+    DOWNLOAD_WAIT_MS = 500, /* of a fetch whose records are on their way from the object store */
 };
 
 struct look {
@@ -36,7 +37,8 @@ struct look {
     int32_t leader;
     int64_t newest; /* begin so many offsets before the end; 0: where `records` says */
     bool uncommitted;
-    bool moved; /* what was asked for is not there: it begins with the oldest */
+    bool moved;                /* what was asked for is not there: it begins with the oldest */
+    int64_t download_until_ms; /* 0: it does not wait for the object store */
     struct console_records records;
     int64_t start; /* of the log; −1: not known */
     int64_t end;
@@ -201,6 +203,31 @@ static void on_opened(void *arg)
     }
 }
 
+/* An empty response in front of the end means that the records are only in the object store. */
+static void take_fetched(struct look *look, struct net_response *raw)
+{
+    int64_t now_ms = net_now_ms(look->console->broker->loop);
+    look->start = look->fetched->log_start_offset;
+    look->end =
+        look->uncommitted ? look->fetched->high_watermark : look->fetched->last_stable_offset;
+    if (look->fetched->records.len > 0 || look->records.next >= look->end) {
+        look->download_until_ms = 0;
+        look->kept = net_response_take(raw);
+        net_work_on(look->console->work, open_records, on_opened, look);
+        return;
+    }
+    if (look->download_until_ms == 0) {
+        look->download_until_ms = now_ms + ANSWER_MS;
+    }
+    if (now_ms < look->download_until_ms) {
+        fetch(look);
+    } else {
+        refuse(look, NET_HTTP_UNAVAILABLE,
+               "These messages are in the object store, and the partition's leader could not read "
+               "them in time. Try again; craft doctor tells the state of the store.");
+    }
+}
+
 static void on_fetched(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     struct look *look = arg;
@@ -224,11 +251,7 @@ static void on_fetched(void *arg, enum err e, const void *response, struct net_r
     } else if (e != ERR_NONE) {
         refuse_error(look, e);
     } else {
-        look->start = look->fetched->log_start_offset;
-        look->end =
-            look->uncommitted ? look->fetched->high_watermark : look->fetched->last_stable_offset;
-        look->kept = net_response_take(raw);
-        net_work_on(look->console->work, open_records, on_opened, look);
+        take_fetched(look, raw);
     }
 }
 
@@ -247,6 +270,8 @@ static void fetch(struct look *look)
     struct wire_fetch_request request;
     wire_init(&wire_msg_fetch_request, &request);
     request.max_bytes = FETCH_BYTES;
+    request.min_bytes = 1;
+    request.max_wait_ms = look->download_until_ms != 0 ? DOWNLOAD_WAIT_MS : 0;
     request.isolation_level = !look->uncommitted;
     request.session_epoch = -1; /* no session */
     request.topics = &topic;

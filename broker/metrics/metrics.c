@@ -55,7 +55,7 @@ void broker_metrics_gather(void *metrics, struct metrics_page *page)
         broker_metrics_topics,  broker_metrics_rebuilds,
         broker_metrics_groups,  broker_metrics_partitions,
         broker_metrics_clients, broker_metrics_share_states,
-        broker_metrics_queues,
+        broker_metrics_queues,  broker_metrics_remote_reads,
     };
     struct broker_metrics *m = metrics;
     if (m->controller != NULL) {

@@ -30,6 +30,7 @@ struct queue_letter_job {
     struct share_letters letters;
     int64_t message_bytes_max;
     struct replica_lookup *lookup;
+    struct tiered_reader reader;
     struct store_read source;
     struct buf batch;
     int64_t last; /* the last offset that has a letter in the batch */
@@ -64,6 +65,7 @@ static void job_free(struct queue_letter_job *job)
         net_call_cancel(job->call);
     }
     replica_lookup_free(job->lookup);
+    tiered_reader_stop(&job->reader);
     store_read_done(&job->source);
     arena_fini(&job->arena);
     buf_fini(&job->runs);
@@ -186,13 +188,16 @@ static enum err read_source(struct queue_letter_job *job, struct replica *r)
     const struct share_run *runs = job->letters.runs;
     int64_t end = store_log_end_offset(r->log);
     struct replica_read read = {
-        .query = {.offset = max_i64(runs[0].first, store_log_start_offset(r->log)),
+        .query = {.offset = max_i64(runs[0].first, r->part.log_start_offset),
                   .end_offset = end,
                   .max_bytes = BATCH_BYTES,
                   .min_one = true},
         .ready = on_looked_up,
         .arg = job,
         .lookup = job->lookup};
+    if (replica_is_remote(r, read.query.offset)) {
+        return tiered_read(r, &(struct tiered_read){read.query, NULL, &job->reader}, &job->source);
+    }
     enum err e = read.query.offset < end ? replica_read(r, &read, &job->source) : ERR_NONE;
     job->lookup = read.lookup;
     return e;
@@ -272,6 +277,7 @@ static void begin_job(struct queue_partition *p, struct replica *r, struct buf *
     struct queue_letter_job *job = MEM_NEW(struct queue_letter_job);
     p->letters.job = job;
     job->partition = p;
+    tiered_reader_init(&job->reader, r->broker->loop, on_looked_up, job);
     job->runs = *take_runs;
     job->letters =
         (struct share_letters){.group = arena_dup(&job->arena, p->key.group),

@@ -58,7 +58,7 @@ static int64_t age_cold_read(struct queue_partition *p, int64_t now_ms)
     if (now_ms < p->cold_until_ms) {
         return p->cold_until_ms;
     }
-    replica_headers_free(p->cold);
+    queue_headers_free(p->cold);
     p->cold = NULL;
     return INT64_MAX;
 }
@@ -156,8 +156,8 @@ void queue_partition_drop(struct queue_partition *p, enum err e)
     net_timer_stop(&p->timer);
     queue_state_fini(p);
     queue_letters_fini(p);
-    replica_headers_free(p->cold);
-    replica_headers_free(p->oldest.read);
+    queue_headers_free(p->cold);
+    queue_headers_free(p->oldest.read);
     share_window_fini(&p->window);
     mem_free(p);
 }

@@ -65,8 +65,9 @@ struct queue_records {
 };
 
 /* After queue_use_attach(). `demand` needs no owner, end offset and time. The caller sets
- * `out->acquired.ranges`. Acquires nothing while the partition loads. Errors: WOULD_BLOCK: a thread
- * reads, and then all that wait are woken; those of the log. */
+ * `out->acquired.ranges`. Acquires nothing while the partition loads, or its records are
+ * downloaded. Errors: WOULD_BLOCK: a thread reads, and then all that wait are woken; those of the
+ * log. */
 enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
                            struct queue_records *out) MUST_USE;
 

@@ -4,7 +4,7 @@
 
 #include "broker/coordinator/share_ask.h"
 #include "broker/queues/partition.h"
-#include "broker/replica/log/headers.h"
+#include "broker/queues/headers.h"
 
 /* After a failure that time may fix. */
 enum { QUEUE_RETRY_MS = 1000 };
@@ -37,8 +37,9 @@ struct queue_partition {
     int64_t ask_after_ms; /* the coordinator is left alone until then */
     enum err failure;     /* it is dropped at its next step */
     struct share_ask ask;
-    struct buf ranges;           /* of the write in flight */
-    struct queue_search *search; /* for the start offset */
+    struct buf ranges;            /* of the write in flight */
+    struct tiered_search *search; /* for the start offset */
+    bool search_waits;
 
     struct list uses;
     struct list waiting;
@@ -46,7 +47,7 @@ struct queue_partition {
     struct list acks_sent;
     bool wake_all; /* a read has ended, for which some may have outstayed their time */
 
-    struct replica_headers *cold; /* a read that has needed a thread */
+    struct queue_headers *cold; /* a read that has needed a thread */
     int64_t cold_until_ms;
     int64_t deliveries;
 
@@ -60,7 +61,7 @@ struct queue_partition {
     } letters;
 
     struct {
-        struct replica_headers *read;
+        struct queue_headers *read;
         int64_t offset;
         int64_t timestamp;
     } oldest;

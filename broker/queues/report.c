@@ -14,13 +14,13 @@ static void on_oldest_read(void *arg);
 /* Takes the timestamp of the first record in the batch of `oldest.offset`. */
 static void read_oldest(struct queue_partition *p, struct replica *r)
 {
-    struct replica_headers_query query = {.piece = {.offset = p->oldest.offset,
-                                                    .end_offset = r->part.high_watermark,
-                                                    .min_one = true}};
+    struct queue_headers_query query = {.piece = {.offset = p->oldest.offset,
+                                                  .end_offset = r->part.high_watermark,
+                                                  .min_one = true}};
     if (p->oldest.read == NULL) {
-        p->oldest.read = replica_headers_new(on_oldest_read, p);
+        p->oldest.read = queue_headers_new(r->broker->loop, on_oldest_read, p);
     }
-    enum err e = replica_headers_read(r, p->oldest.read, &query);
+    enum err e = queue_headers_read(r, p->oldest.read, &query);
     if (e == ERR_WOULD_BLOCK) {
         return;
     }
@@ -32,7 +32,7 @@ static void read_oldest(struct queue_partition *p, struct replica *r)
     } else {
         p->oldest.offset = -1;
     }
-    replica_headers_free(p->oldest.read);
+    queue_headers_free(p->oldest.read);
     p->oldest.read = NULL;
 }
 

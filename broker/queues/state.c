@@ -1,19 +1,11 @@
 /* A share partition and the share coordinator: reading the state, choosing where a new one starts,
  * and writing transitions. */
-#include "base/mem.h"
 #include "broker/queues/private.h"
-#include "broker/replica/log/time_search.h"
+#include "broker/tiered/search.h"
 #include "metadata/settings/group.h"
 
 /* How soon an idle share partition notices that its offsets were reset or deleted. */
 enum { REREAD_MS = 60 * 1000 };
-
-/* It outlives a share partition that is dropped while a thread searches. */
-struct queue_search {
-    struct queue_partition *partition; /* NULL: it was dropped */
-    struct time_search search;
-    bool running;
-};
 
 void queue_acks_end(struct list *acks, enum err e)
 {
@@ -109,34 +101,24 @@ static void start_at(struct queue_partition *p, int64_t offset)
     load(p, &(struct share_state){.start_offset = offset}, false);
 }
 
-static void search_free(struct queue_search *search)
-{
-    time_search_fini(&search->search);
-    mem_free(search);
-}
-
 static void on_searched(void *arg)
 {
-    struct queue_search *search = arg;
-    search->running = false;
-    if (search->partition == NULL) {
-        search_free(search);
-    } else {
-        queue_partition_kick(search->partition);
-    }
+    struct queue_partition *p = arg;
+    p->search_waits = false;
+    queue_partition_kick(p);
 }
 
 static void search_on(struct queue_partition *p, struct replica *r)
 {
     struct time_found found = {.offset = -1};
-    enum err e = time_search_step(&p->search->search, r, &found);
-    p->search->running = e == ERR_WOULD_BLOCK;
+    enum err e = tiered_search_step(p->search, r, &found);
+    p->search_waits = e == ERR_WOULD_BLOCK;
     if (e == ERR_WOULD_BLOCK) {
         return;
     }
     /* Without a record that is young enough: where the log ended when the search began. */
-    int64_t offset = found.offset >= 0 ? found.offset : p->search->search.to;
-    search_free(p->search);
+    int64_t offset = found.offset >= 0 ? found.offset : tiered_search_end(p->search);
+    tiered_search_free(p->search);
     p->search = NULL;
     if (e == ERR_NONE) {
         start_at(p, min_i64(offset, r->part.high_watermark));
@@ -153,12 +135,8 @@ static void choose_start(struct queue_partition *p, const struct replica *r)
     struct settings_view view = broker_settings_view(broker);
     struct settings_offset_reset reset = settings_group_offset_reset(&view, p->key.group);
     if (reset.kind == SETTINGS_RESET_BY_DURATION) {
-        p->search = MEM_NEW(struct queue_search);
-        p->search->partition = p;
-        p->search->search = (struct time_search){
-            .timestamp = max_i64(net_wall_ms(broker->loop) - reset.duration_ms, 0),
-            .ready = on_searched,
-            .arg = p->search};
+        p->search = tiered_search_new(max_i64(net_wall_ms(broker->loop) - reset.duration_ms, 0),
+                                      on_searched, p);
     } else {
         start_at(p, reset.kind == SETTINGS_RESET_LATEST ? r->part.high_watermark
                                                         : r->part.log_start_offset);
@@ -242,7 +220,7 @@ static int64_t ask_due_ms(const struct queue_partition *p)
 
 int64_t queue_state_step(struct queue_partition *p, struct replica *r)
 {
-    if (p->search != NULL && !p->search->running) {
+    if (p->search != NULL && !p->search_waits) {
         search_on(p, r);
     }
     if (p->reading || p->window.writing) {
@@ -265,9 +243,5 @@ void queue_state_fini(struct queue_partition *p)
 {
     broker_share_ask_cancel(&p->ask);
     buf_fini(&p->ranges);
-    if (p->search != NULL && p->search->running) {
-        p->search->partition = NULL;
-    } else if (p->search != NULL) {
-        search_free(p->search);
-    }
+    tiered_search_free(p->search);
 }

@@ -69,7 +69,7 @@ static void on_cold_read(void *arg)
 
 /* `*out` has the batches that the demand may take, or is NULL; the caller frees it. */
 static enum err read_headers(struct queue_partition *p, struct replica *r,
-                             struct share_demand *demand, struct replica_headers **out)
+                             struct share_demand *demand, struct queue_headers **out)
 {
     *out = NULL;
     if (!queue_partition_serves(p)) {
@@ -80,17 +80,18 @@ static enum err read_headers(struct queue_partition *p, struct replica *r,
     demand->end_offset = queue_partition_end(p, r);
     demand->now_ms = queue_now_ms(p);
     demand->bytes_max = (uint32_t)min_i64(demand->bytes_max, QUEUE_READ_BYTES_MAX);
-    struct replica_headers_query query = {.piece = {.end_offset = demand->end_offset,
-                                                    .max_bytes = demand->bytes_max,
-                                                    .min_one = true},
-                                          .with_aborted = p->read_committed};
+    struct queue_headers_query query = {.piece = {.end_offset = demand->end_offset,
+                                                  .max_bytes = demand->bytes_max,
+                                                  .min_one = true},
+                                        .with_aborted = p->read_committed};
     if (!share_window_plan(&p->window, demand, &query.piece.offset, &query.last_offset)) {
         return ERR_NONE;
     }
-    p->cold = p->cold != NULL ? p->cold : replica_headers_new(on_cold_read, p);
-    enum err e = replica_headers_read(r, p->cold, &query);
+    p->cold = p->cold != NULL ? p->cold : queue_headers_new(r->broker->loop, on_cold_read, p);
+    enum err e = queue_headers_read(r, p->cold, &query);
     if (e == ERR_WOULD_BLOCK) {
-        return e;
+        return p->cold->remote ? ERR_NONE
+                               : e; /* the store must not keep a request beyond its time */
     }
     *out = p->cold;
     p->cold = NULL;
@@ -118,7 +119,7 @@ static bool was_aborted(const struct store_batch *batch, const struct buf *abort
 
 /* The header of a message in format 0 or 1 does not say where it begins, so it is taken to follow
  * the one before; consumers acknowledge what is not there as gaps. */
-static void describe(const struct replica_headers *headers, struct buf *out)
+static void describe(const struct queue_headers *headers, struct buf *out)
 {
     const struct store_batch *batches = (const void *)headers->batches.data;
     buf_reset(out);
@@ -135,7 +136,7 @@ static void describe(const struct replica_headers *headers, struct buf *out)
 }
 
 /* Takes the piece, trimmed to the batches that have acquired records. */
-static struct store_read take_piece(struct replica_headers *headers,
+static struct store_read take_piece(struct queue_headers *headers,
                                     const struct share_acquired *acquired)
 {
     const struct store_batch *batches = (const void *)headers->batches.data;
@@ -153,7 +154,7 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
     struct queue_partition *p = use->partition;
     struct buf *batches = &p->queues->scratch;
     struct replica *r = NULL;
-    struct replica_headers *headers = NULL;
+    struct queue_headers *headers = NULL;
     TRY(queue_partition_leader(p, &r));
     demand.owner = use->owner;
     enum err e = read_headers(p, r, &demand, &headers);
@@ -167,12 +168,13 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
         p->deliveries += out->acquired.records;
         p->queues->totals.deliveries += out->acquired.records;
         r->traffic->counts.bytes_out += out->piece.length;
+        tiered_piece_sent(r, &out->piece);
     }
     if (out->acquired.records > 0 || (p->window.queued && !p->window.writing && !p->reading &&
                                       queue_now_ms(p) >= p->ask_after_ms)) {
         queue_partition_kick(p);
     }
-    replica_headers_free(headers);
+    queue_headers_free(headers);
     return e;
 }
 
@@ -180,11 +182,11 @@ int64_t queue_use_ready_bytes(struct queue_use *use)
 {
     struct share_demand demand = {.records_max = 1, .bytes_max = QUEUE_READ_BYTES_MAX};
     struct replica *r = NULL;
-    struct replica_headers *headers = NULL;
+    struct queue_headers *headers = NULL;
     enum err e = queue_partition_leader(use->partition, &r);
     e = e == ERR_NONE ? read_headers(use->partition, r, &demand, &headers) : e;
     int64_t bytes = headers == NULL ? 0 : headers->piece.length;
-    replica_headers_free(headers);
+    queue_headers_free(headers);
     return e == ERR_NONE ? bytes : QUEUE_READ_BYTES_MAX;
 }
 

@@ -9,7 +9,6 @@
  *   log/flush.h      when appended records count
  *   log/journal.h    one sync for all replicas of a directory
  *   log/read.h       reading without waiting for a disk
- *   log/headers.h    the same with the headers of the batches
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords

@@ -93,9 +93,10 @@ void tiered_block_consumed(struct tiered_block *block);
 
 struct tiered_cache_stats {
     int64_t bytes_max;
-    int64_t bytes;   /* downloads in flight and held blocks included */
-    int64_t queued;  /* downloads that wait for capacity */
-    int64_t running; /* downloads in flight */
+    int64_t bytes;      /* downloads in flight and held blocks included */
+    int64_t queued;     /* downloads that wait for capacity */
+    int64_t running;    /* downloads in flight */
+    double utilization; /* of the capacity for blocks, from 0 to 1; at 1 readers take turns */
     int64_t downloads;
     int64_t downloaded_bytes;
     int64_t download_ms; /* the sum of their durations */

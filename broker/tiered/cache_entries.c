@@ -462,7 +462,10 @@ void tiered_cache_forget(struct tiered_cache *cache, const struct remote_partiti
 struct tiered_cache_stats tiered_cache_stats(const struct tiered_cache *cache)
 {
     struct tiered_cache_stats stats = cache->stats;
+    int64_t share = share_of(cache, CACHE_BLOCK);
     stats.bytes_max = bytes_max(cache);
+    stats.utilization =
+        (double)min_i64(cache->pools[CACHE_BLOCK].busy_bytes, share) / (double)share;
     return stats;
 }
 

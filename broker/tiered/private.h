@@ -15,12 +15,14 @@
 #include "base/prng.h"
 #include "broker/link/remote.h"
 #include "broker/replica/log/remote.h"
+#include "broker/tiered/read.h"
 #include "broker/tiered/tiered.h"
 
 struct broker_tiered {
     struct broker *broker;
     struct tiered_cache *cache; /* NULL: this broker has no store */
     struct broker_remote *link;
+    struct tiered_reads reads;
     struct prng random;
     struct list leaders;
     struct list awake;            /* leaders that wait for their check */

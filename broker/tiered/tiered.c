@@ -204,6 +204,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     tiered->broker = broker;
     tiered->link = broker_remote_new(broker);
     tiered->throttle.rate = INT64_MAX;
+    tiered->reads.throttle.rate = INT64_MAX;
     prng_init(&tiered->random, broker->incarnation_id.hi ^ broker->incarnation_id.lo);
     list_init(&tiered->leaders);
     list_init(&tiered->awake);

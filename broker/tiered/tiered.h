@@ -2,6 +2,8 @@
  * from there what it no longer has. docs/tiered-storage-design.md has the protocol.
  *
  *   cache.h   manifests, footers and blocks, downloaded once
+ *   read.h    reading records that are only in the store
+ *   search.h  finding a record by its time, and leader epochs, in both tiers
  *   change.h  how a leader changes the list of remote segments
  *   rebuild.h the download before a log is rebuilt
  *   recall.h  the way back to local disks

@@ -73,6 +73,9 @@ enum {
     CLUSTER_LATEST = -1,
     CLUSTER_EARLIEST = -2,
     CLUSTER_MAX_TIMESTAMP = -3, /* the record with the highest timestamp */
+    CLUSTER_EARLIEST_LOCAL = -4,
+    CLUSTER_LATEST_TIERED = -5,
+    CLUSTER_EARLIEST_PENDING_UPLOAD = -6,
 };
 
 /* Where in each partition `timestamp` is (milliseconds since 1970, or CLUSTER_LATEST, …): offset

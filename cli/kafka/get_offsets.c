@@ -6,8 +6,6 @@
 #include "cli/kafka/tool.h"
 
 /* Kafka's special timestamps. */
-enum { EARLIEST_LOCAL = -4, LATEST_TIERED = -5, EARLIEST_PENDING_UPLOAD = -6 };
-
 /* A rule of --topic-partitions, or what --topic and --partitions say. */
 struct rule {
     struct metadata_pattern *topics;
@@ -31,9 +29,9 @@ static int64_t read_time(struct cli *cli)
     } rows[] = {{"latest", CLUSTER_LATEST},
                 {"earliest", CLUSTER_EARLIEST},
                 {"max-timestamp", CLUSTER_MAX_TIMESTAMP},
-                {"earliest-local", EARLIEST_LOCAL},
-                {"latest-tiered", LATEST_TIERED},
-                {"earliest-pending-upload", EARLIEST_PENDING_UPLOAD}};
+                {"earliest-local", CLUSTER_EARLIEST_LOCAL},
+                {"latest-tiered", CLUSTER_LATEST_TIERED},
+                {"earliest-pending-upload", CLUSTER_EARLIEST_PENDING_UPLOAD}};
     const char *text = cli_has(cli, "time") ? cli_text(cli, "time") : "latest";
     int64_t timestamp;
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

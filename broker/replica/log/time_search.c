@@ -26,9 +26,10 @@ static bool is_better(const struct search *search, const struct wire_record *rec
                 : out->offset < 0 && record->timestamp >= search->timestamp);
 }
 
-static enum err find_in_records(struct slice bytes, const struct search *search,
-                                struct time_found *out)
+enum err time_search_batch(struct slice bytes, int64_t timestamp, int64_t start,
+                           struct time_found *out)
 {
+    const struct search search = {timestamp, start};
     struct arena arena = {0};
     struct wire_batch batch;
     struct wire_records records;
@@ -40,7 +41,7 @@ static enum err find_in_records(struct slice bytes, const struct search *search,
     }
     while (e == ERR_NONE && got) {
         e = wire_record_next(&records, &record, &got);
-        if (e == ERR_NONE && got && is_better(search, &record, out)) {
+        if (e == ERR_NONE && got && is_better(&search, &record, out)) {
             out->timestamp = record.timestamp;
             out->offset = record.offset;
         }
@@ -56,7 +57,7 @@ static enum err find_in_batch(struct store_read *read, const struct search *sear
     uint8_t *bytes = mem_alloc(read->length);
     enum err e = store_read_copy(read, bytes);
     if (e == ERR_NONE) {
-        e = find_in_records(slice_of(bytes, read->length), search, out);
+        e = time_search_batch(slice_of(bytes, read->length), search->timestamp, search->start, out);
     }
     mem_free(bytes);
     store_read_done(read);

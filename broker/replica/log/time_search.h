@@ -36,4 +36,8 @@ enum err time_search_step(struct time_search *search, struct replica *r,
 
 void time_search_fini(struct time_search *search);
 
+/* Replaces `*out` by a better record of one batch, at `start` or behind. Any thread. */
+enum err time_search_batch(struct slice bytes, int64_t timestamp, int64_t start,
+                           struct time_found *out) MUST_USE;
+
 #endif

@@ -197,9 +197,12 @@ static void refuse(struct puller *p, const struct pulled *pulled, enum err e)
             SLICE_ARG(pulled->topic), pulled->id, pulled->next, err_text(e));
 }
 
+/* `is_empty`: no partition of the response has records, so it is not that others have filled it. */
 static void take_partition(struct puller *p, struct pulled *pulled,
-                           const struct wire_fetch_response_responses_partitions *result)
+                           const struct wire_fetch_response_responses_partitions *result,
+                           bool is_empty)
 {
+    int64_t end = p->options.reads_committed ? result->last_stable_offset : result->high_watermark;
     enum err e = (enum err)result->error_code;
     if (e == ERR_OFFSET_OUT_OF_RANGE) {
         pulled->is_lost = true;
@@ -207,6 +210,9 @@ static void take_partition(struct puller *p, struct pulled *pulled,
         try_again(p, err_text(e));
     } else if (e != ERR_NONE) {
         refuse(p, pulled, e);
+    } else if (is_empty && pulled->next < end) {
+        snprintf(p->reason, sizeof p->reason,
+                 "its leader sends no records; if they are tiered, craft doctor tells why");
     } else {
         pulled->good_ms = net_now_ms(p->loop);
         e = read_batches(p, pulled, result);
@@ -216,6 +222,18 @@ static void take_partition(struct puller *p, struct pulled *pulled,
     }
 }
 
+static bool has_records(const struct wire_fetch_response *response)
+{
+    for (int32_t i = 0; i < response->responses_count; i++) {
+        for (int32_t k = 0; k < response->responses[i].partitions_count; k++) {
+            if (response->responses[i].partitions[k].records.len > 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void take_response(struct pull *pull, const struct wire_fetch_response *response)
 {
     struct puller *p = pull->puller;
@@ -223,6 +241,7 @@ static void take_response(struct pull *pull, const struct wire_fetch_response *r
         try_again(p, err_text((enum err)response->error_code));
     }
     int32_t hint = 0;
+    bool is_empty = !has_records(response);
     for (int32_t i = 0; i < response->responses_count; i++) {
         for (int32_t k = 0; k < response->responses[i].partitions_count; k++) {
             const struct wire_fetch_response_responses_partitions *result =
@@ -230,7 +249,7 @@ static void take_response(struct pull *pull, const struct wire_fetch_response *r
             struct pulled *pulled =
                 find(p, response->responses[i].topic, result->partition_index, &hint);
             if (pulled != NULL && pulled->pull == pull) {
-                take_partition(p, pulled, result);
+                take_partition(p, pulled, result, is_empty);
             }
         }
     }

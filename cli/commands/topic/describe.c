@@ -1,5 +1,6 @@
 /* craft topic describe: partitions, replicas and settings of topics. */
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/uuid.h"
 #include "cli/client/admin/configs.h"
@@ -210,12 +211,59 @@ static void add_rows(struct cli *cli, struct table *t, const struct described *d
     }
 }
 
+/* ---- tiers ---- */
+
+static const struct table_column tier_columns[] = {
+    {"PARTITION", "partition", TABLE_NUMBER},
+    {"START", "startOffset", TABLE_NUMBER},
+    {"LOCAL START", "localStartOffset", TABLE_NUMBER},
+    {"LAST TIERED", "lastTieredOffset", TABLE_NUMBER},
+    {"END", "endOffset", TABLE_NUMBER},
+};
+
+/* Offsets that a leader does not tell stay empty; the table of partitions shows why. */
+static void add_tier_rows(struct cli *cli, struct table *t,
+                          const struct wire_metadata_response_topics *topic)
+{
+    static const int64_t times[] = {CLUSTER_EARLIEST, CLUSTER_EARLIEST_LOCAL, CLUSTER_LATEST_TIERED,
+                                    CLUSTER_LATEST};
+    struct parts found[ARRAY_LEN(times)] = {0};
+    client_restart_clock(cli);
+    for (size_t i = 0; i < ARRAY_LEN(times); i++) {
+        for (const struct wire_metadata_response_topics_partitions **at =
+                 cluster_partitions(cli, topic);
+             *at != NULL; at++) {
+            if ((*at)->leader_id >= 0) {
+                parts_add(&found[i], &cli->arena, topic->name, (*at)->partition_index);
+            }
+        }
+        enum err e = found[i].count == 0 ? ERR_NONE : cluster_offsets(cli, &found[i], times[i]);
+        if (e != ERR_NONE) {
+            cli_say(cli, "the tiers of %.*s are not shown: %s", SLICE_ARG(topic->name),
+                    err_text(e));
+            return;
+        }
+    }
+    for (int32_t k = 0; k < found[0].count; k++) {
+        TABLE_ROW(t, found[0].items[k].partition, table_cell_known(found[0].items[k].offset),
+                  table_cell_known(found[1].items[k].offset),
+                  table_cell_known(found[2].items[k].offset),
+                  table_cell_known(found[3].items[k].offset));
+    }
+}
+
+static bool is_tiered(const json_t *configs)
+{
+    const char *value = json_string_value(json_object_get(configs, "remote.storage.enable"));
+    return value != NULL && strcasecmp(value, "true") == 0;
+}
+
 /* ---- printing ---- */
 
 static json_t *topic_json(const struct wire_metadata_response_topics *topic, json_t *configs,
                           const struct table *partitions)
 {
-    return json_pack("{s:o, s:s, s:b, s:o, s:o}", "name", table_json_text(topic->name), "topicId",
+    return json_pack("{s:o, s:s, s:b, s:O, s:o}", "name", table_json_text(topic->name), "topicId",
                      uuid_text(topic->topic_id).text, "internal", topic->is_internal, "configs",
                      configs, "partitions", table_json(partitions));
 }
@@ -232,7 +280,6 @@ static void print_for_people(const struct wire_metadata_response_topics *topic, 
         buf_printf(out, "  %s=%s", key,
                    json_is_string(value) ? json_string_value(value) : "(not shown)");
     }
-    json_decref(configs);
     buf_put_str(out, "\n");
     table_print(partitions, TABLE_FOR_PEOPLE, out);
 }
@@ -246,17 +293,32 @@ static void print(struct cli *cli, struct buf *out)
     json_t *root = json_array();
     for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
         struct table t;
+        struct table tiers;
         if ((*at)->error_code != 0) {
             continue;
         }
         struct described d = look_at(cli, *at);
         table_init(&t, columns + 1, (size_t)column_count(d.has_elr) - 1);
         add_rows(cli, &t, &d, false);
-        if (cli->format == TABLE_JSON) {
-            json_array_append_new(root, topic_json(*at, configs_of(configs, (*at)->name), &t));
-        } else if (t.count > 0 || !only_faults) {
-            print_for_people(*at, configs_of(configs, (*at)->name), &t, out);
+        json_t *own = configs_of(configs, (*at)->name);
+        table_init(&tiers, tier_columns, ARRAY_LEN(tier_columns));
+        if (is_tiered(own) && !only_faults) {
+            add_tier_rows(cli, &tiers, *at);
         }
+        if (cli->format == TABLE_JSON) {
+            json_t *json = topic_json(*at, own, &t);
+            if (tiers.count > 0) {
+                json_object_set_new(json, "tiers", table_json(&tiers));
+            }
+            json_array_append_new(root, json);
+        } else if (t.count > 0 || !only_faults) {
+            print_for_people(*at, own, &t, out);
+        }
+        if (cli->format != TABLE_JSON && tiers.count > 0) {
+            table_print(&tiers, TABLE_FOR_PEOPLE, out);
+        }
+        json_decref(own);
+        table_fini(&tiers);
         table_fini(&t);
     }
     if (cli->format == TABLE_JSON) {
@@ -308,7 +370,8 @@ const struct cli_verb cli_topic_describe = {
     .words = "[NAME…]",
     .uses = CLI_USES_FORMAT,
     .about = "Shows partitions, leaders, replicas and settings of topics",
-    .more = "Without a name it shows all topics. Only topic-level overrides are listed.",
+    .more = "Without a name it shows all topics. Only topic-level overrides are listed.\n"
+            "For a tiered topic it shows which offsets are on the disks and in the object store.",
     .examples = "craft topic describe clicks {B}\n"
                 "craft topic describe --under-replicated {B} --format tsv",
     .options = options,

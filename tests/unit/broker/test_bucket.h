@@ -9,7 +9,7 @@
 #include "objects/backend.h"
 #include "remote/remote.h"
 
-enum { BUCKET_SEGMENTS_MAX = 64, BUCKET_ATTEMPTS_MAX = 256, BUCKET_TURNS_MAX = 3000 };
+enum { BUCKET_SEGMENTS_MAX = 64, BUCKET_ATTEMPTS_MAX = 256, BUCKET_TURNS_MAX = 30000 };
 
 struct bucket_object {
     struct remote_key key;
@@ -70,7 +70,7 @@ static inline void bucket_turn(struct bucket *b, struct net_loop *loop)
     while (!b->stalled && b->attempt_count > 0) {
         bucket_respond(b, b->attempts[--b->attempt_count]);
     }
-    net_loop_step(loop, 10);
+    net_loop_step(loop, 1);
 }
 
 #define BUCKET_UNTIL(b, loop, condition) \
@@ -79,13 +79,18 @@ static inline void bucket_turn(struct bucket *b, struct net_loop *loop)
         bucket_turn(b, loop); \
     }
 
+static inline const struct objects_backend *bucket_backend(struct bucket *b)
+{
+    b->backend = (struct objects_backend){b, "memory", bucket_start, bucket_cancel, NULL};
+    return &b->backend;
+}
+
 static inline struct objects *bucket_open(struct bucket *b, const struct broker *broker)
 {
     struct objects *store = NULL;
     struct buf why = {0};
-    b->backend = (struct objects_backend){b, "memory", bucket_start, bucket_cancel, NULL};
     struct objects_options options = {
-        .loop = broker->loop, .settings = broker->settings, .backend = &b->backend};
+        .loop = broker->loop, .settings = broker->settings, .backend = bucket_backend(b)};
     ck_assert_int_eq(objects_open(&options, &store, &why), ERR_NONE);
     ck_assert_ptr_nonnull(store);
     return store;

@@ -1,22 +1,15 @@
 /* See headers.h. */
-#include "broker/replica/log/headers.h"
+#include "broker/queues/headers.h"
 
 #include "base/mem.h"
 
-struct replica_headers *replica_headers_new(net_fn *ready, void *arg)
-{
-    struct replica_headers *headers = MEM_NEW(struct replica_headers);
-    headers->ready = ready;
-    headers->arg = arg;
-    return headers;
-}
-
-void replica_headers_free(struct replica_headers *headers)
+void queue_headers_free(struct queue_headers *headers)
 {
     if (headers != NULL && headers->listing) {
         headers->abandoned = true;
     } else if (headers != NULL) {
         replica_lookup_free(headers->lookup);
+        tiered_reader_stop(&headers->reader);
         store_read_done(&headers->piece);
         buf_fini(&headers->batches);
         buf_fini(&headers->aborted);
@@ -26,13 +19,13 @@ void replica_headers_free(struct replica_headers *headers)
 
 static bool add_batch(void *arg, const struct store_batch *batch)
 {
-    struct replica_headers *headers = arg;
+    struct queue_headers *headers = arg;
     buf_put(&headers->batches, batch, sizeof *batch);
     return batch->last_offset < headers->query.last_offset &&
-           headers->batches.len < REPLICA_HEADERS_MAX * sizeof *batch;
+           headers->batches.len < QUEUE_HEADERS_MAX * sizeof *batch;
 }
 
-static enum err list(struct replica_headers *headers, bool nowait)
+static enum err list(struct queue_headers *headers, bool nowait)
 {
     buf_reset(&headers->batches);
     return store_read_scan(&headers->piece, nowait, add_batch, headers);
@@ -40,23 +33,32 @@ static enum err list(struct replica_headers *headers, bool nowait)
 
 static void list_on_thread(void *arg)
 {
-    struct replica_headers *headers = arg;
+    struct queue_headers *headers = arg;
     headers->result = list(headers, false);
 }
 
 static void on_ready(void *arg)
 {
-    struct replica_headers *headers = arg;
+    struct queue_headers *headers = arg;
     headers->waiting = false;
     headers->listing = false;
     if (headers->abandoned) {
-        replica_headers_free(headers);
+        queue_headers_free(headers);
     } else {
         headers->ready(headers->arg);
     }
 }
 
-static enum err find_piece(struct replica *r, struct replica_headers *headers)
+struct queue_headers *queue_headers_new(struct net_loop *loop, net_fn *ready, void *arg)
+{
+    struct queue_headers *headers = MEM_NEW(struct queue_headers);
+    headers->ready = ready;
+    headers->arg = arg;
+    tiered_reader_init(&headers->reader, loop, on_ready, headers);
+    return headers;
+}
+
+static enum err find_piece(struct replica *r, struct queue_headers *headers)
 {
     struct replica_read read = {.query = headers->query.piece,
                                 .aborted = headers->query.with_aborted ? &headers->aborted : NULL,
@@ -66,14 +68,17 @@ static enum err find_piece(struct replica *r, struct replica_headers *headers)
     store_read_done(&headers->piece);
     buf_reset(&headers->batches);
     buf_reset(&headers->aborted);
-    enum err e = replica_read(r, &read, &headers->piece);
+    headers->remote = replica_is_remote(r, read.query.offset);
+    struct tiered_read remote = {read.query, read.aborted, &headers->reader};
+    enum err e = headers->remote ? tiered_read(r, &remote, &headers->piece)
+                                 : replica_read(r, &read, &headers->piece);
     headers->lookup = read.lookup;
     headers->waiting = e == ERR_WOULD_BLOCK;
     return e;
 }
 
-enum err replica_headers_read(struct replica *r, struct replica_headers *headers,
-                              const struct replica_headers_query *query)
+enum err queue_headers_read(struct replica *r, struct queue_headers *headers,
+                            const struct queue_headers_query *query)
 {
     if (headers->waiting) {
         return ERR_WOULD_BLOCK;

@@ -1,0 +1,66 @@
+/* Reading a replica's log where it is only in the object store.
+ *
+ * A store that is slow, away or wrong looks the same to a reader: nothing can be read yet. So a
+ * consumer never jumps, and is served as soon as the store has recovered. */
+#ifndef BROKER_TIERED_READ_H
+#define BROKER_TIERED_READ_H
+
+#include "broker/replica/log/remote.h"
+#include "broker/tiered/cache.h"
+
+/* Embedded in its owner. ready(arg) says that a read is worth repeating; it may be called more
+ * often than that. */
+struct tiered_reader {
+    struct tiered_wait wait;
+    struct net_timer retry;
+    net_fn *ready;
+    void *arg;
+};
+
+void tiered_reader_init(struct tiered_reader *reader, struct net_loop *loop, net_fn *ready,
+                        void *arg);
+
+/* `ready` is not called until the reader is used again. A download goes on. */
+void tiered_reader_stop(struct tiered_reader *reader);
+
+/* False after a read that has failed or was throttled. */
+static inline bool tiered_reader_is_downloading(const struct tiered_reader *reader)
+{
+    return !list_empty(&reader->wait.node);
+}
+
+/* Where a reader finds an offset of the replica's remote part. */
+struct tiered_position tiered_reader_position(const struct replica *r, int64_t offset);
+
+struct tiered_read {
+    struct store_read_query query;
+    /* Out, unless NULL: the struct store_aborted_txn that a read_committed consumer needs. */
+    struct buf *aborted;
+    struct tiered_reader *reader; /* NULL: only what is cached, and nobody is called */
+};
+
+/* store_log_read() for an offset that replica_is_remote(). The piece has whole batches of one
+ * block, and holds that block in the cache; give it back on the main loop. If compaction has left
+ * nothing between the offset and the end of the remote part, it is one empty batch up to there.
+ * The only error is ERR_WOULD_BLOCK. */
+enum err tiered_read(struct replica *r, const struct tiered_read *read,
+                     struct store_read *out) MUST_USE;
+
+/* The bytes of the cache that a piece holds. */
+size_t tiered_piece_held_bytes(const struct store_read *piece);
+
+/* The piece, or the part that it was trimmed to, goes to a consumer: counts it for the metrics and
+ * for remote.log.manager.fetch.max.bytes.per.second. Does nothing for a local piece. */
+void tiered_piece_sent(struct replica *r, const struct store_read *piece);
+
+/* What all reads of a broker share. */
+struct tiered_reads {
+    struct broker_throttle throttle;
+    int64_t expired_fetches; /* whose time was up while they waited for the store */
+    int64_t expired_listings;
+};
+
+/* broker_tiered_cache() is not NULL. */
+struct tiered_reads *tiered_reads(const struct broker *broker);
+
+#endif
