@@ -97,13 +97,14 @@ END_TEST
 
 /* ---- restarting ---- */
 
-/* The old log is of a lost branch, and has a segment and a snapshot at the very offset. */
+/* The old log is of a lost branch, and has a snapshot at the very offset; perhaps a segment, too.
+ */
 static bool restart_and_crash(uint64_t seed, uint32_t calls)
 {
     static const struct store_producer_entry lost = {.producer_id = 13};
     struct log_bench b;
     open_new(&b, seed);
-    fill_to(&b, END, 2);
+    fill_to(&b, END - (seed % 2 == 0 ? 0 : RECORDS), 2);
     ck_assert_int_eq(store_log_roll(b.log, 0), ERR_NONE);
     ck_assert_int_eq(store_snapshot_write(b.fs, LOG_BENCH_DIR, END, &lost, 1), ERR_NONE);
     ck_assert_int_eq(store_snapshot_sync(b.fs, LOG_BENCH_DIR, END), ERR_NONE);

@@ -1,0 +1,275 @@
+/* A follower gets its log back from the store, while the store, the disk or the power fails. */
+#include "broker/replica/log/cut.h"
+#include "broker/replica/log/trim.h"
+#include "broker/tiered/recall.h"
+#include "tests/unit/broker/test_bucket.h"
+#include "tests/unit/broker/test_tiered_replica.h"
+#include "tests/unit/unit.h"
+
+/* Three segments of ten offsets. Compaction has removed 17 to 19. A transaction begins in the first
+ * and is aborted in the second. */
+enum { END = 30, GAP = 17, NEXT_EPOCH_AT = 14, PRODUCER = 8, FIRST = 8, MARKER = 12 };
+
+enum { DEADLINE_MS = 60000 };
+
+static struct bucket bucket;
+static struct buf records;
+
+static struct txn_batch batch_at(int64_t offset)
+{
+    bool in_txn = offset == FIRST || offset == MARKER;
+    enum txn_batch_kind kind = offset == FIRST ? TXN_BATCH_DATA : TXN_BATCH_ABORT;
+    return (struct txn_batch){.kind = in_txn ? kind : TXN_BATCH_IDEMPOTENT,
+                              .offset = offset,
+                              .producer_id = in_txn ? PRODUCER : 99,
+                              .sequence = in_txn ? 0 : (int32_t)offset,
+                              .leader_epoch = offset < NEXT_EPOCH_AT ? 1 : 3};
+}
+
+/* Each footer has only the epochs of its own segment, which is the least that it may have. */
+static void fill_bucket(void)
+{
+    static const struct remote_epoch epochs[] = {{1, 0}, {3, NEXT_EPOCH_AT}, {3, 20}};
+    static const struct store_aborted_txn aborted = {PRODUCER, FIRST, MARKER, MARKER + 1};
+    static const struct store_producer_entry open = {
+        .producer_id = PRODUCER, .last_offset = FIRST, .txn_first_offset = FIRST};
+    static const struct remote_state states[] = {{epochs, 1, &aborted, 1, &open, 1},
+                                                 {epochs, 2, &aborted, 1, NULL, 0},
+                                                 {epochs + 2, 1, NULL, 0, NULL, 0}};
+    bucket = (struct bucket){.partition = {archive_id, fixture_topic, 0}};
+    for (int64_t base = 0; base < END; base += 10) {
+        struct buf batches = {0};
+        for (int64_t offset = base; offset < base + 10 && offset != GAP; offset++) {
+            txn_batch_put(&batches, batch_at(offset));
+        }
+        buf_put_slice(&records, buf_slice(&batches));
+        bucket_segment(&bucket, &batches, base + 10, &states[base / 10]);
+    }
+    store = bucket_backend(&bucket);
+}
+
+static void tier(void)
+{
+    cluster.pointer = (struct metadata_remote){.version = 2,
+                                               .manifest = bucket_manifest(&bucket, 1),
+                                               .end_offset = END,
+                                               .end_epoch = 3,
+                                               .cleaned_offset = -1,
+                                               .bytes = (int64_t)records.len,
+                                               .segments = 3};
+    publish();
+}
+
+/* By the clock: hurry() makes turns take no time. */
+#define UNTIL(condition) \
+    for (int64_t until_ms = net_now_ms(f.broker.loop) + DEADLINE_MS; !(condition);) { \
+        ck_assert_msg(net_now_ms(f.broker.loop) < until_ms, "never: %s", #condition); \
+        bucket_turn(&bucket, f.broker.loop); \
+    }
+
+/* With an empty log at the end. */
+static void start_rebuilt(void)
+{
+    fill_bucket();
+    start("follower.fetch.last.tiered.offset.enable=true");
+    tier();
+    UNTIL(f.r->part.role == PARTITION_ROLE_FOLLOWER && !replica_is_busy(f.r));
+    ck_assert_int_eq(replica_local_start(f.r), END);
+}
+
+static void recall(bool on)
+{
+    cluster.recall = on;
+    publish();
+}
+
+static void end(void)
+{
+    stop();
+    bucket_fini(&bucket);
+    buf_fini(&records);
+}
+
+/* Spares the test the wait for the next attempt. */
+static void hurry(void)
+{
+    replica_tell(f.r, BROKER_NEWS_REMOTE);
+}
+
+static void note_aborted(void *arg, const struct store_aborted_txn *txn)
+{
+    ck_assert_int_eq(txn->first_offset, FIRST);
+    ck_assert_int_eq(txn->last_offset, MARKER);
+    ++*(int *)arg;
+}
+
+static bool copy_batch(void *arg, const struct store_batch *batch)
+{
+    struct store_room room = store_room(buf_extend(arg, batch->size), batch->size);
+    ck_assert_int_eq(store_file_pread(batch->file, room, batch->position), ERR_NONE);
+    return true;
+}
+
+static void check_whole(void)
+{
+    struct buf local = {0};
+    int count = 0;
+    ck_assert_int_eq(replica_local_start(f.r), 0);
+    ck_assert_int_eq(tiered_recall_lag(f.r), 0);
+    ck_assert_int_eq(store_log_scan(f.r->log, 0, copy_batch, &local), ERR_NONE);
+    ck_assert_uint_eq(local.len, records.len);
+    ck_assert_mem_eq(local.data, records.data, records.len);
+    ck_assert_int_eq(store_log_aborted(f.r->log, 0, FIRST + 1, note_aborted, &count), ERR_NONE);
+    ck_assert_int_eq(count, 1);
+    ck_assert_int_eq(store_log_epoch_end(f.r->log, 1).end_offset, NEXT_EPOCH_AT);
+    buf_fini(&local);
+}
+
+/* What it tells its leader must outlive the power. */
+static void finish(void)
+{
+    UNTIL(f.r->recall.complete);
+    check_whole();
+    restart(false);
+    check_whole();
+    end();
+}
+
+START_TEST(a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone)
+{
+    fill_bucket();
+    start(NULL);
+    replicate_to(2, 1);
+    bucket.error = ERR_CONFIG;
+    tier();
+    elect(FIXTURE_ME);
+    UNTIL(f.r->traffic->counts.rebuild_errors > 0);
+    ck_assert_int_eq(f.r->part.log_end_offset, 2);
+    elect(FIXTURE_OTHER); /* a follower may fetch on from there */
+    ck_assert_int_eq(f.r->part.role, PARTITION_ROLE_FOLLOWER);
+    end();
+}
+END_TEST
+
+START_TEST(a_damaged_segment_does_not_get_into_the_log)
+{
+    start_rebuilt();
+    uint8_t *byte = &bucket_bytes(&bucket, REMOTE_SEGMENT, bucket.segments[1].id)->data[70];
+    *byte ^= 1;
+    recall(true);
+    UNTIL(objects_health(f.broker.objects).failing_since_ms >= 0);
+    ck_assert_int_eq(tiered_recall_lag(f.r), 20);
+    ck_assert(!f.r->recall.complete);
+    *byte ^= 1;
+    UNTIL((hurry(), f.r->recall.complete));
+    finish();
+}
+END_TEST
+
+static atomic_int space_checks;
+
+static enum err little_space(void *state, const char *path, struct store_space *out)
+{
+    (void)state;
+    (void)path;
+    *out = (struct store_space){.total_bytes = 1 << 20, .free_bytes = 1000};
+    space_checks++;
+    return ERR_NONE;
+}
+
+START_TEST(it_stops_before_the_disk_is_full)
+{
+    start_rebuilt();
+    const struct store_fs *disk = f.broker.fs;
+    struct store_fs small = *disk;
+    struct store_fs_ops ops = *disk->ops;
+    ops.space = little_space;
+    small.ops = &ops;
+    f.broker.fs = &small;
+    recall(true);
+    UNTIL((hurry(), space_checks >= 3));
+    ck_assert_int_eq(tiered_recall_lag(f.r), END);
+    replicate_to(END + 1, 3); /* appends go on */
+    txn_batch_put(
+        &records,
+        (struct txn_batch){.offset = END, .producer_id = 99, .sequence = END, .leader_epoch = 3});
+    recall(false);
+    broker_tiered_stop(&f.broker); /* no thread has `small` afterwards */
+    cluster.recall = true;
+    f.broker.fs = disk;
+    restart(true);
+    finish();
+}
+END_TEST
+
+START_TEST(it_goes_on_after_a_power_cut_at_any_step)
+{
+    start_rebuilt();
+    recall(true);
+    for (int steps = 1; !f.r->recall.complete; steps++) {
+        ck_assert_int_lt(steps, BUCKET_TURNS_MAX);
+        restart(false);
+        ck_assert_int_eq(f.r->part.log_end_offset, END);
+        for (int i = 0; i < steps; i++) {
+            bucket_turn(&bucket, f.broker.loop);
+        }
+    }
+    finish();
+}
+END_TEST
+
+/* The local log begins inside a remote segment, and its start lies inside its own first one. */
+START_TEST(a_segment_may_overlap_the_local_log)
+{
+    fill_bucket();
+    start(NULL);
+    replica_begin_anew(f.r, 23);
+    fixture_settle(&f);
+    while (f.r->part.log_end_offset < END) {
+        replicate_batch(batch_at(f.r->part.log_end_offset));
+    }
+    tier();
+    ck_assert_int_eq(replica_follow_start(f.r, 26), ERR_NONE);
+    recall(true);
+    finish();
+}
+END_TEST
+
+START_TEST(the_cleaner_starts_over)
+{
+    start_rebuilt();
+    f.r->compaction.done_to = _i == 0 ? END : -1;
+    cluster.pointer.cleaned_offset = _i == 0 ? -1 : 20;
+    recall(true);
+    UNTIL(f.r->recall.complete);
+    restart(false);
+    ck_assert_int_eq(f.r->compaction.done_to, 0);
+    finish();
+}
+END_TEST
+
+START_TEST(a_follower_takes_its_word_back_when_tiering_is_switched_on_again)
+{
+    start_rebuilt();
+    recall(true);
+    UNTIL(f.r->recall.complete);
+    recall(false);
+    ck_assert(!f.r->recall.complete);
+    end();
+}
+END_TEST
+
+int main(void)
+{
+    const TTest *const tests[] = {a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
+                                  a_damaged_segment_does_not_get_into_the_log,
+                                  it_stops_before_the_disk_is_full,
+                                  it_goes_on_after_a_power_cut_at_any_step,
+                                  a_segment_may_overlap_the_local_log,
+                                  a_follower_takes_its_word_back_when_tiering_is_switched_on_again};
+    TCase *tc = tcase_create("recall");
+    tcase_set_timeout(tc, 120);
+    unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_loop_test(tc, the_cleaner_starts_over, 0, 2);
+    return unit_run(suite_create("replica recall"), tc);
+}
