@@ -28,7 +28,7 @@ test=(libzookeeper-mt-dev
       check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-dev
       python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
       patch procps mold openssl python3-kazoo libzookeeper-java krb5-kdc krb5-admin-server krb5-user
-      libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount)
+      libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl)
 # The second compiler, the formatter, the linters. Tests are compiled, too: check.
 check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck)
 # The clients of partition tests; their network and disks, which only root can make.

@@ -108,6 +108,26 @@ static enum err set(struct node *n, const char *name, const char *value, struct 
     return settings_set(n->settings, slice_str(name), slice_str(value), "craft dev", why);
 }
 
+/* DIR/objects, unless the overrides name a store or turn tiered storage off. */
+static enum err set_default_store(struct node *n, struct arena *arena, struct buf *why)
+{
+    if (!settings_bool(n->settings, "remote.log.storage.system.enable") ||
+        settings_is_set(n->settings, "craft.remote.directory") ||
+        settings_is_set(n->settings, "craft.remote.s3.endpoint") ||
+        settings_is_set(n->settings, "craft.remote.s3.bucket")) {
+        return ERR_NONE;
+    }
+    const char *path = arena_printf(arena, "%s/objects", n->cluster->options.dir);
+    enum err e = store_fs_mkdir(n->cluster->fs, path);
+    if (e != ERR_NONE && e != ERR_EXISTS) {
+        struct store_error error;
+        (void)store_fail_errno(&error, e, "create", path);
+        buf_put_str(why, error.text);
+        return ERR_IO;
+    }
+    return set(n, "craft.remote.directory", path, why);
+}
+
 static enum err set_all(struct node *n, int port, struct buf *why)
 {
     struct dev_cluster *c = n->cluster;
@@ -130,6 +150,7 @@ static enum err set_all(struct node *n, int port, struct buf *why)
         {"transaction.state.log.min.isr", replicas > 1 ? "2" : "1"},
         {"group.initial.rebalance.delay.ms", "0"},
         {"craft.disk.reserve.bytes", "1048576"},
+        {"remote.log.storage.system.enable", "true"},
     };
     enum err e = ERR_NONE;
     for (size_t i = 0; i < ARRAY_LEN(rows) && e == ERR_NONE; i++) {
@@ -137,6 +158,7 @@ static enum err set_all(struct node *n, int port, struct buf *why)
     }
     struct daemon_settings_source source = {.overrides = c->options.overrides};
     e = e == ERR_NONE ? daemon_settings_load(&source, n->settings, why) : e;
+    e = e == ERR_NONE ? set_default_store(n, &arena, why) : e;
     e = e == ERR_NONE ? daemon_settings_check(n->settings, why) : e;
     arena_fini(&arena);
     return e;

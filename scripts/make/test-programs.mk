@@ -17,6 +17,7 @@ endef
 # Under tests/unit a folder has its name without lib/ or tests/.
 short = $(patsubst lib/%,%,$(patsubst tests/%,%,$(1)))
 $(foreach f,$(FOLDERS) house sim/house,$(eval $(call unit_rules,$(f),$(call short,$(f)))))
+$(O)/tests/unit/objects/test_store: $(call lib_of,tests/sim/fs)
 
 # Some of net's run on the simulated system, too: on_sim_*.
 ON_SIM_SOURCES := tests/unit/sim/net/on_sim.c

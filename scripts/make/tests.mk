@@ -42,6 +42,12 @@ e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and
 	    tests/clients/kafka_permissions.py && tests/clients/kafka_share_groups.py && \
 	    tests/clients/companions.py connect mirrormaker kafka-ui; }
 
+.PHONY: e2e-s3
+e2e-s3: ## tiered storage on MinIO and Ceph on loopback, or only SERVERS=minio (needs micromamba and conda-forge)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/e2e/objects
+	@tests/e2e/real_s3.py $(SERVERS)
+
 .PHONY: e2e-migrate
 e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Maven Central, and Java 8 or conda-forge)
 	@scripts/deps.sh test

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """scripts/cluster.sh: what it starts, stops, says, and refuses."""
+import glob
 import os
 import re
 import signal
@@ -108,12 +109,16 @@ def stop_and_start_keep_the_data():
 @case
 def overrides_reach_the_nodes_and_are_remembered():
     cluster = small("override", overrides=["num.partitions=7"])
+    cluster.options.append("--tiered")
     cluster.start()
+    cluster.options.remove("--tiered")
+    wait_for(lambda: glob.glob(cluster.dir + "/objects/*/owners/*"), 30, "the store is claimed")
     with open(os.path.join(cluster.dir, "broker-1.properties")) as properties:
         assert "num.partitions=7\n" in properties.read()
     cluster.must("restart", "broker-1")
     with open(os.path.join(cluster.dir, "broker-1.properties")) as properties:
-        assert "num.partitions=7\n" in properties.read()
+        text = properties.read()
+    assert "num.partitions=7\n" in text and "craft.remote.directory=" in text
     cluster.stop()
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """craft dev: a whole cluster in one process."""
+import glob
 import json
 import os
 import select
@@ -9,7 +10,7 @@ import subprocess
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient
 
-from lib import BIN, DIR, case, main, unique
+from lib import BIN, DIR, case, main, unique, wait_for
 
 DEADLINE_S = 60
 
@@ -65,6 +66,8 @@ def one_process_serves_and_leaves_nothing():
         assert os.path.isdir(dev.told["dir"])
         dev.write("hello", ["a", "b", "c"])
         assert dev.read("hello", 3) == ["a", "b", "c"]
+        wait_for(lambda: glob.glob(dev.told["dir"] + "/objects/*/owners/*"), DEADLINE_S,
+                 "the cluster claims its object store")
     assert not os.path.exists(dev.told["dir"])
 
 

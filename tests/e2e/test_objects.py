@@ -2,11 +2,12 @@
 """The object store by itself: a directory, and S3 on good and bad days (mock_s3.py)."""
 import os
 import shutil
+import subprocess
 
 import mock_s3
 import stores
 import tiers
-from lib import case, main, wait_for
+from lib import BIN, Cluster, case, main, produce_all, read_all, wait_for
 from mock_s3 import MockS3
 from stores import Store, new_file
 
@@ -170,8 +171,13 @@ def an_operators_mistakes_are_named_at_once() -> None:
             s3.inject(fault, times=None)
             is_refused(store, word)
             s3.heal()
+        s3.inject("reset", "PUT")
+        store.put("large", bytes(300000))
+        assert "large" in s3.objects
         s3.clock_offset_s = 1200
         is_refused(store, "clock")
+        s3.inject("reset", "PUT", times=None)  # as a server that refuses an upload may do
+        assert "clock" in store.run("put", "large", new_file(bytes(300000))).why
     assert not any("moved" in target for _, target in s3.requests)
 
 
@@ -263,6 +269,31 @@ def temporary_keys_are_fetched_and_renewed() -> None:
     with source("instance", "", "") as store:  # it closes while it waits for keys
         store.begin("list", "", 0)
         wait_for(lambda: s3.requests, 30, "the request for a token")
+
+
+@case
+def a_cluster_tiers_to_s3_and_shows_no_secret() -> None:
+    s3 = MockS3()
+    s3.inject("access denied", times=None)
+    cluster = Cluster(controllers=1, brokers=1, overrides=tiers.settings(s3.settings()))
+    cluster.start()
+    wait_for(lambda: "AccessDenied" in cluster.log_text("controller-1"), 30, "the cause is logged")
+    s3.heal()
+    for fault, method in (("slow down", "PUT"), ("lost response", "PUT"), ("short body", "GET")):
+        s3.inject(fault, method, ".segment")
+    topic = tiers.new_topic(cluster, "tiered", replicas=1)
+    values = [bytes([i]) * 100000 for i in range(30)]
+    produce_all(cluster, topic, ({"value": value} for value in values))
+    tiers.wait_until_local_start(cluster, topic, 0, 1)
+    assert [message.value() for message in read_all(cluster, topic)[0]] == values
+    assert not s3.faults
+    shown = subprocess.check_output(
+        [BIN + "/kafka-configs", "--bootstrap-server", cluster.bootstrap, "--describe", "--all",
+         "--entity-type", "brokers", "--entity-name", "1"], text=True)
+    assert S3 + "secret.access.key=null sensitive=true" in shown
+    cluster.stop()
+    shown += "".join(map(cluster.log_text, cluster.nodes))
+    assert mock_s3.SECRET not in shown and mock_s3.KEY_ID not in shown
 
 
 main(own_clusters=True)

@@ -35,6 +35,7 @@ const struct args_option local_options[] = {
     ARGS_FLAG("certificates", "mutual TLS without an authorizer"),
     ARGS_FLAG("console", "serve the console and Prometheus metrics at each node's port\n"
                          "+ 4000"),
+    ARGS_FLAG("tiered", "tiered storage, with DIR/objects as the object store"),
     ARGS_TEXT("bin", "DIR", "the directory of the programs; default: that of this one"),
     ARGS_TEXT("override", "NAME=VALUE", "a setting for every node; may be repeated"),
     ARGS_FLAG("quiet", "start prints nothing on success"),
@@ -82,6 +83,12 @@ static int number(const struct local *l, const char *key, const char *usual)
                 args_parse_number(slice_str(text), &value) && value >= 0 && value <= UINT16_MAX,
                 "--%s takes a number, not \"%s\"", key, text);
     return (int)value;
+}
+
+static bool flag(const struct local *l, const char *key)
+{
+    const char *remembered = local_remembered(l, key);
+    return cli_has(l->cli, key) || (remembered != NULL && strcmp(remembered, "yes") == 0);
 }
 
 static const char **read_overrides(struct local *l)
@@ -220,8 +227,8 @@ void local_open(struct cli *cli, struct local *l)
                 : cli_has(cli, "certificates") ? LOCAL_CERTIFICATES
                                                : local_remembered(l, "secure");
     l->secure = l->secure == NULL ? LOCAL_OPEN : l->secure;
-    const char *console = local_remembered(l, "console");
-    l->has_console = cli_has(cli, "console") || (console != NULL && strcmp(console, "yes") == 0);
+    l->has_console = flag(l, "console");
+    l->is_tiered = flag(l, "tiered");
     const char *bin = setting(l, "bin", NULL);
     l->bin = bin == NULL ? cli_programs(cli) : resolve(cli, bin);
     cli_require(cli, l->bin != NULL, "it is not known where the programs are: say --bin");
@@ -282,9 +289,9 @@ static void write_conf(struct local *l, const char *formatted)
     struct buf text = {0};
     buf_printf(&text,
                "controllers=%d\nbrokers=%d\ncombined=%d\nport-base=%d\nlog-dirs=%d\nracks=%d\n"
-               "console=%s\n",
+               "console=%s\ntiered=%s\n",
                l->controllers, l->brokers, l->combined, l->port_base, l->log_dirs, l->racks,
-               l->has_console ? "yes" : "no");
+               l->has_console ? "yes" : "no", l->is_tiered ? "yes" : "no");
     buf_printf(&text, "secure=%s\nbin=%s\ncluster-id=%s\ninitial-controllers=%s\nformatted=%s\n",
                l->secure, l->bin, id == NULL ? uuid_text(uuid_random()).text : id,
                voters == NULL ? first_voters(l) : voters, formatted);

@@ -59,6 +59,7 @@ struct local {
     int racks;
     const char *secure; /* LOCAL_OPEN, … */
     bool has_console;
+    bool is_tiered;
     const char *bin;          /* where the programs are */
     const char **overrides;   /* NULL ends them */
     struct local_node *nodes; /* controllers, then brokers */

@@ -48,6 +48,24 @@ static void put_secure(const struct local *l, struct buf *out)
     buf_put_slice(out, text);
 }
 
+/* An override may name another store. */
+static void put_tiered(const struct local *l, struct buf *out)
+{
+    static const char s3[] = "craft.remote.s3.";
+    buf_put_str(out, "remote.log.storage.system.enable=true\n");
+    for (const char **at = l->overrides; *at != NULL; at++) {
+        if (strncmp(*at, s3, strlen(s3)) == 0) {
+            return;
+        }
+    }
+    const char *path = arena_printf(&l->cli->arena, "%s/objects", l->dir);
+    enum err e = store_fs_mkdir(store_fs_posix(), path);
+    if (e != ERR_NONE && e != ERR_EXISTS) {
+        cli_fail(l->cli, "%s: %s", path, strerror(errno));
+    }
+    buf_printf(out, "craft.remote.directory=%s\n", path);
+}
+
 void local_write_properties(struct local *l, const struct local_node *node)
 {
     int replicas = l->brokers < REPLICAS_MAX ? l->brokers : REPLICAS_MAX;
@@ -71,6 +89,9 @@ void local_write_properties(struct local *l, const struct local_node *node)
                replicas, replicas, replicas > 1 ? 2 : 1);
     if (l->has_console) {
         buf_printf(&text, "craft.http.listener=%s\n", local_pages(l, node));
+    }
+    if (l->is_tiered) {
+        put_tiered(l, &text);
     }
     if (!local_is_secure(l, LOCAL_OPEN)) {
         put_secure(l, &text);

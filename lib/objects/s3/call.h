@@ -26,6 +26,7 @@ struct s3_call {
 
     /* The response. */
     int status;
+    bool was_reset;              /* the server closed the connection without one */
     struct buf response_headers; /* "name: value", each ending with NUL */
     struct buf response;
 

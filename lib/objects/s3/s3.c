@@ -26,15 +26,18 @@ struct s3 {
     bool lacks_bulk_delete;
 };
 
-/* One attempt: one request, or one for each key if the server has no bulk delete. */
+/* One attempt: one request, or one for each key if the server has no bulk delete; see also probe().
+ */
 struct job {
     struct s3 *s3;
     const struct s3_config *config;
     struct objects_attempt *attempt;
     struct s3_waiter waiter;
     bool is_cancelled;
+    struct objects_outcome upload; /* has an error while probe() runs */
 
     /* Of the present request. */
+    struct objects_request request;
     struct arena arena;
     struct s3_call call;
     struct s3_keys keys;
@@ -54,13 +57,13 @@ static void add_header(struct job *job, const char *name, const char *value)
 static void prepare_put(struct job *job)
 {
     job->call.method = "PUT";
-    job->call.body = job->attempt->request.body;
+    job->call.body = job->request.body;
     add_header(job, "content-type", "application/octet-stream");
 }
 
 static void prepare_get(struct job *job)
 {
-    struct objects_range range = job->attempt->request.range;
+    struct objects_range range = job->request.range;
     job->call.method = "GET";
     job->call.response_max =
         range.length == 0 ? OBJECTS_BODY_MAX : max_size(range.length, ERROR_BYTES_MAX);
@@ -74,7 +77,7 @@ static void prepare_get(struct job *job)
 /* Keys come encoded, because XML cannot hold every key that others may have written. */
 static void prepare_list(struct job *job)
 {
-    const struct objects_request *request = &job->attempt->request;
+    const struct objects_request *request = &job->request;
     struct arena *arena = &job->arena;
     const char *page = request->page == NULL ? ""
                                              : arena_printf(arena, "continuation-token=%s&",
@@ -92,7 +95,7 @@ static void prepare_delete(struct job *job)
         job->call.method = "DELETE";
         return;
     }
-    const struct objects_request *request = &job->attempt->request;
+    const struct objects_request *request = &job->request;
     struct buf xml = {0};
     buf_put_str(&xml, "<Delete><Quiet>true</Quiet>");
     for (size_t i = 0; i < request->count; i++) {
@@ -117,8 +120,8 @@ static const char *hash_payload(struct job *job)
     if (md5 != NULL) {
         add_header(job, "content-md5", md5);
     }
-    return md5 != NULL && job->attempt->request.verb == OBJECTS_PUT ? "UNSIGNED-PAYLOAD"
-                                                                    : s3_sha256(body, &job->arena);
+    return md5 != NULL && job->request.verb == OBJECTS_PUT ? "UNSIGNED-PAYLOAD"
+                                                           : s3_sha256(body, &job->arena);
 }
 
 static void prepare(struct s3_call *call)
@@ -131,7 +134,7 @@ static void prepare(struct s3_call *call)
     const struct s3_config *config = job->config;
     struct arena *arena = &job->arena;
     job->query = "";
-    verbs[job->attempt->request.verb](job);
+    verbs[job->request.verb](job);
     add_header(job, "host", config->host);
     struct s3_signing signing = {.keys = &job->keys,
                                  .region = config->region,
@@ -151,7 +154,7 @@ static void prepare(struct s3_call *call)
 static void interpret(struct s3_call *call)
 {
     struct job *job = container_of(call, struct job, call);
-    job->advice = s3_read_response(&job->attempt->request, call, &job->keys);
+    job->advice = s3_read_response(&job->request, call, &job->keys);
 }
 
 /* ---- attempts, on the main loop ---- */
@@ -179,6 +182,24 @@ static void name_request(const struct job *job)
                  job->config->bucket, request->key == NULL ? "" : request->key, why);
 }
 
+/* A server that refuses a large upload may reset the connection, which destroys its response. A
+ * listing then tells whether the cause is one for the operator. True: that is to be sent now. */
+static bool probe(struct job *job)
+{
+    struct objects_outcome *outcome = &job->attempt->outcome;
+    if (job->request.verb == OBJECTS_PUT && job->request.lane == OBJECTS_UPLOADS &&
+        job->call.was_reset) {
+        objects_fail(&job->upload, outcome->error, "%s", outcome->why);
+        objects_outcome_reset(outcome);
+        job->request.verb = OBJECTS_LIST;
+        return true;
+    }
+    if (job->upload.error != ERR_NONE && outcome->error != ERR_CONFIG) {
+        objects_fail(outcome, job->upload.error, "%s", job->upload.why);
+    }
+    return false;
+}
+
 static void on_response(struct s3_call *call)
 {
     struct job *job = container_of(call, struct job, call);
@@ -186,6 +207,7 @@ static void on_response(struct s3_call *call)
     struct objects_outcome *outcome = &attempt->outcome;
     bool has_more = job->advice == S3_NO_BULK_DELETE;
     job->s3->lacks_bulk_delete |= has_more;
+    has_more |= probe(job);
     if (outcome->error != ERR_NONE) {
         name_request(job);
     } else if (attempt->request.verb == OBJECTS_DELETE && job->key != NULL) {
@@ -210,7 +232,7 @@ static void on_keys(struct s3_waiter *waiter, const struct objects_outcome *fail
     struct job *job = container_of(waiter, struct job, waiter);
     struct s3 *s3 = job->s3;
     struct objects_attempt *attempt = job->attempt;
-    const struct objects_request *request = &attempt->request;
+    const struct objects_request *request = &job->request;
     const struct s3_keys *keys = &s3->credentials.keys;
     job->keys = (struct s3_keys){arena_str(&job->arena, slice_str(keys->id)),
                                  arena_str(&job->arena, slice_str(keys->secret)),
@@ -248,6 +270,7 @@ static void start(void *state, struct objects_attempt *attempt)
     job->s3 = state;
     job->config = &job->s3->config;
     job->attempt = attempt;
+    job->request = attempt->request;
     job->waiter.ready = on_keys;
     list_init(&job->waiter.node);
     attempt->backend_data = job;

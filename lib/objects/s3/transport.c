@@ -213,6 +213,8 @@ static void note_result(const struct s3_transport *t, struct s3_call *call, CURL
         (code == CURLE_SEND_ERROR && status >= STATUS_REDIRECT)) {
         return;
     }
+    call->was_reset =
+        code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR || code == CURLE_GOT_NOTHING;
     const char *text = call->transfer->error;
     if (text[0] == '\0' || (call->proxy != NULL && strstr(text, call->proxy) != NULL)) {
         text = t->curl->easy_strerror(code); /* the proxy's URL may hold a password */
