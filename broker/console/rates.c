@@ -11,7 +11,9 @@
 #include "broker/metrics/metrics.h"
 #include "broker/queues/queues.h"
 #include "broker/replica/replicas.h"
+#include "broker/tiered/stats.h"
 #include "metadata/record/quote.h"
+#include "objects/objects.h"
 
 enum { SAMPLE_S = 10 };
 
@@ -163,6 +165,30 @@ static void fill_queues(struct broker_queues *queues, struct arena *arena,
     }
 }
 
+static void fill_tiers(const struct broker *broker,
+                       struct wire_describe_broker_stats_response *response)
+{
+    const struct metadata_archive *archive = metadata_archive(broker->image);
+    struct objects_health health = {.failing_since_ms = -1};
+    if (broker->objects != NULL) {
+        health = objects_health(broker->objects);
+    }
+    response->store_name = health.name == NULL ? SLICE_NULL : slice_str(health.name);
+    response->store_failing_since_ms = health.failing_since_ms;
+    response->store_last_error =
+        health.last_error == NULL ? SLICE_NULL : slice_str(health.last_error);
+    if (archive != NULL) {
+        struct tiered_stats stats = tiered_stats_of_broker(broker);
+        response->has_archive = true;
+        response->archive_superseded = archive->superseded;
+        response->copy_lag_bytes = stats.copy_lag_bytes;
+        response->copy_lag_ms = stats.copy_lag_ms;
+        response->max_lag_ms = settings_long(broker->settings, "craft.remote.max.lag.ms");
+        response->copy_failing_partitions = stats.failing_partitions;
+        response->foreign_keys = stats.foreign_keys;
+    }
+}
+
 void broker_console_describe_stats(void *arg, struct net_request *req)
 {
     const struct broker *broker = arg;
@@ -182,6 +208,7 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
                     counts->messages_in};
         }
     }
+    fill_tiers(broker, &response);
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {

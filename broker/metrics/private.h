@@ -24,6 +24,7 @@ void broker_metrics_share_states(struct broker_metrics *m, struct metrics_page *
 void broker_metrics_queues(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_rebuilds(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_remote_reads(struct broker_metrics *m, struct metrics_page *page);
+void broker_metrics_remote_copies(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_clients(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page);

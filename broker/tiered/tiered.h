@@ -4,6 +4,7 @@
  *   cache.h   manifests, footers and blocks, downloaded once
  *   read.h    reading records that are only in the store
  *   search.h  finding a record by its time, and leader epochs, in both tiers
+ *   stats.h   how far the leaders are
  *   change.h  how a leader changes the list of remote segments
  *   rebuild.h the download before a log is rebuilt
  *   recall.h  the way back to local disks

@@ -131,6 +131,7 @@ int64_t store_log_recovery_point(const struct store_log *log);
 int64_t store_log_active_base(const struct store_log *log);
 uint64_t store_log_size(const struct store_log *log); /* bytes of all .log files */
 uint32_t store_log_segment_count(const struct store_log *log);
+uint32_t store_log_segments_behind(const struct store_log *log, int64_t offset); /* its segment */
 const char *store_log_dir(const struct store_log *log);
 bool store_log_is_offline(const struct store_log *log);
 const struct store_recovery *store_log_recovery(const struct store_log *log);

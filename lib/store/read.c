@@ -105,6 +105,11 @@ enum err store_log_read_span(struct store_log *log, const struct store_span *spa
     return hand_out(log, segment, span, query, out);
 }
 
+uint32_t store_log_segments_behind(const struct store_log *log, int64_t offset)
+{
+    return log->segment_count - 1 - log_segment_floor(log, offset);
+}
+
 enum err store_log_bytes_from(struct store_log *log, int64_t offset, int64_t *bytes)
 {
     uint32_t first = log_segment_floor(log, offset);

@@ -32,8 +32,11 @@ const struct setting settings_topic_rows[] = {
     ACTS("leader.replication.throttled.replicas", LIST, "", "@throttled", DYNAMIC, NULL,
          "partition:broker pairs, or *: these leaders serve followers that are not in sync within "
          "leader.replication.throttled.rate."),
-    KNOWN("local.retention.bytes", LONG, "-2", "-2..", DYNAMIC, "log.local.retention.bytes"),
-    KNOWN("local.retention.ms", LONG, "-2", "-2..", DYNAMIC, "log.local.retention.ms"),
+    ACTS("local.retention.bytes", LONG, "-2", "-2..", DYNAMIC, "log.local.retention.bytes",
+         "Of a tiered topic: copied segments leave the disks when the local log is larger. -2: "
+         "retention.bytes."),
+    ACTS("local.retention.ms", LONG, "-2", "-2..", DYNAMIC, "log.local.retention.ms",
+         "Of a tiered topic: copied segments leave the disks at this age. -2: retention.ms."),
     ACTS("max.compaction.lag.ms", LONG, "9223372036854775807", "1..", DYNAMIC,
          "log.cleaner.max.compaction.lag.ms",
          "Maximum time that a record stays uncompacted; segments roll by then."),
@@ -62,10 +65,17 @@ const struct setting settings_topic_rows[] = {
          "An acks=all write is refused unless this many replicas are in sync."),
     LATER("preallocate", BOOLEAN, "false", NULL, DYNAMIC, "log.preallocate",
           "Preallocate segment files."),
-    KNOWN("remote.copy.lag.bytes", LONG, "-1", "-1..", DYNAMIC, "log.remote.copy.lag.bytes"),
-    KNOWN("remote.copy.lag.ms", LONG, "0", "-1..", DYNAMIC, "log.remote.copy.lag.ms"),
-    KNOWN("remote.log.copy.disable", BOOLEAN, "false", NULL, DYNAMIC, NULL),
-    KNOWN("remote.log.delete.on.disable", BOOLEAN, "false", NULL, DYNAMIC, NULL),
+    ACTS("remote.copy.lag.bytes", LONG, "-1", "-1..", DYNAMIC, "log.remote.copy.lag.bytes",
+         "A segment is copied when so many bytes follow it, or by remote.copy.lag.ms. 0: no delay; "
+         "-1: local.retention.bytes."),
+    ACTS("remote.copy.lag.ms", LONG, "0", "-1..", DYNAMIC, "log.remote.copy.lag.ms",
+         "A segment is copied at this age, or by remote.copy.lag.bytes. 0: no delay; -1: "
+         "local.retention.ms."),
+    ACTS("remote.log.copy.disable", BOOLEAN, "false", NULL, DYNAMIC, NULL,
+         "Nothing more is copied. What is in the object store is still read, and expires."),
+    ACTS("remote.log.delete.on.disable", BOOLEAN, "false", NULL, DYNAMIC, NULL,
+         "Allows remote.storage.enable=false, which deletes the records that are only in the "
+         "object store."),
     ACTS("remote.storage.enable", BOOLEAN, "false", NULL, DYNAMIC, NULL,
          "The topic is copied to the object store, once the cluster has one."),
     ACTS("retention.bytes", LONG, "-1", NULL, DYNAMIC, "log.retention.bytes",

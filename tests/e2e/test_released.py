@@ -5,7 +5,9 @@ import os
 from functools import partial
 from typing import Any
 
-from lib import BIN, Cluster, Skip, case, enter_own_network, main, produce_all, wait_for
+import tiers
+from lib import (BIN, Cluster, Skip, case, create_topic, enter_own_network, main, produce_all,
+                 read_all, wait_for)
 from load import Load
 from released import PORT_BASE, contents, expected, unpack
 from released.builds import RELEASES, bin_of
@@ -86,6 +88,31 @@ def features_wait_for_old_nodes(cluster: Cluster) -> None:
         assert status == 1 and "does not support" in err, err
 
 
+def its_topic_is_tiered_only_with_a_store(cluster: Cluster) -> None:
+    """cf807b4 accepted remote.storage.enable=true, and did nothing."""
+    def restart(overrides: list[str]) -> None:
+        cluster.stop()
+        cluster.options += [word for line in overrides for word in ("--override", line)]
+        cluster.start()
+        cluster.wait_until_whole()
+
+    def values() -> list[bytes]:
+        return [message.value() for message in read_all(cluster, "tiered")[0]]
+    written = values()
+    assert len(written) == 10
+    contents.craft(cluster, "config", "set", "topic", "tiered", "local.retention.ms=1")
+    create_topic(cluster, "expiring", retention_ms=1)
+    restart(tiers.SHORT_INTERVALS)
+    for checks in 1, 2:  # so that retention has been through all logs
+        produce_all(cluster, "expiring", contents.records(0, 1, 1))
+        wait_for(lambda: tiers.offset(cluster, "expiring", 0, "earliest") == checks, 60,
+                 "retention")
+    assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 0 and values() == written
+    restart(tiers.settings(tiers.new_store()))
+    tiers.wait_until_local_start(cluster, "tiered", 0, len(written))
+    assert values() == written
+
+
 def stored(commit: str, name: str) -> Cluster:
     cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
     unpack(commit, name, cluster.dir)
@@ -120,7 +147,9 @@ def a_cluster_of_72b5ae2_that_was_killed() -> None:
 
 @case
 def a_cluster_of_cf807b4_that_was_killed() -> None:
-    new_groups_are_switched_on_and_off(opened("cf807b4", "killed"))
+    cluster = opened("cf807b4", "killed")
+    new_groups_are_switched_on_and_off(cluster)
+    its_topic_is_tiered_only_with_a_store(cluster)
 
 
 @case

@@ -28,3 +28,14 @@ response 0 flexible 0+
         Archiving int64
         OldestAgeMs int64                    # 0: no record waits; -1: not known yet
         DeadLetterFailure string nullable    # why the last dead letter was not written
+    # Tiered storage. The lag is that of the partitions led here.
+    StoreName string nullable default null tag 0        # null: this broker has no object store
+    StoreFailingSinceMs int64 default -1 tag 1          # -1: the last request has succeeded
+    StoreLastError string nullable default null tag 2
+    HasArchive bool tag 3                               # the cluster has one
+    ArchiveSuperseded bool tag 4                        # a restored cluster has claimed it
+    CopyLagBytes int64 tag 5
+    CopyLagMs int64 tag 6                               # of the oldest record that is not copied
+    MaxLagMs int64 tag 7                                # craft.remote.max.lag.ms; 0: no archive
+    CopyFailingPartitions int64 tag 8
+    ForeignKeys int64 tag 9

@@ -1,0 +1,171 @@
+#!/usr/bin/python3
+"""What tiered storage costs a leader. Exits with 1 if a goal is missed.
+
+  latency   p99 from send to ack, acks=all, of 2,000 records of 10 kB a second into one partition
+            with three replicas: a tiered topic and an untiered one in turn, on one cluster. The
+            figure is the ratio of the medians of the rounds. The store is a directory on the disk.
+  segments  growth of the resident memory of one broker and of the active controller, when its 100
+            partitions get 10,000 remote segments each, and it has swept them all. The manifests and
+            pages are synthetic, and the segments that they list do not exist.
+"""
+import argparse
+import base64
+import ctypes
+import glob
+import os
+import re
+import shutil
+import statistics
+import struct
+import sys
+import time
+from typing import Any
+
+from confluent_kafka import Producer
+from confluent_kafka.admin import NewTopic
+
+from bench import Craft
+from measure import SETTINGS, wait_for
+from wire import Connection
+
+RATE, RECORD_BYTES = 2000, 10_000
+PARTITIONS, SEGMENTS, PAGE_SEGMENTS = 100, 10_000, 256
+SEGMENT_BYTES = 64 << 20
+RATIO_MAX, BROKER_MIB_MAX, CONTROLLER_MIB_MAX = 1.2, 100, 2
+ISAL = ctypes.CDLL("libisal.so.2")
+ISAL.crc32_iscsi.restype = ctypes.c_uint32
+
+
+class Tiered(Craft):
+    def __init__(self, bin_dir: str) -> None:
+        super().__init__(bin_dir, "tiered-leader")
+        self.store = self.dir + "-store"
+
+    def fresh(self) -> None:
+        self.stop()
+        for path in self.dir, self.store:
+            shutil.rmtree(path, ignore_errors=True)
+        os.makedirs(self.store)
+        settings = {**SETTINGS, "remote.log.storage.system.enable": "true",
+                    "craft.remote.directory": self.store, "craft.remote.sweep.interval.ms": 5000,
+                    "remote.log.manager.task.interval.ms": 1000}
+        self.sh("start", *(word for pair in settings.items()
+                           for word in ("--override", "%s=%s" % pair)))
+
+    def discard(self) -> None:
+        super().discard()
+        shutil.rmtree(self.store)
+
+    def new_topic(self, assignment: list[list[int]], config: dict[str, str]) -> str:
+        topic, admin = f"bench-{time.time_ns()}", self.admin()
+        wish = NewTopic(topic, len(assignment), replica_assignment=assignment, config=config)
+        admin.create_topics([wish])[topic].result(30)
+        self.wait_led(topic, len(assignment))
+        return topic
+
+    def log(self) -> str:
+        with open(f"{self.dir}/broker-1.log", errors="replace") as log:
+            return log.read()
+
+    def call(self, port: int, api: str, version: int, **fields: Any) -> Any:
+        with Connection("127.0.0.1", self.port_base + port) as node:
+            return node.call(api, version, **fields)
+
+
+def latency(cluster: Tiered, rounds: int, seconds: int) -> bool:
+    p99: dict[str, list[float]] = {"true": [], "false": []}
+    for tiered in (["true", "false", "false", "true"] * rounds)[:2 * rounds]:
+        topic = cluster.new_topic([[1, 2, 3]], {"remote.storage.enable": tiered})
+        before = len(glob.glob(f"{cluster.store}/*/topics/*/0/*.segment"))
+        result = cluster.generate("latency", topic, RATE * seconds, RECORD_BYTES, "acks=all",
+                                  "linger.ms=0", "partition=0", f"rate={RATE}")
+        if tiered == "true" and len(glob.glob(f"{cluster.store}/*/topics/*/0/*.segment")) <= before:
+            sys.exit("nothing was copied during the run")
+        p99[tiered].append(result["p99_us"])
+        cluster.delete(topic)
+        os.sync()
+    tiers, none = (statistics.median(p99[tiered]) for tiered in ("true", "false"))
+    print(f"producers' p99: {tiers:.0f} us with tiers, {none:.0f} us without; "
+          f"ratio {tiers / none:.2f} (goal: at most {RATIO_MAX})")
+    return tiers / none <= RATIO_MAX
+
+
+def write_list(folder: str, suffix: str, number: int, pages: list[bytes], offsets: range) -> None:
+    """A page or a manifest (lib/remote/manifest.h), with a segment for each offset."""
+    now_ms = int(time.time() * 1000)
+    segments = (struct.pack(">iiQqqqqII", 1, 0, 1 << 32 | offset, offset, offset + 1, now_ms,
+                            now_ms, SEGMENT_BYTES, 100) for offset in offsets)
+    data = b"".join([struct.pack(">4sIiiQI", b"CRMF", 1, 1, 0, number, len(pages)), *pages,
+                     struct.pack(">I", len(offsets)), *segments])
+    data += struct.pack(">I", len(data) + 8)
+    with open(f"{folder}/1-0-{number:016x}.{suffix}", "wb") as file:
+        file.write(data + struct.pack(">I", ISAL.crc32_iscsi(data, len(data), -1) ^ 0xffffffff))
+
+
+def write_lists(folder: str) -> int:
+    """Returns the random part of the manifest's id."""
+    os.makedirs(folder, exist_ok=True)
+    pages: list[bytes] = []
+    paged = SEGMENTS - SEGMENTS % PAGE_SEGMENTS
+    for base in range(0, paged, PAGE_SEGMENTS):
+        write_list(folder, "page", base + 1, [], range(base, base + PAGE_SEGMENTS))
+        pages.append(struct.pack(">iiQqqqqI", 1, 0, base + 1, base, base + PAGE_SEGMENTS,
+                                 int(time.time() * 1000), PAGE_SEGMENTS * SEGMENT_BYTES,
+                                 PAGE_SEGMENTS))
+    write_list(folder, "manifest", SEGMENTS, pages, range(paged, SEGMENTS))
+    return SEGMENTS
+
+
+def segments(cluster: Tiered) -> bool:
+    """Copying is disabled, and the benchmark commits the pointers in the leader's place."""
+    topic = cluster.new_topic([[1]] * PARTITIONS, {"remote.storage.enable": "true",
+                                                   "remote.log.copy.disable": "true"})
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for partition in range(PARTITIONS):
+        for _ in range(SEGMENTS):
+            producer.produce(topic, partition=partition)
+        producer.flush(60)
+    topic_id = cluster.call(1, "Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
+    folder = f"{glob.glob(cluster.store + '/*/owners')[0]}/../topics/" + \
+        base64.urlsafe_b64encode(topic_id).decode().rstrip("=")
+    controller = cluster.active_controller()
+    before = cluster.rss_mib("broker")[0], cluster.rss_mib("controller")[controller - 1]
+    pointers = [{"TopicId": topic_id, "PartitionIndex": partition, "Version": 2,
+                 "ManifestGeneration": 1, "ManifestRandom": write_lists(f"{folder}/{partition}"),
+                 "EndOffset": SEGMENTS, "CleanedOffset": -1, "Bytes": SEGMENTS * SEGMENT_BYTES,
+                 "Segments": SEGMENTS} for partition in range(PARTITIONS)]
+    epoch = int(re.findall(r"registered broker=1 epoch=(\d+)", cluster.log())[-1])
+    response = cluster.call(1000 + controller, "CommitRemote", 0, BrokerId=1, BrokerEpoch=epoch,
+                            Partitions=pointers)
+    if response["ErrorCode"] or any(p["ErrorCode"] for p in response["Partitions"]):
+        sys.exit(f"the pointers were refused: {response}")
+    swept = rf"remote segments are missing partition=(\S+) missing={SEGMENTS} "
+    wait_for(lambda: len(set(re.findall(swept, cluster.log()))) == PARTITIONS, "the sweeps")
+    broker_mib = cluster.rss_mib("broker")[0] - before[0]
+    controller_mib = cluster.rss_mib("controller")[controller - 1] - before[1]
+    print(f"{PARTITIONS * SEGMENTS:,} remote segments: broker {broker_mib:+.1f} MiB (goal: at most "
+          f"{BROKER_MIB_MAX}), controller {controller_mib:+.1f} MiB (at most {CONTROLLER_MIB_MAX})")
+    return bool(broker_mib <= BROKER_MIB_MAX and controller_mib <= CONTROLLER_MIB_MAX)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--bin", default="build/opt/bin")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=int, default=10, help="of a round; at least 6")
+    options = parser.parse_args()
+    cluster = Tiered(options.bin)
+    try:
+        cluster.fresh()
+        wait_for(lambda: glob.glob(cluster.store + "/*/owners/*"), "the archive")
+        met = [segments(cluster)]
+        cluster.fresh()
+        met.append(latency(cluster, options.rounds, options.seconds))
+    finally:
+        cluster.discard()
+    sys.exit(0 if all(met) else 1)
+
+
+if __name__ == "__main__":
+    main()
