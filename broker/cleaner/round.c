@@ -2,7 +2,6 @@
 #include "broker/cleaner/round.h"
 
 #include "base/mem.h"
-#include "base/system.h"
 #include "broker/link/lifecycle.h"
 #include "broker/replica/logdir/dirs.h"
 
@@ -10,8 +9,6 @@ enum {
     SLICE_BYTES = 8 << 20, /* between two looks at whether the round should go on */
     SLICES_A_SECOND = 10,  /* when the pace is limited */
     SLICE_BYTES_MIN = 4096,
-    MAP_BYTES_MIN = 1 << 20,
-    BUFFER_BYTES_MIN = 8192,
     PAUSE_MS = 50 /* when more was read and written than is allowed */
 };
 
@@ -206,28 +203,12 @@ static bool may_replicas_lag(const struct replica *r)
            (lifecycle == NULL || !broker_lifecycle_is_unfenced(lifecycle));
 }
 
-static void fill_options(struct replica *r, struct store_clean_options *options)
-{
-    const struct settings *s = r->broker->settings;
-    int64_t threads = max_i64(1, settings_int(s, "log.cleaner.threads"));
-    int64_t map_bytes = settings_long(s, "log.cleaner.dedupe.buffer.size") / threads;
-    int64_t buffer_bytes = settings_int(s, "log.cleaner.io.buffer.size") / threads;
-    replica_compact_options(r, options);
-    options->replicas_lag = may_replicas_lag(r);
-    options->map_bytes = (uint64_t)max_i64(map_bytes, MAP_BYTES_MIN);
-    /* Once any number was taken. */
-    double load = settings_double(s, "log.cleaner.io.buffer.load.factor");
-    options->map_load = load < 0 ? 0 : load > 1 ? 1 : load;
-    options->buffer_bytes = (uint32_t)max_i64(buffer_bytes, BUFFER_BYTES_MIN);
-    system_random(options->secret, sizeof options->secret);
-}
-
 void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
                          const struct clean_range *range)
 {
-    struct store_clean_options options = {.range = *range};
+    struct store_clean_options options = {.range = *range, .replicas_lag = may_replicas_lag(r)};
     struct cleaner_round *round = MEM_NEW(struct cleaner_round);
-    fill_options(r, &options);
+    replica_compact_options(r, &options);
     round->rounds = rounds;
     round->replica = r;
     round->began_ms = net_now_ms(r->broker->loop);

@@ -20,12 +20,13 @@ struct tiered_copy {
     struct tiered_wait wait;    /* for the footer before */
     struct tiered_build *build; /* NULL until that is there */
     struct tiered_change *change;
-    int64_t from;     /* the end of what it has built */
-    int64_t goal;     /* due because of its age; else 0 */
-    int puts;         /* under way */
-    bool is_complete; /* it builds no more */
+    int64_t from;      /* the end of what it has built */
+    int64_t goal;      /* due because of its age; else 0 */
+    int64_t least_end; /* it commits nothing unless it gets that far */
+    int puts;          /* under way */
+    bool is_complete;  /* it builds no more */
     bool is_committing;
-    struct remote_segment segments[SEGMENTS_PER_COMMIT];
+    struct remote_segment *segments;
     size_t count;
     int32_t end_epoch;
 };
@@ -109,6 +110,24 @@ static int64_t due_end(struct tiered_leader *leader, int64_t from, int64_t goal)
     return is_due ? stable : from;
 }
 
+/* Each replica has compacted its log on its own, so the records of two leaders do not fit together:
+ * one may still have a value whose tombstone the other has removed. The first commit therefore
+ * covers all that any replica may have compacted, which is all that is stable. */
+static bool must_copy_all(const struct replica *r)
+{
+    return replica_remote_part(r) == NULL &&
+           (r->config.compact || r->compaction.done_to > replica_local_start(r));
+}
+
+static int64_t next_end(const struct tiered_copy *copy)
+{
+    const struct replica *r = copy->leader->replica;
+    if (copy->from < copy->least_end && replica_is_online(r) && r->remote->config.copies) {
+        return copy->least_end;
+    }
+    return due_end(copy->leader, copy->from, copy->goal);
+}
+
 /* ---- one copy ---- */
 
 void tiered_copy_stop(struct tiered_leader *leader)
@@ -122,6 +141,7 @@ void tiered_copy_stop(struct tiered_leader *leader)
     list_remove(&copy->wait.node);
     tiered_build_free(copy->build);
     tiered_change_free(copy->change);
+    mem_free(copy->segments);
     mem_free(copy);
 }
 
@@ -137,7 +157,7 @@ static void maybe_commit(struct tiered_copy *copy)
     if (!copy->is_complete || copy->puts > 0) {
         return;
     }
-    if (copy->count == 0) {
+    if (copy->count == 0 || copy->from < copy->least_end) {
         end_copy(copy->leader, ERR_BUSY);
         return;
     }
@@ -180,7 +200,7 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
     struct tiered_copy *copy = arg;
     struct broker_tiered *tiered = copy->leader->tiered;
     int64_t now_ms = net_now_ms(tiered->broker->loop);
-    if (e != ERR_NONE && copy->count == 0) {
+    if (e != ERR_NONE && (copy->count == 0 || copy->from < copy->least_end)) {
         end_copy(copy->leader, e);
         return;
     }
@@ -189,13 +209,14 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
         built->segment.id = tiered_change_put(copy->change, &built->object);
         copy->leader->replica->traffic->counts.remote_copies++;
         copy->puts++;
+        copy->segments = mem_realloc(copy->segments, (copy->count + 1) * sizeof *copy->segments);
         copy->segments[copy->count++] = built->segment;
         copy->from = built->segment.end_offset;
         copy->end_epoch = built->end_epoch;
     }
-    if (e == ERR_NONE && copy->count < SEGMENTS_PER_COMMIT && list_empty(&tiered->copies) &&
-        !broker_throttle_exceeded(&tiered->throttle, now_ms) &&
-        due_end(copy->leader, copy->from, copy->goal) > copy->from) {
+    if (copy->from < copy->least_end ||
+        (e == ERR_NONE && copy->count < SEGMENTS_PER_COMMIT && list_empty(&tiered->copies) &&
+         !broker_throttle_exceeded(&tiered->throttle, now_ms) && next_end(copy) > copy->from)) {
         list_add_tail(&tiered->copies, &copy->in_queue);
     } else {
         copy->is_complete = true;
@@ -244,6 +265,9 @@ static void maybe_start(struct tiered_leader *leader)
         (replica_remote_part(r) == NULL && from != replica_local_start(r))) {
         return;
     }
+    if (must_copy_all(r) && r->part.high_watermark < committed_end(r)) {
+        return; /* the last leader may have known more to be stable */
+    }
     int64_t goal = leader->copy.may_be_overdue && is_overdue(leader) ? committed_end(r) : 0;
     if (due_end(leader, from, goal) <= from) {
         return;
@@ -259,8 +283,11 @@ static void maybe_start(struct tiered_leader *leader)
         leader->copy.mark_ms = net_wall_ms(r->broker->loop);
     }
     struct tiered_copy *copy = MEM_NEW(struct tiered_copy);
-    *copy = (struct tiered_copy){
-        .leader = leader, .wait.ready = on_downloaded, .from = from, .goal = goal};
+    *copy = (struct tiered_copy){.leader = leader,
+                                 .wait.ready = on_downloaded,
+                                 .from = from,
+                                 .goal = goal,
+                                 .least_end = must_copy_all(r) ? replica_last_stable_offset(r) : 0};
     list_init(&copy->in_queue);
     list_init(&copy->wait.node);
     leader->copy.running = copy;
@@ -318,7 +345,7 @@ void tiered_copies_admit(struct broker_tiered *tiered)
             return;
         }
         struct tiered_copy *copy = LIST_ENTRY(tiered->copies.next, struct tiered_copy, in_queue);
-        int64_t end = due_end(copy->leader, copy->from, copy->goal);
+        int64_t end = next_end(copy);
         list_remove(&copy->in_queue);
         /* Otherwise the log start has passed it. */
         bool continues = tiered_pointer(copy->leader)->end_offset <= copy->from;

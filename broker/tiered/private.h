@@ -6,6 +6,7 @@
  *   change.c  commits changes, one at a time
  *   trim.c    raises the log start, and drops what lies below it
  *   copy.c    uploads what build.c makes of the log
+ *   compact.c replaces remote segments by compacted ones
  *   sweep.c   deletes the objects that nothing refers to
  *
  * What has failed is tried again in the next task interval. */
@@ -40,6 +41,11 @@ struct broker_tiered {
     /* Of recall.c. */
     struct list recalls; /* that have a segment to download; the first does */
     bool stopped;        /* the threads take no more work */
+
+    /* Of compact.c. */
+    struct list compactions; /* rounds that wait for their turn */
+    struct broker_throttle compaction_throttle;
+    int compacting;
 
     /* Of sweep.c. */
     struct list sweeps; /* leaders that wait for their turn to list */
@@ -95,6 +101,12 @@ struct tiered_leader {
         int64_t lag_bytes; /* behind lag_from */
         int64_t lag_from;
     } copy;
+
+    struct {
+        struct tiered_task task;
+        struct tiered_round *running;
+        bool impossible; /* a remote batch has invalid records */
+    } compact;
 
     struct {
         struct tiered_task task;
@@ -158,6 +170,9 @@ void tiered_copy_stop(struct tiered_leader *leader);
 
 /* Lets copies that wait build their next segments, as far as the limits allow. */
 void tiered_copies_admit(struct broker_tiered *tiered);
+
+void tiered_compact_check(struct tiered_leader *leader);
+void tiered_compact_stop(struct tiered_leader *leader);
 
 void tiered_sweep_check(struct tiered_leader *leader);
 void tiered_sweep_stop(struct tiered_leader *leader);

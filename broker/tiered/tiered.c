@@ -23,6 +23,7 @@ static void check(struct tiered_leader *leader)
     tiered_changes_check(leader);
     if (metadata_archive(r->broker->image)->superseded) {
         tiered_copy_stop(leader);
+        tiered_compact_stop(leader);
         tiered_sweep_stop(leader);
         return;
     }
@@ -31,6 +32,7 @@ static void check(struct tiered_leader *leader)
         tiered_copy_measure(leader);
         tiered_trim_check(leader);
         tiered_copy_check(leader);
+        tiered_compact_check(leader);
     }
 }
 
@@ -89,6 +91,7 @@ static void begin_interval(void *arg)
         struct tiered_leader *leader = LIST_ENTRY(node, struct tiered_leader, in_leaders);
         leader->copy.may_be_overdue = true;
         leader->copy.task.rests = false;
+        leader->compact.task.rests = false;
         leader->trim.task.rests = false;
         leader->sweep.task.rests = false;
         tiered_leader_wake(leader);
@@ -130,6 +133,7 @@ static void stop_leader(struct tiered_leader *leader)
         return;
     }
     tiered_copy_stop(leader);
+    tiered_compact_stop(leader);
     tiered_trim_stop(leader);
     tiered_sweep_stop(leader);
     tiered_changes_stop(leader);
@@ -205,10 +209,12 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     tiered->link = broker_remote_new(broker);
     tiered->throttle.rate = INT64_MAX;
     tiered->reads.throttle.rate = INT64_MAX;
+    tiered->compaction_throttle.rate = INT64_MAX;
     prng_init(&tiered->random, broker->incarnation_id.hi ^ broker->incarnation_id.lo);
     list_init(&tiered->leaders);
     list_init(&tiered->awake);
     list_init(&tiered->copies);
+    list_init(&tiered->compactions);
     list_init(&tiered->sweeps);
     list_init(&tiered->recalls);
     net_timer_init(&tiered->check_timer, broker->loop, check_awake, tiered);

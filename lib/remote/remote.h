@@ -5,6 +5,7 @@
  *   manifest.h      the list of a partition's remote segments
  *   edit.h          from one list to the next; retention
  *   garbage.h       which objects may be deleted
+ *   compact.h       a round of compaction
  *   archive_keys.h  the keys of claims and metadata backups
  *   backup.h        a metadata backup
  *   offsets.h       a backup of committed offsets
@@ -16,6 +17,7 @@
 
 #include "remote/archive_keys.h"
 #include "remote/backup.h"
+#include "remote/compact.h"
 #include "remote/edit.h"
 #include "remote/garbage.h"
 #include "remote/keys.h"

@@ -2,11 +2,14 @@
 #include "broker/replica/log/compact.h"
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
+
+enum { MAP_BYTES_MIN = 1 << 20, BUFFER_BYTES_MIN = 8192 };
 
 /* ---- claims ---- */
 
@@ -31,7 +34,19 @@ void replica_claim_end(struct broker *broker, struct replica_claim *claim)
 bool replica_may_compact(const struct replica *r)
 {
     return r->config.compact && !r->compaction.impossible && r->move == NULL &&
-           r->broker->replicas->all_open && replica_is_online(r);
+           !replica_is_tiered(r) && r->broker->replicas->all_open && replica_is_online(r);
+}
+
+struct clean_wishes replica_compact_wishes(struct replica *r)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    return (struct clean_wishes){.cleaned_to = r->compaction.done_to,
+                                 .last_stable_offset = replica_last_stable_offset(r),
+                                 .now_ms = net_wall_ms(r->broker->loop),
+                                 .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
+                                 .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
+                                 .min_ratio = settings_topic_double(&view, slice_str(r->topic),
+                                                                    "min.cleanable.dirty.ratio")};
 }
 
 enum err replica_compact_range(struct replica *r, struct clean_range *range)
@@ -46,14 +61,7 @@ enum err replica_compact_range(struct replica *r, struct clean_range *range)
     if (store_log_has_journaled_closed_segment(r->log)) {
         broker_journal_checkpoint(r->dir); /* a later round will take that segment */
     }
-    struct settings_view view = broker_settings_view(r->broker);
-    struct clean_wishes wishes = {.cleaned_to = r->compaction.done_to,
-                                  .last_stable_offset = replica_last_stable_offset(r),
-                                  .now_ms = net_wall_ms(r->broker->loop),
-                                  .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
-                                  .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
-                                  .min_ratio = settings_topic_double(&view, slice_str(r->topic),
-                                                                     "min.cleanable.dirty.ratio")};
+    struct clean_wishes wishes = replica_compact_wishes(r);
     store_log_nowait_begin(r->log);
     enum err e = store_log_clean_range(r->log, &wishes, range);
     int64_t missed = store_log_nowait_end(r->log);
@@ -79,6 +87,16 @@ static struct clean_producer *active_producers(const struct producers *ps, size_
 
 void replica_compact_options(struct replica *r, struct store_clean_options *options)
 {
+    const struct settings *s = r->broker->settings;
+    int64_t threads = max_i64(1, settings_int(s, "log.cleaner.threads"));
+    int64_t map_bytes = settings_long(s, "log.cleaner.dedupe.buffer.size") / threads;
+    int64_t buffer_bytes = settings_int(s, "log.cleaner.io.buffer.size") / threads;
+    options->map_bytes = (uint64_t)max_i64(map_bytes, MAP_BYTES_MIN);
+    /* Once any number was taken. */
+    double load = settings_double(s, "log.cleaner.io.buffer.load.factor");
+    options->map_load = load < 0 ? 0 : load > 1 ? 1 : load;
+    options->buffer_bytes = (uint32_t)max_i64(buffer_bytes, BUFFER_BYTES_MIN);
+    system_random(options->secret, sizeof options->secret);
     options->high_watermark = r->part.high_watermark;
     options->now_ms = net_wall_ms(r->broker->loop);
     options->delete_retention_ms = replica_log_setting(r, "delete.retention.ms");

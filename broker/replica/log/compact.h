@@ -12,13 +12,17 @@ void replica_claim_end(struct broker *broker, struct replica_claim *claim);
 
 /* Not while the replica moves to another log directory: what was copied may have records, e.g. of
  * aborted transactions, that the log would forget. Nor before moves from before the start are known
- * again. */
+ * again. Nor while it is tiered: a tombstone would go before the older values in the store, which
+ * the leader compacts instead (broker/tiered/compact.c). */
 bool replica_may_compact(const struct replica *r);
+
+/* The topic's settings, and how far the local log is compacted and stable. */
+struct clean_wishes replica_compact_wishes(struct replica *r);
 
 /* What a round that begins now would compact; `is_due` says whether it should. */
 enum err replica_compact_range(struct replica *r, struct clean_range *range) MUST_USE;
 
-/* Fills in what is known of the log and its producers. */
+/* Fills in the settings, and what is known of the log and its producers. */
 void replica_compact_options(struct replica *r, struct store_clean_options *options);
 
 /* Exchanges segments; the old files are removed after file.delete.delay.ms. */

@@ -208,12 +208,16 @@ void replica_retain(struct replica *r)
     announce_start(r);
 }
 
-/* Nothing below it is served from the local log. A recall needs all that the log has. */
+/* Nothing below it is served from the local log. A recall needs all that the log has.
+ * What this replica had compacted before it was tiered may lack tombstones of values in the store.
+ */
 static int64_t lowest_local_offset(const struct replica *r)
 {
     const struct metadata_remote *pointer = &r->remote->pointer;
     bool drops_compacted = replica_remote_part(r) != NULL && r->remote->config.copies;
-    return max_i64(pointer->start_offset, drops_compacted ? pointer->cleaned_offset : -1);
+    int64_t compacted =
+        max_i64(pointer->cleaned_offset, min_i64(r->compaction.done_to, pointer->end_offset));
+    return max_i64(pointer->start_offset, drops_compacted ? compacted : -1);
 }
 
 void replica_follow_pointer(struct replica *r)
