@@ -50,8 +50,7 @@ static void decide_update(struct archive_task *task, const struct decide_input *
 static bool is_upload(const struct remote_archive_object *object,
                       const struct archive_upload *upload)
 {
-    return remote_archive_object_cmp(object, &upload->object) == 0 &&
-           object->random == upload->object.random;
+    return remote_archive_object_cmp(object, &upload->object) == 0;
 }
 
 /* The backups were listed before the quorum confirmed this leadership, so none is a successor's. */

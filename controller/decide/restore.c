@@ -3,6 +3,7 @@
 
 #include "base/grow.h"
 #include "controller/decide/assignment.h"
+#include "controller/decide/drained.h"
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
 #include "metadata/image/snapshot.h"
@@ -129,10 +130,11 @@ static struct old_topic old_topic_of(const struct metadata_image *image,
     return old;
 }
 
-/* The throttles of a reassignment name replicas that are no more. */
-static bool is_throttle(struct slice name)
+/* The old cluster's broker ids mean nothing here, and its reassignments are over. */
+static bool names_brokers(struct slice name)
 {
-    return slice_eq_str(name, "leader.replication.throttled.replicas") ||
+    return slice_eq_str(name, DECIDE_DRAINED) ||
+           slice_eq_str(name, "leader.replication.throttled.replicas") ||
            slice_eq_str(name, "follower.replication.throttled.replicas");
 }
 
@@ -245,7 +247,7 @@ static int32_t *counter_of(struct restore *r, const struct metadata_record *reco
     const struct metadata_user_scram_credential *user = &record->user_scram_credential;
     switch ((int)record->type) {
     case METADATA_RECORD_CONFIG:
-        return is_throttle(record->config.name) ? NULL : &response->settings;
+        return names_brokers(record->config.name) ? NULL : &response->settings;
     case METADATA_RECORD_USER_SCRAM_CREDENTIAL:
         return metadata_scram(r->in->image, user->name, METADATA_SCRAM_SHA_256) != NULL ||
                        metadata_scram(r->in->image, user->name, METADATA_SCRAM_SHA_512) != NULL
@@ -418,7 +420,7 @@ static enum err add_deleted(struct restore *r, struct slice wanted)
     TRY(add_topic(r, &old));
     for (size_t i = 0; i < was->settings.count; i++) {
         struct metadata_config_entry setting = metadata_deleted_setting(deleted, i);
-        if (!is_throttle(setting.name)) {
+        if (!names_brokers(setting.name)) {
             decision_add(r->out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
                 METADATA_CONFIG_TOPIC, was->name, setting.name, setting.value};
             r->response->settings++;

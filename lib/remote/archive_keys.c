@@ -67,5 +67,8 @@ int remote_archive_object_cmp(const struct remote_archive_object *a,
     if (a->generation != b->generation) {
         return a->generation < b->generation ? -1 : 1;
     }
-    return (a->offset > b->offset) - (a->offset < b->offset);
+    if (a->offset != b->offset) {
+        return a->offset < b->offset ? -1 : 1;
+    }
+    return (a->random > b->random) - (a->random < b->random);
 }

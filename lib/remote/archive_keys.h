@@ -27,7 +27,7 @@ bool remote_archive_key_parse(const char *text, struct remote_archive_object *ou
 /* For listings; ends with '/'. */
 struct remote_key remote_archive_prefix(struct uuid archive, enum remote_archive_kind kind);
 
-/* Orders by generation, then by offset; negative if `a` is older. */
+/* Orders by generation, offset and random number; negative if `a` is older. */
 int remote_archive_object_cmp(const struct remote_archive_object *a,
                               const struct remote_archive_object *b);
 

@@ -297,6 +297,7 @@ START_TEST(backup_offset_is_that_of_the_older_backup)
     cluster_init(&c, &bucket, OLD_ARCHIVE);
     add_topic(&c);
     settle(&c);
+    settle(&c);
     set_pointer(&c, 2);
     int64_t changed = c.log.end - 1;
     int uploads = c.uploads;

@@ -119,6 +119,10 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
     world_fence(&old, 2);
     world_config(&old, "t", "retention.ms", "-1");
     world_config(&old, "t", "leader.replication.throttled.replicas", "0:1");
+    apply(&old,
+          (struct metadata_record){METADATA_RECORD_CONFIG,
+                                   .config = {METADATA_CONFIG_BROKER, slice_str(""),
+                                              slice_str("craft.drained.brokers"), slice_str("7")}});
     apply(&old, user("admin", METADATA_SCRAM_SHA_256, "old"));
     apply(&old, user("admin", METADATA_SCRAM_SHA_512, "old"));
     apply(&old, user("alice", METADATA_SCRAM_SHA_256, "old"));
