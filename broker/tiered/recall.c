@@ -5,6 +5,7 @@
 #include "broker/fetcher/fetcher.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/log/journal.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/logdir/checkpoint.h"
 #include "broker/replica/logdir/dirs.h"
@@ -180,6 +181,11 @@ static enum err begin_segment(struct tiered_recall *rc)
     }
     if (replica_lacks_space(r)) {
         return ERR_NO_SPACE;
+    }
+    if (store_log_has_journaled_prefix(r->log)) {
+        broker_journal_checkpoint(r->dir);
+        step_in(rc, POLL_MS);
+        return ERR_WOULD_BLOCK;
     }
     if (!has_turn(rc)) {
         return ERR_WOULD_BLOCK;

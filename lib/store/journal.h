@@ -13,7 +13,7 @@
  *     While store_log_is_journaled(), a log is only appended to and trimmed at its start.
  *
  * To truncate, rename, delete or close it, the owner requests a checkpoint and waits (asserted).
- * Compaction leaves out the segments that have entries.
+ * Compaction leaves out the segments that have entries, and prefix.h brings none of them back.
  *
  * The journal is only a cheaper flush. What it does not accept, the owner flushes as usual.
  *

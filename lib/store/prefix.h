@@ -59,6 +59,10 @@ struct store_prepend_source {
     int64_t modified_ms;
 };
 
+/* Does the journal have entries of segments that were removed? Its replay would write them into a
+ * new segment of the same name, so none can be prepended until they are gone (journal.h). */
+bool store_log_has_journaled_prefix(const struct store_log *log);
+
 /* new and commit on the owner's thread; write and discard on any, while the log is used as usual.
  * Nobody else may create the log's directory anew, or compact it, until discard or commit. */
 struct store_prepend *store_prepend_new(const struct store_log *log);
@@ -69,7 +73,8 @@ enum err store_prepend_write(struct store_prepend *prepend,
                              const struct store_prepend_source *source) MUST_USE;
 
 /* The segment becomes the log's first; its name is durable with the next flush, or the next write.
- * ERR_NOT_FOUND: the log has another base offset or directory by now. After any error: discard. */
+ * ERR_NOT_FOUND: the log has another base offset or directory by now, or a journaled prefix. After
+ * any error: discard. */
 enum err store_prepend_commit(struct store_prepend *prepend, struct store_log *log) MUST_USE;
 
 /* Removes the files. What stays is removed when the log is opened again. */

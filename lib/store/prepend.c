@@ -24,6 +24,11 @@ struct store_prepend {
 /* The last one is not always there. */
 static const char *const indexes[] = {SEGMENT_INDEX, SEGMENT_TIMEINDEX, SEGMENT_TXNINDEX};
 
+bool store_log_has_journaled_prefix(const struct store_log *log)
+{
+    return log_journaled_base(log) < log->segments[0].base;
+}
+
 struct store_prepend *store_prepend_new(const struct store_log *log)
 {
     struct store_prepend *p = MEM_NEW(struct store_prepend);
@@ -162,7 +167,8 @@ enum err store_prepend_commit(struct store_prepend *prepend, struct store_log *l
     if (log->offline) {
         return ERR_IO;
     }
-    if (log->segments[0].base != prepend->end_offset || strcmp(log->dir, prepend->dir) != 0) {
+    if (log->segments[0].base != prepend->end_offset || strcmp(log->dir, prepend->dir) != 0 ||
+        store_log_has_journaled_prefix(log)) {
         return ERR_NOT_FOUND;
     }
     TRY(rename_file(prepend, SEGMENT_LOG, SUFFIX_CLEANED, ""));

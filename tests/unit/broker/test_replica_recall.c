@@ -2,6 +2,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/trim.h"
 #include "broker/tiered/recall.h"
+#include "store/prefix.h"
 #include "tests/unit/broker/test_bucket.h"
 #include "tests/unit/broker/test_tiered_replica.h"
 #include "tests/unit/unit.h"
@@ -235,6 +236,36 @@ START_TEST(a_segment_may_overlap_the_local_log)
 }
 END_TEST
 
+/* The first local segment and the first remote one have the same name, and different ends. */
+START_TEST(the_journal_is_not_replayed_into_a_recalled_segment)
+{
+    struct buf bytes = {0};
+    struct store_meta meta = {.version = 1, .node_id = FIXTURE_ME, .cluster_id = "cluster"};
+    fill_bucket();
+    make("log.flush.interval.messages=1");
+    ck_assert_int_eq(settings_set_pair(f.settings, "craft.journal.bytes=1048576", &bytes),
+                     ERR_NONE);
+    ck_assert_int_eq(store_meta_write(f.broker.fs, "/data", &meta, NULL), ERR_NONE);
+    begin();
+    for (int64_t offset = 0; offset < END; offset = offset + 1 == GAP ? 20 : offset + 1) {
+        buf_reset(&bytes);
+        txn_batch_put(&bytes, batch_at(offset));
+        respond(buf_slice(&bytes), ERR_NONE);
+        fixture_settle(&f);
+        if (offset == 22) {
+            replica_roll(f.r, NULL);
+            wait_for_writes(f.r);
+        }
+    }
+    buf_fini(&bytes);
+    tier();
+    ck_assert_int_eq(replica_follow_start(f.r, 23), ERR_NONE);
+    ck_assert(store_log_has_journaled_prefix(f.r->log));
+    recall(true);
+    finish();
+}
+END_TEST
+
 START_TEST(the_cleaner_starts_over)
 {
     start_rebuilt();
@@ -264,6 +295,7 @@ int main(void)
     const TTest *const tests[] = {a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
                                   a_damaged_segment_does_not_get_into_the_log,
                                   it_stops_before_the_disk_is_full,
+                                  the_journal_is_not_replayed_into_a_recalled_segment,
                                   it_goes_on_after_a_power_cut_at_any_step,
                                   a_segment_may_overlap_the_local_log,
                                   a_follower_takes_its_word_back_when_tiering_is_switched_on_again};

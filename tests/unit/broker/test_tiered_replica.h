@@ -93,8 +93,8 @@ static inline void begin(void)
     fixture_begin(&f, 0);
 }
 
-/* As an empty follower; nothing is tiered yet. */
-static inline void start(const char *setting)
+/* To begin as an empty follower; nothing is tiered yet. */
+static inline void make(const char *setting)
 {
     fixture_make(&f, FIXTURE_OTHER, setting);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
@@ -102,6 +102,11 @@ static inline void start(const char *setting)
     cluster = (typeof(cluster)){.leader = FIXTURE_OTHER, .epoch = FIRST_EPOCH, .dir = fixture_dir};
     metadata_image_unref(f.broker.image);
     f.broker.image = make_image();
+}
+
+static inline void start(const char *setting)
+{
+    make(setting);
     begin();
 }
 
