@@ -17,7 +17,8 @@
  * fills a disk beyond 10 points below the limit, so no move makes a relief necessary.
  *
  * The only durable state is the marks of running moves (metadata/moves.h) and the time at which
- * each broker was fenced. Reports and the plan are soft state, which the next controller rebuilds.
+ * each broker was fenced (metadata_broker.since, which no other decision uses). Reports and the
+ * plan are soft state, which the next controller rebuilds.
  */
 #ifndef CONTROLLER_BALANCE_BALANCE_H
 #define CONTROLLER_BALANCE_BALANCE_H

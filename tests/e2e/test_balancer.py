@@ -82,6 +82,9 @@ def only_topic(cluster: Cluster, brokers: list[list[int]]) -> str:
 
 
 def nothing_is_lost(cluster: Cluster, topic: str) -> None:
+    """The reader keeps the leaders that it first hears of, so they must not change any more."""
+    reaches(cluster, "balanced")
+    configure(cluster, enable="false")
     assert {len(records) for records in read_all(cluster, topic).values()} == {RECORDS}
 
 
