@@ -78,6 +78,16 @@ struct producer *producer_find_or_add(struct producers *ps, int64_t id)
     return producer;
 }
 
+static void add_batch(struct producer *producer, const struct producer_batch *batch)
+{
+    if (producer->batches_count == PRODUCER_BATCHES) {
+        memmove(producer->batches, producer->batches + 1,
+                sizeof producer->batches[0] * (PRODUCER_BATCHES - 1));
+        producer->batches_count--;
+    }
+    producer->batches[producer->batches_count++] = *batch;
+}
+
 void producer_append(struct producers *ps, const struct producer_batch *batch, int64_t now_ms)
 {
     ASSERT(batch->producer_id >= 0);
@@ -86,12 +96,7 @@ void producer_append(struct producers *ps, const struct producer_batch *batch, i
         producer->epoch = batch->producer_epoch;
         producer->batches_count = 0;
     }
-    if (producer->batches_count == PRODUCER_BATCHES) {
-        memmove(producer->batches, producer->batches + 1,
-                sizeof producer->batches[0] * (PRODUCER_BATCHES - 1));
-        producer->batches_count--;
-    }
-    producer->batches[producer->batches_count++] = *batch;
+    add_batch(producer, batch);
     producer->timestamp_ms = batch->timestamp_ms;
     producer->last_used_ms = now_ms;
     if (batch->transactional) {
@@ -139,12 +144,15 @@ void producer_restore(struct producers *ps, const struct producer_entry *entry, 
     const struct producer_batch *last = &entry->last;
     struct producer *producer = producer_find_or_add(ps, last->producer_id);
     const struct producer_batch *known = last_batch(producer);
-    if (producer->epoch != last->producer_epoch || known == NULL ||
-        known->last_offset < last->last_offset) {
+    bool has_epoch = known != NULL && producer->epoch == last->producer_epoch;
+    if (has_epoch && known->last_offset < last->last_offset &&
+        last->first_sequence == producer_sequence_add(known->last_sequence, 1)) {
+        add_batch(producer, last);
+    } else if (!has_epoch || (last->last_sequence >= 0 && find_duplicate(producer, last) == NULL)) {
         producer->epoch = last->producer_epoch;
         producer->batches_count = 0;
         if (last->last_sequence >= 0) {
-            producer->batches[producer->batches_count++] = *last;
+            add_batch(producer, last);
         }
     }
     producer->timestamp_ms = last->timestamp_ms;

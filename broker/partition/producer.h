@@ -75,8 +75,9 @@ enum err producer_check(const struct producers *ps, const struct producer_batch 
 /* Notes an appended batch. */
 void producer_append(struct producers *ps, const struct producer_batch *batch, int64_t now_ms);
 
-/* A producer of a snapshot file's entry: only its last batch is known then. Restore them in the
- * order of `txn_first_offset`; any other order takes quadratic time. */
+/* A producer of a snapshot file's entry, which has one batch. Several entries of a producer come
+ * oldest first. Restore producers in the order of `txn_first_offset`; any other order takes
+ * quadratic time. */
 struct producer_entry {
     struct producer_batch last; /* last_sequence −1: none since its epoch began */
     int64_t txn_first_offset;   /* −1: none open */

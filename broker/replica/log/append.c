@@ -294,7 +294,8 @@ static void begin(struct dir_write *io)
     }
     io->plain = store_write_is_plain(&w->store);
     if (store_write_rolls(&w->store)) {
-        w->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log));
+        w->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log),
+                                                 r->remote != NULL);
     }
 }
 

@@ -134,7 +134,7 @@ enum err replica_log_close(struct replica *r)
     /* In a directory that has failed they may not know the last write. */
     enum err saved = replica_is_online(r)
                          ? replica_producers_save(&r->producers, r->broker->fs, r->log,
-                                                  store_log_end_offset(r->log))
+                                                  store_log_end_offset(r->log), r->remote != NULL)
                          : ERR_IO;
     /* The checkpoint of the recovery point is written after this: everything is flushed then. */
     r->part.log_end_offset = store_log_end_offset(r->log);

@@ -212,7 +212,10 @@ static int compare_entries(const void *a, const void *b)
     if (x->txn_first_offset != y->txn_first_offset) {
         return x->txn_first_offset < y->txn_first_offset ? -1 : 1;
     }
-    return (x->producer_id > y->producer_id) - (x->producer_id < y->producer_id);
+    if (x->producer_id != y->producer_id) {
+        return x->producer_id < y->producer_id ? -1 : 1;
+    }
+    return (x->last_offset > y->last_offset) - (x->last_offset < y->last_offset);
 }
 
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
@@ -240,7 +243,8 @@ enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
     return e;
 }
 
-static struct store_producer_entry entry_of(const struct producer *p)
+/* With its batch number `batch`; −1: it has none. */
+static struct store_producer_entry entry_of(const struct producer *p, int batch)
 {
     struct store_producer_entry entry = {.producer_id = p->id,
                                          .last_offset = -1,
@@ -250,8 +254,8 @@ static struct store_producer_entry entry_of(const struct producer *p)
                                          .last_sequence = -1,
                                          .coordinator_epoch = p->coordinator_epoch,
                                          .producer_epoch = p->epoch};
-    if (p->batches_count > 0) {
-        const struct producer_batch *last = &p->batches[p->batches_count - 1];
+    if (batch >= 0) {
+        const struct producer_batch *last = &p->batches[batch];
         entry.last_offset = last->last_offset;
         entry.last_sequence = last->last_sequence;
         entry.offset_delta = (int32_t)(last->last_offset - last->first_offset);
@@ -259,15 +263,19 @@ static struct store_producer_entry entry_of(const struct producer *p)
     return entry;
 }
 
-struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset)
+struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset,
+                                                 bool all_batches)
 {
-    struct store_snapshot snapshot = {
-        .offset = ps->history_unknown ? 0 : offset,
-        .entries = mem_zalloc(ps->by_id.count + 1, sizeof *snapshot.entries)};
+    size_t most = ps->by_id.count * (all_batches ? PRODUCER_BATCHES : 1);
+    struct store_snapshot snapshot = {.offset = ps->history_unknown ? 0 : offset,
+                                      .entries = mem_zalloc(most + 1, sizeof *snapshot.entries)};
     size_t at = 0;
     for (const struct producer *p = producers_next(ps, &at); p != NULL;
          p = producers_next(ps, &at)) {
-        snapshot.entries[snapshot.count++] = entry_of(p);
+        for (int i = 0; all_batches && i < p->batches_count - 1; i++) {
+            snapshot.entries[snapshot.count++] = entry_of(p, i);
+        }
+        snapshot.entries[snapshot.count++] = entry_of(p, p->batches_count - 1);
     }
     return snapshot;
 }
@@ -286,7 +294,7 @@ enum err replica_snapshot_advance(struct store_snapshot *snapshot, struct slice 
     struct replica_appended appended = {.batches = batches, .previous_end = snapshot->offset};
     enum err e = replica_producers_note(&ps, NULL, &appended);
     mem_free(snapshot->entries);
-    *snapshot = replica_producers_snapshot(&ps, end_offset);
+    *snapshot = replica_producers_snapshot(&ps, end_offset, true);
     producers_fini(&ps);
     return e;
 }
@@ -302,9 +310,9 @@ enum err replica_snapshot_write(const struct store_snapshot *snapshot, const str
 }
 
 enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
-                                const struct store_log *log, int64_t offset)
+                                const struct store_log *log, int64_t offset, bool all_batches)
 {
-    struct store_snapshot snapshot = replica_producers_snapshot(ps, offset);
+    struct store_snapshot snapshot = replica_producers_snapshot(ps, offset, all_batches);
     enum err e = replica_snapshot_write(&snapshot, fs, log);
     mem_free(snapshot.entries);
     return e;

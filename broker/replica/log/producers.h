@@ -31,13 +31,17 @@ enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
 enum err replica_snapshot_advance(struct store_snapshot *snapshot, struct slice batches,
                                   int64_t end_offset) MUST_USE;
 
-/* A snapshot of the state at `offset`; the caller frees its entries. And writing it. */
-struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset);
+/* A snapshot of the state at `offset`; the caller frees its entries. And writing it.
+ * `all_batches`: an entry for each batch that may be retried, not only for a producer's last one.
+ * That is for tiered logs, whose disks may no longer have those batches. */
+struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset,
+                                                 bool all_batches);
 enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,
                                 const struct store_log *log) MUST_USE;
 
 /* Both at once. */
 enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
-                                const struct store_log *log, int64_t offset) MUST_USE;
+                                const struct store_log *log, int64_t offset,
+                                bool all_batches) MUST_USE;
 
 #endif

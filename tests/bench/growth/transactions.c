@@ -80,7 +80,8 @@ static void end_open_transactions(struct part *p, uint32_t size)
 
 static void save(struct part *p)
 {
-    ASSERT(replica_producers_save(&p->producers, store_fs_posix(), p->log, end_of(p)) == ERR_NONE);
+    ASSERT(replica_producers_save(&p->producers, store_fs_posix(), p->log, end_of(p), false) ==
+           ERR_NONE);
 }
 
 static void load(struct part *p)

@@ -40,9 +40,9 @@ static void restart(struct world *w, bool with_snapshot)
 {
     struct store_log *log = w->bench.log;
     if (with_snapshot) {
-        ck_assert_int_eq(
-            replica_producers_save(&w->producers, w->bench.fs, log, store_log_end_offset(log)),
-            ERR_NONE);
+        ck_assert_int_eq(replica_producers_save(&w->producers, w->bench.fs, log,
+                                                store_log_end_offset(log), false),
+                         ERR_NONE);
     }
     ck_assert_int_eq(replica_producers_load(&w->producers, w->bench.fs, log, RESTART_MS), ERR_NONE);
 }
@@ -88,6 +88,31 @@ START_TEST(a_restart_does_not_make_a_producer_younger)
         ck_assert_ptr_nonnull(producers_find(&w.producers, BUSY));
         producers_expire(&w.producers, RESTART_MS + 1); /* the future counts as the restart */
         ck_assert_uint_eq(w.producers.by_id.count, 0);
+        end(&w);
+    }
+}
+END_TEST
+
+/* The log has none, some or all of the batches that may be retried. */
+START_TEST(a_tiered_log_knows_retries_of_batches_that_are_no_longer_local)
+{
+    for (int64_t local = 0; local <= PRODUCER_BATCHES; local++) {
+        struct world w;
+        begin(&w);
+        for (int32_t i = 0; i < PRODUCER_BATCHES; i++) {
+            write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, i, BUSY, i, 0, NEW_MS});
+            ck_assert_int_eq(store_log_roll(w.bench.log, NEW_MS), ERR_NONE);
+        }
+        ck_assert_int_eq(store_log_set_start(w.bench.log, local), ERR_NONE);
+        ck_assert_int_eq(
+            replica_producers_save(&w.producers, w.bench.fs, w.bench.log, PRODUCER_BATCHES, true),
+            ERR_NONE);
+        restart(&w, false);
+        const struct producer *p = producers_find(&w.producers, BUSY);
+        ck_assert_int_eq(p->batches_count, PRODUCER_BATCHES);
+        for (int i = 0; i < PRODUCER_BATCHES; i++) {
+            ck_assert(p->batches[i].first_sequence == i && p->batches[i].first_offset == i);
+        }
         end(&w);
     }
 }
@@ -188,6 +213,7 @@ END_TEST
 
 UNIT_MAIN("producer expiry", a_restart_does_not_bring_an_expired_producer_back,
           a_restart_does_not_make_a_producer_younger,
+          a_tiered_log_knows_retries_of_batches_that_are_no_longer_local,
           only_a_follower_that_catches_up_goes_by_timestamps,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
           so_does_a_follower_whose_fetch_response_was_delayed,
