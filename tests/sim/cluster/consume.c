@@ -9,7 +9,19 @@ struct consumer {
     struct sim_worker worker;
     struct sim_reader reader;
     int32_t partitions;
+    int64_t again_ms; /* when it starts over */
 };
+
+static void maybe_start_over(struct consumer *c)
+{
+    int64_t now_ms = net_now_ms(c->worker.client->loop);
+    if (sim_load_str(c->worker.load, "again", NULL) != NULL && now_ms >= c->again_ms &&
+        !c->worker.client->world->quiet) {
+        sim_reader_drop_all(&c->reader);
+        c->partitions = 0;
+        c->again_ms = now_ms + sim_load_draw_ms(&c->worker, "again", "");
+    }
+}
 
 /* Partitions may grow. */
 static void look(void *arg)
@@ -17,6 +29,7 @@ static void look(void *arg)
     struct consumer *c = arg;
     const struct wire_metadata_response_topics *t =
         sim_client_topic(c->worker.client, c->reader.topic);
+    maybe_start_over(c);
     while (t != NULL && t->error_code == 0 && c->partitions < t->partitions_count) {
         sim_reader_want(&c->reader, c->partitions++, 0);
     }
@@ -50,7 +63,7 @@ static void fini(struct sim_worker *w)
     sim_reader_fini(&((struct consumer *)w)->reader);
 }
 
-static const char *const options[] = {"topic", "rack", NULL};
+static const char *const options[] = {"topic", "rack", "again", NULL};
 
 const struct sim_load_kind sim_load_consume = {
     .name = "consume",

@@ -1,9 +1,11 @@
 /* After the faults. Within the scenario's `converge` the cluster must recover and clients must
  * finish (G-RECOVER); then every partition, group and transactional id takes a write (G-WRITABLE);
- * then everything is read back. Each phase ends when the cluster is whole and all clients are idle.
+ * then everything is read back, while the object store gets its last copies and loses its orphans
+ * (G-TIER-COPY, G-TIER-SWEEP). Each phase ends when the cluster is whole and all clients are idle.
  */
 #include <stdio.h>
 
+#include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
@@ -111,10 +113,19 @@ static const char *lacks_clients(struct sim_world *world)
     return NULL;
 }
 
+static const char *lacks_store(struct sim_world *world)
+{
+    if (sim_bucket_has_late_writes(world->bucket)) {
+        return "a write to the store is on its way";
+    }
+    return world->phase == SIM_PHASE_READ ? sim_check_remote_goals(world->checks) : NULL;
+}
+
 static const char *lacks(struct sim_world *world)
 {
     static const char *(*const all[])(struct sim_world *) = {
-        lacks_machines, lacks_quorum, lacks_brokers, lacks_replicas, lacks_reserves, lacks_clients,
+        lacks_machines, lacks_quorum,  lacks_brokers, lacks_replicas,
+        lacks_reserves, lacks_clients, lacks_store,
     };
     const char *what = NULL;
     for (size_t i = 0; i < ARRAY_LEN(all) && what == NULL; i++) {
@@ -135,6 +146,7 @@ static void next_phase(struct sim_world *world)
     case SIM_PHASE_WRITE:
         world->phase = SIM_PHASE_READ;
         sim_ledger_read_all_again(world->ledger);
+        sim_check_note_remote_goals(world->checks);
         sim_loads_read_back(world);
         break;
     case SIM_PHASE_READ:

@@ -5,7 +5,7 @@
  */
 #include "tests/sim/cluster/draw_dice.h"
 
-enum { S_MS = 1000, QUEUE_EVERY = 5 };
+enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 
 static void draw_settings(struct draw *d)
 {
@@ -127,9 +127,12 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (chance(&d, 50)) { /* else a quiet broker's main loop writes, and few writes are pending */
         sim_scenario_set(s, "brokers", "craft.log.inline.write.bytes=0");
     }
-    if (seed % QUEUE_EVERY == 0 &&
-        is_mixed) { /* last: the seed's other draws do not depend on it */
+    /* Last, so that the seed's other draws do not depend on them. */
+    if (is_mixed && seed % QUEUE_EVERY == 0) {
         draw_queue(&d);
+    }
+    if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
+        draw_tiered(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -83,6 +83,14 @@ void draw_plain_load(struct draw *d);
 /* any mix of the other loads, with the settings that they need. */
 void draw_more_loads(struct draw *d);
 
+/* Three of those, on the topics `t`, `r` and `k`. */
+void draw_transactions(struct draw *d);
+void draw_retention(struct draw *d);
+void draw_compaction(struct draw *d);
+
+/* draw_tiered.c: tiered storage for the topics drawn so far and for more, and its faults. */
+void draw_tiered(struct draw *d);
+
 /* draw_queue.c: a share group with its topic and its producers. */
 void draw_queue(struct draw *d);
 

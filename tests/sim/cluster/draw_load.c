@@ -86,7 +86,7 @@ static void groups(struct draw *d)
     }
 }
 
-static void transactions(struct draw *d)
+void draw_transactions(struct draw *d)
 {
     const char *more = chance(d, 25) ? " id=shared" : chance(d, 60) ? " offsets=50" : "";
     bool far = chance(d, 20);
@@ -121,7 +121,7 @@ static void large_records(struct draw *d)
 }
 
 /* A topic whose old records go, by their age, by the size of the log, or both. */
-static void retention(struct draw *d)
+void draw_retention(struct draw *d)
 {
     char settings[128];
     bool by_size = chance(d, 60);
@@ -146,7 +146,7 @@ static void retention(struct draw *d)
 
 /* delete.retention.ms is shorter than many outages. Some topics are so quiet that producers expire.
  */
-static void compaction(struct draw *d)
+void draw_compaction(struct draw *d)
 {
     char settings[128];
     struct sim_scenario *s = d->s;
@@ -245,10 +245,10 @@ void draw_more_loads(struct draw *d)
         int percent;
         void (*draw)(struct draw *d);
     } loads[] = {
-        {100, groups},        {35, transactions},  {10, large_records}, {30, retention},
-        {25, compaction},     {8, unclean_topic},  {40, reassignments}, {40, elections},
-        {30, deletions},      {40, topic_changes}, {30, log_dirs},      {70, retirement},
-        {100, voter_changes}, {20, weak_acks},
+        {100, groups},         {35, draw_transactions}, {10, large_records}, {30, draw_retention},
+        {25, draw_compaction}, {8, unclean_topic},      {40, reassignments}, {40, elections},
+        {30, deletions},       {40, topic_changes},     {30, log_dirs},      {70, retirement},
+        {100, voter_changes},  {20, weak_acks},
     };
     d->now_ms = 0;
     for (size_t i = 0; i < ARRAY_LEN(loads); i++) {

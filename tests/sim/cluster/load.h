@@ -4,13 +4,15 @@
  * the world; each process of that client makes a worker for it. A kind of load is a row of the
  * table in load_kinds.c, with a file of its own:
  *
- *     topic    topic=NAME partitions=N [replicas=N] [CONFIG=VALUE…]   makes sure that it exists
+ *     topic    topic=NAME partitions=N [replicas=N] [until=MS] [CONFIG=VALUE…]   makes sure that
+ *              it exists, and deletes it at that time
  *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
  *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
  *              batch to each partition
  *     acks1    topic=NAME [every=TIMES]    acks=1, not idempotent, without retries
- *     consume  topic=NAME [rack=NAME]   reads all partitions; with a rack, from followers too
+ *     consume  topic=NAME [rack=NAME] [again=TIMES]   reads all partitions; with a rack, from
+ *              followers too; again: starts over from offset 0
  *     group    topic=NAME group=NAME [every=TIMES] [instance=NAME]   a member of a classic
  *              group, static if it has an instance; commits what it reads
  *     cgroup   the same by the consumer protocol (KIP-848)
@@ -26,6 +28,10 @@
  *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
+ *     tier     topic=NAME [local=MS] [segment=MS] [modes=frozen,warm,recall,discard] [every=TIMES]
+ *              switches tiered storage on, with that local.retention.ms and segment.ms, and then
+ *              among the modes
+ *     audit    topic=NAME [every=TIMES]    reads what is copied, also after unclean elections
  *     reassign [every=TIMES]               replicas move; in the end no move may be under way
  *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
  *              makes a replica the leader that nobody has to miss, again and again or N times;
@@ -133,6 +139,8 @@ extern const struct sim_load_kind sim_load_queue;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;
 extern const struct sim_load_kind sim_load_retire;
+extern const struct sim_load_kind sim_load_tier;
+extern const struct sim_load_kind sim_load_audit;
 extern const struct sim_load_kind sim_load_trim;
 extern const struct sim_load_kind sim_load_txn;
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "daemon/daemon.h"
 #include "store/disk_reserve.h"
+#include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
@@ -220,6 +221,7 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
                                                 .settings = m->settings,
                                                 .log = &m->log,
                                                 .seed = seed,
+                                                .objects = sim_bucket_backend(m),
                                                 .failed = on_failed,
                                                 .arg = m},
             &m->controller, why);
@@ -234,6 +236,7 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
                                             .settings = m->settings,
                                             .log = &m->log,
                                             .seed = seed,
+                                            .objects = sim_bucket_backend(m),
                                             .failed = on_failed,
                                             .arg = m},
             &m->roles, why);

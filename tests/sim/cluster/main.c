@@ -3,6 +3,7 @@
  *
  *     sim_cluster --seeds 200               seeds 1 to 200
  *     sim_cluster --seconds 60 --jobs 2     as many seeds as fit, on two cores
+ *     sim_cluster --seed 2 --step 5 --seeds 40      seeds 2, 7, 12, …: those with tiered storage
  *     sim_cluster --seed 17 -v              one seed with its trace; -vv: with all logs
  *     sim_cluster --seed 17 --print-scenario
  *     sim_cluster --scenario FILE [-v]
@@ -25,21 +26,18 @@ static int usage(const char *program)
 {
     fprintf(stderr,
             "usage: %s [--seed FIRST] [--seeds COUNT | --seconds S] [--jobs N] [--twice] "
-            "[--keep-going]\n"
+            "[--keep-going] [--step N]\n"
             "       %s [--scenario FILE] [--seed N] [--print-scenario] [-v[v]]\n",
             program, program);
     return 2;
 }
 
-static const struct option options[] = {{"seed", required_argument, NULL, 's'},
-                                        {"seeds", required_argument, NULL, 'n'},
-                                        {"seconds", required_argument, NULL, 'd'},
-                                        {"jobs", required_argument, NULL, 'j'},
-                                        {"scenario", required_argument, NULL, 'f'},
-                                        {"print-scenario", no_argument, NULL, 'p'},
-                                        {"twice", no_argument, NULL, 't'},
-                                        {"keep-going", no_argument, NULL, 'k'},
-                                        {NULL, 0, NULL, 0}};
+static const struct option options[] = {
+    {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'n'},
+    {"seconds", required_argument, NULL, 'd'},  {"step", required_argument, NULL, 'e'},
+    {"jobs", required_argument, NULL, 'j'},     {"scenario", required_argument, NULL, 'f'},
+    {"print-scenario", no_argument, NULL, 'p'}, {"twice", no_argument, NULL, 't'},
+    {"keep-going", no_argument, NULL, 'k'},     {NULL, 0, NULL, 0}};
 
 static bool read_number(const char *text, uint64_t *out)
 {
@@ -61,6 +59,8 @@ static bool take_option(struct command *c, int option, const char *text)
         return read_number(text, &c->seconds);
     case 'j':
         return read_number(text, &c->jobs) && c->jobs > 0;
+    case 'e':
+        return read_number(text, &c->step) && c->step > 0;
     case 'f':
         c->file = text;
         return true;
@@ -83,7 +83,7 @@ static bool take_option(struct command *c, int option, const char *text)
 
 int main(int argc, char **argv)
 {
-    struct command c = {.program = argv[0], .count = 0, .jobs = 1};
+    struct command c = {.program = argv[0], .count = 0, .step = 1, .jobs = 1};
     int option;
     setvbuf(stdout, NULL, _IOLBF, 0);
     while ((option = getopt_long(argc, argv, "v", options, NULL)) != -1) {

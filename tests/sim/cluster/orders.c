@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
@@ -351,6 +352,8 @@ void sim_heal(struct sim_world *world)
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         sim_disk_heal(m->disk);
+        *sim_bucket_faults(m) =
+            (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};
         m->doomed = false;
         sim_host_set_drift(m->host, 0);
         sim_host_set_turn(m->host, 0);
@@ -385,6 +388,7 @@ static const struct sim_order_kind kinds[] = {
     {"work", 3, 3, work},
     {"clock", 4, 4, clock_order},
     {"disk", 3, 10, sim_order_disk},
+    {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
     {"quiet", 1, 1, quiet},
     {"heal", 1, 1, heal},

@@ -25,6 +25,8 @@
  *     disk M spoil TEXT                 4 KiB of it cannot be read until they are written
  *     disk M swap                       kills it, and it begins again with a new disk
  *     disk M replace                    takes it down; it comes back with a new disk when it may
+ *     store MM slow TIMES · store MM away 1|0      their requests to the object store
+ *     store MM errors PERCENT · store MM garble PERCENT · store MM page KEYS
  *     load CLIENT KIND …                load.h
  *     quiet                             clients finish what they have begun
  *     heal                              all faults end, damaged disks are replaced, clients become
@@ -72,5 +74,8 @@ void sim_heal_net(struct sim_world *world);
 
 /* orders_disk.c */
 void sim_order_disk(struct sim_world *world, const struct sim_order *order);
+
+/* orders_store.c */
+void sim_order_store(struct sim_world *world, const struct sim_order *order);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/commits.h"
 #include "tests/sim/cluster/check/ledger.h"
@@ -105,6 +106,7 @@ static void init_world(struct sim_world *world)
     list_init(&world->loads);
     world->net = sim_net_new(&(struct sim_net_options){
         .seed = s->seed,
+        .wall_ms = SIM_WALL_MS,
         .files = {read_file, world},
         .trace = world->options->trace == NULL ? NULL : trace_line,
         .trace_arg = world,
@@ -112,6 +114,7 @@ static void init_world(struct sim_world *world)
     world->fs =
         sim_fs_new(&(struct sim_fs_options){.wall_ms = wall_ms, .spend = spend, .arg = world});
     world->prng = sim_net_prng(world->net, "cluster");
+    world->bucket = sim_bucket_new(world);
     world->ledger = sim_ledger_new(world);
     world->commits = sim_commits_new(world);
     world->checks = sim_checks_new(world);
@@ -127,6 +130,7 @@ static void fini_world(struct sim_world *world)
     }
     sim_loads_free(world);
     sim_checks_free(world->checks);
+    sim_bucket_free(world->bucket);
     sim_net_free(world->net);
     sim_fs_free(world->fs);
     arena_fini(&world->arena);

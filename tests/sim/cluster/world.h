@@ -2,8 +2,8 @@
  *
  * Private to tests/sim/cluster/; the manual is cluster.h. scenario.c says what happens; draw*.c
  * draw that from a seed; run.c runs it; machine.c starts and ends processes; orders*.c carry out
- * the lines of a scenario; client.c and load.h are the clients; check/ has the invariants;
- * converge.c waits for recovery. */
+ * the lines of a scenario; bucket.h is the object store; client.c and load.h are the clients;
+ * check/ has the invariants; converge.c waits for recovery. */
 #ifndef TESTS_SIM_CLUSTER_WORLD_H
 #define TESTS_SIM_CLUSTER_WORLD_H
 
@@ -18,6 +18,7 @@
 #include "tests/sim/fs/sim_fs.h"
 #include "tests/sim/net/sim_net.h"
 
+struct sim_bucket;
 struct sim_client;
 struct sim_checks;
 struct sim_commits;
@@ -32,7 +33,8 @@ enum {
 };
 
 #define SIM_CLUSTER_ID "simsimsimsimsimsimsimA"
-#define SIM_MS INT64_C(1000) /* the world counts in microseconds */
+#define SIM_WALL_MS INT64_C(1767225600000) /* when the world begins */
+#define SIM_MS INT64_C(1000)               /* the world counts in microseconds */
 #define SIM_S INT64_C(1000000)
 
 enum sim_kind { SIM_CONTROLLER, SIM_BROKER, SIM_CLIENT };
@@ -99,6 +101,7 @@ struct sim_world {
     const struct sim_cluster_options *options;
     struct sim_net *net;
     struct sim_fs *fs;
+    struct sim_bucket *bucket;
     struct prng prng; /* of the world's own decisions */
     struct sim_machine machines[SIM_MACHINES_MAX];
     int count;

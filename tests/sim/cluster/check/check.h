@@ -27,6 +27,11 @@
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
  * of each partition.
  *
+ * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
+ * RemoteIsTheLog, OneLineage, GraceIsKept. retention.c (G-TIER-LOCAL): LocalCopyStays.
+ *
+ * objects.c (G-TIER-OBJECTS): ReferencedObjectsStay, BackupStaysWhole, ForeignObjectsStay.
+ *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
  * ledger.h and commits.h check what clients are told.
@@ -64,6 +69,19 @@ const char *sim_check_logs_equal(struct sim_checks *checks);
 /* The metadata as of what is known to be committed; borrowed until the next event. */
 const struct metadata_image *sim_checks_image(const struct sim_checks *checks);
 
+/* ---- the object store ---- */
+
+struct sim_object;
+struct wire_batch;
+
+/* It is about to be deleted. */
+void sim_check_deletion(struct sim_checks *checks, const struct sim_object *object);
+
+/* From now on sim_check_remote_goals() waits until what is committed now is copied, and the orphans
+ * of now are deleted. It returns what is missing, or NULL. */
+void sim_check_note_remote_goals(struct sim_checks *checks);
+const char *sim_check_remote_goals(struct sim_checks *checks);
+
 /* ---- partitions, for clients and the ledger ---- */
 
 /* What the checks know of a partition. It lives as long as they do. */
@@ -94,6 +112,9 @@ void sim_check_may_delete(struct sim_world *world, struct check_partition *p, in
 
 /* Records below it may be gone (X-DELETED). */
 int64_t sim_check_deleted_to(const struct check_partition *p);
+
+/* Is it the batch that was copied to the remote part, if one was at its offsets? */
+bool sim_check_fits_remote(const struct check_partition *p, const struct wire_batch *batch);
 
 /* Do its records need keys? */
 bool sim_check_is_compacted(const struct check_partition *p);

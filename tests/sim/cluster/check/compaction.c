@@ -167,17 +167,16 @@ struct scan {
     const struct check_model *model;
     struct arena arena;
     struct buf bytes;
-    bool *present; /* by offset */
-    int64_t wrong; /* the offset of a batch that the model does not have so; −1: none */
+    int64_t local_from; /* below it the replica serves the remote part */
+    bool *present;      /* by offset */
+    int64_t wrong;      /* the offset of a batch that the model does not have so; −1: none */
 };
 
-static enum err note_present(struct scan *s, const struct store_batch *stored)
+static enum err note_present(struct scan *s, const struct wire_batch *batch)
 {
-    struct wire_batch batch;
     struct wire_records records;
-    TRY(check_read_batch(stored, &s->bytes, &batch));
-    TRY(wire_records_open(&records, &batch, SIM_BATCH_BYTES_MAX, &s->arena));
-    for (int32_t i = 0; i < batch.record_count; i++) {
+    TRY(wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &s->arena));
+    for (int32_t i = 0; i < batch->record_count; i++) {
         struct wire_record record;
         struct sim_record found;
         bool got;
@@ -199,8 +198,20 @@ static enum err note_present(struct scan *s, const struct store_batch *stored)
 static bool each_batch(void *arg, const struct store_batch *batch)
 {
     struct scan *s = arg;
-    s->wrong = note_present(s, batch) == ERR_NONE ? -1 : batch->base_offset;
+    struct wire_batch whole;
+    if (check_read_batch(batch, &s->bytes, &whole) != ERR_NONE ||
+        note_present(s, &whole) != ERR_NONE) {
+        s->wrong = batch->base_offset;
+    }
     return s->wrong < 0;
+}
+
+static void each_remote_batch(void *arg, const struct wire_batch *batch)
+{
+    struct scan *s = arg;
+    if (batch->base_offset < s->local_from && note_present(s, batch) != ERR_NONE) {
+        s->wrong = batch->base_offset;
+    }
 }
 
 /* The invariant that the replica breaks at this offset, or NULL. */
@@ -233,8 +244,13 @@ void check_model_compare(struct sim_machine *m, const struct check_partition *p,
 {
     struct scan s = {.model = p->model, .wrong = -1};
     s.present = ARENA_ARRAY(&s.arena, (size_t)p->model->count + 1, bool);
+    s.local_from = store_log_start_offset(view->log);
+    if (check_remote_end(p) > 0) {
+        s.local_from = max_i64(s.local_from, p->pointer.remote.cleaned_offset);
+        check_remote_scan(m->world->checks, p, each_remote_batch, &s);
+    }
     check_look(m);
-    enum err e = store_log_scan(view->log, store_log_start_offset(view->log), each_batch, &s);
+    enum err e = store_log_scan(view->log, s.local_from, each_batch, &s);
     check_look_done(m);
     const char *broken =
         e != ERR_NONE || s.wrong >= 0 ? "LogMatching: a compacted log has other records" : NULL;

@@ -49,6 +49,11 @@ bool check_epochs_true(const struct check_log *committed, const struct store_log
     int64_t start = store_log_start_offset(log);
     to = min_i64(to, committed->end);
     *offset = start;
+    if (count > 0) { /* a tiered log keeps epochs below its local start */
+        int32_t oldest;
+        store_log_epoch_get(log, 0, &oldest, offset);
+        *offset = min_i64(*offset, start);
+    }
     for (uint32_t i = 0; i < count && *offset < to; i++) {
         int32_t epoch;
         int32_t next_epoch;
@@ -76,11 +81,14 @@ void check_log_add(struct check_log *log, const struct check_batch *batch)
         log->cap = log->cap == 0 ? 64 : log->cap * 2;
         log->at = mem_realloc(log->at, (size_t)log->cap * sizeof *log->at);
     }
-    log->at[log->count++] = *batch;
+    int64_t position = check_log_position(log, INT64_MAX);
+    log->at[log->count] = *batch;
+    log->at[log->count++].position = position;
     log->end = batch->last_offset + 1;
 }
 
-const struct check_batch *check_log_find(const struct check_log *log, int64_t offset)
+/* The place of the first batch that ends at the offset or behind it. */
+static int64_t place_of(const struct check_log *log, int64_t offset)
 {
     int64_t low = 0;
     int64_t high = log->count;
@@ -92,7 +100,38 @@ const struct check_batch *check_log_find(const struct check_log *log, int64_t of
             high = middle;
         }
     }
-    return low < log->count && log->at[low].base_offset <= offset ? &log->at[low] : NULL;
+    return low;
+}
+
+const struct check_batch *check_log_find(const struct check_log *log, int64_t offset)
+{
+    int64_t at = place_of(log, offset);
+    return at < log->count && log->at[at].base_offset <= offset ? &log->at[at] : NULL;
+}
+
+int64_t check_log_position(const struct check_log *log, int64_t offset)
+{
+    int64_t at = place_of(log, offset);
+    return at == 0 ? 0 : log->at[at - 1].position + log->at[at - 1].size;
+}
+
+struct check_batch check_batch_of(const struct store_batch *batch)
+{
+    return (struct check_batch){.base_offset = batch->base_offset,
+                                .last_offset = batch->last_offset,
+                                .epoch = batch->leader_epoch,
+                                .crc = batch->crc,
+                                .size = batch->size,
+                                .max_timestamp = batch->max_timestamp};
+}
+
+/* Compaction takes records out of a batch (X-COMPACTED), but leaves its place and epoch. */
+bool check_log_matches(const struct check_log *log, const struct store_batch *batch, bool compacted)
+{
+    const struct check_batch *known = check_log_find(log, batch->last_offset);
+    return known == NULL ||
+           (known->base_offset == batch->base_offset && known->last_offset == batch->last_offset &&
+            known->epoch == batch->leader_epoch && (known->crc == batch->crc || compacted));
 }
 
 bool check_log_has(const struct check_log *log, const struct check_batch *b)

@@ -15,6 +15,7 @@ void check_metadata_fini(struct sim_checks *checks)
         metadata_image_unref(checks->images[i].image);
     }
     metadata_image_unref(checks->image);
+    metadata_image_unref(checks->backup_image);
 }
 
 /* ---- what may change, and how ---- */
@@ -23,6 +24,7 @@ struct change {
     struct sim_checks *checks;
     const struct metadata_image *before;
     const struct metadata_image *after;
+    int64_t timestamp_ms; /* of the batch */
 };
 
 static void bad(const struct change *c, const char *invariant,
@@ -131,7 +133,9 @@ static void on_topic(void *arg, const struct metadata_topic *before,
     }
     /* X-DELETED; the loads that make topics check that only the right ones go. */
     for (int32_t i = 0; after == NULL && i < before->partition_count; i++) {
-        check_partition_find(c->checks, before->id, i)->standing = CHECK_ABANDONED;
+        struct check_partition *p = check_partition_find(c->checks, before->id, i);
+        p->standing = CHECK_ABANDONED;
+        p->deleted_us = (c->timestamp_ms - SIM_WALL_MS) * SIM_MS;
     }
 }
 
@@ -144,6 +148,25 @@ static void on_config(void *arg, const struct metadata_config_resource *before,
         key->type == METADATA_CONFIG_TOPIC ? metadata_topic_by_name(c->after, key->name) : NULL;
     if (topic != NULL) {
         check_topic_learn(c->checks, topic);
+    }
+}
+
+static void on_deleted_topic(void *arg, const struct metadata_deleted_topic *before,
+                             const struct metadata_deleted_topic *after)
+{
+    const struct change *c = arg;
+    if (after == NULL) {
+        check_topic_forgotten(c->checks, before->record.topic_id);
+    }
+}
+
+static void on_pointer(void *arg, const struct metadata_pointer *before,
+                       const struct metadata_pointer *after)
+{
+    (void)before;
+    const struct change *c = arg;
+    if (after != NULL) {
+        check_pointer(c->checks, c->before, after);
     }
 }
 
@@ -238,13 +261,15 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
                  "offset %" PRId64 ": %s %.*s", batch->base_offset, err_name(e),
                  SLICE_ARG(buf_slice(&why)));
     } else {
-        struct change change = {checks, before, checks->image};
+        struct change change = {checks, before, checks->image, batch->max_timestamp};
         metadata_diff(before, checks->image,
                       &(struct metadata_visitor){.arg = &change,
                                                  .broker = on_broker,
                                                  .topic = on_topic,
                                                  .partition = on_partition,
-                                                 .config = on_config});
+                                                 .config = on_config,
+                                                 .deleted_topic = on_deleted_topic,
+                                                 .pointer = on_pointer});
         keep_image(checks);
     }
     metadata_image_unref(before);
@@ -358,6 +383,14 @@ static void diff_quotas(void *arg, const struct metadata_quotas *before,
     differs(arg, "quotas");
 }
 
+static void diff_pointer(void *arg, const struct metadata_pointer *before,
+                         const struct metadata_pointer *after)
+{
+    (void)before;
+    (void)after;
+    differs(arg, "remote pointers");
+}
+
 static void check_image(struct sim_checks *checks, const struct sim_machine *m,
                         const struct metadata_image *its)
 {
@@ -379,7 +412,8 @@ static void check_image(struct sim_checks *checks, const struct sim_machine *m,
                                        .scram = diff_scram,
                                        .token = diff_token,
                                        .acl = diff_acl,
-                                       .quotas = diff_quotas};
+                                       .quotas = diff_quotas,
+                                       .pointer = diff_pointer};
     metadata_diff(ours, its, &visitor);
     sim_tally(checks->world->report, "images compared", 1);
     if (found.first != NULL) {

@@ -10,6 +10,7 @@ void check_partition_fini(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         mem_free(checks->partitions[i]->log.at);
+        mem_free(checks->partitions[i]->copied.at);
         mem_free(checks->partitions[i]);
     }
     mem_free(checks->partitions);
@@ -85,13 +86,8 @@ static enum err read_sent_us(const struct wire_batch *batch, int64_t *out)
 static enum err add_committed(struct reading *r, const struct store_batch *batch)
 {
     struct check_partition *p = r->partition;
-    struct check_batch b = {.base_offset = batch->base_offset,
-                            .last_offset = batch->last_offset,
-                            .epoch = batch->leader_epoch,
-                            .crc = batch->crc,
-                            .size = batch->size,
-                            .max_timestamp = batch->max_timestamp,
-                            .seen_us = sim_now_us(r->checks->world)};
+    struct check_batch b = check_batch_of(batch);
+    b.seen_us = sim_now_us(r->checks->world);
     struct wire_batch whole;
     if (p->model != NULL || p->share_state != NULL || b.max_timestamp < 0 || r->m->unsound) {
         TRY(check_read_batch(batch, &r->bytes, &whole));
@@ -103,15 +99,6 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
     }
     check_log_add(&p->log, &b);
     return ERR_NONE;
-}
-
-/* Compaction takes records out of a batch (X-COMPACTED), but leaves its place and epoch. */
-static bool matches(const struct check_partition *p, const struct store_batch *batch)
-{
-    const struct check_batch *known = check_log_find(&p->log, batch->last_offset);
-    return known == NULL ||
-           (known->base_offset == batch->base_offset && known->last_offset == batch->last_offset &&
-            known->epoch == batch->leader_epoch && (known->crc == batch->crc || p->compacted));
 }
 
 static bool each_batch(void *arg, const struct store_batch *batch)
@@ -126,7 +113,8 @@ static bool each_batch(void *arg, const struct store_batch *batch)
     /* What was deleted before a check saw it leaves a gap. */
     bool continues =
         batch->base_offset == p->log.end || store_log_start_offset(r->view->log) > p->log.end;
-    if (is_new ? !continues : !matches(p, batch)) {
+    if ((is_new ? !continues : !check_log_matches(&p->log, batch, p->compacted)) ||
+        !check_log_matches(&p->copied, batch, p->compacted)) {
         bad(r, "LogMatching: logs differ below the high watermark", batch->base_offset);
         return false;
     }
@@ -322,9 +310,11 @@ static bool may_be_shorter(const struct reading *r)
     const struct metadata_partition *state = check_state_of(r->checks, r->partition);
     bool counts = state != NULL && check_is_candidate(state, r->m->node_id);
     /* A follower behind the leader's log start truncates fully, and may die in between; the copy of
-     * a compacted log starts again with another leader. */
+     * a compacted log starts again with another leader; one that is rebuilt from the remote part
+     * is empty for a moment. */
     return r->replica->left || r->replica->checked_to <= r->partition->deleted_to ||
-           (r->partition->compacts && !counts);
+           (!counts &&
+            (r->partition->compacts || r->replica->checked_to < check_remote_end(r->partition)));
 }
 
 static void check_replica(struct reading *r)
@@ -382,6 +372,9 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
         }
         if (view.log != NULL && p->standing == CHECK_KEPT) {
             check_replica(&r);
+        }
+        if (view.log != NULL) {
+            check_lineage(checks, m, p, &view);
         }
     }
 }

@@ -1,5 +1,6 @@
 /* Invariants of the log start offset. A replica deletes what clients asked for and what the topic's
- * retention lets go (X-DELETED); a follower also what its leader has deleted. */
+ * retention lets go (X-DELETED); a follower also what its leader has deleted; and any replica
+ * what a committed pointer covers. */
 #include "base/grow.h"
 #include "tests/sim/cluster/check/state.h"
 
@@ -64,7 +65,9 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                      view->topic, view->index, start, needed);
         }
     } else if (!is_too_old(m, p, start, is_new) && !is_too_much(p, before, view->log, is_new)) {
-        sim_fail(checks->world, "RetentionKeeps: what is deleted had to stay",
+        sim_fail(checks->world,
+                 p->pointer.remote.version > 0 ? "LocalCopyStays: what is deleted is not copied"
+                                               : "RetentionKeeps: what is deleted had to stay",
                  "%s %s-%d begins at %" PRId64 " instead of %" PRId64 " and has %" PRIu64 " bytes",
                  m->name, view->topic, view->index, start, p->deleted_to,
                  store_log_size(view->log));
@@ -75,12 +78,57 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                      const struct broker_server_partition *view)
 {
     int64_t start = store_log_start_offset(view->log);
-    if (start > p->deleted_to) {
+    if (start > p->replicas[m->index].start && start <= check_remote_end(p) &&
+        start > p->deleted_to) {
+        sim_tally(checks->world->report, "remote local starts raised", 1);
+    }
+    /* With a pointer that the checks have not seen yet, a broker may be right. */
+    bool is_copied = start <= check_remote_end(p) ||
+                     (p->pointer.remote.version > 0 && check_is_any_ahead(checks));
+    if (start > p->deleted_to && !is_copied) {
         judge(checks, m, p, view);
         sim_check_may_delete(checks->world, p, start);
     }
     p->replicas[m->index].start = start;
     p->replicas[m->index].size = (int64_t)store_log_size(view->log);
+    int64_t base = check_log_position(&p->log, store_log_base_offset(view->log));
+    p->bytes_reached = max_i64(p->bytes_reached, base + p->replicas[m->index].size);
+}
+
+/* The leader has decided some time ago, by its clock and by the size that its log had. */
+static bool may_retention_delete(const struct sim_world *world, const struct check_partition *p,
+                                 int64_t start)
+{
+    const struct check_batch *last = batch_before(&p->log, start);
+    if (p->retention_bytes >= 0 &&
+        p->bytes_reached - check_log_position(&p->log, start) >= p->retention_bytes) {
+        return true;
+    }
+    if (p->retention_ms < 0 || last == NULL) {
+        return false;
+    }
+    int64_t since_us =
+        last->max_timestamp < 0 ? last->sent_us : (last->max_timestamp - SIM_WALL_MS) * SIM_MS;
+    return sim_age_ms(world, since_us) > p->retention_ms;
+}
+
+void check_remote_start(struct sim_checks *checks, struct check_partition *p,
+                        const struct metadata_remote *old)
+{
+    int64_t start = p->pointer.remote.start_offset;
+    bool has_retention = p->retention_ms >= 0 || p->retention_bytes >= 0;
+    if (start <= max_i64(p->deleted_to, old->start_offset) ||
+        (p->standing != CHECK_KEPT && has_retention)) { /* its log is not known */
+        return;
+    }
+    sim_tally(checks->world->report, "remote parts shortened by retention", 1);
+    if (!may_retention_delete(checks->world, p, start)) {
+        sim_fail(checks->world, "RetentionKeeps: a pointer deletes what had to stay",
+                 "%.*s-%d begins at %" PRId64 " instead of %" PRId64,
+                 SLICE_ARG(metadata_topic_by_id(checks->image, p->topic_id)->name), p->index, start,
+                 p->deleted_to);
+    }
+    sim_check_may_delete(checks->world, p, start);
 }
 
 void sim_check_may_delete(struct sim_world *world, struct check_partition *p, int64_t offset)

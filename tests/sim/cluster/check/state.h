@@ -3,6 +3,7 @@
 #define TESTS_SIM_CLUSTER_CHECK_STATE_H
 
 #include "broker/partition/partition.h"
+#include "remote/remote.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/record.h"
 #include "store/store.h"
@@ -20,6 +21,7 @@ struct check_batch {
     uint32_t crc;
     /* Of a partition's log only: */
     uint32_t size;
+    int64_t position; /* the bytes of the batches before it */
     int64_t max_timestamp;
     int64_t sent_us; /* if it has no timestamp */
     int64_t seen_us; /* as committed */
@@ -74,6 +76,15 @@ struct check_deletion {
     int64_t since_us;
 };
 
+/* What the topic's settings say about the remote part. */
+struct check_tiering {
+    bool is_on;
+    bool copies;
+    bool discards;
+    bool may_discard; /* `discards` has held at some time since the last pointer */
+    int64_t goal;     /* to be copied in the end */
+};
+
 /* One partition of one topic. */
 struct check_partition {
     struct uuid topic_id;
@@ -92,7 +103,12 @@ struct check_partition {
     int64_t delete_retention_ms;
     struct check_model *model;             /* of a compacted one that is not internal */
     struct check_share_state *share_state; /* of a share coordinator's log */
-    struct list watched_link;              /* in checks->watched */
+    int64_t deleted_us;                    /* its topic: not before this time */
+    struct check_tiering tiering;
+    struct metadata_pointer pointer; /* version 0: there is none */
+    struct check_log copied;         /* the batches of the remote part, as they were first copied */
+    int64_t bytes_reached;           /* the highest position at which a replica's log has ended */
+    struct list watched_link;        /* in checks->watched */
 };
 
 struct check_image {
@@ -111,10 +127,13 @@ struct sim_checks {
     struct check_image images[CHECK_IMAGES];
     size_t image_count; /* ever */
 
+    const struct sim_object *backup; /* the one that was read last */
+    struct metadata_image *backup_image;
+
     char lack[256]; /* what convergence waits for */
     struct check_partition **partitions;
     int partition_count;
-    struct list watched; /* of them, those with retention or compaction: checked after each event */
+    struct list watched; /* of them, those whose records may go: checked after each event */
 };
 
 /* ---- log.c ---- */
@@ -124,6 +143,15 @@ void check_log_add(struct check_log *log, const struct check_batch *batch);
 
 /* The batch that holds the offset; NULL: there is none. */
 const struct check_batch *check_log_find(const struct check_log *log, int64_t offset);
+
+struct check_batch check_batch_of(const struct store_batch *batch);
+
+/* True also if nothing is known at its offsets. */
+bool check_log_matches(const struct check_log *log, const struct store_batch *batch,
+                       bool compacted);
+
+/* The bytes of the batches below the one that holds the offset. */
+int64_t check_log_position(const struct check_log *log, int64_t offset);
 
 /* Is `b` what is known to be committed at its place? */
 bool check_log_has(const struct check_log *log, const struct check_batch *b);
@@ -170,6 +198,7 @@ bool check_is_candidate(const struct metadata_partition *state, int32_t id);
 /* The checks do not read the metadata log of a damaged disk (X-DAMAGE): what only that node knows
  * to be committed, they learn when another node does. */
 bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m);
+bool check_is_any_ahead(const struct sim_checks *checks);
 
 /* One of the candidates whose log ends before `to`; NULL: there is none. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
@@ -184,6 +213,57 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 /* Has the replica deleted records? Before its `life` is noted. */
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view);
+
+/* The partition has a new pointer: has it deleted records? */
+void check_remote_start(struct sim_checks *checks, struct check_partition *p,
+                        const struct metadata_remote *old);
+
+/* ---- remote.c ---- */
+
+/* The end of the remote part; 0: there is none. */
+int64_t check_remote_end(const struct check_partition *p);
+
+/* The batches of the remote part, which exists. */
+void check_remote_scan(const struct sim_checks *checks, const struct check_partition *p,
+                       void (*each)(void *arg, const struct wire_batch *batch), void *arg);
+
+/* A pointer is new, or another than in the image `before`. */
+void check_pointer(struct sim_checks *checks, const struct metadata_image *before,
+                   const struct metadata_pointer *pointer);
+
+/* The metadata no longer keep a deleted topic for a restore. */
+void check_topic_forgotten(struct sim_checks *checks, struct uuid topic_id);
+
+/* If the replica leads, its log continues the remote part. */
+void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
+                   const struct check_partition *p, const struct broker_server_partition *view);
+
+/* ---- objects.c ---- */
+
+/* The segments of a pointer, those of its pages included. */
+struct check_listing {
+    struct arena arena; /* to be freed also after a failure */
+    struct remote_partition partition;
+    struct remote_manifest manifest;
+    struct remote_segment *segments;
+    size_t count;
+};
+
+/* False: the manifest or a page is missing or damaged. */
+bool check_list_segments(const struct sim_checks *checks, const struct metadata_pointer *pointer,
+                         struct check_listing *out);
+
+/* NULL: it does not exist. */
+struct sim_object *check_find_object(const struct sim_checks *checks,
+                                     const struct remote_partition *partition,
+                                     enum remote_kind kind, struct metadata_object_id id);
+
+/* Puts objects beside those of the partition that nobody may delete. */
+void check_add_foreign_objects(struct sim_checks *checks, const struct remote_partition *partition);
+
+/* The key of an object that was an orphan when they were noted, and still is; or NULL. */
+void check_note_orphans(struct sim_checks *checks);
+const char *check_find_orphan(struct sim_checks *checks);
 
 /* ---- share_state.c ---- */
 

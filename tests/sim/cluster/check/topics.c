@@ -49,6 +49,22 @@ int64_t check_topic_number(const struct sim_checks *checks, const struct metadat
     return sim_parse_number(text, &number) ? number : otherwise;
 }
 
+static bool is_set(const struct sim_checks *checks, const struct metadata_topic *topic,
+                   const char *name)
+{
+    return slice_eq_str(check_topic_setting(checks, topic, name), "true");
+}
+
+static void learn_tiering(const struct sim_checks *checks, const struct metadata_topic *topic,
+                          struct check_tiering *t)
+{
+    t->is_on = is_set(checks, topic, "remote.storage.enable");
+    t->copies = t->is_on && !is_set(checks, topic, "remote.log.copy.disable") &&
+                !is_set(checks, topic, "craft.remote.recall");
+    t->discards = !t->is_on && is_set(checks, topic, "remote.log.delete.on.disable");
+    t->may_discard |= t->discards;
+}
+
 void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic)
 {
     struct sim_world *world = checks->world;
@@ -71,9 +87,10 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         if (slice_eq_str(topic->name, "__share_group_state") && p->share_state == NULL) {
             p->share_state = check_share_state_new(world);
         }
+        learn_tiering(checks, topic, &p->tiering);
         list_remove(&p->watched_link);
         if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacted ||
-            p->share_state != NULL) {
+            p->share_state != NULL || p->tiering.is_on || p->pointer.remote.version > 0) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }
@@ -122,7 +139,7 @@ bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m
 }
 
 /* Then the candidates may be others than the checks know. */
-static bool is_any_ahead(const struct sim_checks *checks)
+bool check_is_any_ahead(const struct sim_checks *checks)
 {
     for (int i = 0; i < checks->world->count; i++) {
         if (check_is_ahead(checks, &checks->world->machines[i])) {
@@ -136,7 +153,7 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to)
 {
     const struct metadata_partition *state = check_state_of(checks, p);
-    if (state == NULL || p->standing != CHECK_KEPT || is_any_ahead(checks)) {
+    if (state == NULL || p->standing != CHECK_KEPT || check_is_any_ahead(checks)) {
         return NULL;
     }
     for (size_t i = 0; i < check_candidate_count(state); i++) {

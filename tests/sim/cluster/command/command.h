@@ -8,6 +8,7 @@ struct command {
     const char *program;
     uint64_t first;   /* seed; 0: not given */
     uint64_t count;   /* of seeds */
+    uint64_t step;    /* from one seed to the next */
     uint64_t seconds; /* 0: as long as it takes */
     uint64_t jobs;
     const char *file; /* NULL: seeds */
@@ -30,7 +31,10 @@ int command_many(const struct command *c);
 void command_tell_failure(const struct command *c, uint64_t seed,
                           const struct sim_cluster_report *report);
 
-/* The summary of many runs; false: too little happened to prove anything. */
-bool command_report(const struct sim_cluster_report *sum, double seconds);
+/* The summary of many runs. */
+void command_report(const struct sim_cluster_report *sum, double seconds);
+
+/* Of consecutive seeds: did enough happen to prove anything? Prints what did not. */
+bool command_check_floors(const struct sim_cluster_report *sum);
 
 #endif

@@ -39,6 +39,12 @@ static double now_s(void)
 
 /* ---- a worker ---- */
 
+/* In turn a seed of each remainder by five, which decides on queues and tiers. */
+static bool is_run_twice(uint64_t seed)
+{
+    return seed % TWICE_EVERY == seed / TWICE_EVERY % 5;
+}
+
 static void run_seed(const struct command *c, uint64_t seed, struct worker *w)
 {
     struct sim_scenario s;
@@ -47,7 +53,7 @@ static void run_seed(const struct command *c, uint64_t seed, struct worker *w)
     enum err e = command_scenario(c, seed, &s, &why);
     e = e == ERR_NONE ? sim_cluster_run(&options, &w->sum, &why) : e;
     uint64_t hash = w->sum.hash;
-    if (e == ERR_NONE && !w->sum.failed && (c->twice || seed % TWICE_EVERY == 0)) {
+    if (e == ERR_NONE && !w->sum.failed && (c->twice || is_run_twice(seed))) {
         e = sim_cluster_run(&options, &w->sum, &why);
         if (e == ERR_NONE && w->sum.hash != hash) {
             w->sum.failed = true;
@@ -69,7 +75,7 @@ static void work(const struct command *c, struct shared *shared, struct worker *
         if (number >= c->count) {
             break;
         }
-        w->seed = c->first + number;
+        w->seed = c->first + number * c->step;
         run_seed(c, w->seed, w);
         if (w->sum.failed) {
             w->failed = true;
@@ -147,7 +153,8 @@ int command_many(const struct command *c)
     for (uint64_t i = 0; i < fixed.jobs; i++) {
         add_report(sum, &shared->workers[i].sum);
     }
-    bool enough = command_report(sum, now_s() - begin_s);
+    command_report(sum, now_s() - begin_s);
+    bool enough = c->step > 1 || command_check_floors(sum);
     free(sum);
     munmap(shared, sizeof *shared);
     return ok && enough ? 0 : 1;

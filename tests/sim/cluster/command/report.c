@@ -75,6 +75,18 @@ static const struct floor floors[] = {
     {"load queue accept refused", 10},
     {"load queue dead-letter", 15},
     {"share state logs pruned", 20},
+    {"remote segments", 400},
+    {"remote local starts raised", 1000},
+    {"remote parts shortened by retention", 50},
+    {"remote parts recalled", 2},
+    {"remote parts discarded", 1},
+    {"remote topics purged", 2},
+    {"load audits after a loss", 50},
+    {"store errors", 100},
+    {"store gets garbled", 10},
+    {"store late writes", 20},
+    {"store requests lost", 10},
+    {"store deletions", 800},
     {"load fetches from followers", 500},
     {"load large records", 15},
     {"load log directory moves", 100},
@@ -110,10 +122,9 @@ static void print_tallies(const struct sim_cluster_report *sum)
     }
 }
 
-bool command_report(const struct sim_cluster_report *sum, double seconds)
+void command_report(const struct sim_cluster_report *sum, double seconds)
 {
     double simulated_s = (double)sum->simulated_us / 1e6;
-    bool enough = true;
     print_tallies(sum);
     printf("%" PRIu64 " runs, %.2f simulated hours, %" PRIu64 " events, %" PRIu64
            " checks, slowest convergence %.1f s\n",
@@ -123,6 +134,11 @@ bool command_report(const struct sim_cluster_report *sum, double seconds)
         printf("%.1f runs a second, %.0f simulated seconds a second\n", (double)sum->runs / seconds,
                simulated_s / seconds);
     }
+}
+
+bool command_check_floors(const struct sim_cluster_report *sum)
+{
+    bool enough = true;
     for (size_t i = 0; i < ARRAY_LEN(floors) && sum->runs >= RUNS_TO_JUDGE; i++) {
         uint64_t least = floors[i].per_100 * sum->runs / 100;
         if (least >= LEAST_TO_JUDGE && sim_tallied(sum, floors[i].name) < least) {

@@ -1,0 +1,290 @@
+/* Invariants of the remote parts of partitions. Most hold also where records may be lost. */
+#include <stdio.h>
+
+#include "broker/partition/producer.h"
+#include "tests/sim/cluster/bucket.h"
+#include "tests/sim/cluster/check/state.h"
+
+static void bad(const struct sim_checks *checks, const struct check_partition *p,
+                const char *invariant, int64_t offset)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    const struct metadata_remote *remote = &p->pointer.remote;
+    sim_fail(checks->world, invariant,
+             "%.*s-%d at offset %" PRId64 ", pointer %" PRId64 " from %" PRId64 " to %" PRId64,
+             SLICE_ARG(topic->name), p->index, offset, remote->version, remote->start_offset,
+             remote->end_offset);
+}
+
+int64_t check_remote_end(const struct check_partition *p)
+{
+    return metadata_remote_has_records(&p->pointer.remote) ? p->pointer.remote.end_offset : 0;
+}
+
+bool sim_check_fits_remote(const struct check_partition *p, const struct wire_batch *batch)
+{
+    struct store_batch stored;
+    return store_batch_parse(batch->bytes, &stored) == ERR_NONE &&
+           check_log_matches(&p->copied, &stored, p->compacted);
+}
+
+/* ---- segments ---- */
+
+/* Are all its batches intact, and do they go with its footer? */
+static bool is_intact(const struct sim_object *object, const struct remote_segment *segment)
+{
+    struct arena arena = {0};
+    struct remote_footer footer;
+    const uint8_t *bytes = object->bytes.data;
+    bool intact = object->bytes.len == (size_t)segment->bytes + segment->footer_bytes &&
+                  remote_footer_decode(slice_of(bytes + segment->bytes, segment->footer_bytes),
+                                       segment, &arena, &footer) == ERR_NONE;
+    for (size_t i = 0; intact && i < footer.block_count; i++) {
+        const struct remote_block *block = &footer.blocks[i];
+        intact = remote_block_is_intact(block, slice_of(bytes + block->position, block->size));
+    }
+    arena_fini(&arena);
+    return intact;
+}
+
+/* The checks may not have seen what a leader with a damaged disk has committed (X-DAMAGE). */
+static bool is_committed(const struct check_partition *p, const struct store_batch *batch)
+{
+    bool may_be_unseen = p->last_leader->unsound;
+    return p->standing != CHECK_KEPT || ((batch->last_offset < p->log.end || may_be_unseen) &&
+                                         check_log_matches(&p->log, batch, p->compacted));
+}
+
+static void check_batches(struct sim_checks *checks, struct check_partition *p,
+                          const struct remote_segment *segment, struct slice bytes)
+{
+    int64_t next = segment->base_offset;
+    while (bytes.len > 0) {
+        struct store_batch batch;
+        struct wire_batch whole;
+        if (store_batch_parse(bytes, &batch) != ERR_NONE ||
+            wire_batch_parse(slice_of(bytes.data, batch.size), &whole) != ERR_NONE ||
+            wire_batch_check_crc(&whole) != ERR_NONE) {
+            bad(checks, p, "RemoteIsTheLog: a copied batch is damaged", next);
+            return;
+        }
+        if (!is_committed(p, &batch) || (batch.base_offset > next && !p->compacted) ||
+            !check_log_matches(&p->copied, &batch, p->compacted)) {
+            bad(checks, p, "RemoteIsTheLog: other records are copied than are committed", next);
+        }
+        if (batch.base_offset >= p->copied.end) {
+            struct check_batch copied = check_batch_of(&batch);
+            check_log_add(&p->copied, &copied);
+        }
+        next = batch.last_offset + 1;
+        bytes = slice_of(bytes.data + batch.size, bytes.len - batch.size);
+    }
+    if (next != segment->end_offset && !p->compacted) {
+        bad(checks, p, "RemoteIsTheLog: a segment lacks its last records", next);
+    }
+}
+
+static void check_segments(struct sim_checks *checks, struct check_partition *p,
+                           const struct check_listing *listing)
+{
+    const struct metadata_remote *remote = &p->pointer.remote;
+    int64_t covered = remote->start_offset;
+    for (size_t i = 0; i < listing->count; i++) {
+        const struct remote_segment *segment = &listing->segments[i];
+        struct sim_object *object =
+            check_find_object(checks, &listing->partition, REMOTE_SEGMENT, segment->id);
+        if (object == NULL || (!object->verified && !is_intact(object, segment))) {
+            bad(checks, p, "PointerIsWhole: a segment is missing or damaged", segment->base_offset);
+            return;
+        }
+        if (!object->verified) {
+            object->verified = true;
+            sim_tally(checks->world->report, "remote segments", 1);
+            check_batches(checks, p, segment, slice_of(object->bytes.data, segment->bytes));
+        }
+        covered = segment->base_offset <= covered ? max_i64(covered, segment->end_offset) : covered;
+    }
+    if (covered != remote->end_offset) {
+        bad(checks, p, "PointerIsWhole: its segments do not cover its offsets", covered);
+    }
+}
+
+void check_remote_scan(const struct sim_checks *checks, const struct check_partition *p,
+                       void (*each)(void *arg, const struct wire_batch *batch), void *arg)
+{
+    struct check_listing listing;
+    bool is_listed = check_list_segments(checks, &p->pointer, &listing);
+    for (size_t i = 0; is_listed && i < listing.count; i++) {
+        const struct sim_object *object =
+            check_find_object(checks, &listing.partition, REMOTE_SEGMENT, listing.segments[i].id);
+        struct wire_batches it =
+            wire_batches_of(slice_of(object->bytes.data, listing.segments[i].bytes));
+        struct wire_batch batch;
+        bool got;
+        while (wire_batch_next(&it, &batch, &got) == ERR_NONE && got) {
+            each(arg, &batch);
+        }
+    }
+    arena_fini(&listing.arena);
+}
+
+/* ---- pointers ---- */
+
+static bool is_fenced(const struct metadata_image *before, const struct check_partition *p,
+                      const struct metadata_remote *old)
+{
+    struct metadata_object_id id = p->pointer.remote.manifest;
+    const struct metadata_topic *topic = metadata_topic_by_id(before, p->topic_id);
+    return id.generation != 0 && !metadata_object_id_eq(id, old->manifest) &&
+           id.leader_epoch < metadata_partition(topic, p->index)->leader_epoch;
+}
+
+static void check_offsets(struct sim_checks *checks, struct check_partition *p,
+                          const struct metadata_remote *old)
+{
+    const struct metadata_remote *remote = &p->pointer.remote;
+    bool had_records = metadata_remote_has_records(old);
+    bool is_dropped = had_records && !metadata_remote_has_records(remote) && !p->tiering.is_on;
+    if (is_dropped) {
+        sim_tally(checks->world->report,
+                  p->tiering.may_discard ? "remote parts discarded" : "remote parts recalled", 1);
+    }
+    if (is_dropped && p->tiering.may_discard) { /* X-TIER-DISCARDED */
+        sim_check_may_delete(checks->world, p, old->end_offset);
+    }
+    if (had_records && (remote->start_offset < old->start_offset ||
+                        (remote->end_offset < old->end_offset && !is_dropped))) {
+        bad(checks, p, "MonotonicPointer", old->end_offset);
+    }
+    /* What is lost may be lost from the beginning too, unless it was copied. */
+    if (p->standing == CHECK_KEPT || had_records) {
+        check_remote_start(checks, p, old);
+    }
+    p->tiering.may_discard = p->tiering.discards;
+    if (!metadata_remote_has_records(remote)) {
+        p->copied.count = 0;
+        p->copied.end = 0;
+    }
+    if (remote->cleaned_offset > old->cleaned_offset && old->version > 0) {
+        sim_tally(checks->world->report, "remote compactions", 1);
+    }
+}
+
+void check_pointer(struct sim_checks *checks, const struct metadata_image *before,
+                   const struct metadata_pointer *pointer)
+{
+    struct check_partition *p =
+        check_partition_find(checks, pointer->key.topic_id, pointer->key.index);
+    struct metadata_remote old = p->pointer.remote;
+    struct check_listing listing;
+    p->pointer = *pointer;
+    if (check_state_of(checks, p) == NULL) {
+        return; /* its topic was deleted in the same batch */
+    }
+    if (is_fenced(before, p, &old)) {
+        bad(checks, p, "PointerIsOfTheLeader: a former leader has changed it", old.end_offset);
+    }
+    check_offsets(checks, p, &old);
+    if (check_list_segments(checks, pointer, &listing)) {
+        check_segments(checks, p, &listing);
+    } else {
+        bad(checks, p, "PointerIsWhole: a manifest or page is missing or damaged", old.end_offset);
+    }
+    if (listing.manifest.page_count > 0) {
+        sim_tally(checks->world->report, "remote pointers with pages", 1);
+    }
+    if (old.version == 0 && p->index == 0) {
+        check_add_foreign_objects(checks, &listing.partition);
+    }
+    arena_fini(&listing.arena);
+}
+
+void check_topic_forgotten(struct sim_checks *checks, struct uuid topic_id)
+{
+    struct sim_world *world = checks->world;
+    int64_t grace_ms =
+        sim_scenario_number(world->scenario, "craft.remote.deleted.topic.grace.ms", INT64_MAX);
+    sim_tally(world->report, "remote topics purged", 1);
+    if (sim_age_ms(world, check_partition_find(checks, topic_id, 0)->deleted_us) < grace_ms) {
+        sim_fail(world, "GraceIsKept: a deleted topic is forgotten early", "%s",
+                 uuid_text(topic_id).text);
+    }
+}
+
+/* ---- replicas ---- */
+
+static bool has_open_transaction(const struct producers *producers, int64_t below)
+{
+    size_t at = 0;
+    for (const struct producer *p; (p = producers_next(producers, &at)) != NULL;) {
+        if (p->txn != NULL && p->txn->first_offset < below) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
+                   const struct check_partition *p, const struct broker_server_partition *view)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    int64_t end = check_remote_end(p);
+    if (end == 0 || state == NULL || m->unsound || view->state->role != PARTITION_ROLE_LEADER ||
+        view->state->state.leader_epoch != state->leader_epoch) {
+        return;
+    }
+    const struct check_batch *last = check_log_find(&p->copied, end - 1);
+    if (view->state->log_end_offset < end) {
+        bad(checks, p, "OneLineage: a leader's log ends below the remote part", end);
+    } else if (last != NULL && !p->compacted && store_log_start_offset(view->log) < end &&
+               store_log_epoch_at(view->log, end - 1) != last->epoch) {
+        bad(checks, p, "OneLineage: a leader's log contradicts the remote part", end);
+    } else if (has_open_transaction(view->producers, end)) {
+        bad(checks, p, "OneLineage: a leader takes a copied transaction for open", end);
+    }
+}
+
+/* ---- the end ---- */
+
+void sim_check_note_remote_goals(struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        struct check_partition *p = checks->partitions[i];
+        p->tiering.goal = p->standing == CHECK_KEPT ? p->log.end : 0;
+    }
+    if (metadata_archive(checks->image) != NULL) {
+        check_note_orphans(checks);
+    }
+}
+
+/* What the settings ask for and is not done, or NULL. */
+static const char *remote_work(const struct check_partition *p)
+{
+    const struct metadata_remote *remote = &p->pointer.remote;
+    if (p->standing == CHECK_ABANDONED) {
+        return NULL;
+    }
+    if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < p->tiering.goal) {
+        return "is not copied";
+    }
+    return !p->tiering.is_on && metadata_remote_has_records(remote) ? "still has a remote part"
+                                                                    : NULL;
+}
+
+const char *sim_check_remote_goals(struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        const struct check_partition *p = checks->partitions[i];
+        if (remote_work(p) != NULL) {
+            snprintf(checks->lack, sizeof checks->lack, "%.*s-%d %s",
+                     SLICE_ARG(metadata_topic_by_id(checks->image, p->topic_id)->name), p->index,
+                     remote_work(p));
+            return checks->lack;
+        }
+    }
+    const char *orphan = check_find_orphan(checks);
+    if (orphan != NULL) {
+        snprintf(checks->lack, sizeof checks->lack, "the orphan %s stays", orphan);
+    }
+    return orphan == NULL ? NULL : checks->lack;
+}

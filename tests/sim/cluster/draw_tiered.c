@@ -1,0 +1,146 @@
+/* The tiered storage that a seed adds: its topics, their readers, and faults of the store. */
+#include "tests/sim/cluster/draw_dice.h"
+
+static void draw_settings(struct draw *d)
+{
+    struct sim_scenario *s = d->s;
+    sim_scenario_set(s, "all", "remote.log.storage.system.enable=true");
+    sim_scenario_set(s, "all", "craft.remote.max.lag.ms=%" PRId64, between(d, 2000, 8000));
+    sim_scenario_set(s, "all", "craft.remote.timeout.ms=%" PRId64, some(d, 500, 8000));
+    sim_scenario_set(s, "all", "craft.remote.sweep.interval.ms=%" PRId64, between(d, 1000, 6000));
+    sim_scenario_set(s, "all", "craft.remote.deleted.topic.grace.ms=%" PRId64, some(d, 500, 8000));
+    sim_scenario_set(s, "brokers", "remote.log.manager.task.interval.ms=%" PRId64,
+                     some(d, 200, 2000));
+    sim_scenario_set(s, "brokers", "log.initial.task.delay.ms=%" PRId64, some(d, 100, 2000));
+    sim_scenario_set(s, "brokers", "log.retention.check.interval.ms=%" PRId64, some(d, 200, 2000));
+    if (chance(d, 30)) {
+        sim_scenario_set(s, "brokers", "craft.remote.cache.bytes=1048576");
+    }
+    if (chance(d, 25)) {
+        sim_scenario_set(s, "brokers", "follower.fetch.last.tiered.offset.enable=true");
+    }
+}
+
+/* ---- topics ---- */
+
+static bool has_topic(const struct draw *d, const char *name)
+{
+    char word[NAME_LEN];
+    snprintf(word, sizeof word, "topic=%s", name);
+    for (int i = 0; i < d->s->order_count; i++) {
+        const struct sim_order *order = &d->s->orders[i];
+        if (order->argc > 3 && strcmp(order->argv[2], "topic") == 0 &&
+            strcmp(order->argv[3], word) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* From its beginning, or when it has records. `modes` may be empty. */
+static void tier(struct draw *d, const char *topic, const char *modes)
+{
+    int64_t at_ms = chance(d, 75) ? 600 : between(d, 2000, 12000);
+    int64_t local_ms = some(d, 50, 500);
+    int64_t segment_ms = some(d, 300, 4000);
+    AT(d, at_ms, "load client-1 tier topic=%s local=%" PRId64 " segment=%" PRId64 "%s%s", topic,
+       local_ms, segment_ms, *modes == '\0' ? "" : " modes=", modes);
+}
+
+static void tier_other_loads(struct draw *d)
+{
+    static const struct {
+        const char *topic;
+        int percent;       /* of the seeds that have the topic */
+        const char *modes; /* a compacted log must keep its beginning */
+        void (*add)(struct draw *d);
+    } topics[] = {
+        {"a", 70, "frozen,warm,recall,discard", NULL},
+        {"t", 90, "frozen,warm,recall,discard", draw_transactions},
+        {"r", 90, "frozen,warm,recall,discard", draw_retention},
+        {"k", 90, "recall", draw_compaction},
+        {"l", 50, "recall", NULL},
+        {"q", 90, "recall", draw_queue},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+        const char *topic = topics[i].topic;
+        if (!has_topic(d, topic) && topics[i].add != NULL && chance(d, 15)) {
+            topics[i].add(d);
+        }
+        if (has_topic(d, topic) && chance(d, topics[i].percent)) {
+            tier(d, topic, chance(d, 30) ? topics[i].modes : "");
+            AT(d, 3000, "load client-2 consume topic=%s rack=rack-2 again=2s..15s", topic);
+        }
+    }
+}
+
+static void deleted_topic(struct draw *d)
+{
+    AT(d, 500, "load client-1 topic topic=d partitions=2 until=%" PRId64,
+       between(d, 3000, d->end_ms));
+    AT(d, 1000, "load client-2 acks1 topic=d");
+    tier(d, "d", "");
+}
+
+/* The leader goes on alone and copies what no follower has; then it dies. */
+static void unclean_topic(struct draw *d)
+{
+    int64_t lag_ms = between(d, 1500, 3000);
+    sim_scenario_set(d->s, "brokers", "replica.lag.time.max.ms=%" PRId64, lag_ms);
+    AT(d, 500,
+       "load client-1 topic topic=v partitions=2 min.insync.replicas=1 "
+       "unclean.leader.election.enable=true");
+    AT(d, 1000, "load client-2 acks1 topic=v");
+    AT(d, 1000, "load client-1 %s topic=v every=50ms..400ms", chance(d, 50) ? "txn" : "produce");
+    AT(d, 2000, "load client-2 audit topic=v");
+    tier(d, "v", "");
+    for (int64_t ms = between(d, WARM_UP_MS, 12000); ms < d->end_ms;
+         ms += between(d, 3000, 20000)) {
+        AT(d, ms, "cut leader-of:v-0 - brokers");
+        ms += lag_ms + between(d, 500, 5000);
+        AT(d, ms, "%s",
+           chance(d, 60) ? "crash leader-of:v-0 kill" : "cut leader-of:v-0 - controllers");
+        AT(d, ms + some(d, 500, 12000), "mend all - all");
+    }
+}
+
+/* ---- faults ---- */
+
+static void fail_store(struct draw *d)
+{
+    static const char *const groups[] = {"all", "all", "brokers", "controllers"};
+    struct name one = broker(d);
+    const char *who = chance(d, 35) ? one.text : groups[between(d, 0, ARRAY_LEN(groups) - 1)];
+    int64_t lasts_ms = some(d, 500, 20000);
+    int64_t percent = chance(d, 30) ? 100 : between(d, 5, 70);
+    int64_t kind = between(d, 0, 9);
+    if (kind < 2) {
+        AT(d, 0, "store %s slow 1ms..%" PRId64 "ms", who, some(d, 100, 5000));
+        AT(d, lasts_ms, "store %s slow 0ms", who);
+        return;
+    }
+    const char *what = kind < 4 ? "away" : kind < 8 ? "errors" : "garble";
+    AT(d, 0, "store %s %s %" PRId64, who, what, kind < 4 ? 1 : percent);
+    AT(d, lasts_ms, "store %s %s 0", who, what);
+}
+
+void draw_tiered(struct draw *d)
+{
+    d->now_ms = 0;
+    tier_other_loads(d);
+    if (chance(d, 30)) {
+        deleted_topic(d);
+    }
+    if (chance(d, 30)) {
+        unclean_topic(d);
+    }
+    draw_settings(d);
+    if (chance(d, 50)) {
+        AT(d, 0, "store all page %" PRId64, some(d, 1, 20));
+    }
+    int64_t every_ms = chance(d, 80) ? some(d, 2000, 20000) : d->end_ms;
+    for (d->now_ms = between(d, 0, every_ms); d->now_ms < d->end_ms;
+         d->now_ms += between(d, every_ms / 2, every_ms * 2)) {
+        fail_store(d);
+    }
+}

@@ -1,0 +1,104 @@
+/* A load: switches tiered storage on for a topic, and then perhaps from one mode to another. */
+#include "tests/sim/cluster/load.h"
+
+enum { VERSION = 1, CONFIG_TOPIC = 2, CONFIG_SET = 0, PAUSE_MS = 200 };
+
+static const struct mode {
+    const char *name;
+    bool enable;
+    bool copy_disable;
+    bool recall;
+    bool delete_on_disable;
+} modes[] = {
+    {"on", .enable = true},
+    {"frozen", .enable = true, .copy_disable = true},
+    {"warm", .enable = true, .recall = true},
+    {"recall", .recall = true},
+    {"discard", .delete_on_disable = true},
+};
+
+struct tierer {
+    struct sim_worker worker;
+    const struct mode *mode;
+};
+
+/* Every other time it is on again. */
+static void choose_mode(struct tierer *t)
+{
+    const struct mode *next = &modes[prng_below(&t->worker.client->prng, ARRAY_LEN(modes))];
+    bool is_allowed = strstr(sim_load_str(t->worker.load, "modes", ""), next->name) != NULL;
+    t->mode = is_allowed && (t->mode == modes || prng_chance(&t->worker.client->prng, 1, 4))
+                  ? next
+                  : modes;
+}
+
+static void on_altered(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    struct tierer *t = arg;
+    const struct wire_incremental_alter_configs_response *r = response;
+    t->worker.call = NULL;
+    e = e == ERR_NONE ? (enum err)r->responses[0].error_code : e;
+    if (e == ERR_INVALID_CONFIG) {
+        sim_fail(t->worker.client->world, "Scenario: the settings of a tiered topic are refused",
+                 "%.*s", SLICE_ARG(r->responses[0].error_message));
+    } else if (e != ERR_NONE) {
+        net_timer_set(&t->worker.timer, PAUSE_MS);
+    } else if (sim_load_str(t->worker.load, "modes", NULL) != NULL) {
+        choose_mode(t);
+        net_timer_set(&t->worker.timer, sim_load_draw_ms(&t->worker, "every", "1s..8s"));
+    }
+}
+
+static const char *text_of(bool value)
+{
+    return value ? "true" : "false";
+}
+
+static void tick(void *arg)
+{
+    struct tierer *t = arg;
+    const struct sim_load *load = t->worker.load;
+    const struct mode *mode = t->mode;
+    const char *const pairs[][2] = {
+        {"remote.storage.enable", text_of(mode->enable)},
+        {"remote.log.copy.disable", text_of(mode->copy_disable)},
+        {"craft.remote.recall", text_of(mode->recall)},
+        {"remote.log.delete.on.disable", text_of(mode->delete_on_disable)},
+        {"local.retention.ms", mode->copy_disable ? "-2" : sim_load_str(load, "local", "500")},
+        {"segment.ms", sim_load_str(load, "segment", "500")},
+    };
+    struct wire_incremental_alter_configs_request_resources_configs configs[ARRAY_LEN(pairs)];
+    if (t->worker.client->world->quiet) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
+        configs[i] = (struct wire_incremental_alter_configs_request_resources_configs){
+            slice_str(pairs[i][0]), CONFIG_SET, slice_str(pairs[i][1])};
+    }
+    struct wire_incremental_alter_configs_request_resources resource = {
+        CONFIG_TOPIC, slice_str(sim_load_str(load, "topic", "a")), configs, ARRAY_LEN(configs)};
+    struct wire_incremental_alter_configs_request request;
+    wire_init(&wire_msg_incremental_alter_configs_request, &request);
+    request.resources = &resource;
+    request.resources_count = 1;
+    t->worker.call = sim_client_ask(
+        sim_client_any(t->worker.client),
+        &(struct sim_ask){WIRE_API_INCREMENTAL_ALTER_CONFIGS, VERSION, &request, on_altered, t});
+}
+
+static void start(struct sim_worker *w)
+{
+    ((struct tierer *)w)->mode = modes;
+    net_timer_set(&w->timer, 0);
+}
+
+static const char *const options[] = {"topic", "local", "segment", "modes", "every", NULL};
+
+const struct sim_load_kind sim_load_tier = {
+    .name = "tier",
+    .options = options,
+    .size = sizeof(struct tierer),
+    .start = start,
+    .tick = tick,
+};
