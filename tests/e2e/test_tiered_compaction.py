@@ -151,13 +151,15 @@ def a_compacted_log_enters_the_store_in_one_commit(cluster: Cluster) -> None:
     topic = lib.new_topic(cluster, "whole", replicas=1, cleanup_policy="compact", segment_ms=1,
                           min_cleanable_dirty_ratio=1)
     now = int(time.time() * 1000)
-    produce_all(cluster, topic, [{"key": b"k", "value": bytes(200), "timestamp": now + 10 * i}
-                                 for i in range(40)], **{"batch.num.messages": 1})
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "linger.ms": 0})
+    for i in range(50):
+        producer.produce(topic, key=b"k", value=bytes(200), timestamp=now + 10 * i)
+        assert producer.flush(60) == 0
     alter(cluster, *brokers, "--add-config", f"{limit}=3000")
     try:
         configure(cluster, topic, "remote.storage.enable=true")
         end = wait_for(lambda: tiers.offset(cluster, topic, 0, "latest-tiered") + 1, 60, "a commit")
-        assert end == 40, end
+        assert end == 50, end
     finally:
         alter(cluster, *brokers, "--delete-config", limit)
 
