@@ -31,7 +31,9 @@ static void open_store(struct fixture *f, const char *root, const struct objects
     struct settings *settings = settings_new();
     struct buf why = {0};
     ck_assert(settings_set_pair(settings, "remote.log.storage.system.enable=true", &why) == 0);
-    ck_assert(settings_set_pair(settings, "craft.remote.timeout.ms=100", &why) == 0);
+    const char *timeout =
+        backend == NULL ? "craft.remote.timeout.ms=600000" : "craft.remote.timeout.ms=100";
+    ck_assert(settings_set_pair(settings, timeout, &why) == 0);
     ck_assert(settings_set(settings, slice_str("craft.remote.directory"), slice_str(root), "test",
                            &why) == 0);
     struct objects_options options = {
@@ -77,11 +79,11 @@ static enum err await(struct fixture *f)
     return f->error;
 }
 
-static void begin_put(struct fixture *f)
+static struct objects_op *begin_put(struct fixture *f)
 {
     struct buf body = {0};
     memset(buf_extend(&body, BODY_BYTES), 'x', BODY_BYTES);
-    objects_put(f->store, "a/b/key", &body, on_done, f);
+    return objects_put(f->store, "a/b/key", &body, on_done, f);
 }
 
 static enum err put(struct fixture *f)
@@ -94,6 +96,18 @@ static enum err get(struct fixture *f)
 {
     objects_get(f->store, "a/b/key", (struct objects_range){0}, on_done, f);
     return await(f);
+}
+
+static void expect_retries(struct fixture *f, struct objects_op *op, const char *why)
+{
+    f->is_done = false;
+    for (uint64_t before = objects_health(f->store).errors;
+         objects_health(f->store).errors < before + 2;) {
+        net_loop_step(f->loop, 10);
+        ck_assert(!f->is_done);
+    }
+    objects_cancel(op);
+    ck_assert_ptr_nonnull(strstr(objects_health(f->store).last_error, why));
 }
 
 static void on_halted(void *arg)
@@ -138,8 +152,7 @@ START_TEST(a_full_or_failing_disk_is_an_error_and_keeps_no_temporary_file)
     begin(&f, 1);
     open_store(&f, "/store", NULL);
     sim_disk_set_free(f.disk, BODY_BYTES / 2);
-    ck_assert_int_eq(put(&f), ERR_IO);
-    ck_assert(strstr(objects_health(f.store).last_error, "cannot write /store/.tmp/") != NULL);
+    expect_retries(&f, begin_put(&f), "cannot write /store/.tmp/");
     ck_assert_msg(store_fs_rmdir(f.fs, "/store/.tmp") == ERR_NONE, "it is not empty");
     sim_disk_heal(f.disk);
     ck_assert_int_eq(put(&f), ERR_NONE);
@@ -148,13 +161,14 @@ START_TEST(a_full_or_failing_disk_is_an_error_and_keeps_no_temporary_file)
                             .error = ERR_IO,
                             .path = "a/b"};
     ck_assert(sim_disk_fail(f.disk, &rule));
-    ck_assert_int_eq(get(&f), ERR_IO);
+    expect_retries(&f, objects_get(f.store, "a/b/key", (struct objects_range){0}, on_done, &f),
+                   "cannot read");
     for (int shallow = 0; shallow <= 1; shallow++) {
-        objects_list(f.store, &(struct objects_listing){"", shallow, NULL}, on_done, &f);
-        ck_assert_int_eq(await(&f), ERR_IO);
+        struct objects_listing all = {"", shallow, NULL};
+        expect_retries(&f, objects_list(f.store, &all, on_done, &f), "cannot list");
     }
-    objects_delete(f.store, (const char *[]){"a/b/key"}, 1, on_done, &f);
-    ck_assert_int_eq(await(&f), ERR_IO);
+    expect_retries(&f, objects_delete(f.store, (const char *[]){"a/b/key"}, 1, on_done, &f),
+                   "cannot delete");
     end(&f);
 }
 END_TEST
