@@ -71,6 +71,7 @@ class Craft(Cluster):
 
     def __init__(self, bin_dir, name="craft"):
         self.name = name
+        self.settings = {}  # beside SETTINGS
         self.bin = os.path.join(ROOT, bin_dir)
         super().__init__(free_port_base(3, 3), os.path.join(self.bin, "craft"))
 
@@ -86,7 +87,8 @@ class Craft(Cluster):
         self.stop()
         shutil.rmtree(self.dir, ignore_errors=True)
         began = time.monotonic()
-        overrides = [x for kv in SETTINGS.items() for x in ("--override", "%s=%s" % kv)]
+        settings = SETTINGS | self.settings
+        overrides = [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
         self.sh("start", *overrides, *(["--certificates"] if self.secure else []))
         return time.monotonic() - began
 

@@ -29,6 +29,7 @@ Parts, for --only:
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
+  bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
   grow        a fourth broker gets its share of --grow-gb, with tiers and without; only craft
   xfs         fleet, fleet-sync and tail on new clusters on a loop mount of XFS; needs root
 """
@@ -45,6 +46,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from math import inf
 
+import bucket
 import fleet
 import fourth_broker
 import measure
@@ -251,6 +253,17 @@ class Bench:
             for name in "flood1k", "drain100":
                 self.shared_parts("tls-")[name]()
 
+    def bucket(self) -> None:
+        Cluster.data = self.options.data
+        cluster = Craft(self.options.bin)
+        with bucket.new_store(self.options.data) as store:
+            self.say(f"bucket: the store is {store.name}")
+            cluster.settings = {"remote.log.storage.system.enable": "true",
+                                "craft.remote.max.lag.ms": "6000", **store.settings}
+            with self.running([cluster]):
+                self.compare("bucket", lambda c: contextlib.nullcontext(bucket.load(store, c)),
+                             min(self.options.runs, 3), 0, lambda _: 0)
+
     def xfs(self) -> None:
         if os.geteuid() != 0:
             self.say("SKIPPED xfs: a loop mount needs root")
@@ -279,7 +292,8 @@ class Bench:
                 for name in wanted:
                     if name in parts:
                         parts[name]()
-        for name, part in ("tls", self.tls), ("grow", self.grow), ("xfs", self.xfs):
+        for name, part in (("tls", self.tls), ("bucket", self.bucket), ("grow", self.grow),
+                           ("xfs", self.xfs)):
             if name in wanted:
                 with self.surviving(name):
                     part()
@@ -326,7 +340,7 @@ def main() -> None:
     measure.SETTINGS["log.initial.task.delay.ms"] = 1000
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "tls", "grow", "xfs"]
+    known = [*bench.shared_parts(), "tls", "bucket", "grow", "xfs"]
     wanted = options.only.split(",") if options.only else known
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")
