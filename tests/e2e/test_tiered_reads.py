@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Records that are only in the object store: consumers, ListOffsets, queues and the console."""
 import json
-import os
 import re
 import time
 import urllib.request
@@ -15,15 +14,18 @@ import lib
 import tiers
 from batches import batch
 from lib import Cluster, case, main, read_all, wait_for
-from queues import REJECT, Queue, acquired, offsets_in
+from mock_s3 import MockS3
+from queues import REJECT, Member, Queue, acquired, offsets_in
+from raw import Raw
 from txn import producer_of, read_to_end, write
 from wire import Connection
 
-STORE = tiers.new_store()
+S3 = MockS3()
 PATIENCE_S = 60
 LONG_MS = 600000  # a fetch that may wait so long must not
-STORAGE_ERROR, MOVED_TO_TIERED_STORAGE = 56, 109
+TIMED_OUT, STORAGE_ERROR, MOVED_TO_TIERED_STORAGE = 7, 56, 109
 EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3, -4, -5, -6
+PREFERRED = 0
 BATCHES, RECORDS = 12, 4  # ten such batches fill a segment
 VALUE = b"v" * 25000
 FIRST_MS = int(time.time() * 1000) - 3600000
@@ -56,10 +58,11 @@ def produce(cluster: Cluster, topic: str, partition: int, data: bytes) -> None:
         )["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0, PATIENCE_S, "a write")
 
 
-def listed(cluster: Cluster, topic: str, timestamp: int, partition: int = 0, node: int = 1) -> Body:
+def listed(cluster: Cluster, topic: str, timestamp: int, partition: int = 0, node: int = 1,
+           timeout_ms: int = 60000) -> Body:
     with dial(cluster, node) as broker:
         response = broker.call(
-            "ListOffsets", 11, ReplicaId=-1 if node == 1 else -2, TimeoutMs=60000,
+            "ListOffsets", 11, ReplicaId=-1 if node == 1 else -2, TimeoutMs=timeout_ms,
             Topics=[{"Name": topic, "Partitions": [
                 {"PartitionIndex": partition, "CurrentLeaderEpoch": -1, "Timestamp": timestamp}]}])
     return dict(response["Topics"][0]["Partitions"][0])
@@ -105,37 +108,49 @@ def metric(cluster: Cluster, name: str) -> float:
 
 
 @contextmanager
-def segments_missing(cluster: Cluster, topic: str) -> Iterator[None]:
+def downloads(cluster: Cluster, topic: str, fault: str) -> Iterator[None]:
     topic_id = cluster.craft_json("topic", "describe", topic, "-b", cluster.bootstrap)[0]["topicId"]
-    paths = [os.path.join(STORE, key) for key in tiers.keys(STORE, ".segment") if topic_id in key]
-    assert paths
-    for path in paths:
-        os.rename(path, path + ".away")
+    S3.inject(fault, "GET", f"{topic_id}/0/", times=None)
     try:
         yield
     finally:
-        for path in paths:
-            os.rename(path + ".away", path)
+        S3.heal()
+
+
+def check_nothing_waits(leader: Connection, member: Member, topic: str, local: str) -> None:
+    remote, other = fetch(leader, [(topic, 0, 0), (local, 0, 0)])
+    assert (remote["ErrorCode"], remote["Records"], offsets_in(other)) == (0, b"", [0])
+    remote, = fetch(leader, [(topic, 0, 0)])
+    assert (remote["ErrorCode"], remote["Records"], remote["LogStartOffset"]) == (0, b"", 0)
+    response = member.fetch()
+    assert (response["ErrorCode"], acquired(response)) == (0, [])
 
 
 @case
 def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
+    """KAFKA-15859, KAFKA-19599."""
     topic, local = filled(cluster, "trouble"), new_topic(cluster, "local", tiered=False)
+    tiers.wait_until_tiered(cluster, topic, 0, BATCHES * RECORDS)
     produce(cluster, local, 0, bytes(batch([FIRST_MS])))
     queue = Queue(lambda node: dial(cluster, node), topic)
     with dial(cluster) as leader, queue.member() as member:
-        with segments_missing(cluster, topic):
-            remote, other = fetch(leader, [(topic, 0, 0), (local, 0, 0)])
-            assert (remote["ErrorCode"], remote["Records"], offsets_in(other)) == (0, b"", [0])
-            remote, = fetch(leader, [(topic, 0, 0)])
-            assert (remote["ErrorCode"], remote["Records"], remote["LogStartOffset"]) == (0, b"", 0)
-            response = member.fetch()
-            assert (response["ErrorCode"], acquired(response)) == (0, [])
+        with downloads(cluster, topic, "access denied"):
             assert listed(cluster, topic, FIRST_MS + 5)["ErrorCode"] == STORAGE_ERROR
+            check_nothing_waits(leader, member, topic, local)
+            wait_for(lambda: "craft doctor" in cluster.craft(
+                "consume", topic, "--from-beginning", "--until-end", "-b", cluster.bootstrap,
+                "--timeout", "1", timeout=PATIENCE_S)[2], PATIENCE_S, "craft consume to give up")
+
+            S3.faults[0].name = "stall"
+            wait_for(lambda: listed(cluster, topic, FIRST_MS + 5, timeout_ms=50)["ErrorCode"]
+                     == TIMED_OUT, PATIENCE_S, "a search that times out")
+            check_nothing_waits(leader, member, topic, local)
             earliest = listed(cluster, topic, EARLIEST)
             assert (earliest["ErrorCode"], earliest["Offset"]) == (0, 0)
-            assert metric(cluster, "craft_remote_damaged_objects_total") > 0
             assert metric(cluster, "kafka_server_delayedremotefetchmetrics_expires_total") > 0
+            with dial(cluster) as gone:  # its search must not outlive it
+                gone.send("ListOffsets", 7, ReplicaId=-1, Topics=[
+                    {"Name": topic, "Partitions": [{"Timestamp": MAX_TIMESTAMP}]}])
         assert wait_for(lambda: offsets_in(fetch(leader, [(topic, 0, 0)])[0]), PATIENCE_S,
                         "records")[0] == 0
         assert member.take()[0][0] == 0
@@ -187,6 +202,11 @@ def offsets_and_messages_are_found_in_both_tiers(cluster: Cluster) -> None:
     assert row.pop("localStartOffset") > 9
     assert row == {"partition": 0, "startOffset": 0, "lastTieredOffset": end - 1, "endOffset": end}
 
+    since = Queue(lambda node: dial(cluster, node), topic, -1,
+                  share_auto_offset_reset="by_duration:PT90M")
+    with since.member() as member:
+        assert member.take(MaxRecords=1)[0][0] == 0
+
     letters = lib.new_topic(cluster, "dlq.tiered", 1, 1, errors_deadletterqueue_group_enable="true")
     queue = Queue(lambda node: dial(cluster, node), topic,
                   errors_deadletterqueue_topic_name=letters,
@@ -196,6 +216,32 @@ def offsets_and_messages_are_found_in_both_tiers(cluster: Cluster) -> None:
         assert member.acknowledge((0, 0, REJECT)) == 0
         queue.wait_for_start(1)
     assert [message.value() for message in read_all(cluster, letters)[0]] == [VALUE]
+
+
+@case
+def epochs_that_have_left_the_disk_are_known(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "epochs")
+    produce(cluster, topic, 0, bytes(batch([FIRST_MS] * RECORDS)))
+    with Raw(cluster.address("broker-1")) as admin:
+        for replicas in [2, 1], [1, 2]:
+            admin.alter_reassignments({(topic, 0): replicas})
+
+            def leads() -> bool:
+                admin.elect_leaders(PREFERRED, [(topic, 0)])
+                return cluster.leader_of(topic, 0) == f"broker-{replicas[0]}"
+            wait_for(leads, PATIENCE_S, "another leader")
+    for _ in range(BATCHES):
+        produce(cluster, topic, 0, bytes(batch([FIRST_MS + 1] * RECORDS, value=VALUE)))
+    assert wait_for_local_start(cluster, topic) > RECORDS
+    with dial(cluster) as leader:
+        def end_of_first_epoch() -> tuple[int, int, int]:
+            end = leader.call("OffsetForLeaderEpoch", 4, ReplicaId=-1, Topics=[
+                {"Topic": topic, "Partitions": [{"LeaderEpoch": 0}]}])["Topics"][0]["Partitions"][0]
+            return end["ErrorCode"], end["LeaderEpoch"], end["EndOffset"]
+        wait_for(lambda: end_of_first_epoch()[0] != STORAGE_ERROR, PATIENCE_S, "a footer")
+        assert end_of_first_epoch() == (0, 0, RECORDS)
+    second = listed(cluster, topic, FIRST_MS + 1)
+    assert second["Offset"] == RECORDS and second["LeaderEpoch"] >= 2, second
 
 
 @case
@@ -241,7 +287,8 @@ def the_quota_holds_up_remote_reads_only(cluster: Cluster) -> None:
 
 
 main(controllers=1, brokers=2, racks=2, overrides=[
-    *tiers.settings(STORE), "craft.http.listener=127.0.0.1:0", "remote.fetch.max.wait.ms=200",
+    *tiers.settings(S3.settings()), "craft.http.listener=127.0.0.1:0",
+    "remote.fetch.max.wait.ms=200",
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
     "share.coordinator.state.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
     "offsets.topic.num.partitions=1"])

@@ -1,4 +1,6 @@
 /* Reading and searching a log whose beginning is in the object store, against a model. */
+#include <stdio.h>
+
 #include "base/prng.h"
 #include "broker/tiered/read.h"
 #include "broker/tiered/search.h"
@@ -236,6 +238,38 @@ START_TEST(read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once)
 }
 END_TEST
 
+/* Messages of format 1, some of them compressed, as Apache Kafka wrote them. */
+START_TEST(old_formats_are_sent_as_they_are_and_searched)
+{
+    enum { END = 18 };
+    struct buf bytes = {0};
+    FILE *file = fopen("tests/unit/store/fixtures/old-formats/v1-0/00000000000000000000.log", "rb");
+    ck_assert_ptr_nonnull(file);
+    bytes.len = fread(buf_room(&bytes, MIB), 1, MIB, file);
+    ck_assert_int_eq(fclose(file), 0);
+    start();
+    bucket_segment(&bucket, &bytes, END, NULL);
+    publish(0, 0);
+    const struct buf *object = bucket_bytes(&bucket, REMOTE_SEGMENT, bucket.segments[0].id);
+    for (int64_t offset = 0; offset < END; offset++) {
+        struct store_read piece = read_at((struct store_read_query){offset, END, 0, true}, NULL);
+        struct slice message = slice_of(object->data + piece.position, piece.length);
+        struct time_found first = {NONE, NONE};
+        ck_assert(!piece.has_epoch);
+        ck_assert_int_eq(store_read_copy(&piece, buf_room(&bytes, piece.length)), ERR_NONE);
+        ck_assert_mem_eq(bytes.data, message.data, message.len);
+        ck_assert_int_eq(time_search_batch(message, 0, offset, &first), ERR_NONE);
+        ck_assert_int_eq(first.offset, offset);
+        struct time_found found = search(first.timestamp);
+        ck_assert(found.offset >= 0 && found.offset <= offset);
+        ck_assert_int_ge(found.timestamp, first.timestamp);
+        store_read_done(&piece);
+    }
+    buf_fini(&bytes);
+    stop();
+}
+END_TEST
+
 /* ---- epochs ---- */
 
 START_TEST(epochs_below_the_local_start_come_from_a_footer)
@@ -358,5 +392,6 @@ END_TEST
 UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_end_while_it_waits,
           aborted_transactions_are_those_that_overlap_the_piece,
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
+          old_formats_are_sent_as_they_are_and_searched,
           epochs_below_the_local_start_come_from_a_footer,
           random_logs_are_read_and_searched_as_the_model_says)

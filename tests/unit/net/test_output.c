@@ -23,6 +23,24 @@ START_TEST(files_arrive_whole)
 }
 END_TEST
 
+START_TEST(ranges_in_memory_arrive_between_those_of_files)
+{
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    make_files(&f, shapes[_i].files, shapes[_i].len);
+    uint8_t *bytes = mmap(NULL, FILE_BYTES, PROT_READ, MAP_SHARED, f.file_fd, 0);
+    for (int i = 0; i < f.file_count; i += 2) {
+        f.files[i].fd = -1;
+        f.files[i].memory = bytes + f.files[i].pos;
+    }
+    int fd = fix_connect(&f);
+    fetch_and_check(&f, fd, 4);
+    os_close(fd);
+    fix_fini(&f);
+    ck_assert_int_eq(munmap(bytes, FILE_BYTES), 0);
+}
+END_TEST
+
 /* A file on a disk, out of the page cache as far as the system obeys. */
 static void make_cold(struct fix *f)
 {
@@ -257,6 +275,7 @@ int main(void)
     tcase_add_test(tc, reader_of_a_cold_file_dies);
     tcase_add_test(tc, small_socket_buffers);
     tcase_add_test(tc, files_are_released_once_when_the_reader_dies);
+    tcase_add_loop_test(tc, ranges_in_memory_arrive_between_those_of_files, 0, ARRAY_LEN(shapes));
     tcase_add_test(tc, answers_to_the_dead_release_their_files);
     tcase_add_loop_test(tc, short_file_closes, 0, ARRAY_LEN(cuts));
     tcase_add_test(tc, stalled_reader_is_closed);

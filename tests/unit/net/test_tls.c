@@ -117,11 +117,12 @@ START_TEST(files_are_sent)
         bytes[i] = (uint8_t)(i >> 7);
     }
     ck_assert_int_eq(pwrite(p.f.file_fd, bytes, FILE_BYTES, 0), FILE_BYTES);
-    mem_free(bytes);
     static const size_t sizes[] = {1, FILE_BYTES, 100, 40000, 16384, 200000};
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
         p.f.files[p.f.file_count++] = (struct net_file){
             .fd = p.f.file_fd, .len = sizes[i], .release = fix_release, .arg = &p.f};
+        p.f.files[p.f.file_count++] = (struct net_file){
+            .fd = -1, .len = sizes[i], .release = fix_release, .arg = &p.f, .memory = bytes};
     }
     struct wire_fetch_request rq;
     wire_init(&wire_msg_fetch_request, &rq);
@@ -137,6 +138,7 @@ START_TEST(files_are_sent)
     ck_assert_int_eq(p.seen.error, ERR_NONE);
     ck_assert_int_eq(p.f.released, 4 * p.f.file_count);
     pair_fini(&p);
+    mem_free(bytes);
 }
 END_TEST
 
