@@ -205,12 +205,14 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
                          const struct store_read_query *query)
 {
     struct replica *r = result->replica;
-    if (result->remote) {
-        fetch_remote_read(fetch, result, query);
-        return ERR_NONE;
-    }
     struct replica_read read = {.query = *query,
                                 .aborted = fetch->committed ? &result->aborted : NULL};
+    if (result->remote) {
+        if (fetch_remote_read(fetch, result, query)) {
+            return ERR_NONE;
+        }
+        read.query.offset = r->remote->pointer.end_offset;
+    }
     enum err e = read_or_look_up(fetch, result, &fetch->lookups, &read, &result->read);
     if (e == ERR_WOULD_BLOCK) {
         return ERR_NONE;

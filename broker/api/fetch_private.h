@@ -52,8 +52,9 @@ static inline bool fetch_is_follower(const struct fetch *fetch)
 /* ---- fetch_remote.c ---- */
 
 /* Fills the result with what the cache has; the session's `woken` is called when it may have more.
- * The other functions need `fetch->remote`. */
-void fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
+ * False: the next record is in the local log, at the end of the remote part. The other functions
+ * need `fetch->remote`. */
+bool fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
                        const struct store_read_query *query);
 void fetch_remote_begin_pass(struct fetch_remote *remote);
 

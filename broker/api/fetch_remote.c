@@ -35,7 +35,7 @@ static struct fetch_remote *remote_new(struct fetch *fetch)
     return remote;
 }
 
-void fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
+bool fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
                        const struct store_read_query *query)
 {
     if (fetch->remote == NULL) {
@@ -44,17 +44,20 @@ void fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
     struct fetch_remote *remote = fetch->remote;
     if (remote->held_bytes >=
         settings_long(fetch->broker->settings, "craft.remote.cache.bytes") / CACHE_PARTS) {
-        return;
+        return true;
     }
     struct tiered_read read = {
         .query = *query,
         .aborted = fetch->committed ? &result->aborted : NULL,
-        .reader = remote->downloads < DOWNLOADS_MAX ? &remote->readers[remote->downloads] : NULL};
-    if (tiered_read(result->replica, &read, &result->read) == ERR_WOULD_BLOCK) {
+        .reader = remote->downloads < DOWNLOADS_MAX ? &remote->readers[remote->downloads] : NULL,
+        .may_go_local = true};
+    enum err e = tiered_read(result->replica, &read, &result->read);
+    if (e == ERR_WOULD_BLOCK) {
         remote->waits = true;
         remote->downloads += read.reader != NULL && tiered_reader_is_downloading(read.reader);
     }
     remote->held_bytes += (int64_t)tiered_piece_held_bytes(&result->read);
+    return e != ERR_NOT_FOUND;
 }
 
 void fetch_remote_begin_pass(struct fetch_remote *remote)

@@ -10,6 +10,7 @@
 #include "broker/replica/log/txn.h"
 #include "broker/tiered/read.h"
 #include "broker/tiered/search.h"
+#include "broker/tiered/tiered.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/wire.h"
 
@@ -139,7 +140,8 @@ static enum err find_offset(struct lookup *lookup, struct replica *r, bool consu
         break;
     }
     if (lookup->search == NULL) {
-        lookup->search = tiered_search_new(lookup->question->timestamp, on_ready, lookup);
+        lookup->search =
+            tiered_search_new(r->broker->loop, lookup->question->timestamp, on_ready, lookup);
     }
     struct time_found found;
     TRY(tiered_search_step(lookup->search, r, &found));
@@ -226,7 +228,9 @@ static enum err wait_on(struct lookup *lookup)
     int64_t left_ms =
         (only_epoch ? l->epoch_until_ms : l->search_until_ms) - net_now_ms(l->broker->loop);
     if (left_ms <= 0) {
-        tiered_reads(l->broker)->expired_listings += !lookup->found;
+        if (!lookup->found && broker_tiered_cache(l->broker) != NULL) {
+            tiered_reads(l->broker)->expired_listings++;
+        }
         return lookup->found ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
     }
     lookup->counted = &l->downloads;

@@ -135,7 +135,8 @@ static void choose_start(struct queue_partition *p, const struct replica *r)
     struct settings_view view = broker_settings_view(broker);
     struct settings_offset_reset reset = settings_group_offset_reset(&view, p->key.group);
     if (reset.kind == SETTINGS_RESET_BY_DURATION) {
-        p->search = tiered_search_new(max_i64(net_wall_ms(broker->loop) - reset.duration_ms, 0),
+        p->search = tiered_search_new(broker->loop,
+                                      max_i64(net_wall_ms(broker->loop) - reset.duration_ms, 0),
                                       on_searched, p);
     } else {
         start_at(p, reset.kind == SETTINGS_RESET_LATEST ? r->part.high_watermark

@@ -32,6 +32,11 @@ void tiered_reader_stop(struct tiered_reader *reader)
     net_timer_stop(&reader->retry);
 }
 
+void tiered_reader_retry(struct tiered_reader *reader)
+{
+    net_timer_set(&reader->retry, RETRY_MS);
+}
+
 struct tiered_position tiered_reader_position(const struct replica *r, int64_t offset)
 {
     const struct metadata_remote *pointer = &r->remote->pointer;
@@ -253,8 +258,9 @@ static bool is_throttled(const struct broker *broker)
     return broker_throttle_exceeded(throttle, net_now_ms(broker->loop));
 }
 
+/* `*is_gap`: nothing is left up to the end of the remote part. */
 static enum err read_piece(struct replica *r, const struct tiered_read *read,
-                           struct store_read *out)
+                           struct store_read *out, bool *is_gap)
 {
     const struct metadata_remote *pointer = replica_remote_part(r);
     struct tiered_wait *wait = read->reader != NULL ? &read->reader->wait : NULL;
@@ -269,8 +275,8 @@ static enum err read_piece(struct replica *r, const struct tiered_read *read,
         return ERR_BUSY;
     }
     TRY(find_block(&cursor, wait));
-    if (cursor.position.offset >= cursor.end_offset) {
-        give_gap(pointer, &read->query, out);
+    *is_gap = cursor.position.offset >= cursor.end_offset;
+    if (*is_gap) {
         return ERR_NONE;
     }
     TRY(tiered_cache_block(cursor.cache, &cursor.ref, wait, &block));
@@ -294,13 +300,21 @@ enum err tiered_read(struct replica *r, const struct tiered_read *read, struct s
     if (read->aborted != NULL) {
         buf_reset(read->aborted);
     }
-    enum err e = read_piece(r, read, out);
+    const struct metadata_remote *pointer = replica_remote_part(r);
+    bool is_gap = false;
+    enum err e = read_piece(r, read, out, &is_gap);
+    if (is_gap && read->may_go_local && read->query.end_offset > pointer->end_offset) {
+        return ERR_NOT_FOUND;
+    }
+    if (is_gap) {
+        give_gap(pointer, &read->query, out);
+    }
     if (e == ERR_NONE || e == ERR_WOULD_BLOCK) {
         return e;
     }
     r->traffic->counts.remote_fetch_errors += e != ERR_BUSY;
     if (read->reader != NULL) {
-        net_timer_set(&read->reader->retry, RETRY_MS);
+        tiered_reader_retry(read->reader);
     }
     return ERR_WOULD_BLOCK;
 }

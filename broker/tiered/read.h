@@ -23,6 +23,9 @@ void tiered_reader_init(struct tiered_reader *reader, struct net_loop *loop, net
 /* `ready` is not called until the reader is used again. A download goes on. */
 void tiered_reader_stop(struct tiered_reader *reader);
 
+/* After a failed download: has `ready` called a little later. */
+void tiered_reader_retry(struct tiered_reader *reader);
+
 /* False after a read that has failed or was throttled. */
 static inline bool tiered_reader_is_downloading(const struct tiered_reader *reader)
 {
@@ -37,12 +40,16 @@ struct tiered_read {
     /* Out, unless NULL: the struct store_aborted_txn that a read_committed consumer needs. */
     struct buf *aborted;
     struct tiered_reader *reader; /* NULL: only what is cached, and nobody is called */
+    bool may_go_local;            /* the caller handles ERR_NOT_FOUND */
 };
 
 /* store_log_read() for an offset that replica_is_remote(). The piece has whole batches of one
- * block, and holds that block in the cache; give it back on the main loop. If compaction has left
- * nothing between the offset and the end of the remote part, it is one empty batch up to there.
- * The only error is ERR_WOULD_BLOCK. */
+ * block, and holds that block in the cache; give it back on the main loop.
+ *
+ * Compaction may have left nothing between the offset and the end of the remote part. The piece is
+ * then one empty batch that ends there. As some clients fail on that, a caller with `may_go_local`
+ * gets ERR_NOT_FOUND instead if it can read on in the local log. The only other error is
+ * ERR_WOULD_BLOCK. */
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 

@@ -32,7 +32,7 @@ struct tiered_search {
     struct time_found in_local;
     bool local_done;
 
-    struct tiered_wait wait;
+    struct tiered_reader reader;
     int64_t from; /* what is left of the remote part */
     int64_t to;
     struct part path[LEVELS];
@@ -55,11 +55,6 @@ static void on_ready(void *arg)
     } else {
         search->ready(search->arg);
     }
-}
-
-static void on_downloaded(struct tiered_wait *wait)
-{
-    on_ready(container_of(wait, struct tiered_search, wait));
 }
 
 /* ---- the descent ---- */
@@ -134,7 +129,7 @@ static enum err descend(struct tiered_search *search, const struct replica *r)
     const struct remote_footer *footer = NULL;
     struct part *path = search->path;
     TRY(cache == NULL ? ERR_CONFIG
-                      : tiered_cache_manifest(cache, &object, &search->wait, &manifest));
+                      : tiered_cache_manifest(cache, &object, &search->reader.wait, &manifest));
     path[LEVEL_PAGE] = path[LEVEL_SEGMENT] = path[LEVEL_BLOCK] = (struct part){.max_timestamp = -1};
     const struct remote_page *page = choose_page(search, manifest, &path[LEVEL_PAGE]);
     const struct remote_segment *segment = choose_segment(search, manifest, &path[LEVEL_PAGE]);
@@ -142,21 +137,21 @@ static enum err descend(struct tiered_search *search, const struct replica *r)
         path[LEVEL_SEGMENT] = path[LEVEL_PAGE];
     } else if (page != NULL) {
         object = (struct remote_object){object.partition, REMOTE_PAGE, page->id};
-        TRY(tiered_cache_manifest(cache, &object, &search->wait, &manifest));
+        TRY(tiered_cache_manifest(cache, &object, &search->reader.wait, &manifest));
         segment = choose_segment(search, manifest, &path[LEVEL_SEGMENT]);
     }
     if (segment == NULL) {
         search->from = page != NULL ? page->end_offset : search->to;
         return ERR_NONE;
     }
-    TRY(tiered_cache_footer(cache, &object.partition, segment, &search->wait, &footer));
+    TRY(tiered_cache_footer(cache, &object.partition, segment, &search->reader.wait, &footer));
     const struct remote_block *block = choose_block(search, footer, &path[LEVEL_BLOCK]);
     if (block == NULL) {
         search->from = segment->end_offset;
         return ERR_NONE;
     }
     struct tiered_block_ref ref = {object.partition, segment->id, *block};
-    TRY(tiered_cache_block(cache, &ref, &search->wait, &search->block));
+    TRY(tiered_cache_block(cache, &ref, &search->reader.wait, &search->block));
     tiered_block_hold(search->block);
     return ERR_NONE;
 }
@@ -238,8 +233,11 @@ static enum err search_remote(struct tiered_search *search, struct replica *r)
     search->to = tiered_local_start(r);
     while (!is_over(search) && search->block == NULL && replica_is_remote(r, search->from)) {
         enum err e = descend(search, r);
+        if (e != ERR_NONE && e != ERR_WOULD_BLOCK) {
+            tiered_reader_retry(&search->reader);
+        }
         if (e != ERR_NONE) {
-            return e == ERR_WOULD_BLOCK ? e : ERR_KAFKA_STORAGE_ERROR;
+            return ERR_WOULD_BLOCK;
         }
     }
     if (search->block == NULL) {
@@ -264,6 +262,7 @@ static enum err search_local(struct tiered_search *search, struct replica *r)
 /* Segments may leave the disk while it is searched, so the remote part has the last word. */
 enum err tiered_search_step(struct tiered_search *search, struct replica *r, struct time_found *out)
 {
+    tiered_reader_stop(&search->reader);
     if (!wants_max(search) && !search->local.begun) {
         TRY(search_remote(search, r));
     }
@@ -281,7 +280,8 @@ enum err tiered_search_step(struct tiered_search *search, struct replica *r, str
 
 /* ---- life ---- */
 
-struct tiered_search *tiered_search_new(int64_t timestamp, net_fn *ready, void *arg)
+struct tiered_search *tiered_search_new(struct net_loop *loop, int64_t timestamp, net_fn *ready,
+                                        void *arg)
 {
     struct tiered_search *search = MEM_NEW(struct tiered_search);
     *search =
@@ -290,15 +290,14 @@ struct tiered_search *tiered_search_new(int64_t timestamp, net_fn *ready, void *
                                .arg = arg,
                                .best = {-1, -1},
                                .local = {.timestamp = timestamp, .ready = on_ready, .arg = search},
-                               .in_local = {-1, -1},
-                               .wait.ready = on_downloaded};
-    list_init(&search->wait.node);
+                               .in_local = {-1, -1}};
+    tiered_reader_init(&search->reader, loop, on_ready, search);
     return search;
 }
 
 bool tiered_search_is_downloading(const struct tiered_search *search)
 {
-    return !list_empty(&search->wait.node);
+    return !search->on_thread;
 }
 
 int64_t tiered_search_end(const struct tiered_search *search)
@@ -311,7 +310,7 @@ void tiered_search_free(struct tiered_search *search)
     if (search != NULL && search->on_thread) {
         search->abandoned = true;
     } else if (search != NULL) {
-        list_remove(&search->wait.node);
+        tiered_reader_stop(&search->reader);
         if (search->block != NULL) {
             tiered_block_release(search->block);
         }

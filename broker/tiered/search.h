@@ -11,11 +11,12 @@
 struct tiered_search;
 
 /* For the first record at or after `timestamp`, or WIRE_OFFSETS_MAX_TIMESTAMP. */
-struct tiered_search *tiered_search_new(int64_t timestamp, net_fn *ready, void *arg);
+struct tiered_search *tiered_search_new(struct net_loop *loop, int64_t timestamp, net_fn *ready,
+                                        void *arg);
 
 /* Goes on with the search in the log of an online replica. ERR_WOULD_BLOCK: ready(arg) will be
- * called, and then this is to be called again. ERR_KAFKA_STORAGE_ERROR: a download has failed.
- * Else as time_search_step(). */
+ * called, and then this is to be called again. It waits for the store until the caller gives up,
+ * as few clients repeat a failed search. Else as time_search_step(). */
 enum err tiered_search_step(struct tiered_search *search, struct replica *r,
                             struct time_found *out) MUST_USE;
 

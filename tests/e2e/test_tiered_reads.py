@@ -135,15 +135,18 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
     queue = Queue(lambda node: dial(cluster, node), topic)
     with dial(cluster) as leader, queue.member() as member:
         with downloads(cluster, topic, "access denied"):
-            assert listed(cluster, topic, FIRST_MS + 5)["ErrorCode"] == STORAGE_ERROR
+            assert listed(cluster, topic, FIRST_MS + 5, timeout_ms=200)["ErrorCode"] == TIMED_OUT
             check_nothing_waits(leader, member, topic, local)
             wait_for(lambda: "craft doctor" in cluster.craft(
                 "consume", topic, "--from-beginning", "--until-end", "-b", cluster.bootstrap,
                 "--timeout", "1", timeout=PATIENCE_S)[2], PATIENCE_S, "craft consume to give up")
 
             S3.faults[0].name = "stall"
+            requests = len(S3.requests)
             wait_for(lambda: listed(cluster, topic, FIRST_MS + 5, timeout_ms=50)["ErrorCode"]
-                     == TIMED_OUT, PATIENCE_S, "a search that times out")
+                     == TIMED_OUT and any(verb == "GET" and S3.faults[0].key in key
+                                          for verb, key in S3.requests[requests:]),
+                     PATIENCE_S, "a download that stalls")
             check_nothing_waits(leader, member, topic, local)
             earliest = listed(cluster, topic, EARLIEST)
             assert (earliest["ErrorCode"], earliest["Offset"]) == (0, 0)

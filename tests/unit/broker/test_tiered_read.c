@@ -116,7 +116,8 @@ static void add_segment(int64_t end, size_t value_bytes, const struct remote_sta
 static struct store_read read_at(struct store_read_query query, struct buf *aborted)
 {
     struct store_read piece;
-    UNTIL(tiered_read(f.r, &(struct tiered_read){query, aborted, &reader}, &piece) == ERR_NONE);
+    UNTIL(tiered_read(f.r, &(struct tiered_read){query, aborted, &reader, false}, &piece) ==
+          ERR_NONE);
     return piece;
 }
 
@@ -128,7 +129,7 @@ static bool collect(void *list, const struct store_batch *batch)
 
 static struct time_found search(int64_t timestamp)
 {
-    struct tiered_search *s = tiered_search_new(timestamp, on_ready, NULL);
+    struct tiered_search *s = tiered_search_new(f.broker.loop, timestamp, on_ready, NULL);
     struct time_found found;
     enum err e;
     for (woken = 0; (e = tiered_search_step(s, f.r, &found)) == ERR_WOULD_BLOCK; woken = 0) {
@@ -144,7 +145,7 @@ static struct time_found search(int64_t timestamp)
 START_TEST(a_failing_store_is_no_error_to_a_reader)
 {
     struct store_read piece;
-    struct tiered_read read = {{0, 10, MIB, true}, NULL, &reader};
+    struct tiered_read read = {{0, 10, MIB, true}, NULL, &reader, false};
     start();
     add_segment(10, 10, NULL);
     publish(0, 0);
@@ -155,6 +156,7 @@ START_TEST(a_failing_store_is_no_error_to_a_reader)
         UNTIL(woken > before);
     }
     bucket.error = ERR_NONE;
+    ck_assert_int_eq(search(1005).offset, 5); /* it begins while the failure is remembered */
     piece = read_at(read.query, NULL);
     ck_assert_uint_eq(piece.length, bucket.segments[0].bytes);
     store_read_done(&piece);
@@ -169,7 +171,7 @@ START_TEST(a_search_can_end_while_it_waits)
     add_segment(10, 10, NULL);
     publish(0, 0);
     for (int steps = 1; steps <= 4; steps++) { /* for manifest, footer, block and thread */
-        struct tiered_search *s = tiered_search_new(1005, on_ready, NULL);
+        struct tiered_search *s = tiered_search_new(f.broker.loop, 1005, on_ready, NULL);
         ck_assert_int_eq(tiered_search_step(s, f.r, &found), ERR_WOULD_BLOCK);
         ck_assert(tiered_search_is_downloading(s) == (steps < 4));
         tiered_search_free(s);
@@ -226,7 +228,7 @@ START_TEST(read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once)
     }
     bucket.stalled = true;
     for (int64_t offset = 4; offset < 13; offset++) {
-        struct tiered_read read = {{offset, 13, 1, true}, NULL, &reader};
+        struct tiered_read read = {{offset, 13, 1, true}, NULL, &reader, false};
         ck_assert_int_eq(tiered_read(f.r, &read, &piece), ERR_NONE);
         ck_assert_int_eq(piece.base_offset, offset);
         tiered_piece_sent(f.r, &piece);
@@ -234,6 +236,23 @@ START_TEST(read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once)
     }
     ck_assert_int_eq(bucket.gets, 2 + 5 + 3 + 4);
     ck_assert_int_eq(f.r->traffic->counts.remote_fetches, 9);
+    stop();
+}
+END_TEST
+
+START_TEST(a_gap_at_the_end_leads_to_the_local_log_if_that_has_records)
+{
+    struct store_read piece;
+    struct tiered_read read = {{5, 21, MIB, true}, NULL, &reader, true};
+    start();
+    add_segment(5, 10, NULL);
+    bucket_segment(&bucket, &(struct buf){0}, 20, NULL);
+    publish(0, 0);
+    UNTIL(tiered_read(f.r, &read, &piece) == ERR_NOT_FOUND);
+    read.query.end_offset = 20;
+    ck_assert_int_eq(tiered_read(f.r, &read, &piece), ERR_NONE);
+    ck_assert(piece.base_offset == 19 && piece.length == WIRE_BATCH_HEADER);
+    store_read_done(&piece);
     stop();
 }
 END_TEST
@@ -392,6 +411,7 @@ END_TEST
 UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_end_while_it_waits,
           aborted_transactions_are_those_that_overlap_the_piece,
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
+          a_gap_at_the_end_leads_to_the_local_log_if_that_has_records,
           old_formats_are_sent_as_they_are_and_searched,
           epochs_below_the_local_start_come_from_a_footer,
           random_logs_are_read_and_searched_as_the_model_says)
