@@ -370,8 +370,7 @@ const struct cli_verb cli_topic_describe = {
     .words = "[NAME…]",
     .uses = CLI_USES_FORMAT,
     .about = "Shows partitions, leaders, replicas and settings of topics",
-    .more = "Without a name it shows all topics. Only topic-level overrides are listed.\n"
-            "For a tiered topic it shows which offsets are on the disks and in the object store.",
+    .more = "Without a name it shows all topics. Only topic-level overrides are listed.",
     .examples = "craft topic describe clicks {B}\n"
                 "craft topic describe --under-replicated {B} --format tsv",
     .options = options,
