@@ -6,8 +6,8 @@ loopback if `make e2e-s3` has installed it, and else a directory.
 import contextlib
 import os
 import re
-import shutil
 import subprocess
+import tempfile
 import time
 from collections.abc import Iterator
 
@@ -16,74 +16,49 @@ from confluent_kafka.admin import NewTopic
 import bench  # noqa: F401  (puts tests/e2e on the path)
 from fetch import Fetcher, walk
 from fleet import Figures, Run
-from lib import free_port_base
 from measure import BATCHING, Cluster, wait_for
+from s3_servers import CACHE, Minio
 from wire import Connection
 
-MINIO = os.path.expanduser("~/.cache/craft-s3/minio/bin/minio")
-KEY, SECRET = "benchkey", "benchsecret"
 RECORDS, RECORD_BYTES = 600_000, 1000
 DOWNLOADS = 8  # as many as the broker reads ahead
 EARLIEST_LOCAL = -4
 
 
 class Directory:
-    name = "directory"
+    name = "a directory"
 
     def __init__(self, path: str) -> None:
         self.path = path
         self.settings = {"craft.remote.directory": path}
-        self.curl = ["curl", "--silent", "--show-error", "--fail"]
+        self.curl = ["curl", "-sSf"]
 
     def urls(self) -> list[str]:
         return [f"file://{folder}/{name}" for folder, _, names in os.walk(self.path)
                 for name in names]
 
 
-class Minio(Directory):
+class Bucket:
     name = "MinIO"
 
-    def __init__(self, path: str, port: int) -> None:
-        super().__init__(path)
-        endpoint = f"http://127.0.0.1:{port}"
-        self.bucket = endpoint + "/bench"
-        self.settings = {"craft.remote.s3.endpoint": endpoint, "craft.remote.s3.bucket": "bench",
-                         "craft.remote.s3.access.key.id": KEY,
-                         "craft.remote.s3.secret.access.key": SECRET}
-        self.curl += ["--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user",
-                      f"{KEY}:{SECRET}", "--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
-
-    def create_bucket(self) -> bool:
-        return subprocess.run([*self.curl, "--request", "PUT", self.bucket],
-                              capture_output=True).returncode == 0
+    def __init__(self, server: Minio) -> None:
+        self.settings = dict(pair.split("=", 1) for pair in server.settings())
+        *self.curl, self.url = server.curl("")
 
     def urls(self) -> list[str]:
-        listing = subprocess.check_output([*self.curl, self.bucket + "?list-type=2"], text=True)
+        listing = subprocess.check_output([*self.curl, self.url + "?list-type=2"], text=True)
         assert "<IsTruncated>false<" in listing
-        return [f"{self.bucket}/{key}" for key in re.findall("<Key>(.*?)</Key>", listing)]
+        return [f"{self.url}/{key}" for key in re.findall("<Key>(.*?)</Key>", listing)]
 
 
 @contextlib.contextmanager
-def new_store(data: str) -> Iterator[Directory]:
-    path = os.path.join(data, "store")
-    with contextlib.ExitStack() as undo:
-        shutil.rmtree(path, ignore_errors=True)
-        os.makedirs(path)
-        undo.callback(shutil.rmtree, path)
-        if not os.access(MINIO, os.X_OK):
+def new_store(data: str) -> Iterator[Directory | Bucket]:
+    if os.path.exists(CACHE + "/minio/bin/minio"):
+        with Minio() as server:
+            yield Bucket(server)
+    else:
+        with tempfile.TemporaryDirectory(dir=data) as path:
             yield Directory(path)
-            return
-        port = free_port_base(0, 1) + 1
-        server = subprocess.Popen(
-            [MINIO, "server", "--quiet", "--address", f"127.0.0.1:{port}", "--certs-dir",
-             path + "/certs", path + "/data"],
-            env={"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off",
-                 "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off", "HOME": path})
-        undo.callback(server.wait)
-        undo.callback(server.terminate)
-        store = Minio(path, port)
-        wait_for(store.create_bucket, "a bucket in MinIO")
-        yield store
 
 
 def local_start(cluster: Cluster, topic: str) -> int:
@@ -116,12 +91,13 @@ def consume(cluster: Cluster, topic: str) -> int:
     return size
 
 
-def load(store: Directory, cluster: Cluster) -> Run:
+def load(store: Directory | Bucket, cluster: Cluster) -> Run:
     def run(_: float) -> Figures:
         before = set(store.urls())
         topic = tiered_topic(cluster)
         segments = [url for url in store.urls() if url.endswith(".segment") and url not in before]
-        bare = [*store.curl, "--parallel", "--parallel-immediate", "--parallel-max", str(DOWNLOADS),
+        bare = [*store.curl, "--no-progress-meter", "--parallel", "--parallel-immediate",
+                "--parallel-max", str(DOWNLOADS),
                 *(word for url in segments for word in ("--output", os.devnull, url))]
         subprocess.run(bare, check=True)  # both find the store's own cache warm
         began = time.monotonic()
