@@ -171,6 +171,11 @@ def a_topic_comes_back_to_the_disks_of_all_its_replicas(cluster: Cluster) -> Non
     assert metric(cluster, 1, "craft_remote_recall_replicas") == 1
     assert metric(cluster, 1, "craft_remote_recall_lag_offsets") == 0
     assert metric(cluster, 1, "craft_remote_recall_bytes_total") > 60 * 50000
+    # Giving up, and beginning again.
+    configure(cluster, topic, {"remote.storage.enable": "true", "craft.remote.recall": "false"})
+    wait_for(lambda: offset(cluster, 1, topic, EARLIEST_LOCAL) > 62, 60, "local retention")
+    configure(cluster, topic, {"remote.storage.enable": "false", "craft.remote.recall": "true"})
+    await_offset(cluster, 1, topic, EARLIEST_LOCAL, 0)
     with moves.raw(cluster) as client:
         assert set(client.alter_reassignments({(topic, 0): [1, 2, 3]}).values()) == {0}
     cluster.start("broker-2")
