@@ -48,37 +48,42 @@ struct tiered_sweep {
 
 /* ---- turns ---- */
 
+static bool has_capacity(const struct broker_tiered *tiered)
+{
+    int most =
+        settings_int(tiered->broker->settings, "remote.log.manager.expiration.thread.pool.size");
+    return tiered->listing < (most < 0 ? DEFAULT_LISTINGS_MAX : most);
+}
+
+/* A leader stays in the queue until it has its turn, so that none overtakes it. */
+static void wake_next(struct broker_tiered *tiered)
+{
+    if (!list_empty(&tiered->sweeps) && has_capacity(tiered)) {
+        tiered_leader_wake(LIST_ENTRY(tiered->sweeps.next, struct tiered_leader, sweep.in_queue));
+    }
+}
+
 static bool take_turn(struct tiered_leader *leader)
 {
     struct broker_tiered *tiered = leader->tiered;
-    int most =
-        settings_int(tiered->broker->settings, "remote.log.manager.expiration.thread.pool.size");
-    if (tiered->listing >= (most < 0 ? DEFAULT_LISTINGS_MAX : most)) {
-        if (list_empty(&leader->sweep.in_queue)) {
-            list_add_tail(&tiered->sweeps, &leader->sweep.in_queue);
-        }
+    if (list_empty(&leader->sweep.in_queue)) {
+        list_add_tail(&tiered->sweeps, &leader->sweep.in_queue);
+    }
+    if (tiered->sweeps.next != &leader->sweep.in_queue || !has_capacity(tiered)) {
         return false;
     }
     list_remove(&leader->sweep.in_queue);
     tiered->listing++;
     leader->sweep.listing = true;
+    wake_next(tiered);
     return true;
 }
 
 static void end_turn(struct tiered_leader *leader)
 {
-    struct broker_tiered *tiered = leader->tiered;
-    if (!leader->sweep.listing) {
-        return;
-    }
+    leader->tiered->listing -= leader->sweep.listing;
     leader->sweep.listing = false;
-    tiered->listing--;
-    if (!list_empty(&tiered->sweeps)) {
-        struct tiered_leader *next =
-            LIST_ENTRY(tiered->sweeps.next, struct tiered_leader, sweep.in_queue);
-        list_remove(&next->sweep.in_queue);
-        tiered_leader_wake(next);
-    }
+    wake_next(leader->tiered);
 }
 
 void tiered_sweep_stop(struct tiered_leader *leader)
@@ -274,7 +279,8 @@ static void start(struct tiered_leader *leader, int32_t generation)
 void tiered_sweep_check(struct tiered_leader *leader)
 {
     const struct metadata_archive *archive = metadata_archive(leader->tiered->broker->image);
-    if (leader->sweep.running == NULL && is_due(leader) && take_turn(leader)) {
+    bool wants_turn = !list_empty(&leader->sweep.in_queue) || is_due(leader);
+    if (leader->sweep.running == NULL && wants_turn && take_turn(leader)) {
         start(leader, archive->generation);
     }
     struct tiered_sweep *sweep = leader->sweep.running;

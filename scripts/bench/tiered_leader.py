@@ -102,8 +102,8 @@ def write_list(folder: str, suffix: str, number: int, pages: list[bytes], offset
         file.write(data + struct.pack(">I", ISAL.crc32_iscsi(data, len(data), -1) ^ 0xffffffff))
 
 
-def write_lists(folder: str) -> int:
-    """Returns the random part of the manifest's id."""
+def write_lists(folder: str) -> None:
+    """The manifest has SEGMENTS as the random part of its id."""
     os.makedirs(folder, exist_ok=True)
     pages: list[bytes] = []
     paged = SEGMENTS - SEGMENTS % PAGE_SEGMENTS
@@ -113,7 +113,6 @@ def write_lists(folder: str) -> int:
                                  int(time.time() * 1000), PAGE_SEGMENTS * SEGMENT_BYTES,
                                  PAGE_SEGMENTS))
     write_list(folder, "manifest", SEGMENTS, pages, range(paged, SEGMENTS))
-    return SEGMENTS
 
 
 def segments(cluster: Tiered) -> bool:
@@ -125,13 +124,14 @@ def segments(cluster: Tiered) -> bool:
         for _ in range(SEGMENTS):
             producer.produce(topic, partition=partition)
         producer.flush(60)
+    del producer
     topic_id = cluster.call(1, "Metadata", 12, Topics=[{"Name": topic}])["Topics"][0]["TopicId"]
     folder = f"{glob.glob(cluster.store + '/*/owners')[0]}/../topics/" + \
         base64.urlsafe_b64encode(topic_id).decode().rstrip("=")
     controller = cluster.active_controller()
     before = cluster.rss_mib("broker")[0], cluster.rss_mib("controller")[controller - 1]
     pointers = [{"TopicId": topic_id, "PartitionIndex": partition, "Version": 2,
-                 "ManifestGeneration": 1, "ManifestRandom": write_lists(f"{folder}/{partition}"),
+                 "ManifestGeneration": 1, "ManifestRandom": SEGMENTS,
                  "EndOffset": SEGMENTS, "CleanedOffset": -1, "Bytes": SEGMENTS * SEGMENT_BYTES,
                  "Segments": SEGMENTS} for partition in range(PARTITIONS)]
     epoch = int(re.findall(r"registered broker=1 epoch=(\d+)", cluster.log())[-1])
@@ -139,6 +139,8 @@ def segments(cluster: Tiered) -> bool:
                             Partitions=pointers)
     if response["ErrorCode"] or any(p["ErrorCode"] for p in response["Partitions"]):
         sys.exit(f"the pointers were refused: {response}")
+    for partition in range(PARTITIONS):  # before the commit, a sweep would take them for garbage
+        write_lists(f"{folder}/{partition}")
     swept = rf"remote segments are missing partition=(\S+) missing={SEGMENTS} "
     wait_for(lambda: len(set(re.findall(swept, cluster.log()))) == PARTITIONS, "the sweeps")
     broker_mib = cluster.rss_mib("broker")[0] - before[0]
