@@ -451,6 +451,35 @@ def the_balancer_relieves_a_disk_before_it_is_full() -> None:
         assert "disk is full" not in small.log()
 
 
+@case
+def copied_segments_leave_a_full_disk_early() -> None:
+    with Site("tiered") as site:
+        disk = site.disk("ext4")
+        os.mkdir(site.dir + "/store")
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         metadata_log_dir=site.dir + "/metadata", craft_remote_max_lag_ms=600,
+                         remote_log_storage_system_enable="true",
+                         craft_remote_directory=site.dir + "/store")
+        node.wait_until_ready()
+        node.craft("topic", "create", "tiered", "--config", "segment.bytes=2097152", "--config",
+                   "remote.storage.enable=true")
+        node.produce_megabytes("tiered", 4)
+
+        def offset(which: int) -> int:
+            return int(node.call("ListOffsets", 9, ReplicaId=-1, Topics=[
+                {"Name": "tiered", "Partitions": [{"CurrentLeaderEpoch": -1, "Timestamp": which}]}]
+            )["Topics"][0]["Partitions"][0]["Offset"])
+
+        def has_freed() -> bool:
+            disk.fill()
+            return offset(earliest_local) > 0
+        earliest, earliest_local, latest_tiered = -2, -4, -5
+        wait_for(lambda: offset(latest_tiered) == 7, PATIENCE_S, "the copy")
+        assert offset(earliest_local) == 0
+        wait_for(has_freed, PATIENCE_S, "copied segments are deleted")
+        assert offset(earliest) == 0
+
+
 def why_nothing_mounts() -> str | None:
     if "CRAFT_OWN_MOUNTS" not in os.environ:
         unshare = ["unshare", "--mount", "--propagation", "private"]

@@ -243,10 +243,15 @@ def an_outage_shows_and_loses_nothing_but_what_has_expired(cluster: Cluster) -> 
     """KAFKA-19530, KAFKA-19425, KAFKA-17062."""
     kept = Partition(cluster, "kept")
     bounded = Partition(cluster, "bounded", retention_bytes=3 * BATCH_BYTES)
-    for p in kept, bounded:
+    aged = Partition(cluster, "aged")
+    for p in kept, bounded, aged:
         p.produce(1)
         p.wait_until_copied()
+    aged.wait_until_swept()  # so its leader has read the manifest
     with store_away():
+        aged.produce(1)
+        aged.configure("retention.ms=1")
+        wait_for(lambda: aged.first_base(1) == aged.end, PATIENCE_S, "retention by time")
         for p in kept, bounded:
             p.produce(9)
         wait_for(lambda: kept.metric("copylagbytes") == 9 * BATCH_BYTES and
