@@ -229,6 +229,7 @@ enum err controller_archive_new(const struct controller_archive_options *options
     };
     list_init(&a->runner.tasks);
     prng_init(&a->prng, options->seed);
+    a->first_id = decide_new_id(&a->prng);
     net_timer_init(&a->timer, a->runner.loop, on_timer, a);
     *out = a;
     return ERR_NONE;

@@ -294,7 +294,7 @@ static void begin(struct archive_task *task)
         take_image(task);
         return;
     }
-    r->archive.id = decide_new_id(&r->owner->prng);
+    r->archive.id = r->owner->first_id;
     list_claims(task, on_store_responded);
 }
 

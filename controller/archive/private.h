@@ -45,6 +45,7 @@ struct controller_archive {
     bool restoring;
     int64_t purge_due_ms; /* monotonic */
     int64_t foreign_keys;
+    struct uuid first_id;  /* for a cluster without an archive; the same in each attempt */
     struct uuid id;        /* of the archive in the committed image; or zero */
     struct uuid abandoned; /* the one before a restore, until it is deleted; or zero */
 };

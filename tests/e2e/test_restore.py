@@ -23,6 +23,7 @@ from guarded import Guarded
 from lib import (DIR, Cluster, External, case, create_topic, free_port_base, main, produce_all,
                  read_all, views, wait_for)
 from load import Writer
+from mock_s3 import MockS3
 from own_nodes import Node
 from wire import Connection
 
@@ -485,6 +486,18 @@ def a_missing_store_is_reported_and_stops_nothing() -> None:
         assert store in at(cluster, "restore", status=FAILED)[1]
         os.mkdir(store)
         archive_of(cluster)
+
+
+@case
+def wrong_keys_are_logged_once_and_refuse_a_restore() -> None:
+    s3 = MockS3()
+    cluster = Cluster("keys", controllers=1, brokers=1, overrides=[
+        *tiers.settings(s3.settings()), "craft.remote.s3.secret.access.key=wrong"])
+    cluster.start()
+    wait_for(lambda: len(s3.requests) > 3, 60, "the controller has tried several times")
+    assert cluster.log_text("controller-1").count("archive: no backup") == 1
+    complaint = at(cluster, "restore", "A" * 21 + "Q", "--yes", status=FAILED)[1]
+    assert "the secret key is wrong" in complaint
 
 
 if sys.argv[1:2] == ["--pay"]:
