@@ -127,3 +127,45 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           action: "check timedatectl; retention and timestamps depend on the clock"
+      - alert: CraftStoreFailing
+        expr: craft_remote_store_failing_seconds > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store: its disks fill, and old records cannot be read"
+          action: "craft doctor names the cause"
+      - alert: CraftStoreMissing
+        expr: craft_remote_store_missing > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the cluster has tiered storage, but {{ $labels.instance }} has no object store"
+          action: "give it the craft.remote.* settings of the other nodes"
+      - alert: CraftRemoteObjectDamaged
+        expr: increase(craft_remote_damaged_objects_total[10m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has read an object that is missing or damaged"
+          action: "its log names the key; restore it from the bucket's versions, and check the lifecycle rules"
+      - alert: CraftRemoteCopyBehind
+        expr: craft_remote_copy_lag_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has records that have waited {{ $value | humanizeDuration }} for the object store"
+          action: "craft doctor; the limit here is the default of craft.remote.max.lag.ms"
+      - alert: CraftBackupOld
+        expr: craft_archive_backup_age_seconds > 300
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last metadata backup is {{ $value | humanizeDuration }} old"
+          action: "craft doctor; until then no object is deleted, and a restore lacks the latest changes"
+      - alert: CraftArchiveSuperseded
+        expr: craft_archive_superseded > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "a restored cluster has taken over this cluster's archive"
+          action: "move the clients, and shut this cluster down"

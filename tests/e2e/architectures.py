@@ -7,7 +7,8 @@ import subprocess
 
 from confluent_kafka import Consumer, TopicPartition
 
-from lib import ROOT, Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from lib import (ROOT, Cluster, case, committed_offsets, create_topic, main, produce_all, read_all,
+                 wait_for)
 from txn import producer_of, read_to_end, write
 
 NATIVE, ARM = f"{ROOT}/build/opt/bin", f"{ROOT}/build/arm64/emulated"
@@ -61,7 +62,7 @@ class History:
             assert found == self.values, topic
         assert read_to_end(self.cluster, "transactions") == self.committed
         consumer = self.consumer()
-        assert consumer.committed([TopicPartition("plain", 0)], 60)[0].offset == len(self.values)
+        assert committed_offsets(consumer, "plain") == [len(self.values)]
         consumer.close()
 
 

@@ -425,6 +425,13 @@ def produce_all(cluster: Cluster, topic: str, records: Iterable[dict[str, Any]],
     return delivered
 
 
+def committed_offsets(consumer: Consumer, topic: str, partitions: int = 1) -> list[int]:
+    """librdkafka passes NOT_COORDINATOR on to its caller, which must ask again."""
+    wanted = [TopicPartition(topic, p) for p in range(partitions)]
+    found = wait_for(lambda: consumer.committed(wanted, timeout=30), 60, f"offsets of {topic}")
+    return [each.offset for each in found]
+
+
 def read_all(cluster: Cluster, topic: str, **config: Any) -> dict[int, list[Message]]:
     """Every record of a topic up to its present end: a list of messages per partition."""
     wait_until_agreed(cluster, topic)

@@ -9,7 +9,8 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
-from lib import (case, create_topic, main, new_topic, produce_all, read_all, unique, wait_for)
+from lib import (case, committed_offsets, create_topic, main, new_topic, produce_all, read_all,
+                 unique, wait_for)
 from wire import Connection, request
 
 OFFSETS_TOPIC = "__consumer_offsets"
@@ -183,7 +184,7 @@ def commit(cluster, group, topic, offset):
 
 def committed_offset(cluster, group, topic):
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
-    found = consumer.committed([TopicPartition(topic, 0)], timeout=20)[0].offset
+    found = committed_offsets(consumer, topic)[0]
     consumer.close()
     return found
 

@@ -9,7 +9,8 @@ from typing import Any
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import ConfigResource
 
-from lib import Cluster, admin, case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import (Cluster, admin, case, committed_offsets, main, new_topic, produce_all, read_all,
+                 unique, wait_for)
 from moves import move, raw
 from txn import producer_of, read_to_end
 
@@ -181,7 +182,7 @@ def commit(cluster: Cluster, group: str, topic: str, offsets: range) -> None:
 def committed(cluster: Cluster, group: str, topic: str) -> int:
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
     try:
-        return consumer.committed([TopicPartition(topic, 0)], timeout=20)[0].offset
+        return committed_offsets(consumer, topic)[0]
     finally:
         consumer.close()
 

@@ -9,8 +9,8 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
-from lib import (BIN, Cluster, Skip, admin, case, create_topic, main, produce_all, read_all,
-                 wait_for)
+from lib import (BIN, Cluster, Skip, admin, case, committed_offsets, create_topic, main,
+                 produce_all, read_all, wait_for)
 from released.builds import RELEASES, bin_of
 from txn import producer_of, read_to_end, write
 
@@ -85,7 +85,7 @@ def records_offsets_and_transactions_come_back_from_the_journal(cluster: Cluster
 
     assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
     assert values_of(cluster, topic) == [["first", "second", "third"]] * PARTITIONS
-    assert consumer.committed([TopicPartition(topic, 0)], timeout=60)[0].offset == 3
+    assert committed_offsets(consumer, topic) == [3]
     wait_for(lambda: read_to_end(cluster, "transacted") == ["early", "committed"], 60, "the end")
     consumer.close()
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
+import tiers
 from lib import DIR, ROOT, SKIPPED, Cluster, case, main, new_topic, produce_all, read_all, wait_for
 from ports import free_port
 from queues import Queue
@@ -125,4 +126,5 @@ if PROGRAM is None:
     print("SKIPPED: Prometheus is not here; `make prometheus` gets it")
     sys.exit(SKIPPED)
 main(needs_nodes=True, controllers=1, brokers=2, overrides=[
-    "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1"])
+    "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1",
+    *tiers.settings(tiers.new_store())])

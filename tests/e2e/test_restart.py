@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """The whole cluster goes down, cleanly and not, and comes back with everything it had promised."""
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer
 from confluent_kafka.admin import ConfigResource
 
-from lib import Cluster, admin, case, create_topic, main, new_topic, produce_all, read_all, unique
+from lib import (Cluster, admin, case, committed_offsets, create_topic, main, new_topic,
+                 produce_all, read_all, unique)
 from load import Load
 from wire import Connection, request
 
@@ -36,9 +37,9 @@ def read_and_commit(cluster, topic, group, count):
 
 def committed(cluster, topic, group, partitions):
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
-    found = consumer.committed([TopicPartition(topic, p) for p in range(partitions)], timeout=30)
+    found = committed_offsets(consumer, topic, partitions)
     consumer.close()
-    return [tp.offset for tp in found]
+    return found
 
 
 def everything_survives(cluster, go_down):

@@ -284,8 +284,8 @@ static void examine_topics(struct way *d)
 static void examine_cluster(struct doctor *d)
 {
     static void (*const subjects[])(struct doctor *) = {
-        doctor_brokers,      doctor_topics,   doctor_disks, doctor_groups,
-        doctor_transactions, doctor_settings, doctor_clock,
+        doctor_brokers, doctor_topics,       doctor_disks,    doctor_store,
+        doctor_groups,  doctor_transactions, doctor_settings, doctor_clock,
     };
     for (size_t i = 0; i < ARRAY_LEN(subjects) && d->cli->metadata != NULL; i++) {
         subjects[i](d);
@@ -363,12 +363,12 @@ static void examine(struct cli *cli)
 const struct cli_verb cli_doctor = {
     .name = "doctor",
     .about = "Diagnoses the connection to a cluster and the cluster's health",
-    .more = "Run it on the client's machine. It bootstraps as a client does and connects to every\n"
-            "advertised address. --timeout applies to each check. It looks up a group coordinator, "
-            "which\n"
-            "may create __consumer_offsets. It then checks brokers, disks, groups, transactions, "
-            "settings\n"
-            "and the clock, and suggests a fix for each problem.",
+    .more =
+        "Run it on the client's machine. It bootstraps as a client does and connects to every\n"
+        "advertised address. --timeout applies to each check. It looks up a group coordinator, "
+        "which\n"
+        "may create __consumer_offsets. It then checks brokers, disks, the object store, groups,\n"
+        "transactions, settings and the clock, and suggests a fix for each problem.",
     .examples = "craft doctor --bootstrap-server kafka.example.org:9092\n"
                 "craft doctor --timeout 3 {B} --format json",
     .columns = columns,

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+"""craft doctor names an object store that refuses, stalls or is missing on a node."""
+import json
+
+import tiers
+from lib import Cluster, case, main, produce_all, read_all, wait_for
+from mock_s3 import MockS3
+
+S3 = MockS3()
+
+
+def expect(cluster: Cluster, target: str, result: str, words: str) -> None:
+    def found() -> bool:
+        status, out, _ = cluster.craft("doctor", "-b", cluster.bootstrap, "--format", "json",
+                                       timeout=60)
+        rows = [row for row in json.loads(out) if row["check"] == "object store"
+                and (row["target"], row["result"]) == (target, result) and words in row["finding"]]
+        assert status == 1 or not rows or result != "FAILED", out
+        return bool(rows)
+    wait_for(found, 60, f"{target}: {result}, {words}")
+
+
+def expect_well(cluster: Cluster) -> None:
+    for target in "broker 1", "backups":
+        expect(cluster, target, "ok", "s3://")
+
+
+@case
+def a_store_that_refuses_is_named_and_delays_no_producer(cluster: Cluster) -> None:
+    topic = tiers.new_topic(cluster, "orders", replicas=1)
+    expect_well(cluster)
+    S3.inject("access denied", times=None)
+    produce_all(cluster, topic, [{"value": b"kept"}], acks="all")
+    for target in "broker 1", "backups":
+        expect(cluster, target, "FAILED", "AccessDenied")
+    assert len(read_all(cluster, topic)[0]) == 1
+    S3.heal()
+    tiers.wait_until_tiered(cluster, topic, 0, 1)
+    expect_well(cluster)
+
+
+@case
+def a_store_that_stalls_is_named(cluster: Cluster) -> None:
+    S3.inject("stall", times=None)
+    expect(cluster, "backups", "doubtful", "no backup has reached s3://")
+    S3.heal()
+
+
+@case
+def a_node_without_a_store_is_named(cluster: Cluster) -> None:
+    cluster.options += ["--override", "remote.log.storage.system.enable=false"]
+    for node, target, words in [("controller-1", "backups", "the active controller has none"),
+                                ("broker-1", "broker 1", "this broker has no store")]:
+        cluster.stop(node)
+        cluster.start(node)
+        expect(cluster, target, "FAILED", words)
+
+
+main(needs_nodes=True, controllers=1, brokers=1,
+     overrides=[*tiers.settings(S3.settings()), "craft.remote.timeout.ms=60000"])
