@@ -115,7 +115,7 @@ static void roll_flush_expire(uint32_t size)
     flush(m.log);
     growth_begin();
     for (int64_t i = 0; i < OPERATIONS; i++) {
-        struct store_retention retention = {-1, 0, INT64_MAX, i + 1, NULL};
+        struct store_retention retention = {-1, 0, INT64_MAX, i + 1, NULL, false};
         uint32_t removed = 0;
         ASSERT(append_segment(m.log) == ERR_NONE);
         flush(m.log);
