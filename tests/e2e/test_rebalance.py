@@ -252,7 +252,7 @@ def a_broker_is_drained_and_comes_back(cluster: Cluster) -> None:
         assert plan(cluster, "--brokers", "1,2,3")["brokers"][3]["replicasThen"] == 0
         cluster.start("broker-4")
         wait_for(lambda: 4 in cluster.unfenced(), 30, "broker 4 serves")
-        at(cluster, "rebalance", "apply")
+        assert "no longer drained" in at(cluster, "rebalance", "apply")[1]
         assert gap(shares(cluster)[0]) <= 1
 
 
