@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/draw_dice.h"
 
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
+enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3 };
 
 static void draw_settings(struct draw *d)
 {
@@ -106,6 +107,15 @@ static void draw_bystanders(struct draw *d)
     draw_stalls(d);
 }
 
+/* With times so short that a broker which a fault holds down is dead, and is replaced. */
+static void draw_balancer(struct draw *d)
+{
+    sim_scenario_set(d->s, "all", "craft.balancer.enable=true");
+    sim_scenario_set(d->s, "all", "craft.balancer.interval.ms=%" PRId64, some(d, 200, 3000));
+    sim_scenario_set(d->s, "all", "craft.balancer.dead.broker.ms=%" PRId64, some(d, 500, 8000));
+    sim_scenario_set(d->s, "all", "craft.balancer.max.moves=%" PRId64, between(d, 1, 10));
+}
+
 void sim_draw(struct sim_scenario *s, uint64_t seed)
 {
     struct draw d = {.s = s};
@@ -133,6 +143,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     }
     if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
         draw_tiered(&d);
+    }
+    if (is_mixed && seed % BALANCER_EVERY == BALANCER_FIRST) {
+        draw_balancer(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }
