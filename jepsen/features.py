@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from random import Random
 
+from bucket import link_of
 from workloads import WORKLOADS
 
 ALL = frozenset(WORKLOADS)
@@ -30,6 +31,7 @@ class Feature:
     settings: dict[str, str] = field(default_factory=dict)  # of the nodes; {id} is the node's id
     machines: bool = False  # it needs Control.MACHINES
     driver: str = ""  # in place of craft
+    only_craft: bool = False
     java: bool = False  # drawn only with --java
     needs: tuple[str, ...] = ()  # other features
     excludes: tuple[str, ...] = ()
@@ -82,6 +84,15 @@ FEATURES = {
                           machines=True),
     "bulk": Feature("more large records than the disks can write", frozenset({"retention"}),
                     lambda rng: "--large-one-in 4", needs=("large", "batches", "slow-disks")),
+    "tiered": Feature(
+        "the topics are tiered to a directory, and stay on the disks for 3 s", RECORDS,
+        lambda rng: "--topic remote.storage.enable=true --topic local.retention.ms=3000",
+        {"remote.log.storage.system.enable": "true", "craft.remote.directory": link_of("{id}"),
+         "craft.remote.max.lag.ms": "5000", "craft.remote.sweep.interval.ms": "3000",
+         "craft.remote.timeout.ms": "5000", "remote.log.manager.task.interval.ms": "500",
+         "log.roll.ms": "2000", "log.retention.check.interval.ms": "1000",
+         "log.initial.task.delay.ms": "1000", "log.segment.delete.delay.ms": "1000"},
+        machines=True, only_craft=True, excludes=("mixed",)),
     "secure": Feature("TLS, SCRAM and ACLs", driver="secure"),
     "java": Feature("Apache Kafka's Java client, with transaction protocol 2", GROUPS, java=True),
     "kip-848": Feature("the consumer group protocol", GROUPS,
@@ -112,7 +123,7 @@ def conflict(names: list[str], workload: str, control: Control, driver: str) -> 
             return f"{name} is for the workloads {', '.join(sorted(feature.workloads))}"
         if feature.control > control:
             return f"{name} is not possible where this cluster runs"
-        if feature.driver and driver != "craft":
+        if (feature.driver or feature.only_craft) and driver != "craft":
             return f"{name} is not possible with --driver {driver}"
         for other in set(feature.excludes) & set(names):
             return f"{name} and {other} exclude each other"

@@ -5,6 +5,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Iterable
+from typing import Any
 
 import features
 import isolate
@@ -14,7 +15,7 @@ from clients import Load
 from drivers import load
 from drivers.driver import Driver
 from features import FEATURES
-from nemesis import FAMILIES, MILD, rot
+from nemesis import FAMILIES, MILD, OF_TIERS, rot
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, RESULTS
 from sites.site import Site
@@ -115,10 +116,27 @@ def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: 
     if reason:
         print(f"{COMMAND}: --with {reason}", file=sys.stderr)
         sys.exit(UNKNOWN)
+    named = features.complete(arguments.features)
+    if OF_TIERS & set(arguments.nemesis) and arguments.nemesis != list(FAMILIES) and \
+            conflict([*named, "tiered"]) is None:
+        named = features.complete([*named, "tiered"])
     if not arguments.draw:
-        return features.complete(arguments.features)
-    return features.draw(arguments.features, seed, arguments.java,
-                         lambda names: conflict(names) is None)
+        return named
+    return features.draw(named, seed, arguments.java, lambda names: conflict(names) is None)
+
+
+def test_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> dict[str, Any]:
+    """The arguments of one test. It has the faults of tiered storage only if it is tiered, and
+    unclean elections only if a quorum is left when one broker is."""
+    names = features_of(arguments, site, workload, seed)
+    impossible = {"unclean"} if "combined" in names else set()
+    skipped = set(arguments.nemesis) & (impossible if "tiered" in names else OF_TIERS)
+    if skipped:
+        print(f"SKIPPED: {', '.join(sorted(skipped))}: not possible in this {workload} test",
+              file=sys.stderr)
+    return {**vars(arguments), "workload": [workload], "seed": seed, "draw": False,
+            "features": names,
+            "nemesis": [name for name in arguments.nemesis if name not in skipped]}
 
 
 def driver_of(arguments: argparse.Namespace) -> type[Driver]:
@@ -168,15 +186,14 @@ def test(site: Site, chosen: Options) -> int:
 def main() -> int:
     arguments, site = parse()
     base = os.path.join(os.path.abspath(arguments.out), time.strftime("%Y%m%dT%H%M%S"))
-    tests = [{**vars(arguments), "workload": [workload], "seed": seed, "draw": False,
-              "features": features_of(arguments, site, workload, seed)}
+    tests = [test_of(arguments, site, workload, seed)
              for seed, workload in enumerate(arguments.workload, arguments.seed)]
     found = []
     for workload, one in zip(arguments.workload, tests):
         directory = base if len(tests) == 1 else os.path.join(base, workload)
         chosen = options(argparse.Namespace(**one), directory)
         os.makedirs(directory)
-        print(f"{workload}: {','.join(arguments.nemesis) or 'no faults'}, "
+        print(f"{workload}: {','.join(chosen.nemesis) or 'no faults'}, "
               f"{arguments.time_limit} s, --seed {chosen.seed}" +
               (f" --with {','.join(chosen.features)}" if chosen.features else ""), flush=True)
         with open(os.path.join(directory, "options.json"), "w", encoding="utf-8") as file:

@@ -4,6 +4,7 @@ import os
 import time
 from dataclasses import dataclass, field, replace
 
+import bucket
 import disk
 import page
 import replicas
@@ -86,6 +87,8 @@ def build(options: Options, network: Network, real: bool) -> Driver:
     for name, number, member in machines(options):
         nodes.append(make_node(options, network, name, number, real))
         nodes[-1].member = member
+    if "tiered" in options.features:
+        bucket.create(nodes)
     driver = options.driver(nodes, network, options.bins, options.settings)
     if "membership" in options.nemesis and not WORKLOADS[options.load.workload].needs_features:
         driver.first_release = OLD_RELEASE  # features are raised
@@ -176,6 +179,8 @@ class Trial:
         nemesis.save(self.path("faults.json"))
         self.recover(history)
         self.finish_clients()
+        if "tiered" in options.features:
+            self.check_bucket()
         watcher.stop()
         self.judge(nemesis, watcher)
         return self.verdict
@@ -204,6 +209,13 @@ class Trial:
         status = judge.INVALID if late and recovered else judge.UNKNOWN if wrong else judge.VALID
         self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
 
+    def check_bucket(self) -> None:
+        flaws = bucket.wait_until_swept()
+        deletions = bucket.local_deletions(self.driver.brokers)
+        status = judge.INVALID if flaws else judge.VALID if deletions else judge.UNKNOWN
+        self.verdict.add("bucket", status, "; ".join(flaws[:10]) or
+                         f"no orphans; local copies were deleted {deletions} times")
+
     def note_assignment(self) -> None:
         """Which brokers must have which partition on their disks."""
         if wait_until_well(self.driver, SETTLE_S) is None:
@@ -229,14 +241,19 @@ class Trial:
 
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
+        # Tiered logs are not compacted locally, and each begins where its broker has left it.
+        removal = ["--retention-ms", "0"] if "tiered" in self.options.features else \
+            self.workload.removal_flags([])
         replicas.check_logs(self.verdict, [node for node in members if node.is_broker],
-                            self.options.directory, self.assigned, self.workload.removal_flags([]))
+                            self.options.directory, self.assigned, removal)
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
 
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
+        if "tiered" in self.options.features:
+            must("cp", "-a", bucket.root(), self.path("bucket"))
 
     def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
         options = self.options

@@ -22,7 +22,7 @@ from features import ALL, GROUPS, RECORDS, TRANSACTIONS
 
 # The workloads on which a switch has an effect. Those of eos always subscribe.
 SWITCHES = {"--subscribe": GROUPS - {"eos"}, "--no-idempotent": RECORDS - TRANSACTIONS,
-            "--crash-clients": ALL, "--durable": ALL}
+            "--crash-clients": ALL, "--durable": ALL, "--with=tiered": RECORDS}
 PROFILES = ("jepsen", "storm", "brief")
 PROXY_EVERY = 7
 TIME_LIMIT_S = 300  # every family of faults has its turn

@@ -12,9 +12,12 @@ from nemesis.process import AWAY, FREEZE, KILL, PAUSE, TERM
 from nemesis.restart import RESTART
 from nemesis.rot import ROT
 from nemesis.starve import STARVE
+from nemesis.store import STORE, UNCLEAN
 
 FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
-    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT)}
+    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT, STORE, UNCLEAN)}
 # During these the leaders may stay.
-MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot"}
+MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot",
+        "store"}
+OF_TIERS = {"store", "unclean"}  # they need the feature `tiered`
