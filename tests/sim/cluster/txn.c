@@ -201,12 +201,24 @@ static void note_stored(struct txn_client *t, int32_t partition, int64_t offset)
     }
 }
 
+/* X-FORGOTTEN-PRODUCER: in protocol 2 a replica refuses a transaction whose beginning it lacks. */
+static bool may_have_lost_beginning(const struct txn_client *t, int32_t partition)
+{
+    for (int i = 0; t->v2 && i < t->write_count; i++) {
+        if (t->writes[i].partition == partition && t->writes[i].stored) {
+            return sim_ledger_may_be_forgotten(txn_world(t)->ledger, t->writes[i].record.value);
+        }
+    }
+    return false;
+}
+
 static void on_written(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
     struct txn_client *t = arg;
     const struct wire_produce_response *r = response;
     int32_t count = e == ERR_NONE ? r->responses[0].partition_responses_count : 0;
+    bool is_forgotten = false;
     check_time(t);
     for (int32_t i = 0; i < count; i++) {
         const struct wire_produce_response_responses_partition_responses *p =
@@ -215,9 +227,14 @@ static void on_written(void *arg, enum err e, const void *response, struct net_r
             note_stored(t, p->index, p->base_offset);
         } else if (e == ERR_NONE || err_class(e) == ERR_CLASS_RETRY) {
             e = (enum err)p->error_code;
+            is_forgotten =
+                e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && may_have_lost_beginning(t, p->index);
         }
     }
-    if (txn_is_good(t, e)) {
+    if (is_forgotten) {
+        t->worker.call = NULL;
+        txn_go_on(t, TXN_INIT, TXN_PAUSE_MS);
+    } else if (txn_is_good(t, e)) {
         txn_go_on(t, TXN_WRITE, 0);
     }
 }
