@@ -143,17 +143,17 @@ void producer_restore(struct producers *ps, const struct producer_entry *entry, 
 {
     const struct producer_batch *last = &entry->last;
     struct producer *producer = producer_find_or_add(ps, last->producer_id);
-    const struct producer_batch *known = last_batch(producer);
-    bool has_epoch = known != NULL && producer->epoch == last->producer_epoch;
-    if (has_epoch && known->last_offset < last->last_offset &&
-        last->first_sequence == producer_sequence_add(known->last_sequence, 1)) {
-        add_batch(producer, last);
-    } else if (!has_epoch || (last->last_sequence >= 0 && find_duplicate(producer, last) == NULL)) {
+    bool has_batch = last->last_sequence >= 0;
+    /* The log may have had only the newer ones of the batches that the snapshot has. */
+    if (producer->epoch != last->producer_epoch ||
+        (has_batch && producer->batches_count > 0 &&
+         last->last_offset < producer->batches[0].last_offset)) {
         producer->epoch = last->producer_epoch;
         producer->batches_count = 0;
-        if (last->last_sequence >= 0) {
-            add_batch(producer, last);
-        }
+    }
+    if (has_batch &&
+        (last_batch(producer) == NULL || last_batch(producer)->last_offset < last->last_offset)) {
+        add_batch(producer, last);
     }
     producer->timestamp_ms = last->timestamp_ms;
     producer->coordinator_epoch = entry->coordinator_epoch;

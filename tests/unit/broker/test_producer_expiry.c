@@ -93,14 +93,15 @@ START_TEST(a_restart_does_not_make_a_producer_younger)
 }
 END_TEST
 
-/* The log has none, some or all of the batches that may be retried. */
+/* The log has none, some or all of the batches that may be retried. The producer had expired once,
+ * so sequence numbers come twice. */
 START_TEST(a_tiered_log_knows_retries_of_batches_that_are_no_longer_local)
 {
     for (int64_t local = 0; local <= PRODUCER_BATCHES; local++) {
         struct world w;
         begin(&w);
         for (int32_t i = 0; i < PRODUCER_BATCHES; i++) {
-            write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, i, BUSY, i, 0, NEW_MS});
+            write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, i, BUSY, i % 3, 0, NEW_MS});
             ck_assert_int_eq(store_log_roll(w.bench.log, NEW_MS), ERR_NONE);
         }
         ck_assert_int_eq(store_log_set_start(w.bench.log, local), ERR_NONE);
@@ -111,7 +112,7 @@ START_TEST(a_tiered_log_knows_retries_of_batches_that_are_no_longer_local)
         const struct producer *p = producers_find(&w.producers, BUSY);
         ck_assert_int_eq(p->batches_count, PRODUCER_BATCHES);
         for (int i = 0; i < PRODUCER_BATCHES; i++) {
-            ck_assert(p->batches[i].first_sequence == i && p->batches[i].first_offset == i);
+            ck_assert(p->batches[i].first_sequence == i % 3 && p->batches[i].first_offset == i);
         }
         end(&w);
     }
