@@ -113,6 +113,15 @@ static enum err add_batches(struct store_prepend *p, struct slice batches)
     return ERR_NONE;
 }
 
+/* After DeleteRecords the source may begin inside its first batch. */
+static int64_t first_offset(const struct store_prepend_source *source)
+{
+    struct store_batch batch;
+    return store_batch_parse(source->batches, &batch) == ERR_NONE
+               ? min_i64(batch.base_offset, source->base_offset)
+               : source->base_offset;
+}
+
 enum err store_prepend_write(struct store_prepend *prepend,
                              const struct store_prepend_source *source)
 {
@@ -120,7 +129,7 @@ enum err store_prepend_write(struct store_prepend *prepend,
     const struct store_fs *fs = store_files_fs(p->files);
     struct slice batches = source->batches;
     /* The offsets of a segment are at most 31 bits apart. The rest is left to the next one. */
-    int64_t base = max_i64(source->base_offset, p->end_offset - INT32_MAX);
+    int64_t base = max_i64(first_offset(source), p->end_offset - INT32_MAX);
     TRY(skip_below(&batches, base, &base));
     if (base >= p->end_offset) {
         return ERR_CORRUPT;

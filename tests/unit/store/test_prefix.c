@@ -264,6 +264,17 @@ START_TEST(a_prepended_segment_is_there_whole_or_not_at_all)
 }
 END_TEST
 
+START_TEST(a_source_that_begins_inside_a_batch_brings_that_batch)
+{
+    struct recall r;
+    recall_init(&r, 1);
+    ck_assert_int_eq(prepend_segment(&r, 31), ERR_NONE);
+    ck_assert_int_eq(store_log_start_offset(r.b.log), 30);
+    check_recalled(&r);
+    recall_fini(&r);
+}
+END_TEST
+
 static void count_temporary(void *arg, const char *name)
 {
     *(int *)arg += strstr(name, ".cleaned") != NULL || strstr(name, ".swap") != NULL;
@@ -330,10 +341,12 @@ END_TEST
 
 int main(void)
 {
-    const TTest *const tests[] = {
-        old_epochs_are_dropped_if_the_file_may_lack_some, a_full_disk_leaves_the_log_as_it_was,
-        a_segment_is_not_prepended_to_a_log_that_has_restarted,
-        epochs_outlive_their_segments_as_far_as_asked, offsets_too_far_apart_become_two_segments};
+    const TTest *const tests[] = {old_epochs_are_dropped_if_the_file_may_lack_some,
+                                  a_full_disk_leaves_the_log_as_it_was,
+                                  a_segment_is_not_prepended_to_a_log_that_has_restarted,
+                                  epochs_outlive_their_segments_as_far_as_asked,
+                                  offsets_too_far_apart_become_two_segments,
+                                  a_source_that_begins_inside_a_batch_brings_that_batch};
     TCase *tc = tcase_create("prefix");
     tcase_set_timeout(tc, 120);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
