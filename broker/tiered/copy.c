@@ -80,11 +80,13 @@ static bool is_held_back(const struct replica *r)
     return lag.ms != 0 && lag.bytes != 0 && !replica_lacks_space(r);
 }
 
+/* Also if the clock has gone back, since the age is not known then. */
 static bool is_overdue(const struct tiered_leader *leader)
 {
     const struct broker *broker = leader->tiered->broker;
     int64_t waited_ms = net_wall_ms(broker->loop) - leader->copy.copied_up_to_ms;
-    return waited_ms >= settings_long(broker->settings, "craft.remote.max.lag.ms") / 3;
+    return waited_ms < 0 ||
+           waited_ms >= settings_long(broker->settings, "craft.remote.max.lag.ms") / 3;
 }
 
 /* Up to where the log is to be copied now; at most `from` if nothing is due. */
