@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from random import Random
 
-from bucket import link_of
+from object_store import link_of
 from workloads import WORKLOADS
 
 ALL = frozenset(WORKLOADS)

@@ -4,8 +4,8 @@ import os
 import time
 from dataclasses import dataclass, field, replace
 
-import bucket
 import disk
+import object_store
 import page
 import replicas
 import verdict as judge
@@ -88,7 +88,7 @@ def build(options: Options, network: Network, real: bool) -> Driver:
         nodes.append(make_node(options, network, name, number, real))
         nodes[-1].member = member
     if "tiered" in options.features:
-        bucket.create(nodes)
+        object_store.create(nodes)
     driver = options.driver(nodes, network, options.bins, options.settings)
     if "membership" in options.nemesis and not WORKLOADS[options.load.workload].needs_features:
         driver.first_release = OLD_RELEASE  # features are raised
@@ -210,8 +210,8 @@ class Trial:
         self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
 
     def check_bucket(self) -> None:
-        flaws = bucket.wait_until_swept()
-        deletions = bucket.local_deletions(self.driver.brokers)
+        flaws = object_store.wait_until_swept()
+        deletions = object_store.local_deletions(self.driver.brokers)
         status = judge.INVALID if flaws else judge.VALID if deletions else judge.UNKNOWN
         self.verdict.add("bucket", status, "; ".join(flaws[:10]) or
                          f"no orphans; local copies were deleted {deletions} times")
@@ -253,7 +253,7 @@ class Trial:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
         if "tiered" in self.options.features:
-            must("cp", "-a", bucket.root(), self.path("bucket"))
+            must("cp", "-a", object_store.root(), self.path("bucket"))
 
     def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
         options = self.options

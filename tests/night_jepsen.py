@@ -20,9 +20,10 @@ from run import SKIPPED
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from features import ALL, GROUPS, RECORDS, TRANSACTIONS
 
+TIERED = "--with=tiered"  # only in namespaces, so not with a proxy
 # The workloads on which a switch has an effect. Those of eos always subscribe.
 SWITCHES = {"--subscribe": GROUPS - {"eos"}, "--no-idempotent": RECORDS - TRANSACTIONS,
-            "--crash-clients": ALL, "--durable": ALL, "--with=tiered": RECORDS}
+            "--crash-clients": ALL, "--durable": ALL, TIERED: RECORDS}
 PROFILES = ("jepsen", "storm", "brief")
 PROXY_EVERY = 7
 TIME_LIMIT_S = 300  # every family of faults has its turn
@@ -41,9 +42,10 @@ def matrix() -> list[list[str]]:
 
 def options(seed: int) -> list[str]:
     rows = matrix()
-    return [*rows[seed % len(rows)], "--profile", PROFILES[seed % len(PROFILES)],
-            *["--proxy"] * (seed % PROXY_EVERY == 0), "--nemesis", "all", "--if-possible", "--draw",
-            "--seed", str(seed), "--time-limit", str(TIME_LIMIT_S)]
+    row = rows[seed % len(rows)]
+    return [*row, "--profile", PROFILES[seed % len(PROFILES)],
+            *["--proxy"] * (seed % PROXY_EVERY == 0 and TIERED not in row), "--nemesis", "all",
+            "--if-possible", "--draw", "--seed", str(seed), "--time-limit", str(TIME_LIMIT_S)]
 
 
 def main() -> int:
@@ -54,6 +56,8 @@ def main() -> int:
         return SKIPPED
     out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/jepsen"), sys.argv[1])
     command = ["jepsen/run", *options(int(sys.argv[1])), "--out", out, *sys.argv[2:]]
+    if TIERED in command and os.geteuid() != 0:
+        command.remove(TIERED)
     print(shlex.join(command), flush=True)
     status = subprocess.run(command, cwd=ROOT).returncode
     if status == 0:

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from random import Random
 
-import bucket
+import object_store
 from drivers.driver import Driver, Node, Refused
 from isolate import scratch
 from nemesis.fault import Family, Scene, Value
@@ -33,12 +33,12 @@ def failure(what: str, role: str) -> Callable[[Scene, Random], Value | None]:
 
 def fail_store(scene: Scene, value: Value) -> None:
     for node in scene.nodes(value):
-        bucket.point(node, TARGETS[value["what"]])
+        object_store.point(node, TARGETS[value["what"]])
 
 
 def restore_store(scene: Scene, value: Value) -> None:
     for node in scene.nodes(value):
-        bucket.point(node, bucket.root())
+        object_store.point(node, object_store.root())
 
 
 # ---- unclean elections ----

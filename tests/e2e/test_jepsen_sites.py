@@ -193,7 +193,7 @@ def the_proxy_cuts_exactly_the_directions_that_it_is_told() -> None:
 def the_night_tries_each_combination_of_the_switches() -> None:
     tried = [set(night_jepsen.options(seed)) for seed in range(len(night_jepsen.matrix()))]
     switches = set(night_jepsen.SWITCHES)
-    assert len({frozenset(words & switches) for words in tried if "append" in words}) == 16
+    assert len({frozenset(words & switches) for words in tried if "append" in words}) == 32
     assert {*WORKLOADS, "--proxy", "storm"} <= set().union(*tried)
 
 

@@ -1,6 +1,7 @@
 """What the verdict of a partition test counts and what it excuses, with shell loops as nodes."""
 import os
 import signal
+import struct
 import sys
 import time
 from collections.abc import Callable
@@ -14,6 +15,7 @@ from lib import DIR, ROOT, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import features  # noqa: E402
+import object_store  # noqa: E402
 import replicas  # noqa: E402
 import soak  # noqa: E402
 import verdict as judge  # noqa: E402
@@ -287,6 +289,34 @@ def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
     assert drawn[True] - drawn[False] == {"java", "kip-848", "mixed"}
     asked = [words[words.index("--nemesis") + 1] for words in map(soak.draw, range(10, 15))]
     assert sorted(",".join(asked).split(",")) == sorted(FAMILIES)
+
+
+@case
+def a_bucket_has_exactly_what_its_manifests_list() -> None:
+    partition = os.path.join(DIR, "partition")
+    os.makedirs(partition)
+
+    def put(number: int, suffix: str, pages: tuple[int, ...] = (), *segments: int) -> str:
+        path = f"{partition}/1-0-{number:016x}{suffix}"
+        with open(path, "wb") as file:
+            file.write(bytes(object_store.HEAD_BYTES))
+            for numbers, entry in zip((pages, segments), object_store.ENTRIES):
+                file.write(struct.pack(">I", len(numbers)))
+                file.writelines(entry.pack(1, 0, one) for one in numbers)
+        return path
+
+    def flaw() -> str:
+        return object_store.flaw_of(partition) or ""
+    put(1, ".manifest", (2,), 4)
+    put(2, ".page", (), 3)
+    put(4, ".segment")
+    assert "lacks the object (1, 0, 3)" in flaw()
+    put(3, ".segment")
+    assert not flaw()
+    orphan = put(5, ".segment")
+    assert flaw() == f"nothing refers to {orphan}"
+    put(6, ".manifest", (2,), 4, 5)
+    assert "2 manifests" in flaw()
 
 
 if __name__ == "__main__":
