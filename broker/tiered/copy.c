@@ -235,6 +235,7 @@ static enum err load_state(struct tiered_copy *copy, struct remote_state *out)
     if (cache == NULL) {
         return ERR_CONFIG;
     }
+    TRY(tiered_claim_error(copy->leader->tiered));
     if (r->remote->pointer.end_offset != copy->from) {
         return ERR_BUSY;
     }

@@ -38,6 +38,14 @@ struct broker_tiered {
     int uploads;
     int64_t upload_bytes;
 
+    /* Of claim.c. */
+    struct {
+        struct objects_op *op;
+        struct metadata_archive requested; /* as it was when `op` began */
+        struct metadata_archive checked;   /* which `error` is about */
+        enum err error;
+    } claim;
+
     /* Of recall.c. */
     struct list recalls; /* that have a segment to download; the first does */
     bool stopped;        /* the threads take no more work */
@@ -134,6 +142,15 @@ static inline const struct metadata_remote *tiered_pointer(const struct tiered_l
 {
     return &leader->replica->remote->pointer;
 }
+
+/* ---- claim.c ---- */
+
+/* Lists the claims in the store, unless that is under way. */
+void tiered_claim_check(struct broker_tiered *tiered);
+
+/* ERR_NONE: the store had the cluster's claim when it was last listed. ERR_CONFIG: it had not.
+ * ERR_BUSY: that is not known yet. Or the store's error. The cluster has an archive. */
+enum err tiered_claim_error(const struct broker_tiered *tiered);
 
 /* ---- task.c ---- */
 

@@ -96,6 +96,7 @@ static void begin_interval(void *arg)
         leader->sweep.task.rests = false;
         tiered_leader_wake(leader);
     }
+    tiered_claim_check(tiered);
     broker_remote_report(tiered->link, copied_up_to_ms(tiered->broker));
     if (!list_empty(&tiered->leaders)) {
         set_task_timer(tiered);
@@ -182,6 +183,7 @@ void broker_tiered_archive_changed(struct broker *broker)
     if (broker->tiered == NULL) {
         return;
     }
+    tiered_claim_check(broker->tiered);
     LIST_EACH(node, &broker->tiered->leaders)
     {
         struct tiered_leader *leader = LIST_ENTRY(node, struct tiered_leader, in_leaders);
@@ -242,6 +244,7 @@ void broker_tiered_stop(struct broker *broker)
         tiered_recall_notify(r, BROKER_NEWS_GOES);
     }
     tiered->stopped = true;
+    objects_cancel(tiered->claim.op);
     net_work_queue_free(tiered->threads);
     net_timer_stop(&tiered->check_timer);
     net_timer_stop(&tiered->task_timer);

@@ -371,6 +371,31 @@ def old_formats_are_copied_and_damaged_batches_are_not(cluster: Cluster) -> None
 
 
 @case
+def a_broker_with_another_store_copies_nothing(cluster: Cluster) -> None:
+    other = tiers.new_store("other")
+    cluster.stop("broker-2")
+    cluster.options += ["--override", f"craft.remote.directory={other}"]
+    try:
+        cluster.start("broker-2")
+    finally:
+        del cluster.options[-2:]
+    cluster.wait_until_whole()
+    p = Partition(cluster, "astray", (2, 1))
+    p.produce(7)
+    wait_for(lambda: p.metric("copyerrors_total") > 1 or tiers.keys(other, ".segment"), PATIENCE_S,
+             "attempts to copy")
+    assert tiers.keys(other, ".segment") == [] and p.first_base(1) == p.first_base(2) == 0
+    stats = p.call("DescribeBrokerStats", 0)
+    assert stats["StoreFailingSinceMs"] > 0 and stats["CopyFailingPartitions"] > 0, stats
+    assert "name another store than the controllers'" in cluster.log_text("broker-2")
+    cluster.stop("broker-2")
+    cluster.start("broker-2")
+    p.lead_from(2)
+    p.wait_until_copied()
+    p.has_all_from(0)
+
+
+@case
 def a_broker_without_the_store_says_so_and_a_local_gap_deletes_nothing(cluster: Cluster) -> None:
     p = Partition(cluster, "gap", (2,), local_retention_bytes=-2)
     p.produce(3)
