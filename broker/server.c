@@ -482,7 +482,7 @@ static void leave(void *arg)
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
     broker_cleaner_stop(&server->broker);
-    broker_tiered_stop(&server->broker);
+    broker_tiered_leave(&server->broker);
     broker_replicas_close(&server->broker);
     server->stopped(server->stopped_arg);
 }

@@ -228,7 +228,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     return ERR_NONE;
 }
 
-void broker_tiered_stop(struct broker *broker)
+void broker_tiered_leave(struct broker *broker)
 {
     struct broker_tiered *tiered = broker->tiered;
     if (tiered == NULL) {
@@ -250,10 +250,15 @@ void broker_tiered_stop(struct broker *broker)
     net_timer_stop(&tiered->task_timer);
     broker_remote_free(tiered->link);
     tiered_cache_free(tiered->cache);
-    objects_close(broker->objects);
-    broker->objects = NULL;
     broker->tiered = NULL;
     mem_free(tiered);
+}
+
+void broker_tiered_stop(struct broker *broker)
+{
+    broker_tiered_leave(broker);
+    objects_close(broker->objects);
+    broker->objects = NULL;
 }
 
 struct tiered_cache *broker_tiered_cache(const struct broker *broker)

@@ -24,7 +24,11 @@ struct objects_backend;
 enum err broker_tiered_start(struct broker *broker, const struct objects_backend *backend,
                              struct buf *why) MUST_USE;
 
-/* Before the replicas are closed. Again is harmless. */
+/* Ends all work, before the replicas are closed. Again is harmless. The store stays open, since the
+ * group coordinator may have requests under way. */
+void broker_tiered_leave(struct broker *broker);
+
+/* The same, and closes the store. */
 void broker_tiered_stop(struct broker *broker);
 
 /* Every event about a replica that has `r->remote`. */

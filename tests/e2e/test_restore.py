@@ -489,6 +489,21 @@ def a_missing_store_is_reported_and_stops_nothing() -> None:
 
 
 @case
+def a_broker_stops_while_it_uploads_offsets() -> None:
+    s3 = MockS3()
+    cluster = Cluster("stopping", controllers=1, brokers=1, overrides=[
+        *tiers.settings(s3.settings()), "craft.remote.timeout.ms=60000",
+        "controlled.shutdown.enable=false",  # it is the coordinator to the end
+        *(f"{k}={v}" for k, v in {**SMALL, **SINGLE_COPIES}.items())])
+    cluster.start()
+    s3.inject("stall", "PUT", ".offsets", times=None)
+    commit(cluster, "reader", create_topic(cluster, "plain", 1, 1), 1)
+    wait_for(lambda: ".offsets" in str(s3.requests), 60, "an upload of the offsets")
+    cluster.stop("broker-1")
+    cluster.check_logs()
+
+
+@case
 def wrong_keys_are_logged_once_and_refuse_a_restore() -> None:
     s3 = MockS3()
     cluster = Cluster("keys", controllers=1, brokers=1, overrides=[
