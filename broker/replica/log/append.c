@@ -29,6 +29,7 @@ struct write {
     struct store_aborted_txn aborted;
     struct store_snapshot snapshot; /* for the segment that a roll begins */
     enum err snapshot_result;
+    bool syncs_snapshot; /* the segments before a tiered log's snapshot may go at any time */
     struct slice parts[GATHER_MAX];
 };
 
@@ -296,6 +297,7 @@ static void begin(struct dir_write *io)
     if (store_write_rolls(&w->store)) {
         w->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log),
                                                  r->remote != NULL);
+        w->syncs_snapshot = r->remote != NULL && w->snapshot.offset > 0 && w->snapshot.count > 0;
     }
 }
 
@@ -311,6 +313,10 @@ static void run(struct dir_write *io)
     if (store_write_has_rolled(&w->store)) {
         const struct replica *r = w->replica;
         w->snapshot_result = replica_snapshot_write(&w->snapshot, r->broker->fs, r->log);
+        if (w->snapshot_result == ERR_NONE && w->syncs_snapshot) {
+            w->snapshot_result =
+                store_snapshot_sync(r->broker->fs, store_log_dir(r->log), w->snapshot.offset);
+        }
     }
 }
 
@@ -362,6 +368,7 @@ static enum err note_write(struct write *w)
         log_warn(r->broker->log, "replica", "producer snapshot not written",
                  "partition=%s-%d offset=%" PRId64 " error=%s", r->topic, r->index,
                  w->snapshot.offset, err_name(w->snapshot_result));
+        e = w->syncs_snapshot && w->snapshot_result == ERR_IO ? ERR_IO : e;
     }
     if (e != ERR_NONE || !replica_is_online(r)) {
         return write_failed(r, e == ERR_NONE ? ERR_IO : e, w->io.bytes);
