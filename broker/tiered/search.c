@@ -203,6 +203,7 @@ static void take_found(struct tiered_search *search, struct time_found found)
 /* The search goes on behind the smallest part that has not kept its promise. */
 static enum err take_block(struct tiered_search *search)
 {
+    tiered_block_consumed(search->block);
     tiered_block_release(search->block);
     search->block = NULL;
     TRY(search->result);

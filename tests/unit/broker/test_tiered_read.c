@@ -183,6 +183,18 @@ START_TEST(a_search_can_end_while_it_waits)
 }
 END_TEST
 
+/* Or a search of many partitions would take turns of seconds, with itself and with consumers. */
+START_TEST(a_search_leaves_no_block_reserved)
+{
+    start();
+    add_segment(10, 10, NULL);
+    publish(0, 0);
+    ck_assert_int_eq(search(1005).offset, 5);
+    ck_assert(tiered_cache_stats(broker_tiered_cache(&f.broker)).utilization == 0);
+    stop();
+}
+END_TEST
+
 /* ---- reading ---- */
 
 /* KAFKA-16780, KAFKA-17801: one footer tells them, from the first batch that is sent. */
@@ -409,7 +421,7 @@ START_TEST(random_logs_are_read_and_searched_as_the_model_says)
 END_TEST
 
 UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_end_while_it_waits,
-          aborted_transactions_are_those_that_overlap_the_piece,
+          a_search_leaves_no_block_reserved, aborted_transactions_are_those_that_overlap_the_piece,
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
           a_gap_at_the_end_leads_to_the_local_log_if_that_has_records,
           old_formats_are_sent_as_they_are_and_searched,
