@@ -220,12 +220,20 @@ static void on_dropped(void *arg, enum err e)
     step_in(rc, e == ERR_NONE ? 0 : RETRY_MS);
 }
 
+/* A report from before a restart does not count: the disk may have been replaced. */
+static bool has_recalled(const struct replica *r, const struct partition_remote *follower)
+{
+    const struct metadata_broker *known = metadata_broker(r->broker->image, follower->id);
+    return follower->recalled &&
+           (known == NULL || follower->broker_epoch < 0 || follower->broker_epoch >= known->epoch);
+}
+
 static void maybe_drop(struct tiered_recall *rc)
 {
     struct replica *r = rc->replica;
     step_in(rc, POLL_MS);
     for (int i = 0; i < r->part.remotes_count; i++) {
-        if (r->part.remotes[i].recalled) {
+        if (has_recalled(r, &r->part.remotes[i])) {
             continue;
         }
         if (is_time_to_report(rc)) {

@@ -1,5 +1,6 @@
 /* A follower gets its log back from the store, while the store, the disk or the power fails. */
 #include "broker/replica/log/cut.h"
+#include "broker/replica/log/journal.h"
 #include "broker/replica/log/trim.h"
 #include "broker/tiered/recall.h"
 #include "store/prefix.h"
@@ -236,6 +237,12 @@ START_TEST(a_segment_may_overlap_the_local_log)
 }
 END_TEST
 
+static bool has_journal(void)
+{
+    struct store_journal_stats stats;
+    return broker_journal_stats(f.r->dir, &stats) && stats.file_bytes > 0;
+}
+
 /* The first local segment and the first remote one have the same name, and different ends. */
 START_TEST(the_journal_is_not_replayed_into_a_recalled_segment)
 {
@@ -252,6 +259,7 @@ START_TEST(the_journal_is_not_replayed_into_a_recalled_segment)
         txn_batch_put(&bytes, batch_at(offset));
         respond(buf_slice(&bytes), ERR_NONE);
         fixture_settle(&f);
+        UNTIL(has_journal()); /* the first append has it created */
         if (offset == 22) {
             replica_roll(f.r, NULL);
             wait_for_writes(f.r);
@@ -290,6 +298,30 @@ START_TEST(a_follower_takes_its_word_back_when_tiering_is_switched_on_again)
 }
 END_TEST
 
+/* It may have come back with an empty disk, and have restarted its log at the pointer's end. */
+START_TEST(a_leader_does_not_rely_on_what_a_follower_said_before_it_restarted)
+{
+    fill_bucket();
+    start("log.retention.ms=-1");
+    cluster.other_broker_epoch = 8;
+    cluster.recall = true;
+    tier();
+    elect(FIXTURE_ME);
+    UNTIL(f.r->recall.complete);
+    struct partition_remote *follower = &f.r->part.remotes[0];
+    follower->recalled = true;
+    follower->broker_epoch = 7;
+    for (int i = 0; i < 20; i++) {
+        hurry();
+        bucket_turn(&bucket, f.broker.loop);
+    }
+    ck_assert(!f.r->remote->committing);
+    follower->broker_epoch = 8;
+    UNTIL((hurry(), f.r->remote->committing));
+    end();
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
@@ -302,6 +334,7 @@ int main(void)
     TCase *tc = tcase_create("recall");
     tcase_set_timeout(tc, 120);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_test(tc, a_leader_does_not_rely_on_what_a_follower_said_before_it_restarted);
     tcase_add_loop_test(tc, the_cleaner_starts_over, 0, 2);
     return unit_run(suite_create("replica recall"), tc);
 }

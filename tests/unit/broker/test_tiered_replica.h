@@ -20,6 +20,7 @@ static struct {
     struct uuid dir;
     struct metadata_remote pointer; /* version 0: none */
     bool recall;
+    int64_t other_broker_epoch; /* 0: it is not registered */
 } cluster;
 
 static const struct uuid archive_id = {5, 5000};
@@ -54,6 +55,13 @@ static const struct metadata_image *make_image(void)
     struct metadata_delta *delta = metadata_delta_begin(empty);
     for (size_t i = 0; i < ARRAY_LEN(records) - (cluster.pointer.version == 0); i++) {
         ck_assert_int_eq(metadata_delta_replay(delta, (int64_t)i, &records[i]), ERR_NONE);
+    }
+    if (cluster.other_broker_epoch > 0) {
+        struct metadata_record other = {
+            .type = METADATA_RECORD_REGISTER_BROKER,
+            .register_broker = {.broker_id = FIXTURE_OTHER,
+                                .broker_epoch = cluster.other_broker_epoch}};
+        ck_assert_int_eq(metadata_delta_replay(delta, ARRAY_LEN(records), &other), ERR_NONE);
     }
     struct metadata_image *image = metadata_delta_finish(delta);
     metadata_image_unref(empty);
