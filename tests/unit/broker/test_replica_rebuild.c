@@ -1,4 +1,5 @@
 /* A replica whose log does not agree with the remote part. The test brings the footer. */
+#include "broker/replica/log/flush.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/move/move.h"
 #include "remote/segment.h"
@@ -188,6 +189,35 @@ START_TEST(an_empty_log_without_its_snapshot_is_rebuilt_again)
 }
 END_TEST
 
+/* The segment before has left the disk, so nothing but the snapshot has this state. */
+START_TEST(the_snapshot_at_the_local_start_survives_a_power_cut)
+{
+    int count = 0;
+    start(NULL);
+    replicate_to(END - 1, END_EPOCH);
+    replicate_batch((struct txn_batch){
+        .kind = TXN_BATCH_DATA, .producer_id = ABORTS, .leader_epoch = END_EPOCH});
+    replica_roll(f.r, NULL);
+    wait_for_writes(f.r);
+    replicate_batch((struct txn_batch){
+        .kind = TXN_BATCH_ABORT, .producer_id = ABORTS, .leader_epoch = END_EPOCH});
+    tier();
+    ck_assert_int_eq(replica_follow_start(f.r, END), ERR_NONE);
+    for (int turns = 0; !store_log_is_synced(f.r->log, END + 1); turns++) {
+        ck_assert_int_lt(turns, TURNS_MAX);
+        replica_flush_soon(f.r, 0);
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/data/t-0"), ERR_NONE);
+    restart(false);
+    ck_assert_int_eq(replica_local_start(f.r), END);
+    ck_assert_ptr_nonnull(producers_find(&f.r->producers, 99));
+    ck_assert_int_eq(store_log_aborted(f.r->log, END, END + 1, note_aborted, &count), ERR_NONE);
+    ck_assert_int_eq(count, 1);
+    stop();
+}
+END_TEST
+
 START_TEST(a_rebuild_waits_for_space)
 {
     start("follower.fetch.last.tiered.offset.enable=true");
@@ -345,6 +375,7 @@ int main(void)
     const TTest *const tests[] = {
         error_109_does_nothing_until_the_image_has_a_pointer_beyond_the_log,
         an_empty_log_without_its_snapshot_is_rebuilt_again,
+        the_snapshot_at_the_local_start_survives_a_power_cut,
         a_rebuild_waits_for_space,
         an_empty_follower_skips_to_the_end_if_the_setting_says_so,
         a_log_of_the_lineage_stays,
