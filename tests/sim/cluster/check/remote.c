@@ -84,6 +84,21 @@ static void check_batches(struct sim_checks *checks, struct check_partition *p,
     }
 }
 
+static void check_segment(struct sim_checks *checks, struct check_partition *p,
+                          const struct check_listing *listing, const struct remote_segment *segment)
+{
+    struct sim_object *object =
+        check_find_object(checks, &listing->partition, REMOTE_SEGMENT, segment->id);
+    if (object == NULL || (!object->verified && !is_intact(object, segment))) {
+        bad(checks, p, "PointerIsWhole: a segment is missing or damaged", segment->base_offset);
+    } else if (!object->verified) {
+        object->verified = true;
+        sim_tally(checks->world->report, "remote segments", 1);
+        check_batches(checks, p, segment, slice_of(object->bytes.data, segment->bytes));
+    }
+}
+
+/* Only compaction replaces segments. That the others stay is checked when objects are deleted. */
 static void check_segments(struct sim_checks *checks, struct check_partition *p,
                            const struct check_listing *listing)
 {
@@ -91,16 +106,8 @@ static void check_segments(struct sim_checks *checks, struct check_partition *p,
     int64_t covered = remote->start_offset;
     for (size_t i = 0; i < listing->count; i++) {
         const struct remote_segment *segment = &listing->segments[i];
-        struct sim_object *object =
-            check_find_object(checks, &listing->partition, REMOTE_SEGMENT, segment->id);
-        if (object == NULL || (!object->verified && !is_intact(object, segment))) {
-            bad(checks, p, "PointerIsWhole: a segment is missing or damaged", segment->base_offset);
-            return;
-        }
-        if (!object->verified) {
-            object->verified = true;
-            sim_tally(checks->world->report, "remote segments", 1);
-            check_batches(checks, p, segment, slice_of(object->bytes.data, segment->bytes));
+        if (p->compacted || segment->end_offset > p->copied.end) {
+            check_segment(checks, p, listing, segment);
         }
         covered = segment->base_offset <= covered ? max_i64(covered, segment->end_offset) : covered;
     }
