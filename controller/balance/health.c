@@ -139,9 +139,9 @@ bool balance_check_brokers(const struct balance_survey *s, struct balance_status
 
 /* ---- partitions ---- */
 
-static bool has_dead_replica(const struct balance_survey *s, struct balance_partition p)
+bool balance_has_dead_replica(const struct balance_survey *s, const struct metadata_partition *p)
 {
-    struct metadata_ids replicas = metadata_replicas(p.state);
+    struct metadata_ids replicas = metadata_replicas(p);
     for (size_t i = 0; i < replicas.count; i++) {
         if (balance_is_dead(s, replicas.items[i])) {
             return true;
@@ -156,7 +156,7 @@ static bool check_partition(const struct balance_survey *s, struct balance_parti
     struct metadata_ids replicas = metadata_replicas(p.state);
     if (p.state->leader == METADATA_NO_LEADER) {
         *lacking = p;
-        return has_dead_replica(s, p) ||
+        return balance_has_dead_replica(s, p.state) ||
                balance_set_status(status, BALANCE_OFFLINE, "%.*s-%" PRId32 " has no leader",
                                   SLICE_ARG(p.topic->name), p.index);
     }
@@ -220,7 +220,7 @@ static bool check_space(const struct balance_survey *s, struct balance_status *s
 void balance_explain_idle(const struct balance_survey *s, struct balance_partition lacking,
                           struct balance_status *status)
 {
-    if (lacking.topic != NULL && has_dead_replica(s, lacking)) {
+    if (lacking.topic != NULL && balance_has_dead_replica(s, lacking.state)) {
         const char *why = lacking.state->leader == METADATA_NO_LEADER
                               ? "it has no leader to copy from"
                           : balance_is_moving(lacking.state)

@@ -99,6 +99,8 @@ static inline bool balance_is_moving(const struct metadata_partition *p)
 
 /* ---- health.c ---- */
 
+bool balance_has_dead_replica(const struct balance_survey *s, const struct metadata_partition *p);
+
 /* Sets the state and the detail; returns false. */
 bool balance_set_status(struct balance_status *status, enum balance_state state, const char *fmt,
                         ...) PRINTF_LIKE(3, 4);
@@ -114,6 +116,12 @@ bool balance_check_partitions(const struct balance_survey *s, struct balance_par
 /* The status after a plan without moves. */
 void balance_explain_idle(const struct balance_survey *s, struct balance_partition lacking,
                           struct balance_status *status);
+
+/* ---- steps.c ---- */
+
+/* May its reassignment be cancelled? Never at the cost of records, whatever
+ * unclean.leader.election.enable allows. */
+bool balance_may_go_back(const struct metadata_partition *p, struct arena *arena);
 
 /* ---- plan.c ---- */
 

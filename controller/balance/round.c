@@ -72,6 +72,9 @@ static const char *why_cancel(const struct round *r, const struct metadata_move 
     if (!r->in->config.is_enabled) {
         return "craft.balancer.enable is false";
     }
+    if (!balance_may_go_back(move->partition, r->arena)) {
+        return NULL;
+    }
     struct balance_partition p = {move->topic, move->index, move->partition};
     struct metadata_ids adding = metadata_adding_replicas(move->partition);
     for (size_t i = 0; i < adding.count; i++) {
@@ -97,6 +100,9 @@ static void review_moves(struct round *r)
             continue;
         }
         r->own_count++;
+        /* One that waits for a dead broker must not take the place of a repair. */
+        r->out->status.running += move.partition->leader != METADATA_NO_LEADER ||
+                                  !balance_has_dead_replica(&r->survey, move.partition);
         const char *why = why_cancel(r, &move);
         if (why != NULL) {
             add_step(r, (struct balance_step){
@@ -105,7 +111,6 @@ static void review_moves(struct round *r)
                             .reason = decide_text(r->arena, "move cancelled: %s", why)});
         }
     }
-    r->out->status.running = (int32_t)r->own_count;
     if (r->out->step_count > 0 && moves_left(&r->balance->plan) == 0) {
         /* Brokers remove the files of a replica some time after it has left. */
         r->balance->plan_after_ms = r->in->now_ms;

@@ -59,16 +59,43 @@ static void begin(const struct decide_input *in, const struct balance_step *step
     explain(step, step->origin, step->target, out);
 }
 
-/* Never at the cost of records, whatever unclean.leader.election.enable allows. */
-static bool may_go_back(const struct decide_input *in, const struct metadata_move *move)
+bool balance_may_go_back(const struct metadata_partition *p, struct arena *arena)
 {
-    const struct metadata_partition *p = move->partition;
     struct metadata_ids adding = metadata_adding_replicas(p);
-    size_t staying = decide_ids_without(in->arena, metadata_isr(p), adding).count;
+    size_t staying = decide_ids_without(arena, metadata_isr(p), adding).count;
     if (p->isr_count > 0) {
         return staying > 0;
     }
-    return decide_ids_without(in->arena, metadata_elr(p), adding).count == p->elr_count;
+    return decide_ids_without(arena, metadata_elr(p), adding).count == p->elr_count;
+}
+
+static bool share_rack(const struct metadata_image *image, int32_t a, int32_t b)
+{
+    const struct metadata_broker *x = metadata_broker(image, a);
+    const struct metadata_broker *y = metadata_broker(image, b);
+    return x != NULL && y != NULL && slice_cmp(x->rack, y->rack) == 0;
+}
+
+/* A new replica that is in sync is not given up for a leaving one that is not: it replaces that one
+ * in move->origin, if possible one of its rack. */
+static void keep_copies(const struct metadata_image *image, struct metadata_move *move)
+{
+    struct metadata_ids isr = metadata_isr(move->partition);
+    struct metadata_ids adding = metadata_adding_replicas(move->partition);
+    struct metadata_ids removing = metadata_removing_replicas(move->partition);
+    for (size_t i = 0; i < adding.count; i++) {
+        int32_t *replaced = NULL;
+        for (size_t k = 0; k < move->origin.count; k++) {
+            int32_t id = move->origin.items[k];
+            if (metadata_ids_contain(removing, id) && !metadata_ids_contain(isr, id) &&
+                (replaced == NULL || share_rack(image, id, adding.items[i]))) {
+                replaced = &move->origin.items[k];
+            }
+        }
+        if (replaced != NULL && metadata_ids_contain(isr, adding.items[i])) {
+            *replaced = adding.items[i];
+        }
+    }
 }
 
 /* A move that cannot go back stays; with the balancer off it is left to end unthrottled. */
@@ -79,11 +106,13 @@ static void cancel(const struct decide_input *in, const struct balance_step *ste
     if (!metadata_move_is_running(in->image, step->mark, &move)) {
         return;
     }
+    keep_copies(in->image, &move);
     struct decide_change change = decide_change_begin(move.topic, move.index, move.partition);
     struct metadata_ids origin = metadata_list_ids(&move.origin);
     struct slice refusal;
     change.election = DECIDE_ELECT_PREFERRED;
-    if (may_go_back(in, &move) && decide_reassign(in, &change, origin, out, &refusal) == ERR_NONE) {
+    if (balance_may_go_back(move.partition, in->arena) &&
+        decide_reassign(in, &change, origin, out, &refusal) == ERR_NONE) {
         explain(step, metadata_replicas(move.partition), origin, out);
         unmark(in, step->mark, out);
     } else if (!balance_is_enabled(in->settings, in->image)) {

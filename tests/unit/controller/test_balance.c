@@ -402,6 +402,85 @@ START_TEST(moves_that_never_end_give_way_to_a_repair)
 }
 END_TEST
 
+/* As if the balancer had planned it. */
+static void begin_move(struct model *m, int32_t index, const char *target)
+{
+    struct metadata_replica_list from = {.count = partition(m, index)->replica_count};
+    struct metadata_replica_list to;
+    memcpy(from.items, metadata_replicas(partition(m, index)).items, from.count * sizeof(int32_t));
+    to.count = world_ids(target, to.items);
+    struct arena arena = {0};
+    take_step(m, &(struct balance_step){.kind = BALANCE_BEGIN,
+                                        .mark = metadata_move_name(m->topic, index, &arena),
+                                        .reason = slice_str("why"),
+                                        .topic_id = m->topic,
+                                        .index = index,
+                                        .origin = metadata_list_ids(&from),
+                                        .target = metadata_list_ids(&to)});
+    arena_fini(&arena);
+    ck_assert_uint_gt(partition(m, index)->adding_count, 0);
+}
+
+START_TEST(a_cancelled_move_keeps_a_new_replica_in_place_of_one_that_is_out_of_sync)
+{
+    for (int lost = 0; lost <= 1; lost++) {
+        struct model m;
+        init(&m, 6, 3, 1);
+        assign(&m, "1,2,3");
+        m.is_stalled = true;
+        begin_move(&m, 0, "1,5,6");
+        ck_assert_int_eq(world_alter_isr(&m.w, m.topic, 0, "1,2,3,6"), 0);
+        if (lost == 1) {
+            world_fence(&m.w, 2);
+            world_fence(&m.w, 3);
+        }
+        set(&m, DECIDE_DRAINED, "5");
+        run_round(&m);
+        ck_assert_int_eq(m.cancelled, 1);
+        ck_assert_str_eq(replicas(&m, 0), lost == 1 ? "1,2,6" : "1,2,3"); /* 3 and 6 share a rack */
+        ck_assert_uint_eq(partition(&m, 0)->isr_count, lost == 1 ? 2 : 3);
+        ck_assert_int_eq(count_moving(&m), 0);
+        fini(&m);
+    }
+}
+END_TEST
+
+START_TEST(a_move_that_cannot_go_back_does_not_hold_up_repairs)
+{
+    struct model m;
+    init(&m, 7, 0, 1);
+    assign(&m, "1,2;5,1");
+    m.is_stalled = true;
+    begin_move(&m, 0, "3,4");
+    ck_assert_int_eq(world_alter_isr(&m.w, m.topic, 0, "1,2,3"), 0);
+    world_fence(&m.w, 1);
+    world_fence(&m.w, 2);
+    set(&m, DECIDE_DRAINED, "4");
+    run(&m, 2 * DEAD);
+    ck_assert_int_eq(m.cancelled, 0);
+    ck_assert_int_eq(m.moved[1], 1);
+    fini(&m);
+}
+END_TEST
+
+START_TEST(a_move_whose_only_source_has_died_does_not_hold_up_repairs)
+{
+    struct model m;
+    init(&m, 3, 0, 1);
+    assign(&m, "3,1;1,3");
+    ck_assert_int_eq(world_alter_isr(&m.w, m.topic, 0, "3"), 0);
+    set(&m, "craft.balancer.max.moves", "1");
+    m.moves_max = 1;
+    begin_move(&m, 0, "2,1");
+    world_fence(&m.w, 3);
+    run(&m, DEAD);
+    run_until(&m, BALANCE_CANNOT_REPAIR);
+    ck_assert_str_eq(replicas(&m, 0), "2,1,3");
+    ck_assert_str_eq(replicas(&m, 1), "1,2");
+    fini(&m);
+}
+END_TEST
+
 /* ---- disks ---- */
 
 START_TEST(a_disk_that_fills_is_relieved_with_few_moves_and_nothing_returns)
@@ -570,6 +649,9 @@ int main(void)
         many_brokers_are_an_outage_until_they_are_unregistered,
         a_lost_rack_is_replaced_only_by_another_rack,
         moves_that_never_end_give_way_to_a_repair,
+        a_cancelled_move_keeps_a_new_replica_in_place_of_one_that_is_out_of_sync,
+        a_move_that_cannot_go_back_does_not_hold_up_repairs,
+        a_move_whose_only_source_has_died_does_not_hold_up_repairs,
         a_disk_that_fills_is_relieved_with_few_moves_and_nothing_returns,
         a_follower_that_a_full_disk_holds_back_does_not_stop_its_relief,
         no_disk_is_relieved_into_a_full_one_or_a_shared_rack};
