@@ -29,12 +29,15 @@ struct offsets_backup {
     struct metadata_object_id pruned; /* what is older has been deleted, but for one object */
     struct metadata_object_id keep;   /* the next deletion will do that for this one, */
     int64_t keep_offset;              /* when backup_offset has got here */
+    struct metadata_object_id spared; /* the newest before `keep` in the pages listed so far */
+    struct buf garbage;               /* the others, as struct remote_key */
 };
 
 static void destroy(struct offsets_backup *b)
 {
     buf_fini(&b->list);
     buf_fini(&b->body);
+    buf_fini(&b->garbage);
     mem_free(b);
 }
 
@@ -60,34 +63,61 @@ static void on_deleted(void *arg, struct objects_result *result)
     }
 }
 
+static void note_older(struct offsets_backup *b, struct remote_object object)
+{
+    if (remote_offsets_is_older(b->spared, object.id)) {
+        struct metadata_object_id newer = object.id;
+        object.id = b->spared;
+        b->spared = newer;
+    }
+    if (object.id.generation > 0 && b->garbage.len < OBJECTS_KEYS_MAX * sizeof(struct remote_key)) {
+        struct remote_key key = remote_key(&object);
+        buf_put(&b->garbage, &key, sizeof key);
+    }
+}
+
+static void delete_garbage(struct offsets_backup *b)
+{
+    const char *keys[OBJECTS_KEYS_MAX];
+    size_t count = b->garbage.len / sizeof(struct remote_key);
+    for (size_t i = 0; i < count; i++) {
+        keys[i] = ((const struct remote_key *)b->garbage.data)[i].text;
+    }
+    if (count == 0) {
+        b->pruned = b->keep;
+    } else {
+        b->request = objects_delete(b->broker->objects, keys, count, on_deleted, b);
+    }
+    buf_fini(&b->garbage);
+}
+
+static void list_page(struct offsets_backup *b, const char *page);
+
 static void on_listed(void *arg, struct objects_result *result)
 {
     struct offsets_backup *b = arg;
     if (!has_succeeded(b, result)) {
         return;
     }
-    const char *keys[OBJECTS_KEYS_MAX];
-    struct metadata_object_id newest = {0};
-    size_t newest_at = 0;
-    size_t count = 0;
-    for (size_t i = 0; i < result->count && count < OBJECTS_KEYS_MAX; i++) {
+    for (size_t i = 0; i < result->count; i++) {
         struct remote_object object;
-        if (!remote_key_parse(result->entries[i].key, &object) || object.kind != REMOTE_OFFSETS ||
-            !remote_offsets_is_older(object.id, b->keep)) {
-            continue;
+        if (remote_key_parse(result->entries[i].key, &object) && object.kind == REMOTE_OFFSETS &&
+            remote_offsets_is_older(object.id, b->keep)) {
+            note_older(b, object);
         }
-        if (remote_offsets_is_older(newest, object.id)) {
-            newest = object.id;
-            newest_at = count;
-        }
-        keys[count++] = result->entries[i].key;
     }
-    if (count <= 1) {
-        b->pruned = b->keep;
-        return;
+    if (result->next_page != NULL) {
+        list_page(b, result->next_page);
+    } else {
+        delete_garbage(b);
     }
-    keys[newest_at] = keys[--count];
-    b->request = objects_delete(b->broker->objects, keys, count, on_deleted, b);
+}
+
+static void list_page(struct offsets_backup *b, const char *page)
+{
+    struct remote_key prefix = remote_partition_prefix(&b->object.partition);
+    struct objects_listing listing = {.prefix = prefix.text, .page = page};
+    b->request = objects_list(b->broker->objects, &listing, on_listed, b);
 }
 
 static void maybe_prune(struct offsets_backup *b)
@@ -98,9 +128,9 @@ static void maybe_prune(struct offsets_backup *b)
         b->keep_offset = metadata_image_offset(b->broker->image);
     }
     if (!metadata_object_id_eq(b->keep, b->pruned) && archive->backup_offset >= b->keep_offset) {
-        struct remote_key prefix = remote_partition_prefix(&b->object.partition);
-        b->request = objects_list(b->broker->objects,
-                                  &(struct objects_listing){.prefix = prefix.text}, on_listed, b);
+        b->spared = (struct metadata_object_id){0};
+        buf_reset(&b->garbage);
+        list_page(b, NULL);
     }
 }
 

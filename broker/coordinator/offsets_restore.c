@@ -20,6 +20,7 @@ struct offsets_restore {
     void (*done)(struct shard_host *host);
     struct net_timer timer; /* the next step */
     struct objects_op *request;
+    struct remote_object newest; /* of the pages listed so far */
     bool has_warned;
     bool has_list;
     bool has_marked; /* the append under way has the marker */
@@ -62,27 +63,42 @@ static void on_downloaded(void *arg, struct objects_result *result)
     }
 }
 
+static void list_page(struct offsets_restore *r, const char *page);
+
 /* The newest object is the controller's, unless the partition has lost its log since. */
 static void on_listed(void *arg, struct objects_result *result)
 {
     struct offsets_restore *r = arg;
     int32_t generation = metadata_archive(r->broker->image)->generation;
-    struct remote_object newest = {0};
     r->request = NULL;
-    for (size_t i = 0; result->error == ERR_NONE && i < result->count; i++) {
-        struct remote_object object;
-        if (remote_key_parse(result->entries[i].key, &object) && object.kind == REMOTE_OFFSETS &&
-            object.id.generation == generation && remote_offsets_is_older(newest.id, object.id)) {
-            newest = object;
-        }
-    }
-    if (newest.id.generation == 0) {
-        retry(r,
-              result->error != ERR_NONE ? result->why : "this broker's store does not have them");
+    if (result->error != ERR_NONE) {
+        retry(r, result->why);
         return;
     }
-    r->request = objects_get(r->broker->objects, remote_key(&newest).text,
-                             (struct objects_range){0}, on_downloaded, r);
+    for (size_t i = 0; i < result->count; i++) {
+        struct remote_object object;
+        if (remote_key_parse(result->entries[i].key, &object) && object.kind == REMOTE_OFFSETS &&
+            object.id.generation == generation &&
+            remote_offsets_is_older(r->newest.id, object.id)) {
+            r->newest = object;
+        }
+    }
+    if (result->next_page != NULL) {
+        list_page(r, result->next_page);
+    } else if (r->newest.id.generation == 0) {
+        retry(r, "this broker's store does not have them");
+    } else {
+        r->request = objects_get(r->broker->objects, remote_key(&r->newest).text,
+                                 (struct objects_range){0}, on_downloaded, r);
+    }
+}
+
+static void list_page(struct offsets_restore *r, const char *page)
+{
+    struct remote_key prefix = remote_partition_prefix(&(struct remote_partition){
+        metadata_archive(r->broker->image)->id, r->host->log.topic_id, r->host->partition});
+    struct objects_listing listing = {.prefix = prefix.text, .page = page};
+    r->request = objects_list(r->broker->objects, &listing, on_listed, r);
 }
 
 static void download(struct offsets_restore *r)
@@ -91,10 +107,8 @@ static void download(struct offsets_restore *r)
         retry(r, "this broker has no object store");
         return;
     }
-    struct remote_key prefix = remote_partition_prefix(&(struct remote_partition){
-        metadata_archive(r->broker->image)->id, r->host->log.topic_id, r->host->partition});
-    r->request = objects_list(r->broker->objects, &(struct objects_listing){.prefix = prefix.text},
-                              on_listed, r);
+    r->newest = (struct remote_object){0};
+    list_page(r, NULL);
 }
 
 /* ---- writing ---- */

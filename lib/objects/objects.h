@@ -41,7 +41,7 @@ struct objects_result {
     struct buf body;                     /* get */
     const struct objects_entry *entries; /* list; in no promised order */
     size_t count;
-    const char *next_page; /* list; NULL: this was the last page */
+    const char *next_page; /* list; NULL: this was the last page. Others may be short or empty. */
 };
 
 /* Called once, never from within the call that began the operation. */

@@ -35,14 +35,15 @@ SINGLE_COPIES = {"offsets.topic.replication.factor": "1", "transaction.state.log
                  "transaction.state.log.replication.factor": "1"}
 
 
-def store_settings(store: str) -> dict[str, str]:
+def store_settings(store: str | list[str]) -> dict[str, str]:
     return dict(line.split("=", 1) for line in tiers.settings(store))
 
 
 class Nodes(External):
     """Brokers with these ids, of which the first is the controller too."""
 
-    def __init__(self, name: str, store: str, ids: list[int], extra: dict[str, str]) -> None:
+    def __init__(self, name: str, store: str | list[str], ids: list[int],
+                 extra: dict[str, str]) -> None:
         super().__init__()
         self.dir = os.path.join(DIR, name)
         shutil.rmtree(self.dir, ignore_errors=True)
@@ -93,7 +94,7 @@ class Nodes(External):
 
 
 @contextmanager
-def nodes(name: str, store: str, ids: list[int], **settings: str) -> Iterator[Nodes]:
+def nodes(name: str, store: str | list[str], ids: list[int], **settings: str) -> Iterator[Nodes]:
     made = Nodes(name, store, ids, {key.replace("_", "."): v for key, v in settings.items()})
     try:
         for node in made.members:
@@ -131,10 +132,17 @@ def wait_for_backup(cluster: Cluster) -> None:
     wait_for(lambda: state(cluster)["CopiedUpToMs"] > now_ms, 60, "a backup has all records")
 
 
-def wait_for_offsets(cluster: Cluster, store: str, generation: int) -> None:
+def offsets_keys(store: str | MockS3) -> list[str]:
+    if isinstance(store, str):
+        return tiers.keys(store, ".offsets")
+    with store.lock:
+        return [key for key in store.objects if key.endswith(".offsets")]
+
+
+def wait_for_offsets(cluster: Cluster, store: str | MockS3, generation: int) -> None:
     """Until the offsets that groups have committed so far are in the store."""
     def uploaded(partition: int, end: int) -> bool:
-        names = [key.split("/")[-2:] for key in tiers.keys(store, ".offsets")]
+        names = [key.split("/")[-2:] for key in offsets_keys(store)]
         return any(int(index) == partition and name.startswith(f"{generation}-") and
                    int(name[-24:-8], 16) >= end for index, name in names)
     for partition in range(3):
@@ -284,6 +292,24 @@ def all_disks_are_destroyed_under_load() -> None:
         assert "retention.ms" in at(new, "topic", "configs", topic)[0]
         wait_for(lambda: {key.split("/")[0] for key in tiers.keys(old.store)} == {archive}, 60,
                  "the new cluster's own archive is gone")
+
+
+@case
+def offsets_are_pruned_and_restored_when_pages_of_listings_are_short() -> None:
+    s3 = MockS3()
+    s3.page_size = 1  # S3 may end a page early, as it does among many delete markers
+    with nodes("paged-old", s3.settings(), [1]) as old:
+        archive = archive_of(old)
+        topic = tiers.new_topic(old, "paged", replicas=1)
+        fill(old, topic, range(5))
+        for offset in (1, 2, 3):
+            commit(old, "reader", topic, offset)
+            wait_for_offsets(old, s3, 1)
+        wait_for(lambda: len(offsets_keys(s3)) == 2, 60, "the oldest offsets are deleted")
+        wait_for_backup(old)
+    with nodes("paged-new", s3.settings(), [1]) as new:
+        restore(new, archive)
+        assert committed(new, "reader", topic, 1) == [3]
 
 
 # ---- generations ----
