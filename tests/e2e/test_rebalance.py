@@ -233,6 +233,19 @@ def a_move_that_somebody_gives_up_is_not_called_done(cluster: Cluster) -> None:
 
 
 @case
+def a_drain_that_is_cancelled_is_undone(cluster: Cluster) -> None:
+    def drained() -> Any:
+        return json.loads(at(cluster, "rebalance", "status", "--format", "json")[0])[
+            "drainedBrokers"]
+    topic = moving_to_3(cluster, cluster.stop)
+    at(cluster, "config", "set", "defaults", "craft.drained.brokers=1,2")
+    assert "broker 2 is being drained" in at(cluster, "rebalance", "plan")[1]
+    at(cluster, "rebalance", "cancel")
+    assert drained() == [1], f"{topic}-0 was leaving broker 2"
+    at(cluster, "broker", "drain", "1", "--undo")
+
+
+@case
 def a_move_can_be_turned_round_on_its_way(cluster: Cluster) -> None:
     topic = moving_to_3(cluster, cluster.stop)
     place(cluster, topic, {0: [1, 2]})

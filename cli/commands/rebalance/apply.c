@@ -77,6 +77,7 @@ static void cancel(struct cli *cli)
     }
     carry_complain(cli, &moves, ERR_NO_REASSIGNMENT_IN_PROGRESS); /* it has ended meanwhile */
     throttle_clear(cli);
+    drained_undo_cancelled(cli, response, &moves);
     printf("%" PRId32 " moves are given up, throttles are taken away\n", cancelled);
 }
 

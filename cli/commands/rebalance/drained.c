@@ -1,6 +1,7 @@
 /* Drained brokers; see drained.h. */
 #include "cli/commands/rebalance/drained.h"
 
+#include "cli/client/admin/reassignments.h"
 #include "cli/client/ask.h"
 #include "metadata/record/record.h"
 #include "metadata/settings/config_change.h"
@@ -74,6 +75,17 @@ static bool is_target(const struct parts *moves, int32_t id)
     return false;
 }
 
+/* `cause` follows "broker N". */
+static void undo(struct cli *cli, int32_t id, const char *cause)
+{
+    enum err e = drained_set(cli, id, false);
+    if (e == ERR_NONE) {
+        cli_say(cli, "broker %" PRId32 " %s, so it is no longer drained", id, cause);
+    } else {
+        cli_say(cli, "broker %" PRId32 " %s, but stays in " SETTING ": %s", id, cause, err_name(e));
+    }
+}
+
 void drained_undo_for(struct cli *cli, const struct parts *moves)
 {
     const struct wire_describe_brokers_response *response = drained_ask(cli);
@@ -83,15 +95,36 @@ void drained_undo_for(struct cli *cli, const struct parts *moves)
             continue;
         }
         cluster_ask(cli, NULL, 0);
-        if (drained_has_replicas(cli, id)) {
-            continue;
+        if (!drained_has_replicas(cli, id)) {
+            undo(cli, id, "gets replicas");
         }
-        enum err e = drained_set(cli, id, false);
-        if (e == ERR_NONE) {
-            cli_say(cli, "broker %" PRId32 " gets replicas, so it is no longer drained", id);
-        } else {
-            cli_say(cli, "broker %" PRId32 " gets replicas, but stays in " SETTING ": %s", id,
-                    err_name(e));
+    }
+}
+
+static bool was_losing(const struct wire_list_partition_reassignments_response *running,
+                       const struct parts *cancelled, int32_t id)
+{
+    for (int32_t i = 0; i < cancelled->count; i++) {
+        const struct part *part = &cancelled->items[i];
+        struct reassignment_move move;
+        if (part->error == ERR_NONE &&
+            reassignments_find(running, part->topic, part->partition, &move) &&
+            move_plan_contains(move.removing.ids, move.removing.count, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void drained_undo_cancelled(struct cli *cli,
+                            const struct wire_list_partition_reassignments_response *running,
+                            const struct parts *cancelled)
+{
+    const struct wire_describe_brokers_response *response = drained_ask(cli);
+    for (int32_t i = 0; response != NULL && i < response->brokers_count; i++) {
+        int32_t id = response->brokers[i].broker_id;
+        if (response->brokers[i].is_drained && was_losing(running, cancelled, id)) {
+            undo(cli, id, "keeps its replicas");
         }
     }
 }

@@ -21,4 +21,10 @@ bool drained_has_replicas(struct cli *cli, int32_t id);
 /* Undoes the completed drain of each broker that is a target of these moves. */
 void drained_undo_for(struct cli *cli, const struct parts *moves);
 
+/* Undoes the drain of each broker that one of the `cancelled` moves was leaving. `running` is the
+ * list from before they were cancelled. */
+void drained_undo_cancelled(struct cli *cli,
+                            const struct wire_list_partition_reassignments_response *running,
+                            const struct parts *cancelled);
+
 #endif

@@ -63,6 +63,20 @@ static bool takes_none(struct cli *cli, const struct survey_choice *choice,
              (choice->drained != SURVEY_NOBODY || drained_has_replicas(cli, broker->broker_id))));
 }
 
+/* Else a cluster in which a drain was interrupted would be called even, without a reason. */
+static void name_draining(struct cli *cli, const struct wire_describe_brokers_response *marks)
+{
+    for (int32_t i = 0; marks != NULL && i < marks->brokers_count; i++) {
+        int32_t id = marks->brokers[i].broker_id;
+        if (marks->brokers[i].is_drained && drained_has_replicas(cli, id)) {
+            cli_say(cli,
+                    "broker %" PRId32 " is being drained and gets no replicas; `craft broker drain "
+                    "%" PRId32 " --undo` ends that",
+                    id, id);
+        }
+    }
+}
+
 /* Those that may get something come first. */
 static void add_brokers(struct cli *cli, const struct survey_choice *choice,
                         const struct wire_describe_cluster_response *response,
@@ -71,6 +85,9 @@ static void add_brokers(struct cli *cli, const struct survey_choice *choice,
     int32_t count;
     const int32_t *chosen = read_ids(cli, response, choice->brokers, &count);
     const struct wire_describe_brokers_response *marks = drained_ask(cli);
+    if (choice->drained == SURVEY_NOBODY) {
+        name_draining(cli, marks);
+    }
     struct move_broker *brokers =
         ARENA_ARRAY(&cli->arena, (size_t)response->brokers_count + 1, struct move_broker);
     plan->brokers = brokers;
