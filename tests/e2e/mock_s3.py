@@ -49,6 +49,8 @@ def error(status: int, code: str, **fields: str) -> Response:
 # Responses that are sent in place of doing what was requested.
 REFUSALS = {
     "slow down": error(503, "SlowDown", Message="Please reduce your request rate."),
+    "throttled": error(400, "ThrottlingException"),
+    "throttled by KMS": error(400, "KMS.ThrottlingException"),
     "internal error": error(500, "InternalError"),
     "access denied": error(403, "AccessDenied"),
     "not implemented": error(501, "NotImplemented"),

@@ -98,7 +98,8 @@ def transient_faults_are_retried() -> None:
     s3 = MockS3()
     body = bytes(range(256)) * 9
     with Store(s3.settings()) as store:
-        for fault in ("slow down", "200 with an error", "web server", "reset", "damaged upload"):
+        for fault in ("slow down", "200 with an error", "web server", "reset", "damaged upload",
+                      "throttled", "throttled by KMS"):
             s3.objects.clear()
             s3.inject(fault)
             store.put("k", body)
@@ -187,7 +188,9 @@ def bad_settings_are_refused_at_startup() -> None:
     for pair in ("endpoint=127.0.0.1:9", f"endpoint={s3.url}/bkt", "bucket=s3://b", "bucket=",
                  "endpoint=http://a:s3cret@127.0.0.1", "endpoint=http://127.0.0.1:99999",
                  "addressing=virtual", "secret.access.key=", "secret.access.key=s3cret two",
-                 "ca.file=/nonexistent", "proxy=s3cret"):
+                 "ca.file=/nonexistent", "proxy=s3cret", "proxy=http://127.0.0.1",
+                 f"proxy=http://127.0.0.1:{s3.port}/s3cret@127.0.0.1:{s3.port}",
+                 f"proxy=http://a:s3cret@b@127.0.0.1:{s3.port}"):
         said = Store([*s3.settings(), S3 + pair]).refusal()
         assert S3 + pair.split("=")[0] in said and "s3cret" not in said, said
     for pair, words in (("craft.remote.prefix=a/../b", "craft.remote.prefix"),
@@ -208,7 +211,8 @@ def only_the_setting_names_a_proxy() -> None:
     keys = {"AWS_ACCESS_KEY_ID": mock_s3.KEY_ID, "AWS_SECRET_ACCESS_KEY": mock_s3.SECRET + "\n"}
     with Store(s3.settings(False), http_proxy=proxy.url, ALL_PROXY=proxy.url, **keys) as store:
         store.put("direct", b"")
-    with Store([*s3.settings(), f"{S3}proxy={proxy.url}"], no_proxy="*") as store:
+    with Store([*s3.settings(), f"{S3}proxy=http://a:p%40ss@127.0.0.1:{proxy.port}/"],
+               no_proxy="*") as store:
         store.put("by-proxy", b"")
     assert list(s3.objects) == ["direct"] and proxy.requests == [("PUT", s3.url + "/bkt/by-proxy")]
 

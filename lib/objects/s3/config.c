@@ -114,12 +114,30 @@ static enum err read_bucket(const struct reading *r)
     return ERR_NONE;
 }
 
+/* libcurl would take the user for the host if the password has a '/', guess a missing port, and
+ * repeat a malformed URL in its error. */
+static bool is_proxy(const struct reading *r, const char *text)
+{
+    if (!s3_is_token(text) || strncmp(text, "http://", strlen("http://")) != 0) {
+        return false;
+    }
+    text += strlen("http://");
+    size_t user_len = strcspn(text, "@/?#");
+    const char *host = text[user_len] == '@' ? text + user_len + 1 : text;
+    const char *port = strrchr(host, ':');
+    struct url url;
+    return port != NULL && strchr(port, ']') == NULL &&
+           parse_url(r, arena_printf(r->arena, "http://%s", host), &url) && url.path[0] == '\0';
+}
+
 static enum err read_connection(const struct reading *r)
 {
     struct s3_config *c = r->config;
     c->proxy = value_of(r, S3_SETTING("proxy"), NULL);
-    if (c->proxy != NULL && strncmp(c->proxy, "http://", strlen("http://")) != 0) {
-        return refuse(r, S3_SETTING("proxy"), "must be http://[USER:PASSWORD@]HOST:PORT");
+    if (c->proxy != NULL && !is_proxy(r, c->proxy)) {
+        return refuse(r, S3_SETTING("proxy"),
+                      "must be http://[USER:PASSWORD@]HOST:PORT, with any of @/?# in the user and "
+                      "the password percent-encoded");
     }
     c->ca_file = value_of(r, S3_SETTING("ca.file"), NULL);
     if (c->ca_file == NULL) {

@@ -71,6 +71,7 @@ static const struct known_error {
     {"InvalidAccessKeyId", ERR_CONFIG, S3_KEYS_REJECTED, CHECK_KEYS},
     {"InvalidRegion", ERR_CONFIG, S3_NO_ADVICE, CHECK_REGION},
     {"InvalidToken", ERR_CONFIG, S3_KEYS_REJECTED, "check the session token"},
+    {"KMS.ThrottlingException", ERR_IO, S3_NO_ADVICE, NULL},
     {"NoSuchBucket", ERR_CONFIG, S3_NO_ADVICE,
      "create the bucket, or check craft.remote.s3.bucket"},
     {"OperationAborted", ERR_IO, S3_NO_ADVICE, NULL},
@@ -80,6 +81,7 @@ static const struct known_error {
     {"SignatureDoesNotMatch", ERR_CONFIG, S3_KEYS_REJECTED,
      "the secret key is wrong, or a proxy changes requests"},
     {"SlowDown", ERR_IO, S3_NO_ADVICE, NULL},
+    {"ThrottlingException", ERR_IO, S3_NO_ADVICE, NULL},
     {"TokenRefreshRequired", ERR_CONFIG, S3_KEYS_EXPIRED, "the temporary keys have expired"},
 };
 
