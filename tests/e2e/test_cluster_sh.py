@@ -119,6 +119,8 @@ def overrides_reach_the_nodes_and_are_remembered():
     with open(os.path.join(cluster.dir, "broker-1.properties")) as properties:
         text = properties.read()
     assert "num.partitions=7\n" in text and "craft.remote.directory=" in text
+    for name in ("broker-1.properties", "cluster.conf"):  # an override may be a secret
+        assert os.stat(os.path.join(cluster.dir, name)).st_mode & 0o077 == 0, name
     cluster.stop()
 
 

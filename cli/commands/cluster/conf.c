@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/uuid.h"
@@ -282,6 +283,16 @@ static const char *first_voters(const struct local *l)
     return list;
 }
 
+void local_write_private(const struct local *l, const char *path, struct slice text)
+{
+    mode_t before = umask(S_IRWXG | S_IRWXO);
+    enum err e = store_fs_write_file(store_fs_posix(), path, text, false);
+    (void)umask(before);
+    if (e != ERR_NONE) {
+        cli_fail(l->cli, "%s: %s", path, strerror(errno));
+    }
+}
+
 static void write_conf(struct local *l, const char *formatted)
 {
     const char *id = local_remembered(l, "cluster-id");
@@ -299,9 +310,7 @@ static void write_conf(struct local *l, const char *formatted)
         buf_printf(&text, "override=%s\n", *at);
     }
     const char *path = arena_printf(&l->cli->arena, "%s/cluster.conf", l->dir);
-    if (store_fs_write_file(store_fs_posix(), path, buf_slice(&text), false) != ERR_NONE) {
-        cli_fail(l->cli, "%s: %s", path, strerror(errno));
-    }
+    local_write_private(l, path, buf_slice(&text));
     l->conf = arena_dup(&l->cli->arena, buf_slice(&text));
     buf_fini(&text);
 }

@@ -105,6 +105,9 @@ const char *local_addresses(const struct local *l, bool of_controllers);
 /* Where its pages are, with --console (daemon/pages.h). */
 const char *local_pages(const struct local *l, const struct local_node *node);
 
+/* Writes a file that only its owner can read, as an override may be a secret (conf.c). */
+void local_write_private(const struct local *l, const char *path, struct slice text);
+
 /* Writes NODE.properties (properties.c). */
 void local_write_properties(struct local *l, const struct local_node *node);
 

@@ -99,8 +99,6 @@ void local_write_properties(struct local *l, const struct local_node *node)
     for (const char **at = l->overrides; *at != NULL; at++) {
         buf_printf(&text, "%s\n", *at);
     }
-    if (store_fs_write_file(store_fs_posix(), path, buf_slice(&text), false) != ERR_NONE) {
-        cli_fail(l->cli, "%s: %s", path, strerror(errno));
-    }
+    local_write_private(l, path, buf_slice(&text));
     buf_fini(&text);
 }
