@@ -2,6 +2,8 @@
  * that are too small, and rounds that are given up. */
 #include "remote/compact.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "base/prng.h"
 #include "tests/unit/unit.h"
@@ -39,6 +41,8 @@ struct world {
     int64_t now_ms;
     int64_t value_seen_ms[KEYS]; /* when a consumer last got a value of the key */
     int uploads;
+    bool has_no_model;
+    struct clean_producer active; /* of no producer if `retry_from` is 0 */
 };
 
 /* ---- writing the log ---- */
@@ -338,6 +342,11 @@ static void run_round(struct world *w, struct round round)
                   .secret = {1, 2, 3}},
         .segment_bytes = round.segment_bytes,
         .period_ms = round.period_ms};
+    if (w->active.retry_from > 0) {
+        options.clean.take_producers = MEM_NEW(struct clean_producer);
+        *options.clean.take_producers = w->active;
+        options.clean.producers_count = 1;
+    }
     struct remote_compaction *c = remote_compaction_new(&options);
     const struct stored *s = NULL;
     struct remote_compaction_step step = remote_compaction_step(c);
@@ -357,7 +366,9 @@ static void run_round(struct world *w, struct round round)
             struct remote_compacted output;
             ck_assert_int_eq(remote_compaction_seal(c, &output), ERR_NONE);
             commit(w, &output);
-            (void)check(w);
+            if (!w->has_no_model) {
+                (void)check(w);
+            }
             round.outputs--;
         }
     }
@@ -435,6 +446,85 @@ START_TEST(segments_of_different_periods_are_not_merged)
 }
 END_TEST
 
-UNIT_MAIN("compact", consumers_see_the_model_after_every_commit,
+/* The headers of the only segment's batches. */
+static size_t list_batches(const struct world *w, struct wire_batch out[OFFSETS_MAX])
+{
+    const struct stored *s = &w->segments[0];
+    size_t count = 0;
+    ck_assert_uint_eq(w->count, 1);
+    for (size_t at = 0; at < s->segment.bytes; at += out[count++].bytes.len) {
+        size_t size = wire_batch_size(slice_of(s->object.data + at, WIRE_BATCH_PREFIX));
+        ck_assert_int_eq(wire_batch_parse(slice_of(s->object.data + at, size), &out[count]),
+                         ERR_NONE);
+    }
+    return count;
+}
+
+static struct world *world_of_one_segment(void)
+{
+    struct world *w = MEM_NEW(struct world);
+    w->has_no_model = true;
+    w->count = w->copied = 1;
+    return w;
+}
+
+/* Six keys are written three times, the last time in one compressed message. */
+START_TEST(old_formats_are_compacted)
+{
+    static struct wire_batch batches[OFFSETS_MAX];
+    for (int magic = 0; magic < 2; magic++) {
+        struct world *w = world_of_one_segment();
+        struct stored *s = &w->segments[0];
+        char path[128];
+        (void)snprintf(path, sizeof path,
+                       "tests/unit/store/fixtures/old-formats/v%d-keys-0/%020d.log", magic, 0);
+        FILE *file = fopen(path, "rb");
+        ck_assert_ptr_nonnull(file);
+        s->object.len = fread(buf_room(&s->object, 1 << 20), 1, 1 << 20, file);
+        ck_assert_int_eq(fclose(file), 0);
+        s->segment.end_offset = 18;
+        seal(w, s);
+        run_round(w, whole);
+        ck_assert_uint_eq(list_batches(w, batches), 1);
+        ck_assert_int_eq(batches[0].base_offset, 12);
+        ck_assert_int_eq(batches[0].record_count, 6);
+        world_free(w);
+    }
+}
+END_TEST
+
+/* A replica that gets them back by a recall must recognize a retry. */
+START_TEST(the_last_batches_of_an_active_producer_stay_as_empty_ones)
+{
+    static struct wire_batch batches[OFFSETS_MAX];
+    struct world *w = world_of_one_segment();
+    struct stored *s = &w->segments[0];
+    for (int offset = 0; offset < 4; offset++) {
+        struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+        struct wire_builder builder;
+        options.base_offset = offset;
+        options.producer_id = offset < 3 ? 7 : 8;
+        options.base_sequence = offset;
+        wire_builder_init(&builder, &options, &s->object);
+        wire_builder_add(&builder,
+                         &(struct wire_record){.key = slice_str("k"), .value = slice_str("v")});
+        (void)wire_builder_finish(&builder);
+    }
+    s->segment.end_offset = 4;
+    seal(w, s);
+    w->active = (struct clean_producer){.id = 7, .retry_from = 1};
+    run_round(w, whole);
+    ck_assert_uint_eq(list_batches(w, batches), 3);
+    for (int i = 0; i < 3; i++) {
+        ck_assert_int_eq(batches[i].base_sequence, i + 1);
+        ck_assert_int_eq(batches[i].record_count, i == 2);
+    }
+    world_free(w);
+}
+END_TEST
+
+UNIT_MAIN("compact", old_formats_are_compacted,
+          the_last_batches_of_an_active_producer_stay_as_empty_ones,
+          consumers_see_the_model_after_every_commit,
           segments_that_lose_nothing_are_not_written_again,
           segments_of_different_periods_are_not_merged)
