@@ -37,7 +37,7 @@ static enum err report_missing(const struct broker_tiered *tiered)
         return ERR_BUSY;
     }
     objects_report_damage(tiered->broker->objects,
-                          "the store has no claim of this cluster: this broker's settings name "
+                          "the store lacks the cluster's claim: this broker's settings name "
                           "another store than the controllers', or it was emptied");
     return ERR_CONFIG;
 }
