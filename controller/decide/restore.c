@@ -107,9 +107,11 @@ static enum err add_topic(struct restore *r, const struct old_topic *topic)
 
 static bool stops_copying(struct metadata_config_entry setting)
 {
-    bool is_true = settings_list_has(setting.value, "true");
-    return slice_eq_str(setting.name,
-                        is_true ? "remote.log.copy.disable" : "remote.storage.enable");
+    if (!settings_list_has(setting.value, "true")) {
+        return slice_eq_str(setting.name, "remote.storage.enable");
+    }
+    return slice_eq_str(setting.name, "remote.log.copy.disable") ||
+           slice_eq_str(setting.name, "craft.remote.recall");
 }
 
 static struct old_topic old_topic_of(const struct metadata_image *image,
@@ -321,6 +323,35 @@ static void describe_backup(struct restore *r, const struct decide_backup *backu
     }
 }
 
+static bool has_retention(const struct metadata_image *image, struct slice topic)
+{
+    return !slice_is_null(metadata_config_get(image, METADATA_CONFIG_TOPIC, topic,
+                                              slice_str("retention.ms"))) ||
+           !slice_is_null(metadata_config_get(image, METADATA_CONFIG_BROKER, slice_str(""),
+                                              slice_str("log.retention.ms")));
+}
+
+/* The old brokers' files are not in the backup. */
+static void warn_of_retention(struct restore *r)
+{
+    const struct wire_restore_archive_response *response = r->response;
+    struct slice example = SLICE_NULL;
+    int32_t count = 0;
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        if (response->topics[i].bytes > 0 && !has_retention(r->from, response->topics[i].name)) {
+            example = response->topics[i].name;
+            count++;
+        }
+    }
+    if (count > 0) {
+        warn(r, decide_text(r->in->arena,
+                            "Some tiered topics have no retention.ms (%" PRId32 ", such as %.*s). "
+                            "These brokers' log.retention.* (seven days by default) applies to "
+                            "them at once, and deletes older records from the archive for good.",
+                            count, SLICE_ARG(example)));
+    }
+}
+
 static enum err add_cluster(struct restore *r, const struct decide_backup *backup)
 {
     decision_add(r->out, METADATA_RECORD_ARCHIVE)->archive =
@@ -335,6 +366,7 @@ static enum err add_cluster(struct restore *r, const struct decide_backup *backu
     }
     add_unchanged(r);
     describe_backup(r, backup);
+    warn_of_retention(r);
     return ERR_NONE;
 }
 

@@ -159,6 +159,53 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
 }
 END_TEST
 
+START_TEST(a_topic_that_would_get_the_default_retention_is_named)
+{
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 1);
+    init(&w, (struct uuid){2, 2000}, 7, 1);
+    world_topic(&old, "untiered", "1");
+    apply(&old, pointer(world_topic(&old, "years", "1"), 0));
+    const struct wire_restore_archive_response *plan = restore(&w, &old, true);
+    const char *words = "no retention.ms (1, such as years)";
+    ck_assert_int_eq(plan->warnings_count, 1);
+    ck_assert_ptr_nonnull(
+        memmem(plan->warnings[0].data, plan->warnings[0].len, words, strlen(words)));
+    apply(&old,
+          (struct metadata_record){METADATA_RECORD_CONFIG,
+                                   .config = {METADATA_CONFIG_BROKER, slice_str(""),
+                                              slice_str("log.retention.ms"), slice_str("-1")}});
+    ck_assert_int_eq(restore(&w, &old, true)->warnings_count, 0);
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+START_TEST(no_time_is_stated_for_a_topic_whose_recall_has_stopped_its_copies)
+{
+    enum { TIERED = 1, UNTIL_COPYING_STOPPED = 2 };
+    struct world old;
+    struct world w;
+    struct archive_progress p = {0};
+    init(&old, OLD_ARCHIVE, 1, 1);
+    init(&w, (struct uuid){2, 2000}, 7, 1);
+    apply(&old, pointer(world_topic(&old, "t", "1"), 0));
+    world_config(&old, "t", "remote.storage.enable", "true");
+    world_config(&old, "t", "craft.remote.recall", "true");
+    ck_assert_int_eq(restore(&w, &old, true)->topics[0].coverage, UNTIL_COPYING_STOPPED);
+    archive_progress_follow(&p, old.image);
+    archive_progress_report(&p, 1, metadata_image_offset(old.image), 800);
+    world_config(&old, "t", "craft.remote.recall", "false");
+    ck_assert_int_eq(restore(&w, &old, true)->topics[0].coverage, TIERED);
+    archive_progress_follow(&p, old.image);
+    ck_assert_int_eq(archive_progress_time_ms(&p, 900), -1);
+    archive_progress_clear(&p);
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
 /* Adds a tiered topic of so many partitions. */
 static void add_large_topic(struct world *w, const char *name, int32_t partitions)
 {
@@ -258,6 +305,8 @@ START_TEST(a_report_from_before_tiering_or_an_election_does_not_count)
 END_TEST
 
 UNIT_MAIN("restore", a_cluster_that_was_used_is_refused, a_cluster_comes_back_on_other_brokers,
+          a_topic_that_would_get_the_default_retention_is_named,
+          no_time_is_stated_for_a_topic_whose_recall_has_stopped_its_copies,
           what_the_log_cannot_take_at_once_is_refused,
           one_of_several_deleted_topics_is_named_by_its_id,
           a_report_from_before_tiering_or_an_election_does_not_count)
