@@ -106,6 +106,7 @@ void controller_archive_start(struct controller_archive *a)
     a->active = true;
     a->id = UUID_ZERO;
     a->purge_due_ms = 0;
+    a->known_ms = net_wall_ms(a->runner.loop);
     a->backups = (struct archive_backups){
         .copied_up_to_ms = -1, .restorable_ms = -1, .confirmed_ms = net_now_ms(a->runner.loop)};
     controller_archive_committed(a);
@@ -192,10 +193,7 @@ void controller_archive_gather(const struct controller_archive *a, struct metric
     const struct metadata_archive *archive = metadata_archive(a->progress.image);
     double *row = metrics_row(metrics_sheet(page, METRICS, ARRAY_LEN(METRICS)));
     row[BACKUP_AGE] = (double)(net_now_ms(a->runner.loop) - a->backups.confirmed_ms) / 1000;
-    if (a->backups.restorable_ms >= 0) {
-        row[RESTORE_LAG] =
-            (double)max_i64(net_wall_ms(a->runner.loop) - a->backups.restorable_ms, 0) / 1000;
-    }
+    row[RESTORE_LAG] = (double)max_i64(net_wall_ms(a->runner.loop) - a->known_ms, 0) / 1000;
     row[FAILING] = a->problem != NULL;
     row[SUPERSEDED] = archive != NULL && archive->superseded;
     row[FOREIGN] = (double)a->foreign_keys;

@@ -69,6 +69,9 @@ static void delete_old_backups(struct archive_task *task)
         }
     }
     backups->restorable_ms = r->header.copied_up_to_ms;
+    if (backups->restorable_ms >= 0) {
+        r->owner->known_ms = backups->restorable_ms;
+    }
     backups->confirmed_ms = net_now_ms(task->runner->loop);
     archive_delete(task, keys, count, archive_task_finish);
 }

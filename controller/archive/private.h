@@ -36,7 +36,8 @@ struct controller_archive {
 
     bool active;
     struct net_timer timer; /* the next backup */
-    int64_t began_ms;       /* of the last one; monotonic */
+    int64_t known_ms; /* wall: the last restorable_ms that was known, or the leadership's start */
+    int64_t began_ms; /* of the last one; monotonic */
     struct archive_progress progress;
     struct archive_backups backups;
     char *problem; /* why the last backup has failed; NULL: it has not */

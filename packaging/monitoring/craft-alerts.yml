@@ -162,6 +162,13 @@ groups:
         annotations:
           summary: "the last metadata backup is {{ $value | humanizeDuration }} old"
           action: "craft doctor; until then no object is deleted, and a restore lacks the latest changes"
+      - alert: CraftRestoreBehind
+        expr: craft_archive_restore_lag_seconds > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a restore could lose the records of the last {{ $value | humanizeDuration }}"
+          action: "craft doctor; look for offline partitions and open transactions. With remote.copy.lag.* raise the limit here"
       - alert: CraftArchiveSuperseded
         expr: craft_archive_superseded > 0
         for: 1m

@@ -504,6 +504,20 @@ def the_controller_keeps_its_archive_tidy() -> None:
 
 
 @case
+def the_restore_lag_grows_while_a_new_controller_knows_no_time() -> None:
+    with nodes("lag", tiers.new_store(), [1, 2]) as cluster:
+        at(cluster, "topic", "create", "orphan", "--assignment", "2", "--config",
+           "remote.storage.enable=true")
+        wait_for_backup(cluster)
+        cluster.members.pop().stop()
+        cluster.members[0].stop()
+        cluster.members[0].start()
+        cluster.wait_until_serving()
+        wait_for(lambda: cluster.metric("craft_archive_restore_lag_seconds") > 1, 60, "the lag")
+        assert state(cluster)["CopiedUpToMs"] == -1
+
+
+@case
 def a_missing_store_is_reported_and_stops_nothing() -> None:
     store = os.path.join(tiers.new_store(), "missing")
     with nodes("missing", store, [1]) as cluster:

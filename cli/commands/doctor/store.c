@@ -30,7 +30,7 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
         f->text =
             arena_printf(arena, "%" PRId64 " bytes wait for %.*s, the oldest for %" PRId64 " s",
                          s->copy_lag_bytes, SLICE_ARG(s->store_name), s->copy_lag_ms / 1000);
-        f->advice = "a restore would lose them. Is the store slow, or "
+        f->advice = "a restore would lose them. Is the store slow, a transaction open, or "
                     "remote.log.manager.copy.max.bytes.per.second too low?";
     } else if (s->foreign_keys > 0) {
         f->verdict = DOCTOR_DOUBTFUL;
