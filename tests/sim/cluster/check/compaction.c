@@ -139,6 +139,14 @@ enum check_need sim_check_need(const struct check_partition *p, int64_t offset)
 
 /* ---- replicas ---- */
 
+/* Before a gap that compaction has left, a batch may be older than its arrival. */
+static int64_t expiry_base_ms(const struct broker_server_partition *view, const struct producer *p)
+{
+    bool is_before_gap = p->batches_count > 0 && p->batches[p->batches_count - 1].last_offset <
+                                                     view->producers->compacted_below;
+    return is_before_gap ? min_i64(p->last_used_ms, p->timestamp_ms) : p->last_used_ms;
+}
+
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
  * follower that has copied such a batch forgets the producer, by its age, before it leads. */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
@@ -150,8 +158,7 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
     for (int i = 0; i < p->model->producer_count; i++) {
         const struct producer_batch *last = &p->model->producers[i];
         const struct producer *known = producers_find(view->producers, last->producer_id);
-        if (known == NULL ||
-            (may_expire && min_i64(known->last_used_ms, known->timestamp_ms) < expired_before_ms)) {
+        if (known == NULL || (may_expire && expiry_base_ms(view, known) < expired_before_ms)) {
             continue;
         }
         if (known->batches_count > 0 &&

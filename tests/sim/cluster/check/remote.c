@@ -151,7 +151,8 @@ static void check_offsets(struct sim_checks *checks, struct check_partition *p,
 {
     const struct metadata_remote *remote = &p->pointer.remote;
     bool had_records = metadata_remote_has_records(old);
-    bool is_dropped = had_records && !metadata_remote_has_records(remote) && !p->tiering.is_on;
+    bool is_dropped = had_records && !metadata_remote_has_records(remote) &&
+                      (!p->tiering.is_on || p->tiering.may_discard);
     if (is_dropped) {
         sim_tally(checks->world->report,
                   p->tiering.may_discard ? "remote parts discarded" : "remote parts recalled", 1);
