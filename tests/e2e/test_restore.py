@@ -495,7 +495,7 @@ def the_controller_keeps_its_archive_tidy() -> None:
 
         owners = os.path.join(store, archive, "owners")
         os.rename(owners, cluster.dir + "/owners")
-        cluster.members[0].wait_for_line("the store has no claim of this cluster")
+        cluster.members[0].wait_for_line("the store has no claim of this cluster under")
         assert cluster.metric("craft_archive_backup_failing") == 1
         assert "no claim" in state(cluster)["Problem"]
         os.rename(cluster.dir + "/owners", owners)
