@@ -49,9 +49,11 @@ static bool allows_unclean(const struct sim_checks *checks, const struct metadat
                         "true");
 }
 
+/* A leader that died before it had recovered returns as the member of the ISR. */
 static bool is_unclean(const struct metadata_partition_diff *d)
 {
-    return d->after->leader >= 0 && d->after->recovering &&
+    bool returns = d->before->recovering && check_is_candidate(d->before, d->after->leader);
+    return d->after->leader >= 0 && d->after->recovering && !returns &&
            d->after->leader_epoch > d->before->leader_epoch;
 }
 
