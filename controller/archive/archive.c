@@ -104,6 +104,8 @@ void controller_archive_start(struct controller_archive *a)
         return;
     }
     a->active = true;
+    a->led_offset = metadata_image_offset(controller_latest(a->runner.controller));
+    a->mark = prng_next(&a->prng) >> 32;
     a->id = UUID_ZERO;
     a->purge_due_ms = 0;
     a->known_ms = net_wall_ms(a->runner.loop);

@@ -8,7 +8,10 @@
  *
  * Two backups are kept, and backup_offset is that of the older one: if the newest is damaged, the
  * other one still has all its objects. While the metadata do not change, nothing is uploaded, and
- * backup_offset follows the log. */
+ * backup_offset follows the log.
+ *
+ * A backup from beyond this controller's log shows that the log has lost committed records. Then
+ * nothing is uploaded or confirmed: objects that look like garbage may be the only copy. */
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"
@@ -187,6 +190,38 @@ static void on_claimed(struct archive_task *task)
     archive_work(task, encode, upload);
 }
 
+/* NULL: all stored backups are of this log. */
+static const struct remote_archive_object *backup_of_other_log(const struct round *r)
+{
+    for (size_t i = 0; i < r->stored.count; i++) {
+        const struct remote_archive_object *object = &r->stored.items[i];
+        if (object->generation == r->archive.generation && object->offset > r->owner->led_offset &&
+            object->random >> 32 != r->owner->mark) {
+            return object;
+        }
+    }
+    return NULL;
+}
+
+static void decide_nothing(struct archive_task *task, const struct decide_input *in,
+                           struct decision *out)
+{
+    (void)task;
+    (void)in;
+    (void)out;
+}
+
+/* The quorum has confirmed this leadership, so the backup is not a successor's. */
+static void on_other_log(struct archive_task *task)
+{
+    archive_task_fail(
+        task, ERR_CONFIG,
+        arena_printf(&task->arena,
+                     "%s has metadata that this cluster's log lacks: the log was set back, or a "
+                     "clone uses the archive. Nothing is deleted; see docs/restore.md",
+                     remote_archive_key(backup_of_other_log(round_of(task))).text));
+}
+
 static void maybe_upload(struct archive_task *task)
 {
     struct round *r = round_of(task);
@@ -200,6 +235,8 @@ static void maybe_upload(struct archive_task *task)
         archive_put(task, remote_archive_key(&first), on_claimed);
     } else if (claim != CLAIM_HELD) {
         give_up(r, claim);
+    } else if (backup_of_other_log(r) != NULL) {
+        archive_submit(task, METADATA_EVENT_BACKUP_CONFIRMED, decide_nothing, on_other_log);
     } else if (needs_upload(r)) {
         on_claimed(task);
     } else {
@@ -263,7 +300,7 @@ static void take_image(struct archive_task *task)
     r->header.encrypted = a->passphrase.text != NULL;
     r->upload.object = (struct remote_archive_object){
         archive->id, REMOTE_BACKUP, archive->generation, metadata_image_offset(r->progress.image),
-        prng_next(&a->prng)};
+        a->mark << 32 | prng_next(&a->prng) >> 32};
     archive_work(task, collect, on_collected);
 }
 

@@ -35,6 +35,8 @@ struct controller_archive {
     int64_t grace_ms;
 
     bool active;
+    int64_t led_offset;     /* no earlier controller has backed up more of the log */
+    uint64_t mark;          /* the upper half of the random number of this leadership's backups */
     struct net_timer timer; /* the next backup */
     int64_t known_ms; /* wall: the last restorable_ms that was known, or the leadership's start */
     int64_t began_ms; /* of the last one; monotonic */

@@ -407,8 +407,42 @@ START_TEST(a_restore_whose_backups_are_damaged_claims_nothing)
 }
 END_TEST
 
-UNIT_MAIN("archive", a_claim_during_an_upload_confirms_nothing,
-          backup_offset_is_that_of_the_older_backup, a_purge_waits_for_a_backup_without_the_topic,
+static bool has_problem(struct cluster *c)
+{
+    struct wire_describe_archives_response response = {0};
+    controller_archive_describe(c->archive, &c->arena, &response);
+    return response.problem.len > 0;
+}
+
+START_TEST(a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    cluster_init(&c, &bucket, OLD_ARCHIVE);
+    controller_archive_stop(c.archive);
+    struct remote_key later = remote_archive_key(
+        &(struct remote_archive_object){OLD_ARCHIVE, REMOTE_BACKUP, 1, c.log.end + 1, 7});
+    put(&bucket, later.text, slice_str("later"));
+    int64_t confirmed = archive_of(&c)->backup_offset;
+    int uploads = c.uploads;
+    controller_archive_start(c.archive);
+    for (int i = 0; i < 3; i++) { /* the log passes that offset */
+        write_record(&c, (struct metadata_record){.type = METADATA_RECORD_NO_OP});
+    }
+    RUN_UNTIL(&c, has_problem(&c) || c.uploads > uploads);
+    ck_assert_int_eq(c.uploads, uploads);
+    ck_assert_int_eq(archive_of(&c)->backup_offset, confirmed);
+    ck_assert_uint_eq(count_keys(&bucket, ".backup"), 3);
+    erase(&bucket, find(&bucket, later.text));
+    settle(&c);
+    ck_assert(!has_problem(&c));
+    cluster_fini(&c);
+}
+END_TEST
+
+UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing,
+          a_claim_during_an_upload_confirms_nothing, backup_offset_is_that_of_the_older_backup,
+          a_purge_waits_for_a_backup_without_the_topic,
           a_restore_takes_the_backup_that_is_newest_after_its_claim,
           an_interrupted_or_contested_restore_can_be_run_again,
           a_restore_whose_backups_are_damaged_claims_nothing)
