@@ -518,6 +518,36 @@ def the_restore_lag_grows_while_a_new_controller_knows_no_time() -> None:
 
 
 @case
+def metadata_that_were_set_back_delete_nothing() -> None:
+    cluster = tiers.TieredCluster("set-back", controllers=1, brokers=1)
+    cluster.start()
+    archive_of(cluster)
+    text = os.path.join(DIR, "exported")
+    with open(text, "w") as file:
+        file.write(at(cluster, "metadata", "export")[0])
+    log_dir = os.path.join(cluster.dir, "controller-1")
+    cluster.stop("controller-1")
+    shutil.copytree(log_dir, log_dir + "-image")
+    cluster.start("controller-1")
+    topic = tiers.new_topic(cluster, "later", 50, 1)  # more records than a start writes
+    fill(cluster, topic, range(10))
+    wait_for_backup(cluster)
+    cluster.stop()
+    before = tiers.keys(cluster.store)
+    shutil.rmtree(os.path.join(log_dir, "__cluster_metadata-0"))
+    importing = ["metadata", "import", text, "--log-dir", log_dir]
+    status, _, complaint = cluster.craft(*importing)
+    assert status == FAILED and "Use craft restore" in complaint, complaint
+    assert cluster.craft(*importing, "--with-archive")[0] == 0
+    shutil.rmtree(log_dir)
+    os.rename(log_dir + "-image", log_dir)
+    cluster.start("controller-1")
+    wait_for(lambda: "that this cluster's log lacks" in cluster.log_text("controller-1"), 60,
+             "the controller finds the later backup")
+    assert tiers.keys(cluster.store) == before
+
+
+@case
 def a_missing_store_is_reported_and_stops_nothing() -> None:
     store = os.path.join(tiers.new_store(), "missing")
     with nodes("missing", store, [1]) as cluster:

@@ -141,6 +141,12 @@ static void run_import(struct cli *cli)
     if (metadata_text_read(buf_slice(&text), &cli->arena, &contents, &cli->why) != ERR_NONE) {
         cli_fail(cli, "%s: %.*s", cli->args.words[0], SLICE_ARG(buf_slice(&cli->why)));
     }
+    if (metadata_archive(contents.image) != NULL && !cli_has(cli, "with-archive")) {
+        cli_fail(cli, "the text is of a cluster with tiered storage. With the same object store, "
+                      "the new cluster would delete what the old one has copied since the export. "
+                      "Use craft restore; or --with-archive if the old cluster has not run since, "
+                      "or the store is a copy");
+    }
     if (write_snapshot(cli, root, &contents, &why) != ERR_NONE) {
         cli_fail(cli, "%s", why.text);
     }
@@ -152,6 +158,7 @@ static void run_import(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("log-dir", "DIR", "the metadata log directory of a freshly formatted controller"),
+    ARGS_FLAG("with-archive", "accept the metadata of a cluster with tiered storage"),
     {0}};
 
 const struct cli_verb cli_metadata_import = {
