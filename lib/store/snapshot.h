@@ -5,7 +5,7 @@
 
 #include "store/fs.h"
 
-/* Only the last batch of a producer is kept in a snapshot. */
+/* One batch of a producer: its last one, or in a tiered log any that may be retried. */
 struct store_producer_entry {
     int64_t producer_id;
     int64_t last_offset;
