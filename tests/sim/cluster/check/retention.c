@@ -74,6 +74,14 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
     }
 }
 
+/* A recall does not wait for it. It has not yet learned that the partition has moved away. */
+static bool is_former_replica(const struct sim_checks *checks, const struct sim_machine *m,
+                              const struct check_partition *p)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    return state != NULL && !metadata_ids_contain(metadata_replicas(state), m->node_id);
+}
+
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view)
 {
@@ -84,7 +92,8 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
     }
     /* With a pointer that the checks have not seen yet, a broker may be right. */
     bool is_copied = start <= check_remote_end(p) ||
-                     (p->pointer.remote.version > 0 && check_is_any_ahead(checks));
+                     (p->pointer.remote.version > 0 &&
+                      (check_is_any_ahead(checks) || is_former_replica(checks, m, p)));
     if (start > p->deleted_to && !is_copied) {
         judge(checks, m, p, view);
         sim_check_may_delete(checks->world, p, start);
