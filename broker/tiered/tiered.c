@@ -260,13 +260,3 @@ void broker_tiered_stop(struct broker *broker)
     objects_close(broker->objects);
     broker->objects = NULL;
 }
-
-struct tiered_cache *broker_tiered_cache(const struct broker *broker)
-{
-    return broker->tiered == NULL ? NULL : broker->tiered->cache;
-}
-
-struct remote_partition tiered_partition(const struct replica *r)
-{
-    return (struct remote_partition){metadata_archive(r->broker->image)->id, r->topic_id, r->index};
-}

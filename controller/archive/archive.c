@@ -1,6 +1,7 @@
 /* Opens the store, schedules backups and purges, and reports their state; see archive.h. */
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "controller/archive/archive.h"
 #include "controller/archive/private.h"
 #include "proto/kafka/wire.h"
 #include "security/sasl/secret.h"

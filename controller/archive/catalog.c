@@ -1,26 +1,8 @@
 /* Lists the archives of the store: the claims of each, and the header of its newest backup. */
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "controller/archive/archive.h"
 #include "controller/archive/private.h"
 #include "proto/kafka/wire.h"
-
-static int newest_first(const void *a, const void *b)
-{
-    return remote_archive_object_cmp(b, a);
-}
-
-struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind)
-{
-    struct archive_objects found = {
-        ARENA_ARRAY(&task->arena, task->count + 1, struct remote_archive_object), 0};
-    for (size_t i = 0; i < task->count; i++) {
-        struct remote_archive_object *next = &found.items[found.count];
-        found.count += remote_archive_key_parse(task->entries[i].key, next) && next->kind == kind;
-    }
-    qsort(found.items, found.count, sizeof *found.items, newest_first);
-    return found;
-}
 
 struct catalog {
     struct archive_task task;

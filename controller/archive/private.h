@@ -2,7 +2,6 @@
 #ifndef CONTROLLER_ARCHIVE_PRIVATE_H
 #define CONTROLLER_ARCHIVE_PRIVATE_H
 
-#include "controller/archive/archive.h"
 #include "controller/archive/progress.h"
 #include "controller/archive/task.h"
 
@@ -63,14 +62,5 @@ void archive_back_up(struct controller_archive *a, archive_ended *ended);
 bool archive_has_expired_topic(const struct controller_archive *a);
 void archive_purge(struct controller_archive *a, archive_ended *ended);
 void archive_discard(struct controller_archive *a, struct uuid id, archive_ended *ended);
-
-/* ---- listings, in catalog.c ---- */
-
-/* The objects of this kind in the task's last listing, newest first; in the task's arena. */
-struct archive_objects {
-    struct remote_archive_object *items;
-    size_t count;
-};
-struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind);
 
 #endif

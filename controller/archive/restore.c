@@ -9,6 +9,7 @@
  * and the next one claims the generation after it. */
 #include "base/mem.h"
 #include "controller/archive/groups.h"
+#include "controller/archive/archive.h"
 #include "controller/archive/private.h"
 
 enum {

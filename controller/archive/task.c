@@ -1,6 +1,8 @@
 /* The steps of a task; see task.h. */
 #include "controller/archive/task.h"
 
+#include <stdlib.h>
+
 #include "base/grow.h"
 
 static void end(struct archive_task *task, enum err e, const char *why)
@@ -216,4 +218,21 @@ void archive_list_page(struct archive_task *task, struct remote_key prefix, bool
         task,
         (struct objects_listing){.prefix = prefix.text, .page = first ? NULL : task->next_page},
         next);
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    return remote_archive_object_cmp(b, a);
+}
+
+struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind)
+{
+    struct archive_objects found = {
+        ARENA_ARRAY(&task->arena, task->count + 1, struct remote_archive_object), 0};
+    for (size_t i = 0; i < task->count; i++) {
+        struct remote_archive_object *next = &found.items[found.count];
+        found.count += remote_archive_key_parse(task->entries[i].key, next) && next->kind == kind;
+    }
+    qsort(found.items, found.count, sizeof *found.items, newest_first);
+    return found;
 }

@@ -93,4 +93,11 @@ void archive_list(struct archive_task *task, struct remote_key prefix, bool shal
 void archive_list_page(struct archive_task *task, struct remote_key prefix, bool first,
                        archive_step *next);
 
+/* The objects of this kind in the task's last listing, newest first; in the task's arena. */
+struct archive_objects {
+    struct remote_archive_object *items;
+    size_t count;
+};
+struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind);
+
 #endif

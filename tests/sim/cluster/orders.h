@@ -49,7 +49,7 @@ struct sim_machines {
     int count;
 };
 
-/* A row of the table in orders.c. */
+/* A row of the table in order_table.c. */
 struct sim_order_kind {
     const char *name;
     int argc_min; /* with the name */
@@ -63,6 +63,9 @@ struct sim_machine *sim_word_machine(struct sim_world *world, const char *word);
 /* The machines of a list; `others` are all that `besides` does not have. */
 void sim_word_machines(struct sim_world *world, const char *word,
                        const struct sim_machines *besides, struct sim_machines *out);
+
+/* Could the word name machines at some time? */
+bool sim_word_may_name(struct sim_world *world, const char *word);
 
 /* orders_net.c */
 void sim_order_cut(struct sim_world *world, const struct sim_order *order);

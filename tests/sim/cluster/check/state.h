@@ -277,7 +277,7 @@ enum err check_share_state_add(struct sim_world *world, struct check_share_state
 /* The lowest offset that no newer snapshot has replaced; INT64_MAX: there is none. */
 int64_t check_share_state_needed(const struct check_share_state *state);
 
-/* ---- compaction.c ---- */
+/* ---- model.c and compaction.c ---- */
 
 /* In the world's arena. */
 struct check_model *check_model_new(struct sim_world *world);

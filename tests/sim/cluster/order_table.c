@@ -1,0 +1,331 @@
+/* Carries out the lines of a scenario; see orders.h. */
+#include "tests/sim/cluster/orders.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/sim/cluster/bucket.h"
+#include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/load.h"
+
+/* ---- processes ---- */
+
+/* Has another broker lost something that it has not got back from the others? Then this one must
+ * stay: acknowledged records are in the memories of as many machines as min.insync.replicas says,
+ * two here, and Kafka promises no more. (If it went down in any way, the other, which comes back
+ * first, could be all that is left of the ISR.) */
+static bool is_last_memory(struct sim_world *world, const struct sim_machine *m, bool power)
+{
+    for (int i = 0; i < world->count && m->kind == SIM_BROKER && !world->flushed; i++) {
+        const struct sim_machine *other = &world->machines[i];
+        /* Bad and new disks strike only where others are in sync (replace.c). */
+        bool forgot = other->tainted && !other->unsound && !other->renewed;
+        if (other != m && (forgot || other->doomed || (power && other->tainted))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Has somebody what this one would lose? */
+static bool others_hold(const struct sim_world *world, struct sim_machine *m)
+{
+    return m->kind != SIM_BROKER || world->flushed || sim_others_keep(m);
+}
+
+static void on_halted(void *arg)
+{
+    struct sim_machine *m = arg;
+    m->end = m->halt_how == SIM_CRASH_POWER ? SIM_END_POWER : SIM_END_KILLED;
+    sim_host_crash(m->host, m->halt_how);
+}
+
+static void crash(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    bool power = strcmp(order->argv[2], "power") == 0;
+    if (m == NULL || !sim_machine_is_up(m)) {
+        return;
+    }
+    if (is_last_memory(world, m, power) || (power && !others_hold(world, m))) {
+        sim_net_trace(world->net, "%s goes on: it may have what others lost", m->name);
+        return;
+    }
+    int64_t within = 0;
+    if (order->argc == 5 && sim_parse_number(order->argv[4], &within) && within > 0) {
+        m->halt_how = power ? SIM_CRASH_POWER : SIM_CRASH_KILL;
+        m->doomed = power;
+        sim_disk_halt_after(m->disk, (uint32_t)within, on_halted, m);
+        if (strcmp(order->argv[3], "in-sync") == 0) {
+            sim_disk_halt_only_in(m->disk, SIM_OP_SYNC);
+        }
+        return;
+    }
+    sim_struck(m, power ? "power cut" : "kill");
+    sim_machine_crash(m, power ? SIM_CRASH_POWER : SIM_CRASH_KILL);
+    sim_machine_restart_later(m);
+}
+
+static void blackout(struct sim_world *world, const struct sim_order *order)
+{
+    (void)order;
+    for (int i = 0; i < world->count; i++) {
+        struct sim_machine *m = &world->machines[i];
+        if (m->kind == SIM_BROKER && sim_machine_is_up(m)) {
+            sim_struck(m, "power cut");
+            sim_machine_crash(m, SIM_CRASH_POWER);
+            sim_machine_restart_later(m);
+        }
+    }
+    sim_check_blackout(world->checks);
+}
+
+static void hold(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL) {
+        m->held = true;
+        m->restart_us = INT64_MAX;
+    }
+}
+
+static void start(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL) {
+        sim_machine_start(m);
+    }
+}
+
+static void stop(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL && sim_machine_is_up(m) && !m->paused) {
+        sim_struck(m, "stop");
+        sim_machine_stop(m);
+    }
+}
+
+static void pause_machine(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL && sim_machine_is_up(m) && !m->paused) {
+        sim_struck(m, "pause");
+        m->paused = true;
+        sim_host_pause(m->host);
+    }
+}
+
+static void resume_machine(struct sim_machine *m)
+{
+    if (m->paused) {
+        m->paused = false;
+        m->resumed_us = sim_now_us(m->world);
+        sim_host_resume(m->host);
+    }
+}
+
+/* Roles may have moved meanwhile: whoever is paused. */
+static void resume(struct sim_world *world, const struct sim_order *order)
+{
+    if (strcmp(order->argv[1], "all") == 0) {
+        for (int i = 0; i < world->count; i++) {
+            resume_machine(&world->machines[i]);
+        }
+        return;
+    }
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL) {
+        resume_machine(m);
+    }
+}
+
+/* ---- time ---- */
+
+static void slow(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    int64_t us;
+    if (m != NULL && sim_parse_time(order->argv[2], &us)) {
+        sim_host_set_turn(m->host, us);
+    }
+}
+
+static void work(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    struct sim_delay delay = {0};
+    if (m != NULL && sim_parse_times(order->argv[2], &delay.min_us, &delay.max_us)) {
+        sim_host_set_work(m->host, delay);
+    }
+}
+
+static void clock_order(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    int64_t value = strtoll(order->argv[3], NULL, 10);
+    if (m == NULL) {
+        return;
+    }
+    if (strcmp(order->argv[2], "jump") == 0) {
+        sim_struck(m, "clock jump");
+        world->jumps_ms += llabs(value);
+        sim_host_jump_wall(m->host, value);
+    } else {
+        world->drift_ppm = max_i64(world->drift_ppm, llabs(value));
+        sim_host_set_drift(m->host, (int32_t)value);
+    }
+}
+
+/* ---- names and descriptors ---- */
+
+static void dns(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL) {
+        m->nameless = strcmp(order->argv[2], "down") == 0;
+        sim_host_set_dns_down(m->host, m->nameless);
+    }
+}
+
+static void accept_order(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    if (m != NULL) {
+        sim_host_fail_accepts(m->host, (uint32_t)strtoul(order->argv[3], NULL, 10));
+    }
+}
+
+/* ---- the run ---- */
+
+static void load(struct sim_world *world, const struct sim_order *order)
+{
+    sim_load_begin(world, order);
+}
+
+static void quiet(struct sim_world *world, const struct sim_order *order)
+{
+    (void)order;
+    world->quiet = true;
+}
+
+static void note(struct sim_world *world, const struct sim_order *order)
+{
+    (void)world;
+    (void)order;
+}
+
+static void heal(struct sim_world *world, const struct sim_order *order)
+{
+    (void)order;
+    sim_heal(world);
+}
+
+void sim_heal(struct sim_world *world)
+{
+    sim_heal_net(world);
+    for (int i = 0; i < world->count; i++) {
+        struct sim_machine *m = &world->machines[i];
+        sim_disk_heal(m->disk);
+        *sim_bucket_faults(m) =
+            (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};
+        m->doomed = false;
+        sim_host_set_drift(m->host, 0);
+        sim_host_set_turn(m->host, 0);
+        m->nameless = false;
+        sim_host_set_dns_down(m->host, false);
+        sim_host_fail_accepts(m->host, 0);
+        sim_host_set_work(m->host, (struct sim_delay){0});
+        resume_machine(m);
+        m->held = false;
+        sim_machine_start(m);
+    }
+    world->healed_us = sim_now_us(world);
+    world->quiet = true;
+}
+
+static const struct sim_order_kind kinds[] = {
+    {"crash", 3, 5, crash},
+    {"blackout", 1, 1, blackout},
+    {"hold", 2, 2, hold},
+    {"start", 2, 2, start},
+    {"stop", 2, 2, stop},
+    {"pause", 2, 2, pause_machine},
+    {"resume", 2, 2, resume},
+    {"cut", 4, 4, sim_order_cut},
+    {"mend", 4, 4, sim_order_mend},
+    {"link", 5, 7, sim_order_link},
+    {"reset", 4, 4, sim_order_reset},
+    {"stall", 4, 4, sim_order_stall},
+    {"dns", 3, 3, dns},
+    {"accept", 4, 4, accept_order},
+    {"slow", 3, 3, slow},
+    {"work", 3, 3, work},
+    {"clock", 4, 4, clock_order},
+    {"disk", 3, 10, sim_order_disk},
+    {"store", 4, 4, sim_order_store},
+    {"load", 3, SIM_ARGS_MAX, load},
+    {"quiet", 1, 1, quiet},
+    {"heal", 1, 1, heal},
+    {"note", 1, SIM_ARGS_MAX, note},
+};
+
+static const struct sim_order_kind *find_kind(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        if (strcmp(kinds[i].name, name) == 0) {
+            return &kinds[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err check_order(struct sim_world *world, const struct sim_order *order, struct buf *why)
+{
+    const struct sim_order_kind *kind = find_kind(order->argv[0]);
+    if (kind == NULL || order->argc < kind->argc_min || order->argc > kind->argc_max) {
+        buf_printf(why, "line %d: %s %s", order->line, order->argv[0],
+                   kind == NULL ? "is no order" : "takes other words");
+        return ERR_CONFIG;
+    }
+    bool two = kind->obey == sim_order_cut || kind->obey == sim_order_mend ||
+               kind->obey == sim_order_link || kind->obey == sim_order_reset ||
+               kind->obey == sim_order_stall;
+    if (kind->obey != note && order->argc > 1 &&
+        (!sim_word_may_name(world, order->argv[1]) ||
+         (two && !sim_word_may_name(world, order->argv[3])))) {
+        buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);
+        return ERR_CONFIG;
+    }
+    if (kind->obey == load) {
+        struct sim_machine *m = sim_machine_find(world, order->argv[1]);
+        if (m == NULL || m->kind != SIM_CLIENT) {
+            buf_printf(why, "line %d: %s is no client", order->line, order->argv[1]);
+            return ERR_CONFIG;
+        }
+        return sim_load_check(order, why);
+    }
+    return ERR_NONE;
+}
+
+enum err sim_orders_check(struct sim_world *world, struct buf *why)
+{
+    for (int i = 0; i < world->scenario->order_count; i++) {
+        TRY(check_order(world, &world->scenario->orders[i], why));
+    }
+    return ERR_NONE;
+}
+
+void sim_order_obey(struct sim_world *world, const struct sim_order *order)
+{
+    char text[256] = "";
+    size_t len = 0;
+    for (int i = 0; i < order->argc && len < sizeof text; i++) {
+        len += (size_t)snprintf(text + len, sizeof text - len, " %s", order->argv[i]);
+    }
+    sim_net_trace(world->net, "order:%s", text);
+    char name[40];
+    snprintf(name, sizeof name, "order %s", order->argv[0]);
+    sim_tally(world->report, name, 1);
+    find_kind(order->argv[0])->obey(world, order);
+}
