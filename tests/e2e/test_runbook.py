@@ -208,7 +208,9 @@ def looking_changes_nothing():
     settings = f"{folder}.properties"
     log = f"{folder}/__cluster_metadata-0/{0:020}.log"
     with open(log, "r+b") as file:
-        file.seek(os.path.getsize(log) // 2)
+        while file.tell() < os.path.getsize(log) // 2:
+            file.seek(int.from_bytes(file.read(12)[8:], "big"), os.SEEK_CUR)
+        file.seek(-1, os.SEEK_CUR)  # a batch's last byte: its CRC leaves out the first ones
         byte = file.read(1)
         file.seek(-1, os.SEEK_CUR)
         file.write(bytes([byte[0] ^ 1]))
