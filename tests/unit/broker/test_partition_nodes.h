@@ -66,6 +66,17 @@ static int64_t log_put(struct world *w, struct node *n, const struct entry *entr
     return at + 1;
 }
 
+static bool is_last_below(const struct node *n, int64_t at, int64_t end)
+{
+    int64_t producer_id = batch_of(&n->log[at], at).producer_id;
+    while (++at < end) {
+        if (batch_of(&n->log[at], at).producer_id == producer_id) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* After a restart or a truncation. A snapshot has only the last batch of a producer; behind it the
  * log is read. */
 static void rebuild_producers(struct world *w, struct node *n)
@@ -78,11 +89,11 @@ static void rebuild_producers(struct world *w, struct node *n)
         if (batch.producer_id == NOBODY) {
             continue;
         }
-        if (at < snapshot) {
+        if (at >= snapshot) {
+            producer_append(&n->producers, &batch, w->now_ms);
+        } else if (is_last_below(n, at, snapshot)) {
             struct producer_entry entry = {.last = batch, .txn_first_offset = -1};
             producer_restore(&n->producers, &entry, w->now_ms);
-        } else {
-            producer_append(&n->producers, &batch, w->now_ms);
         }
     }
 }
