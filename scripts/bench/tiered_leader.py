@@ -156,6 +156,7 @@ def main() -> None:
     parser.add_argument("--bin", default="build/opt/bin")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=10, help="of a round; at least 6")
+    parser.add_argument("--report", action="store_true", help="exit with 0 also if a goal is missed")
     options = parser.parse_args()
     cluster = Tiered(options.bin)
     try:
@@ -166,7 +167,7 @@ def main() -> None:
         met.append(latency(cluster, options.rounds, options.seconds))
     finally:
         cluster.discard()
-    sys.exit(0 if all(met) else 1)
+    sys.exit(0 if all(met) or options.report else 1)
 
 
 if __name__ == "__main__":

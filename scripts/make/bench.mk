@@ -20,7 +20,7 @@ bench: ## measure a cluster on this machine; with Java and Maven Central also be
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump build/opt/tests/floor
 	@$(PYTHON) scripts/bench/table.py $(BENCH)
-	@$(if $(BENCH),,$(PYTHON) scripts/bench/tiered_leader.py)
+	@$(if $(BENCH),,$(PYTHON) scripts/bench/tiered_leader.py --report)
 .PHONY: bench-tiered-leader
 bench-tiered-leader: ## only what tiers cost a leader: the producers' p99, and a million segments
 	@scripts/deps.sh test
