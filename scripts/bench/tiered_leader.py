@@ -156,7 +156,7 @@ def main() -> None:
     parser.add_argument("--bin", default="build/opt/bin")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=10, help="of a round; at least 6")
-    parser.add_argument("--report", action="store_true", help="exit with 0 also if a goal is missed")
+    parser.add_argument("--report", action="store_true", help="a missed goal is no failure")
     options = parser.parse_args()
     cluster = Tiered(options.bin)
     try:
