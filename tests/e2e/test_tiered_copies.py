@@ -308,7 +308,7 @@ def tiering_is_switched_off_and_on_again(cluster: Cluster) -> None:
     wait_for(lambda: p.first_base(1) == p.first_base(2) == 6 * RECORDS, PATIENCE_S, "retention")
     p.configure("remote.storage.enable=false", "remote.log.delete.on.disable=true")
     wait_for(lambda: p.offset(EARLIEST) == 6 * RECORDS, PATIENCE_S, "the local start")
-    p.wait_until_swept()
+    wait_for(lambda: p.objects() == [], PATIENCE_S, "all objects go, also those past the log start")
     p.produce(4)
     start = 7 * RECORDS
     assert p.delete_records(start) == (0, start) and p.objects() == []
