@@ -205,7 +205,9 @@ START_TEST(the_snapshot_at_the_local_start_survives_a_power_cut)
     ck_assert_int_eq(replica_follow_start(f.r, END), ERR_NONE);
     for (int turns = 0; !store_log_is_synced(f.r->log, END + 1); turns++) {
         ck_assert_int_lt(turns, TURNS_MAX);
-        replica_flush_soon(f.r, 0);
+        if (f.r->flush.running == NULL) { /* a timer that is due would end the step at once */
+            replica_flush_soon(f.r, 0);
+        }
         net_loop_step(f.broker.loop, 10);
     }
     ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/data/t-0"), ERR_NONE);
