@@ -29,6 +29,13 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_clients(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page);
 
+/* A row for each topic that `is_shown` (NULL: all), then one without a label for the broker's
+ * total, which is returned. */
+struct traffic_counts
+broker_metrics_traffic(const struct broker *broker, struct metrics_sheet *sheet,
+                       bool (*is_shown)(const struct traffic_counts *counts),
+                       void (*fill_row)(double *row, const struct traffic_counts *counts));
+
 /* Replicas that the metadata want in the ISR of a partition led here, and what it has. */
 static inline bool metrics_is_leader(const struct replica *r)
 {

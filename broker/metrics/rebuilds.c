@@ -23,20 +23,9 @@ static void fill(double *row, const struct traffic_counts *counts)
     row[RECALLED_BYTES] = (double)counts->recalled_bytes;
 }
 
-static void gather_topics(const struct broker *broker, struct metrics_page *page)
+static bool is_shown(const struct traffic_counts *counts)
 {
-    const struct traffic *traffic = broker_replicas_traffic(broker);
-    struct traffic_counts all = traffic->gone;
-    struct metrics_sheet *sheet = metrics_sheet(page, by_topic, ARRAY_LEN(by_topic));
-    size_t at = 0;
-    for (const struct topic_traffic *topic; (topic = map_next(&traffic->topics, &at)) != NULL;) {
-        traffic_add(&all, &topic->counts);
-        if (topic->counts.rebuilds > 0 || topic->counts.recalled_bytes > 0) {
-            metrics_label(sheet, "topic", slice_str(topic->topic));
-            fill(metrics_row(sheet), &topic->counts);
-        }
-    }
-    fill(metrics_row(sheet), &all);
+    return counts->rebuilds > 0 || counts->recalled_bytes > 0;
 }
 
 enum { SUSPENDED, RECALLING, RECALL_LAG };
@@ -55,7 +44,8 @@ void broker_metrics_rebuilds(struct broker_metrics *m, struct metrics_page *page
     if (m->broker->objects == NULL && metadata_archive(m->broker->image) == NULL) {
         return;
     }
-    gather_topics(m->broker, page);
+    broker_metrics_traffic(m->broker, metrics_sheet(page, by_topic, ARRAY_LEN(by_topic)), is_shown,
+                           fill);
     double *row = metrics_row(metrics_sheet(page, by_broker, ARRAY_LEN(by_broker)));
     row[SUSPENDED] = row[RECALLING] = row[RECALL_LAG] = 0;
     size_t at = 0;

@@ -22,20 +22,9 @@ static void fill(double *row, const struct traffic_counts *counts)
     row[FETCH_ERRORS] = (double)counts->remote_fetch_errors;
 }
 
-static void gather_topics(const struct broker *broker, struct metrics_page *page)
+static bool is_shown(const struct traffic_counts *counts)
 {
-    const struct traffic *traffic = broker_replicas_traffic(broker);
-    struct traffic_counts all = traffic->gone;
-    struct metrics_sheet *sheet = metrics_sheet(page, by_topic, ARRAY_LEN(by_topic));
-    size_t at = 0;
-    for (const struct topic_traffic *topic; (topic = map_next(&traffic->topics, &at)) != NULL;) {
-        traffic_add(&all, &topic->counts);
-        if (topic->counts.remote_fetches > 0 || topic->counts.remote_fetch_errors > 0) {
-            metrics_label(sheet, "topic", slice_str(topic->topic));
-            fill(metrics_row(sheet), &topic->counts);
-        }
-    }
-    fill(metrics_row(sheet), &all);
+    return counts->remote_fetches > 0 || counts->remote_fetch_errors > 0;
 }
 
 enum {
@@ -94,7 +83,8 @@ void broker_metrics_remote_reads(struct broker_metrics *m, struct metrics_page *
     if (cache == NULL) {
         return;
     }
-    gather_topics(m->broker, page);
+    broker_metrics_traffic(m->broker, metrics_sheet(page, by_topic, ARRAY_LEN(by_topic)), is_shown,
+                           fill);
     const struct tiered_reads *reads = tiered_reads(m->broker);
     struct tiered_cache_stats stats = tiered_cache_stats(cache);
     double *row = metrics_row(metrics_sheet(page, by_broker, ARRAY_LEN(by_broker)));

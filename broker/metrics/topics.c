@@ -52,18 +52,29 @@ static const struct metric isr[] = {
                      "Times that an ISR of a partition led here got larger."},
 };
 
-void broker_metrics_topics(struct broker_metrics *m, struct metrics_page *page)
+struct traffic_counts
+broker_metrics_traffic(const struct broker *broker, struct metrics_sheet *sheet,
+                       bool (*is_shown)(const struct traffic_counts *counts),
+                       void (*fill_row)(double *row, const struct traffic_counts *counts))
 {
-    const struct traffic *traffic = broker_replicas_traffic(m->broker);
+    const struct traffic *traffic = broker_replicas_traffic(broker);
     struct traffic_counts all = traffic->gone;
-    struct metrics_sheet *sheet = metrics_sheet(page, metrics, ARRAY_LEN(metrics));
     size_t at = 0;
     for (const struct topic_traffic *topic; (topic = map_next(&traffic->topics, &at)) != NULL;) {
         traffic_add(&all, &topic->counts);
-        metrics_label(sheet, "topic", slice_str(topic->topic));
-        fill(metrics_row(sheet), &topic->counts);
+        if (is_shown == NULL || is_shown(&topic->counts)) {
+            metrics_label(sheet, "topic", slice_str(topic->topic));
+            fill_row(metrics_row(sheet), &topic->counts);
+        }
     }
-    fill(metrics_row(sheet), &all); /* boards tell it by the label that it does not have */
+    fill_row(metrics_row(sheet), &all); /* boards tell it by the label that it does not have */
+    return all;
+}
+
+void broker_metrics_topics(struct broker_metrics *m, struct metrics_page *page)
+{
+    struct metrics_sheet *sheet = metrics_sheet(page, metrics, ARRAY_LEN(metrics));
+    struct traffic_counts all = broker_metrics_traffic(m->broker, sheet, NULL, fill);
     double *row = metrics_row(metrics_sheet(page, isr, ARRAY_LEN(isr)));
     row[ISR_SHRINKS] = (double)all.isr_shrinks;
     row[ISR_EXPANDS] = (double)all.isr_expands;
