@@ -4,6 +4,7 @@
     jepsen/mutants.py                  every bug of the table below
     jepsen/mutants.py epochs 28        those whose names hold one of these words
     jepsen/mutants.py --tries 3 …      how many tests at most, each with another seed (5)
+    jepsen/mutants.py --jobs 3 …       how many clusters run side by side (1)
 
 `make jepsen-mutants` builds what it needs and calls it. The patches are those of the simulators, in
 tests/sim, and those of jepsen/plants. The changed files are compiled and linked in place of the
@@ -22,6 +23,7 @@ import shutil
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
@@ -73,6 +75,12 @@ MISTAKES = {
     "cluster_plants/q09-aborted-records-are-delivered": QUEUE,
     "cluster_plants/q08-new-leader-forgets-counts":
         "--workload queue --nemesis term,kill --rate 100",
+    "cluster_plants/t02-local-copy-goes-early": "--workload append --nemesis store --rate 100",
+    "cluster_plants/t05-unclean-leader-is-not-rebuilt": "--workload append --nemesis unclean",
+    "cluster_plants/t06-aborted-list-is-dropped":
+        "--workload txn --nemesis= --with tiered,aborts --rate 100 --time-limit 20",
+    "cluster_plants/t03-older-epochs-are-not-swept":
+        "--workload append --nemesis term --with tiered --rate 100",
     "jepsen/01-each-abort-reads-the-index":
         "--workload txn --nemesis= --with aborts,slow-disks",
     "jepsen/02-a-move-ends-with-all-aborts":
@@ -155,11 +163,13 @@ def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
     return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", run.stdout, re.M))[:300]
 
 
-def find_false_alarms(names: list[str]) -> bool:
+def find_false_alarms(names: list[str], pool: ThreadPoolExecutor) -> bool:
     """With no mistake planted the same tests must find nothing."""
     tests = sorted({MISTAKES[name] for name in names})
-    for test in tests:
-        status, found = run_test(PROGRAMS, test, 1, os.path.join(OUT, "none"))
+    runs = [pool.submit(run_test, PROGRAMS, test, 1, os.path.join(OUT, "none", str(i)))
+            for i, test in enumerate(tests)]
+    for test, run in zip(tests, runs):
+        status, found = run.result()
         if status == INVALID:
             print(f"FAIL no mistake, {test}: {found}", flush=True)
             return True
@@ -190,15 +200,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=(__doc__ or "").split("\n", maxsplit=1)[0])
     parser.add_argument("words", nargs="*")
     parser.add_argument("--tries", type=int, default=5)
+    parser.add_argument("--jobs", type=int, default=1)
     parser.add_argument("--no-baseline", action="store_true")
     arguments = parser.parse_args()
 
     def chosen(table: dict[str, str]) -> list[str]:
         return [name for name in table
                 if not arguments.words or any(word in name for word in arguments.words)]
-    if not arguments.no_baseline and find_false_alarms(chosen(MISTAKES)):
-        sys.exit(1)
-    found = {name: hunt(name, arguments.tries) for name in chosen(MISTAKES)}
+    names = chosen(MISTAKES)
+    pool = ThreadPoolExecutor(arguments.jobs)
+    try:
+        if not arguments.no_baseline and find_false_alarms(names, pool):
+            sys.exit(1)
+        found = dict(zip(names, pool.map(lambda name: hunt(name, arguments.tries), names)))
+    finally:
+        pool.shutdown(cancel_futures=True)
     for name in chosen(HIDDEN):
         print(f"skip {name}: only the simulators find it: {HIDDEN[name]}")
     print("\n| mistake | found after |\n|---|---|")
