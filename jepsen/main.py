@@ -5,7 +5,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, NoReturn
 
 import features
 import isolate
@@ -93,6 +93,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
         with open(os.path.join(arguments.replay, "options.json"), encoding="utf-8") as file:
             parser.set_defaults(**{**json.load(file), "yes": False})
         arguments = parser.parse_args()
+    if arguments.profile == "swizzle" and arguments.nemesis is parser.get_default("nemesis"):
+        arguments.nemesis = ["partition"]
     return arguments, sites.choose(parser, arguments)
 
 
@@ -109,28 +111,40 @@ def floors(arguments: argparse.Namespace) -> Floors:
     return Floors(2 * seconds, polls, faults, changes)
 
 
+def refuse(text: str) -> NoReturn:
+    print(f"{COMMAND}: {text}", file=sys.stderr)
+    sys.exit(UNKNOWN)
+
+
+def impossible_faults(names: list[str]) -> set[str]:
+    """With these features. An unclean election needs a quorum while only one broker is left."""
+    return OF_TIERS if "tiered" not in names else {"unclean"} if "combined" in names else set()
+
+
 def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> list[str]:
+    """Those that are named, that the named faults need, and that are drawn to go with both."""
     def conflict(names: list[str]) -> str | None:
         return features.conflict(names, workload, site.control, arguments.driver)
-    reason = conflict(features.complete(arguments.features))
-    if reason:
-        print(f"{COMMAND}: --with {reason}", file=sys.stderr)
-        sys.exit(UNKNOWN)
     named = features.complete(arguments.features)
-    if OF_TIERS & set(arguments.nemesis) and arguments.nemesis != list(FAMILIES) and \
-            conflict([*named, "tiered"]) is None:
+    if reason := conflict(named):
+        refuse(f"--with {reason}")
+    wanted = set() if arguments.nemesis == list(FAMILIES) else set(arguments.nemesis)
+    if OF_TIERS & wanted and conflict([*named, "tiered"]) is None:
         named = features.complete([*named, "tiered"])
-    if not arguments.draw:
-        return named
-    return features.draw(named, seed, arguments.java, lambda names: conflict(names) is None)
+    lacking = wanted & impossible_faults(named)
+    if lacking and not arguments.if_possible:
+        reason = conflict([*named, "tiered"]) or "it needs separate controllers"
+        refuse(f"--nemesis {', '.join(sorted(lacking))}: {reason}")
+
+    def fits(names: list[str]) -> bool:
+        return conflict(names) is None and wanted & impossible_faults(names) <= lacking
+    return features.draw(named, seed, arguments.java, fits) if arguments.draw else named
 
 
 def test_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> dict[str, Any]:
-    """The arguments of one test. It has the faults of tiered storage only if it is tiered, and
-    unclean elections only if a quorum is left when one broker is."""
+    """The arguments of one test."""
     names = features_of(arguments, site, workload, seed)
-    impossible = {"unclean"} if "combined" in names else set()
-    skipped = set(arguments.nemesis) & (impossible if "tiered" in names else OF_TIERS)
+    skipped = set(arguments.nemesis) & impossible_faults(names)
     if skipped:
         print(f"SKIPPED: {', '.join(sorted(skipped))}: not possible in this {workload} test",
               file=sys.stderr)

@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 
-from clients import PROGRAMS
+import verdict as judge
 from drivers.driver import CRAFT, Node
 from verdict import INVALID, UNKNOWN, VALID, Verdict, summary
 
@@ -18,11 +18,13 @@ def absent(brokers: list[Node], assigned: dict[str, list[int]]) -> list[str]:
 
 
 def check_logs(verdict: Verdict, brokers: list[Node], directory: str,
-               assigned: dict[str, list[int]] | None, removal_flags: list[str]) -> None:
+               assigned: dict[str, list[int]] | None, removal_flags: list[str],
+               has_copies: bool) -> None:
     """Below the high watermark all replicas of a partition have the same records (G-OFFSET).
-    assigned: the brokers of each partition, if all were in sync when they stopped."""
+    assigned: the brokers of each partition, if all were in sync when they stopped.
+    has_copies: the test has written records to several replicas, so some must be compared."""
     report = os.path.join(directory, "replicas.json")
-    run = subprocess.run([os.path.join(PROGRAMS, "jepsen-check"), "replicas", "--json", report,
+    run = subprocess.run([judge.CHECKER, "replicas", "--json", report,
                           *removal_flags, *([] if assigned is None else ["--in-sync"]),
                           *(root for node in brokers for root in node.log_dirs)],
                          capture_output=True, text=True)
@@ -33,7 +35,9 @@ def check_logs(verdict: Verdict, brokers: list[Node], directory: str,
         found = json.load(file)
     counts = found["counts"]
     missing = absent(brokers, assigned or {})
-    verdict.add("replicas", INVALID if missing else run.returncode, "; ".join(missing[:10]) or
+    is_empty = has_copies and not counts["offsets"]
+    status = INVALID if missing else run.returncode or (UNKNOWN if is_empty else VALID)
+    verdict.add("replicas", status, "; ".join(missing[:10]) or
                 f"{summary(found)} in {counts['offsets']} offsets of {counts['replicas']} replicas",
                 found)
 

@@ -8,17 +8,20 @@ account.jsonl in --out, and a later call continues with the next seed. Only the 
 that are not valid are kept. Exit status: 1 if a test of this call is INVALID, 2 if none is valid.
 """
 import argparse
+import glob
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from random import Random
 
-from nemesis import FAMILIES
+from features import FEATURES, RECORDS
+from nemesis import FAMILIES, OF_TIERS
 from paths import BIN, HERE, RESULTS
 from verdict import INVALID, UNKNOWN, VALID, WORDS
 from workloads import WORKLOADS
@@ -38,6 +41,10 @@ class Entry:
     verdict: str
     test: str  # the arguments of jepsen/run
     findings: list[str]  # those that are not valid
+    struck: dict[str, int] = field(default_factory=dict)  # faults, by family
+
+    def named(self, option: str) -> list[str]:
+        return ",".join(re.findall(rf"{option} (\S+)", self.test)).split(",")
 
 
 def draw(seed: int) -> list[str]:
@@ -45,10 +52,20 @@ def draw(seed: int) -> list[str]:
     rounds = -(-len(FAMILIES) // FAMILIES_AT_ONCE)
     order = Random(seed // rounds).sample(list(FAMILIES), len(FAMILIES))
     rng = Random(seed)
-    words = ["--seed", str(seed), "--workload", ROTATION[seed % len(ROTATION)], "--draw",
-             "--nemesis", ",".join(order[seed % rounds::rounds]),
-             "--profile", rng.choice(("jepsen", "storm", "brief"))]
-    return words + ["--durable"] * (rng.random() < 0.3)
+    profile, durable = rng.choice(("jepsen", "storm", "brief")), rng.random() < 0.3
+    families, workload = order[seed % rounds::rounds], ROTATION[seed % len(ROTATION)]
+    if OF_TIERS & set(families) and workload not in RECORDS:
+        workload = rng.choice(sorted(RECORDS))
+    return ["--seed", str(seed), "--workload", workload, "--draw", "--nemesis", ",".join(families),
+            "--profile", profile, *["--durable"] * durable]
+
+
+def struck_in(out: str) -> dict[str, int]:
+    """Of the newest result in the directory."""
+    for path in sorted(glob.glob(f"{glob.escape(out)}/*/faults.json"))[-1:]:
+        with open(path, encoding="utf-8") as file:
+            return dict(Counter(fault["family"] for fault in json.load(file) if fault["struck"]))
+    return {}
 
 
 def test(seed: int, arguments: argparse.Namespace) -> Entry:
@@ -61,12 +78,14 @@ def test(seed: int, arguments: argparse.Namespace) -> Entry:
     os.makedirs(out, exist_ok=True)
     with open(os.path.join(out, "output.txt"), "w", encoding="utf-8") as file:
         file.write(run.stdout)
+    struck = struck_in(out)
     if run.returncode == VALID:
         shutil.rmtree(out)
     features = re.findall(r"--with \S+", run.stdout)[:1]
     findings = re.findall(r"^(?:INVALID|unknown) +.{,300}", run.stdout, re.M)
     return Entry(seed, arguments.time_limit / 60, version.strip(),
-                 WORDS.get(run.returncode, "unknown"), " ".join(words + features), findings)
+                 WORDS.get(run.returncode, "unknown"), " ".join(words + features), findings,
+                 struck)
 
 
 def read(path: str) -> list[Entry]:
@@ -76,14 +95,36 @@ def read(path: str) -> list[Entry]:
         return [Entry(**json.loads(line)) for line in file]
 
 
+def tally(title: str, known: list[str], counts: Counter[str]) -> str:
+    text = ", ".join(f"{counts[name]} {name}" for name in known if counts[name]) or "none"
+    absent = [name for name in known if not counts[name]]
+    return f"{title}: {text}" + (f"; NEVER: {', '.join(absent)}" if absent else "")
+
+
+def coverage(tests: list[Entry]) -> list[str]:
+    """What these have shown. A feature that needs Java is listed only if it was drawn."""
+    workloads = Counter(name for one in tests for name in one.named("--workload"))
+    drawn = Counter(name for one in tests for name in one.named("--with"))
+    features = [name for name, feature in FEATURES.items() if drawn[name] or not feature.java]
+    struck = sum((Counter(one.struck) for one in tests), Counter[str]())
+    return [tally("tests by workload", list(WORKLOADS), workloads),
+            tally("tests by feature", features, drawn),
+            tally("faults that struck", list(FAMILIES), struck)]
+
+
 def summary(account: list[Entry]) -> str:
     counts = ", ".join(f"{sum(one.verdict == word for one in account)} {word}"
                        for word in WORDS.values())
-    clean = 0.0
+    clean: list[Entry] = []
     for one in account:
-        clean = 0 if one.verdict == WORDS[INVALID] else \
-            clean + one.minutes * (one.verdict == WORDS[VALID])
-    return f"the account: {counts}; {clean:.0f} minutes of valid tests since the last anomaly"
+        if one.verdict == WORDS[INVALID]:
+            clean.clear()
+        elif one.verdict == WORDS[VALID]:
+            clean.append(one)
+    minutes = sum(one.minutes for one in clean)
+    return "\n    ".join([
+        f"the account: {counts}; {minutes:.0f} minutes of valid tests since the last anomaly",
+        *coverage(clean)])
 
 
 def main() -> int:
@@ -94,7 +135,7 @@ def main() -> int:
     add("--jobs", type=int, default=1, metavar="N", help="clusters side by side (1)")
     add("--time-limit", type=int, default=180, metavar="S", help="of each test (180)")
     add("--rate", type=int, default=100, metavar="HZ", help="of each test (100)")
-    add("--concurrency", type=int, default=3, metavar="N", help="clients on each machine (3)")
+    add("--concurrency", type=int, default=5, metavar="N", help="clients on each machine (5)")
     add("--seed", type=int, help="of the first test (the next after those of the account)")
     add("--java", action="store_true", help="also features that need Java")
     add("--out", default=RESULTS + "-soak", metavar="DIR", help="(%(default)s)")

@@ -12,6 +12,7 @@ import verdict as judge
 from clients import Clients, Load
 from disk import Disk
 from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
+from features import RECORDS
 from history import Writer
 from isolate import must, scratch
 from nemesis import FAMILIES, membership, preload
@@ -241,11 +242,13 @@ class Trial:
 
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
-        # Tiered logs are not compacted locally, and each begins where its broker has left it.
+        # Tiered logs are not compacted locally, and each may begin anywhere in what is copied
+        # (G-TIER-LOCAL). That the store has the rest is shown by the last reads.
         removal = ["--retention-ms", "0"] if "tiered" in self.options.features else \
-            self.workload.removal_flags([])
-        replicas.check_logs(self.verdict, [node for node in members if node.is_broker],
-                            self.options.directory, self.assigned, removal)
+            self.workload.removal_flags()
+        brokers = [node for node in members if node.is_broker]
+        replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned, removal,
+                            self.options.load.workload in RECORDS and len(brokers) > 1)
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
 
@@ -261,12 +264,9 @@ class Trial:
         self.check_disks()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
-        clocks = [fault.value["offset_ms"] for fault in nemesis.past if fault.family == "clock"]
-        counts = judge.check_history(self.verdict, self.workload, history,
-                                     self.workload.removal_flags(clocks))
+        counts = judge.check_history(self.verdict, self.workload, history, nemesis.past)
         judge.check_probes(self.verdict, history)
-        asked = [family.name for family in self.families]
-        judge.check_faults(self.verdict, ["partition"] if options.profile == "swizzle" else asked,
+        judge.check_faults(self.verdict, [family.name for family in self.families],
                            nemesis.struck())
         judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(
             counts.get("acks", 0), counts.get("polls", 0), len(nemesis.struck()),

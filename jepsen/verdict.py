@@ -1,5 +1,6 @@
 """The verdict of a test: what each check says, and all of them together."""
 import json
+import math
 import os
 import re
 import subprocess
@@ -84,13 +85,20 @@ def summary(found: Any) -> str:
     return found.get("unknown") or ", ".join(kinds) or "no anomaly"
 
 
+def clock_flags(faults: list[Fault]) -> list[str]:
+    """Tells jepsen-check when a clock was wrong: a node removes records by its own."""
+    return [f"--clock={math.floor(fault.from_s * 1000)},{math.ceil(fault.to_s * 1000)},"
+            f"{fault.value['offset_ms']}" for fault in faults if fault.family == "clock"]
+
+
 def check_history(verdict: Verdict, workload: Workload, history: str,
-                  removal_flags: list[str]) -> dict[str, int]:
+                  faults: list[Fault]) -> dict[str, int]:
     """Runs the checkers of a workload; returns what they counted."""
     counts: dict[str, int] = {}
+    flags = [*workload.removal_flags(), *clock_flags(faults)]
     for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
-        run = subprocess.run([CHECKER, *words.split(), *removal_flags, "--json", path, history],
+        run = subprocess.run([CHECKER, *words.split(), *flags, "--json", path, history],
                              capture_output=True, text=True)
         if run.returncode not in (VALID, INVALID, UNKNOWN) or not os.path.exists(path):
             verdict.add(name, UNKNOWN,

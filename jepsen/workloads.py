@@ -22,14 +22,12 @@ class Workload:
     compacts: bool = False
     needs_features: bool = False  # of the newest release, from the start
 
-    def removal_flags(self, clock_offsets_ms: list[int]) -> list[str]:
-        """Tells jepsen-check what the topics may remove. A node removes by its own clock: records
-        go early when that is ahead, and tombstones also when it was behind at their compaction."""
-        ahead, behind = max([0, *clock_offsets_ms]), -min([0, *clock_offsets_ms])
+    def removal_flags(self) -> list[str]:
+        """Tells jepsen-check what the topics may remove (X-DELETED, X-COMPACTED)."""
         if self.deletes:
-            return ["--retention-ms", str(max(0, RETENTION_MS - ahead))]
+            return ["--retention-ms", str(RETENTION_MS)]
         if self.compacts:
-            return ["--delete-retention-ms", str(max(0, DELETE_RETENTION_MS - ahead - behind))]
+            return ["--delete-retention-ms", str(DELETE_RETENTION_MS)]
         return []
 
 

@@ -4,6 +4,13 @@
 
 #include "jepsen/check/report.h"
 
+/* Between these times of the history a node's clock was off by so much. */
+struct wrong_clock {
+    int64_t from_ms;
+    int64_t to_ms;
+    int64_t offset_ms;
+};
+
 /* What the command line said. */
 struct check_options {
     const char *const *paths; /* ends with NULL */
@@ -17,6 +24,8 @@ struct check_options {
     bool compacts;        /* they are compacted, with `delete_retention_ms` */
     int64_t retention_ms;
     int64_t delete_retention_ms;
+    struct wrong_clock *clocks;
+    uint32_t clock_count;
     const char *compacted[16]; /* topics */
     uint32_t compacted_count;
     int64_t min_acks; /* -1: no floor */

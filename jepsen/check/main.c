@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/standard_files.h"
+#include "jepsen/check/array.h"
 #include "jepsen/check/check.h"
 
 static const struct command {
@@ -37,6 +38,7 @@ enum {
     OPTION_IN_SYNC,
     OPTION_RETENTION,
     OPTION_DELETE_RETENTION,
+    OPTION_CLOCK,
     OPTION_ACKS,
     OPTION_POLLS,
     OPTION_OPERATIONS
@@ -52,6 +54,7 @@ static const struct option long_options[] = {
     {"in-sync", no_argument, NULL, OPTION_IN_SYNC},
     {"retention-ms", required_argument, NULL, OPTION_RETENTION},
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
+    {"clock", required_argument, NULL, OPTION_CLOCK},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
     {"min-polls", required_argument, NULL, OPTION_POLLS},
     {"min-operations", required_argument, NULL, OPTION_OPERATIONS},
@@ -75,6 +78,8 @@ static void usage(FILE *out)
           "  --retention-ms N    retained, replicas: the clients' topics have this retention.ms\n"
           "  --delete-retention-ms N\n"
           "                      likewise: they are compacted, with this delete.retention.ms\n"
+          "  --clock FROM,TO,OFFSET\n"
+          "                      retained: in this time a node's clock was off; all in ms\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -96,6 +101,23 @@ static int64_t number_of(const char *text)
         refuse("this is no number: ", text);
     }
     return number;
+}
+
+static void add_clock(struct check_options *options, const char *text)
+{
+    int64_t numbers[3];
+    const char *at = text;
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+        char *end;
+        numbers[i] = strtoll(at, &end, 10);
+        if (end == at || *end != (i + 1 < ARRAY_LEN(numbers) ? ',' : 0)) {
+            refuse("--clock takes FROM,TO,OFFSET, not ", text);
+        }
+        at = end + 1;
+    }
+    options->clocks = array_room(options->clocks, options->clock_count, sizeof *options->clocks);
+    options->clocks[options->clock_count++] =
+        (struct wrong_clock){numbers[0], numbers[1], numbers[2]};
 }
 
 static void take_option(struct check_options *options, int option)
@@ -136,6 +158,9 @@ static void take_option(struct check_options *options, int option)
         options->compacts = true;
         options->delete_retention_ms = number_of(optarg);
         break;
+    case OPTION_CLOCK:
+        add_clock(options, optarg);
+        break;
     case OPTION_ACKS:
         options->min_acks = number_of(optarg);
         break;
@@ -169,7 +194,9 @@ int main(int argc, char **argv)
                 refuse("what it reads is not told right: ", command->words);
             }
             options.paths = (const char *const *)argv + optind;
-            return (int)command->run(&options);
+            enum verdict verdict = command->run(&options);
+            mem_free(options.clocks);
+            return (int)verdict;
         }
     }
     refuse("no such command: ", name);

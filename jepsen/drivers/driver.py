@@ -23,6 +23,7 @@ CRAFT = os.path.join(BIN, "craft")
 BROKER_PORT, CONTROLLER_PORT = 9092, 9093
 STOP_DEADLINE_S = 30
 STARTING_S = 10  # a process this young may not have opened its files or set its signal handlers
+READY = b"Kafka Server started"  # craft and Apache Kafka log this when a node serves
 
 
 class Refused(Exception):
@@ -44,6 +45,7 @@ class Node:
     quorum_address: str = ""  # of a combined node; `address` is its broker's
     dir_count: int = 1  # log directories, all on the one disk
     started_s: float = 0  # of `process`, by time.monotonic()
+    logged_before: int = 0  # the size of `log` then
     ending: bool = False  # Driver.end() is waiting for `process`
 
     @property
@@ -58,9 +60,15 @@ class Node:
     def controller_address(self) -> str:
         return self.quorum_address or self.address
 
+    def note_start(self) -> None:
+        self.started_s, self.logged_before = time.monotonic(), os.path.getsize(self.log)
+
     @property
     def is_starting(self) -> bool:
-        return time.monotonic() < self.started_s + STARTING_S
+        """X-STARTING ends when it serves."""
+        with open(self.log, "rb") as log:
+            log.seek(self.logged_before)
+            return time.monotonic() < self.started_s + STARTING_S and READY not in log.read()
 
     @property
     def data(self) -> str:
@@ -207,7 +215,7 @@ class Driver(ABC):
     def start(self, node: Node) -> None:
         with self.lock, open(node.log, "ab") as log:
             if node.process is None:
-                node.started_s = time.monotonic()
+                node.note_start()
                 node.process = subprocess.Popen(
                     [*self.network.inside(node.name), *self.command(node)], stdout=log, stderr=log,
                     stdin=subprocess.DEVNULL, env={**os.environ, **node.environment})

@@ -6,7 +6,7 @@ from nemesis.fault import Family, Scene, Value
 from nemesis.preload import tell, why_not
 from nemesis.process import whom
 
-STROBES: dict[str, threading.Event] = {}  # those that are on, by what they hit
+STROBES: dict[str, tuple[threading.Event, threading.Thread]] = {}  # by the fault
 
 
 def offset_ms(rng: Random) -> int:
@@ -33,7 +33,7 @@ def begin(scene: Scene, value: Value) -> None:
         tell(node, clock_offset_ns=offset_ns)
     if "period_ms" not in value:
         return
-    over = STROBES[str(value)] = threading.Event()
+    over = threading.Event()
 
     def flicker() -> None:
         wrong = True
@@ -41,16 +41,16 @@ def begin(scene: Scene, value: Value) -> None:
             wrong = not wrong
             for node in nodes:
                 tell(node, clock_offset_ns=offset_ns if wrong else 0)
-        for node in nodes:
-            tell(node, clock_offset_ns=0)
-    threading.Thread(target=flicker, daemon=True).start()
+    thread = threading.Thread(target=flicker, daemon=True)
+    STROBES[str(value)] = over, thread
+    thread.start()
 
 
 def end(scene: Scene, value: Value) -> None:
-    over = STROBES.pop(str(value), None)
-    if over:
+    if "period_ms" in value:
+        over, thread = STROBES.pop(str(value))
         over.set()
-        return
+        thread.join()
     for node in scene.nodes(value):
         tell(node, clock_offset_ns=0)
 

@@ -34,7 +34,9 @@ RETRY_S = 0.5  # for a fault that is not possible now
 PROFILES = {
     "swizzle": Profile(lasts_s=0, pause_s=0),  # partitions only: class Swizzled
     "jepsen": Profile(lasts_s=15, pause_s=15),
-    "storm": Profile(lasts_s=1, pause_s=1),
+    # Within 15 s of this every client is waiting for a timeout or a new connection, and further
+    # faults would meet no request.
+    "storm": Profile(lasts_s=1, pause_s=1, mix_s=15, quiet=1),
     "brief": Profile(lasts_s=4, pause_s=1.5, quiet=0, in_turn=True),
     "single": Profile(lasts_s=12, pause_s=4, quiet=0, in_turn=True, alone=True),
 }

@@ -12,7 +12,6 @@ import ipaddress
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from typing import Any, cast
 
@@ -55,8 +54,8 @@ class Cluster(craft.Cluster):
         command = [os.path.basename(program), *(self.moved(node, word) for word in words)]
         with self.lock:
             if node.process is None:
+                node.note_start()
                 node.process = cast(Any, Process(place.host, node.name, place.gid, command))
-                node.started_s = time.monotonic()
 
     def fetch(self, node: Node) -> None:
         """Copies the directory of a stopped node to node.disk."""

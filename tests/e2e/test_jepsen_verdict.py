@@ -10,11 +10,13 @@ from itertools import product
 from random import Random
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 
-from lib import DIR, ROOT, case, main
+from lib import BIN, DIR, ROOT, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import features  # noqa: E402
+import main as command_line  # noqa: E402
 import object_store  # noqa: E402
 import replicas  # noqa: E402
 import soak  # noqa: E402
@@ -26,6 +28,7 @@ from nemesis.fault import Family, Fault, Scene  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
 
+judge.CHECKER = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen/jepsen-check")
 CLEAN, CRASH, IGNORE, DEFAULT = "exit 0", "kill -SEGV $$", "", "-"  # what a node does at SIGTERM
 
 
@@ -102,6 +105,21 @@ def only_a_starting_node_may_die_of_sigterm() -> None:
     assert after_term(DEFAULT, age_s=-60) == []
     assert after_term(DEFAULT) == ["broker-1 ended with SIGTERM when it was told to stop"]
     assert after_term(CRASH, age_s=-60) == ["broker-1 ended with SIGSEGV when it was told to stop"]
+
+
+@case
+def a_node_that_serves_is_not_starting_however_young() -> None:
+    """X-STARTING"""
+    shells = Shells()
+    node = shells.up("broker-1", age_s=-60)
+    with open(node.log, "ab") as log:
+        log.write(drivers.READY)
+    assert not node.is_starting
+    shells.kill(node)
+    shells.start(node)
+    node.started_s += 60
+    assert node.is_starting
+    shells.kill(node)
 
 
 @case
@@ -249,15 +267,37 @@ def a_replica_that_is_on_no_disk_is_found() -> None:
 
 
 @case
-def only_a_clock_that_was_ahead_shortens_retention() -> None:
-    assert WORKLOADS["retention"].removal_flags([-9000, 4000]) == ["--retention-ms", "11000"]
-    assert WORKLOADS["append"].removal_flags([4000]) == []
+def replicas_without_a_committed_record_show_nothing() -> None:
+    on: Any = SimpleNamespace(path=os.path.join(DIR, "empty"))
+    broker = Node("broker-1", 1, "", on, "")
+    os.makedirs(os.path.join(broker.data, "t0-0"), exist_ok=True)
+    for has_copies, status in (False, judge.VALID), (True, judge.UNKNOWN):
+        verdict = judge.Verdict()
+        replicas.check_logs(verdict, [broker], DIR, {"t0-0": [1]}, [], has_copies)
+        assert verdict.status == status and "in 0 offsets" in verdict.text(), verdict.text()
+
+
+@case
+def the_checker_is_told_when_each_clock_was_wrong() -> None:
+    """The record is sent at 2 s, and is not in the last reads at 3 s."""
+    history = os.path.join(DIR, "history.edn")
+    with open(history, "w", encoding="utf-8") as file:
+        for process, f, value, time_s in ((0, "send", "[[:send 0 [0 11]]]", 2),
+                                          (9, "assign", "[0] :seek-to-beginning? true", 3)):
+            file.writelines(f"{{:process {process} :type :{kind} :f :{f} :time {time_s}000000000 "
+                            f":value {value}}}\n" for kind in ("invoke", "ok"))
+    for family, to_s, status in (("clock", 2.1, judge.VALID), ("clock", 1.9, judge.INVALID),
+                                 ("kill", 2.1, judge.INVALID)):
+        verdict = judge.Verdict()
+        judge.check_history(verdict, WORKLOADS["retention"], history,
+                            [Fault(family, "", {"offset_ms": 60000}, 1, to_s)])
+        assert verdict.status == status, verdict.text()
 
 
 @case
 def mixes_are_shared_among_the_families_and_never_quiet_twice() -> None:
     for seed in range(20):
-        drawn = Drawn(PROFILES["storm"], list(FAMILIES.values())[:4], seed)
+        drawn = Drawn(PROFILES["jepsen"], list(FAMILIES.values())[:4], seed)
         sizes = []
         for _ in range(6):
             drawn.draw_mix(0)
@@ -265,6 +305,14 @@ def mixes_are_shared_among_the_families_and_never_quiet_twice() -> None:
             counts = [drawn.mixes[family.name] for family in drawn.families]
             assert max(counts) - min(counts) <= 1, (seed, counts)
         assert all(a or b for a, b in zip(sizes, sizes[1:])), (seed, sizes)
+
+
+@case
+def a_quiet_time_follows_each_mix_of_a_storm() -> None:
+    drawn = Drawn(PROFILES["storm"], list(FAMILIES.values())[:4], 0)
+    for turn in range(10):
+        drawn.draw_mix(0)
+        assert bool(drawn.mix) == (turn % 2 == 0)
 
 
 @case
@@ -277,7 +325,7 @@ def the_floor_of_leader_changes_follows_the_faults_that_move_leaders() -> None:
 
 
 @case
-def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
+def seeds_draw_every_feature_and_none_that_conflict() -> None:
     drawn: dict[bool, set[str]] = {False: set(), True: set()}
     for seed, java, workload in product(range(50), (False, True), ("txn", "retention")):
         def fits(names: list[str]) -> bool:
@@ -287,8 +335,48 @@ def seeds_draw_every_feature_and_family_and_none_that_conflict() -> None:
         drawn[java].update(names)
     assert drawn[True] == set(features.FEATURES)
     assert drawn[True] - drawn[False] == {"java", "kip-848", "mixed"}
-    asked = [words[words.index("--nemesis") + 1] for words in map(soak.draw, range(10, 15))]
-    assert sorted(",".join(asked).split(",")) == sorted(FAMILIES)
+
+
+@case
+def a_soak_says_what_its_valid_tests_since_the_last_anomaly_have_shown() -> None:
+    def entry(verdict: str, test: str, **struck: int) -> soak.Entry:
+        return soak.Entry(0, 3, "", verdict, test, [], struck)
+    lines = soak.summary([entry("valid", "--workload txn", power=1),
+                          entry("INVALID", "--workload txn", power=1),
+                          entry("unknown", "--workload txn", power=1),
+                          entry("valid", "--workload queue --with large,tiered", store=2),
+                          entry("valid", "--workload queue", store=1, kill=4)]).splitlines()
+    assert "6 minutes" in lines[0] and "workload: 2 queue; NEVER: append, txn," in lines[1]
+    assert "feature: 1 large, 1 tiered; NEVER: batches," in lines[2] and "java" not in lines[2]
+    assert "struck: 4 kill, 3 store; NEVER: partition," in lines[3] and "power" in lines[3]
+
+
+def planned(*words: str) -> dict[str, Any]:
+    """The test that jepsen/run would start in namespaces."""
+    with patch.object(sys, "argv", ["run", *words]), patch("isolate.why_not", lambda: None):
+        arguments, site = command_line.parse()
+    return command_line.test_of(arguments, site, arguments.workload[0], arguments.seed)
+
+
+@case
+def two_hours_of_a_soak_have_every_workload_and_family() -> None:
+    tests = [planned(*soak.draw(seed)) for seed in range(40)]
+    assert {one["workload"][0] for one in tests} == set(WORKLOADS)
+    assert {one["workload"][0] for one in tests if "tiered" in one["features"]} == features.RECORDS
+    assert sorted(name for one in tests for name in one["nemesis"]) == sorted([*FAMILIES] * 8)
+
+
+@case
+def a_named_family_is_never_dropped_in_silence() -> None:
+    for words in ("--nemesis store --workload offsets", "--nemesis unclean --with combined"):
+        assert planned(*words.split(), "--if-possible")["nemesis"] == []
+        try:
+            planned(*words.split())
+            raise AssertionError(f"{words} was not refused")
+        except SystemExit as refusal:
+            assert refusal.code == judge.UNKNOWN
+    assert planned("--profile", "swizzle")["nemesis"] == ["partition"]
+    assert planned("--profile", "swizzle", "--nemesis", "kill")["nemesis"] == ["kill"]
 
 
 @case

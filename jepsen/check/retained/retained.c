@@ -49,11 +49,29 @@ static void find_replacements(struct model_log *log)
     numbers_fini(&next);
 }
 
+/* How much too early a node can have removed the record by then: by a clock that was ahead during
+ * its life, and a tombstone also by one that was behind at its first compaction. */
+static int64_t clock_error_ms(const struct check_options *options,
+                              const struct model_record *record, int64_t time_ns)
+{
+    int64_t ahead_ms = 0;
+    int64_t behind_ms = 0;
+    for (uint32_t i = 0; i < options->clock_count; i++) {
+        const struct wrong_clock *clock = &options->clocks[i];
+        if (clock->from_ms <= time_ns / NS_PER_MS && clock->to_ms >= record->sent_ns / NS_PER_MS) {
+            ahead_ms = max_i64(ahead_ms, clock->offset_ms);
+            behind_ms = max_i64(behind_ms, -clock->offset_ms);
+        }
+    }
+    return ahead_ms + (options->compacts ? behind_ms : 0);
+}
+
 static bool may_be_gone(const struct model *model, const struct model_record *record,
                         int64_t time_ns, bool is_replaced)
 {
     const struct check_options *options = model->options;
-    int64_t age_ms = (time_ns - record->sent_ns) / NS_PER_MS;
+    int64_t age_ms =
+        (time_ns - record->sent_ns) / NS_PER_MS + clock_error_ms(options, record, time_ns);
     if (options->deletes && age_ms >= options->retention_ms) {
         return true; /* X-DELETED */
     }
@@ -96,8 +114,9 @@ static void check_tombstones(struct model *model, const struct model_log *log)
                    record->offset != MODEL_NEVER && !model_is_tombstone(&log->records[at]) &&
                    record->replaced_ns == MODEL_NEVER) {
             const struct model_process *reader = &model->processes[log->records[at].last_reader];
-            if ((reader->polled_ns - reader->rewound_ns) / NS_PER_MS <
-                model->options->delete_retention_ms) {
+            int64_t read_ms = (reader->polled_ns - reader->rewound_ns) / NS_PER_MS;
+            int64_t shortened_ms = clock_error_ms(model->options, record, reader->polled_ns);
+            if (read_ms + shortened_ms < model->options->delete_retention_ms) {
                 model_report(model, log, &log->records[at], undeleted, record->sent_line);
             }
         }

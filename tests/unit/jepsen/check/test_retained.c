@@ -160,7 +160,39 @@ START_TEST(compaction_keeps_the_last_record_of_each_key)
 }
 END_TEST
 
+/* 21 is sent at 2 s, and is 3 s old at the last reads. */
+START_TEST(a_wrong_clock_excuses_only_the_records_of_its_time)
+{
+    static const struct {
+        struct wrong_clock clock;
+        const char *found_if_deleted;
+        const char *found_if_compacted;
+    } cases[] = {
+        {{1000, 2000, 7000}, NULL, NULL},
+        {{5000, 6000, 7000}, NULL, NULL},
+        {{1000, 2000, -7000}, "not-retained", NULL},
+        {{1000, 2000, 6999}, "not-retained", "not-retained"},
+        {{1000, 1999, 60000}, "not-retained", "not-retained"},
+        {{5001, 6000, 60000}, "not-retained", "not-retained"},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct wrong_clock clock = cases[i].clock;
+        struct check_options options = {.retention_ms = 10000,
+                                        .delete_retention_ms = 10000,
+                                        .clocks = &clock,
+                                        .clock_count = 1};
+        options.deletes = true;
+        expect(options, &(struct history){THREE LAST(5, "[2 31]"), cases[i].found_if_deleted}, 1);
+        options.deletes = false;
+        options.compacts = true;
+        expect(options, &(struct history){DELETED LAST(5, "[2 31]"), cases[i].found_if_compacted},
+               1);
+    }
+}
+END_TEST
+
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
-          compaction_keeps_the_last_record_of_each_key)
+          compaction_keeps_the_last_record_of_each_key,
+          a_wrong_clock_excuses_only_the_records_of_its_time)
