@@ -55,9 +55,8 @@ MISTAKES = {
     "cluster_plants/20-consumers-read-to-the-log-end":
         "--workload append --nemesis partition,pause",
     "cluster_plants/22-no-divergence-check": APPEND,
-    "cluster_plants/23-commits-are-answered-early":
-        "--workload offsets --nemesis partition,kill,pause",
-    "cluster_plants/24-takes-over-without-loading": "--workload eos --nemesis kill,pause",
+    "cluster_plants/23-commits-are-answered-early": "coordinators-alone",
+    "cluster_plants/24-takes-over-without-loading": "--workload offsets --nemesis term,kill",
     "cluster_plants/28-leader-serves-before-it-knows": "new-leader-alone",
     "cluster_plants/29-epochs-of-cut-records-stay": "quick-elections",
     "cluster_plants/41-aborted-list-begins-late": "closed-then-killed",

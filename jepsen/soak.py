@@ -135,7 +135,7 @@ def main() -> int:
     add("--jobs", type=int, default=1, metavar="N", help="clusters side by side (1)")
     add("--time-limit", type=int, default=180, metavar="S", help="of each test (180)")
     add("--rate", type=int, default=100, metavar="HZ", help="of each test (100)")
-    add("--concurrency", type=int, default=5, metavar="N", help="clients on each machine (5)")
+    add("--concurrency", type=int, default=3, metavar="N", help="clients on each machine (3)")
     add("--seed", type=int, help="of the first test (the next after those of the account)")
     add("--java", action="store_true", help="also features that need Java")
     add("--out", default=RESULTS + "-soak", metavar="DIR", help="(%(default)s)")
