@@ -366,13 +366,19 @@ static void on_unfenced(void *arg)
     }
 }
 
+static void on_assigned(void *arg)
+{
+    struct broker *broker = arg;
+    broker_lifecycle_ready(broker->lifecycle, on_unfenced, broker);
+}
+
 static void on_open(void *arg)
 {
     struct broker *broker = arg;
     log_info(broker->log, "server", "ready", "broker=%d metadata_offset=%" PRId64, broker->id,
              metadata_image_offset(broker->image));
     wait_for(broker, "the active controller, to count on it");
-    broker_lifecycle_ready(broker->lifecycle, on_unfenced, broker);
+    broker_assign_when_online(broker->assign, on_assigned, broker);
 }
 
 static void on_published(void *arg)

@@ -34,9 +34,41 @@ struct broker_assign {
     struct assign_sent sent[ASSIGN_BATCH_MAX];
     int sent_count;
     struct net_timer retry_timer;
+    net_fn *when_online; /* or NULL */
+    void *when_online_arg;
 };
 
 static void flush(void *arg);
+
+/* Is a queued replica in a directory that is offline, as far as the controller knows? */
+static bool has_offline(const struct broker_assign *assign)
+{
+    const struct metadata_broker *self = metadata_broker(assign->broker->image, assign->broker->id);
+    LIST_EACH(node, &assign->queue)
+    {
+        const struct replica *r = LIST_ENTRY(node, struct replica, assign.node);
+        if (self != NULL && !metadata_broker_dir_online(self, replica_assigned_dir(r))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void end_wait_if_online(struct broker_assign *assign)
+{
+    net_fn *done = assign->when_online;
+    if (done != NULL && (assign->held || (!assign->in_flight && !has_offline(assign)))) {
+        assign->when_online = NULL;
+        done(assign->when_online_arg);
+    }
+}
+
+void broker_assign_when_online(struct broker_assign *assign, net_fn *done, void *arg)
+{
+    assign->when_online = done;
+    assign->when_online_arg = arg;
+    end_wait_if_online(assign);
+}
 
 static void want_flush(struct broker_assign *assign)
 {
@@ -56,6 +88,7 @@ void broker_assign_hold(struct broker_assign *assign, bool held)
 static void retry_now(void *arg)
 {
     want_flush(arg);
+    end_wait_if_online(arg);
 }
 
 /* Also of a replica on a failed disk: the controller counts on it as long as it believes it to be
@@ -121,6 +154,7 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
     }
     assign->sent_count = 0;
     want_flush(assign);
+    end_wait_if_online(assign);
 }
 
 /* ---- the request ---- */
@@ -161,6 +195,7 @@ static void fill_request(struct broker_assign *assign, struct arena *arena,
         topic->partitions = ARENA_NEW(arena, PARTITION);
         topic->partitions_count = 1;
         topic->partitions[0].partition_index = r->index;
+        topic->partitions[0].moved = r->assign.moved;
         assign->sent[assign->sent_count++] = (struct assign_sent){r->topic_id, r->index};
         log_debug(assign->broker->log, "assign", "telling", "partition=%s-%d dir=%s", r->topic,
                   r->index, uuid_text(wanted).text);
@@ -191,6 +226,7 @@ static void flush(void *arg)
         broker_channel_send(assign->broker->channel, &call);
     }
     arena_fini(&arena);
+    end_wait_if_online(assign);
 }
 
 /* ---- life ---- */

@@ -146,6 +146,7 @@ struct replica {
         struct list node; /* alone: not queued */
         struct uuid sent; /* the last time; zero: none was */
         bool answered;    /* the controller has decided on it */
+        bool moved;       /* a move has begun while the metadata named its source or target */
     } assign;
 
     /* The lowest offset that the log was truncated to, until that is known to be durable. */

@@ -5,6 +5,7 @@
 #include "controller/decide/isr.h"
 
 #define REQUEST_TOPIC struct wire_assign_replicas_to_dirs_request_directories_topics
+#define REQUEST_PARTITION struct wire_assign_replicas_to_dirs_request_directories_topics_partitions
 #define RESPONSE_TOPIC struct wire_assign_replicas_to_dirs_response_directories_topics
 
 /* One directory of the request. */
@@ -15,9 +16,11 @@ struct assigning {
     struct decision *out;
 };
 
-static enum err assign(const struct assigning *a, const struct metadata_topic *topic, int32_t index)
+static enum err assign(const struct assigning *a, const struct metadata_topic *topic,
+                       const REQUEST_PARTITION *wanted)
 {
     const struct decide_input *in = a->in;
+    int32_t index = wanted->partition_index;
     const struct metadata_partition *p = metadata_partition(topic, index);
     if (p == NULL) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -28,6 +31,7 @@ static enum err assign(const struct assigning *a, const struct metadata_topic *t
     struct decide_change change = decide_change_begin(topic, index, p);
     change.settled = a->broker->id;
     change.settled_in = a->dir;
+    change.moved = wanted->moved;
     if (!metadata_broker_dir_online(a->broker, a->dir)) {
         struct metadata_ids gone = {&a->broker->id, 1};
         change.isr = decide_ids_without(in->arena, change.isr, gone);
@@ -50,9 +54,9 @@ static void assign_topic(const struct assigning *a, const REQUEST_TOPIC *wanted,
     result->partitions = arena_array(a->in->arena, count, sizeof result->partitions[0]);
     result->partitions_count = (int32_t)count;
     for (size_t i = 0; i < count; i++) {
-        int32_t index = wanted->partitions[i].partition_index;
-        enum err e = topic == NULL ? ERR_UNKNOWN_TOPIC_ID : assign(a, topic, index);
-        result->partitions[i].partition_index = index;
+        const REQUEST_PARTITION *partition = &wanted->partitions[i];
+        enum err e = topic == NULL ? ERR_UNKNOWN_TOPIC_ID : assign(a, topic, partition);
+        result->partitions[i].partition_index = partition->partition_index;
         result->partitions[i].error_code = err_wire(e);
     }
 }

@@ -130,7 +130,7 @@ static bool can_lead_writes(const struct decide_input *in, const struct target *
 static bool is_made_anew(const struct decide_input *in, const struct decide_change *change)
 {
     const struct metadata_broker *broker = metadata_broker(in->image, change->settled);
-    if (broker == NULL || change->replicas.count == 1) {
+    if (broker == NULL || change->moved || change->replicas.count == 1) {
         return false;
     }
     struct uuid before = metadata_directory_of(in->image, change->partition, change->settled);

@@ -43,6 +43,7 @@ struct decide_change {
     int32_t min_isr; /* of the topic, where it is known already; else 0 */
     int32_t settled; /* its replica is in the directory `settled_in` from now on; -1: none */
     struct uuid settled_in;
+    bool moved; /* the settled replica has the log that it had before */
     struct metadata_ids isr;
     struct metadata_ids replicas;
     struct metadata_ids removing;

@@ -60,6 +60,8 @@ struct replica_move *move_new(struct replica *r, struct broker_dir *to)
     to->logs++;
     r->move = move;
     r->future = &move->view;
+    struct uuid assigned = replica_assigned_dir(r);
+    r->assign.moved |= uuid_eq(assigned, r->dir->id) || uuid_eq(assigned, to->id);
     return move;
 }
 

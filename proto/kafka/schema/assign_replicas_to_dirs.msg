@@ -9,6 +9,9 @@ request 0 flexible 0+
             TopicId uuid
             Partitions []struct
                 PartitionIndex int32
+                # craft's own: a move has changed the directory, and the log is the one that the
+                # broker had before. Otherwise it may be a new log in place of a lost one.
+                Moved bool tag 100 ignorable
 
 response 0 flexible 0+
     ThrottleTimeMs int32

@@ -52,7 +52,7 @@ struct telling {
 static int tell(struct world *w, struct telling t)
 {
     struct wire_assign_replicas_to_dirs_request_directories_topics_partitions partition = {
-        t.partition};
+        .partition_index = t.partition};
     struct wire_assign_replicas_to_dirs_request_directories_topics topic = {
         .topic_id = t.topic, .partitions = &partition, .partitions_count = 1};
     struct wire_assign_replicas_to_dirs_request_directories dir = {
