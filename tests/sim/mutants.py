@@ -5,6 +5,7 @@
     tests/sim/mutants.py fsync 03 isr     those whose names hold one of these words
     tests/sim/mutants.py --cores …        also those of the pure cores, which plants.sh injects too
     tests/sim/mutants.py --seeds 500 …    how many seeds to try (2000)
+    tests/sim/mutants.py --jobs 1 …       how many seeds to run at a time (2)
     tests/sim/mutants.py --table …        prints a table of the results at the end
     tests/sim/mutants.py --fit            runs nothing; checks that all patches apply, and that
                                           labels, excuses and patches agree (excuses.py)
@@ -88,10 +89,10 @@ class OutOfTime(Exception):
     """The seeds were not all run: whether they find the mistake is not known."""
 
 
-def simulate(program, *arguments):
+def simulate(command, *arguments):
     """(seed, what) of the first run that fails, or None: all passed. Raises OutOfTime."""
     try:
-        run = subprocess.run([program, *arguments, "--jobs", "2"], capture_output=True, text=True,
+        run = subprocess.run([*command, *arguments], capture_output=True, text=True,
                              errors="replace", timeout=RUN_TIMEOUT_S, cwd=ROOT)
     except subprocess.TimeoutExpired:
         raise OutOfTime(f"out of time after {RUN_TIMEOUT_S} s of {shlex.join(arguments)}") from None
@@ -101,7 +102,7 @@ def simulate(program, *arguments):
     return min(seeds), failure_of(run.stdout + run.stderr)
 
 
-def hunt(program, seeds, scenarios):
+def hunt(command, seeds, scenarios):
     """(how it was found, what was told); None: all seeds ran, and it was not. What is out of time
     does not keep the next scenario from finding it; if none does, OutOfTime is raised."""
     late = []
@@ -109,7 +110,7 @@ def hunt(program, seeds, scenarios):
         which = ["--seeds", str(seeds)] if scenario is None else [
             "--scenario", os.path.relpath(scenario, ROOT), "--seeds", str(SCENARIO_SEEDS)]
         try:
-            found = simulate(program, *which)
+            found = simulate(command, *which)
         except OutOfTime as problem:
             late.append(str(problem))
             continue
@@ -143,7 +144,7 @@ def sentence_of(patch):
         return f.readline().strip()
 
 
-def attempt(builder, patch, seeds):
+def attempt(builder, patch, seeds, jobs):
     """How it was found and what was told; None: a failure."""
     name = os.path.relpath(patch, os.path.join(ROOT, "tests/sim")).removesuffix(".patch")
     folder = os.path.join(OUT, name)
@@ -159,7 +160,7 @@ def attempt(builder, patch, seeds):
     start = time.monotonic()
     missed = f"not found in {seeds} seeds"
     try:
-        found = hunt(program, seeds, scenarios_of(patch))
+        found = hunt([program, "--jobs", jobs], seeds, scenarios_of(patch))
     except OutOfTime as problem:
         found, missed = None, f"not known whether it is found, {problem}"
     took = time.monotonic() - start
@@ -196,6 +197,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("words", nargs="*")
     parser.add_argument("--seeds", type=int, default=2000)
+    parser.add_argument("--jobs", default="2")
     parser.add_argument("--no-baseline", action="store_true")
     parser.add_argument("--cores", action="store_true")
     parser.add_argument("--table", action="store_true")
@@ -214,13 +216,13 @@ def main():
         os.makedirs(baseline, exist_ok=True)
         scenarios = sorted({s for patch in patches for s in scenarios_of(patch)})
         try:
-            found = hunt(builder.build(baseline, []), args.seeds, scenarios)
+            found = hunt([builder.build(baseline, []), "--jobs", args.jobs], args.seeds, scenarios)
         except OutOfTime as problem:
             sys.exit(f"FAIL without a bug: {problem}")
         if found is not None:
             sys.exit(f"FAIL without a bug: {found[0]}: {found[1]}")
         print(f"ok   no bug: {args.seeds} seeds pass", flush=True)
-    found = {patch: attempt(builder, patch, args.seeds) for patch in patches}
+    found = {patch: attempt(builder, patch, args.seeds, args.jobs) for patch in patches}
     good = sum(result is not None for result in found.values())
     if args.table:
         print_table(found)
