@@ -28,7 +28,7 @@ static void bad(const struct auditor *a, const char *invariant, int64_t offset)
              a->index, offset, a->broker);
 }
 
-/* The pointer if the partition has a remote part and is served, else NULL. */
+/* The pointer if the partition has a remote part and is served (X-OPERATOR), else NULL. */
 static const struct metadata_remote *remote_part(const struct auditor *a, struct uuid topic_id,
                                                  int32_t index)
 {
@@ -48,7 +48,11 @@ static int64_t read_batches(const struct auditor *a, struct slice records)
     int64_t next = a->offset;
     bool got;
     while (wire_batch_next(&it, &batch, &got) == ERR_NONE && got) {
-        if (batch.base_offset > next || !sim_check_fits_remote(p, &batch)) {
+        bool is_intact = wire_batch_check_crc(&batch) == ERR_NONE;
+        if (!is_intact && sim_machine_of_node(world_of(a), a->broker)->unsound) {
+            break; /* X-DAMAGE */
+        }
+        if (!is_intact || batch.base_offset > next || !sim_check_fits_remote(p, &batch)) {
             bad(a, "RemoteIsServed: a fetch returns other records than were copied", next);
         }
         next = wire_batch_last_offset(&batch) + 1;
@@ -65,8 +69,7 @@ static void on_fetched(void *arg, enum err e, const void *response, struct net_r
     const struct metadata_remote *remote = remote_part(a, a->topic_id, a->index);
     a->worker.call = NULL;
     net_timer_set(&a->worker.timer, sim_load_draw_ms(&a->worker, "every", "50ms..300ms"));
-    if (e != ERR_NONE || r->responses_count == 0 || remote == NULL ||
-        sim_machine_of_node(world, a->broker)->unsound) { /* X-DAMAGE */
+    if (e != ERR_NONE || r->responses_count == 0 || remote == NULL) {
         return;
     }
     const struct wire_fetch_response_responses_partitions *p = &r->responses[0].partitions[0];

@@ -68,7 +68,7 @@ static const char *lacks_replicas(struct sim_world *world)
         for (int32_t i = 0; i < topic->partition_count; i++) {
             const struct metadata_partition *p = metadata_partition(topic, i);
             if (sim_check_standing(world->checks, topic->id, i) == CHECK_ABANDONED) {
-                continue;
+                continue; /* X-OPERATOR */
             }
             if (p->leader < 0) {
                 return "a partition has no leader";

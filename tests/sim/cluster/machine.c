@@ -330,8 +330,8 @@ void sim_machine_start(struct sim_machine *m)
         return;
     }
     struct buf why = {0};
-    /* X-STARTING: a full disk excuses a start only without a reserve. It may not have been made
-     * yet, be used up, or have gone in a power cut: it is not synced. */
+    /* X-STARTING: a listener needs its address. A full disk excuses a start only without a reserve.
+     * It may not have been made yet, be used up, or have gone in a power cut: it is not synced. */
     bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
@@ -356,7 +356,8 @@ void sim_machine_start(struct sim_machine *m)
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
-        if (!m->nameless && (e != ERR_NO_SPACE || had_reserve)) {
+        bool lacks_address = m->nameless && strstr(buf_cstr(&why), "name resolution") != NULL;
+        if (!lacks_address && (e != ERR_NO_SPACE || had_reserve)) {
             check_reason_to_end(m, buf_slice(&why));
         }
         sim_machine_crash(m, SIM_CRASH_KILL);

@@ -67,16 +67,25 @@ static int log_of(const struct sim_load *load, const char *name, int32_t partiti
     return topic == NULL ? -1 : sim_ledger_log(world->ledger, topic->id, name, partition);
 }
 
-/* Bit k: partition k was given up. All are, with the dead letters. */
+static enum check_standing letters_standing(const struct sim_load *load)
+{
+    struct sim_checks *checks = world_of(load)->checks;
+    const struct metadata_topic *topic = metadata_topic_by_name(
+        sim_checks_image(checks), slice_str(sim_load_str(load, "letters", "")));
+    return topic == NULL ? CHECK_KEPT : sim_check_standing(checks, topic->id, 0);
+}
+
+/* X-OPERATOR: records that wait for their dead letters hold up the others. */
+static bool is_stalled(const struct sim_load *load)
+{
+    return letters_standing(load) == CHECK_ABANDONED;
+}
+
+/* Bit k: partition k was given up (X-UNCLEAN, X-ALL-LOSSY). */
 static uint32_t lost_keys(const struct sim_load *load)
 {
     const struct sim_ledger *ledger = world_of(load)->ledger;
-    const char *letters = sim_load_str(load, "letters", NULL);
-    int letters_log = letters == NULL ? -1 : log_of(load, letters, 0);
     uint32_t lost = 0;
-    if (letters_log >= 0 && sim_ledger_is_lost(ledger, letters_log)) {
-        return UINT32_MAX;
-    }
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         int log = log_of(load, sim_load_str(load, "topic", "q"), key);
         lost |= log >= 0 && sim_ledger_is_lost(ledger, log) ? 1U << key : 0;
@@ -181,7 +190,7 @@ static void look(void *arg)
     }
     if (world->phase == SIM_PHASE_READ && first_load(q->worker.load) == q->worker.load) {
         uint32_t lost = lost_keys(q->worker.load);
-        q->is_drained = lost == UINT32_MAX || queue_consumer_drain(q->consumers[0], lost);
+        q->is_drained = is_stalled(q->worker.load) || queue_consumer_drain(q->consumers[0], lost);
     }
     net_timer_set(&q->worker.timer, LOOK_MS);
 }
@@ -278,6 +287,9 @@ static void fail(void *arg, const struct queue_anomaly *anomaly)
     const struct sim_load *load = arg;
     const struct queue_event *e = anomaly->event;
     char name[SIM_FAILURE_MAX / 4];
+    if (is_stalled(load) && strcmp(anomaly->type, "undelivered") == 0) {
+        return;
+    }
     if (!world_of(load)->failed && (e->key < 0 || (lost_keys(load) >> e->key & 1) == 0)) {
         snprintf(name, sizeof name, "Queue %s: %s", anomaly->type, anomaly->meaning);
         sim_fail(world_of(load), name,
@@ -314,12 +326,13 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     if (load != first) {
         return;
     }
-    group_of(first)->has_ended = true;
+    group_of(first)->has_ended = !is_stalled(load);
     stop_all(first);
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         add_records(load, key);
     }
     struct queue_rules rules = rules_of(load);
+    rules.letters = rules.letters && letters_standing(load) == CHECK_KEPT; /* X-ALL-LOSSY */
     queue_history_check(&group_of(load)->history, &rules, fail, first);
 }
 

@@ -209,7 +209,8 @@ static void read_records(struct sim_reader *r, int32_t leader,
     arena_fini(&arena);
 }
 
-/* X-STALE-METADATA: a leader that does not know of its successor lacks what that has written. */
+/* X-STALE-METADATA: a leader that does not know of its successor lacks what that has written.
+ * A follower may lack it too (KIP-392); the reader then returns to the leader. */
 static bool is_deposed(const struct sim_reader *r, int32_t partition)
 {
     const struct metadata_topic *topic = sim_client_topic_committed(r->client, r->topic);
@@ -228,7 +229,7 @@ static void take_partition(struct sim_reader *r, int32_t leader,
     if (!p->wanted || sim_ledger_is_lost(r->client->world->ledger, p->log)) {
         p->wanted = false;
     } else if (e == ERR_OFFSET_OUT_OF_RANGE && p->position < trimmed) {
-        p->position = trimmed; /* the log begins there, or a little before */
+        p->position = trimmed; /* X-DELETED: the log begins there, or a little before */
     } else if (e == ERR_OFFSET_OUT_OF_RANGE && !from_follower && !is_deposed(r, i)) {
         bad(r, "LostWrite: an offset that was there is out of range", i, p->position);
     } else if (e != ERR_NONE) {

@@ -99,6 +99,7 @@ static void move(struct mover *m)
 
 /* ---- the end ---- */
 
+/* X-OPERATOR: a move waits with its partition. */
 static bool has_moves(struct sim_world *world,
                       const struct wire_list_partition_reassignments_response *r)
 {

@@ -201,12 +201,17 @@ static void note_stored(struct txn_client *t, int32_t partition, int64_t offset)
     }
 }
 
-/* X-FORGOTTEN-PRODUCER: in protocol 2 a replica refuses a transaction whose beginning it lacks. */
+/* X-FORGOTTEN-PRODUCER: in protocol 2 a replica refuses a transaction whose beginning it lacks. The
+ * leader that stored the beginning remembers it. */
 static bool may_have_lost_beginning(const struct txn_client *t, int32_t partition)
 {
     for (int i = 0; t->v2 && i < t->write_count; i++) {
         if (t->writes[i].partition == partition && t->writes[i].stored) {
-            return sim_ledger_may_be_forgotten(txn_world(t)->ledger, t->writes[i].record.value);
+            const struct metadata_topic *topic =
+                sim_client_topic_committed(t->worker.client, t->topic);
+            return topic != NULL &&
+                   metadata_partition(topic, partition)->leader_epoch > t->writes[i].leader_epoch &&
+                   sim_ledger_may_be_forgotten(txn_world(t)->ledger, t->writes[i].record.value);
         }
     }
     return false;
@@ -260,10 +265,11 @@ static void write_to(struct txn_client *t, const struct sim_leader *leader)
     struct wire_produce_request_topic_data topic = {.name = slice_str(t->topic),
                                                     .partition_data = data};
     for (int i = 0; i < t->write_count; i++) {
-        const struct txn_write *w = &t->writes[i];
+        struct txn_write *w = &t->writes[i];
         struct sim_leader its;
         if (is_due(t, i) && sim_client_leader(t->worker.client, t->topic, w->partition, &its) &&
             its.id == leader->id) {
+            w->leader_epoch = its.epoch;
             data[topic.partition_data_count++] =
                 (struct wire_produce_request_topic_data_partition_data){w->partition,
                                                                         encode(t, w, &batches[i])};

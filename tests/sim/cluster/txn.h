@@ -41,6 +41,7 @@ struct txn_history {
 struct txn_write {
     struct sim_record record;
     int32_t partition;
+    int32_t leader_epoch; /* as the client knew it when it last sent the record */
     bool stored;
 };
 

@@ -58,6 +58,19 @@ bool txn_topic_is_lost(const struct txn_client *t)
     return false;
 }
 
+/* X-UNCLEAN, X-ALL-LOSSY: such a partition may have forgotten the transaction. */
+static bool writes_to_lost(const struct txn_client *t)
+{
+    const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
+    for (int i = 0; topic != NULL && i < t->write_count; i++) {
+        if (sim_check_standing(txn_world(t)->checks, topic->id, t->writes[i].partition) !=
+            CHECK_KEPT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* G-TXN-ERROR: another producer has the id, an InitProducerId of its own may have come late
  * (X-UNKNOWN), or the transaction has had its time, as may its producer (X-FORGOTTEN-PRODUCER). */
 static bool may_be_fenced(const struct txn_client *t)
@@ -85,7 +98,7 @@ bool txn_is_good(struct txn_client *t, enum err e)
         txn_go_on(t, t->step, TXN_PAUSE_MS);
         return false;
     }
-    if (!may_be_fenced(t) && !txn_topic_is_lost(t)) {
+    if (!may_be_fenced(t) && !writes_to_lost(t)) {
         sim_fail(world, "TxnError: a transaction fails for no reason", "%s: %s in step %d", t->id,
                  err_name(e), t->step);
     }

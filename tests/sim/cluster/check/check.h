@@ -32,6 +32,8 @@
  *
  * objects.c (G-TIER-OBJECTS): ReferencedObjectsStay, BackupStaysWhole, ForeignObjectsStay.
  *
+ * ahead.c defers verdicts that need metadata which only a damaged node has (X-DAMAGE).
+ *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
  * ledger.h and commits.h check what clients are told.

@@ -4,6 +4,19 @@
 
 /* ---- replicas ---- */
 
+bool check_model_misses_marker(const struct sim_world *world, const struct check_partition *p,
+                               int64_t end)
+{
+    const struct entry *entries = p->model->entries;
+    for (int64_t i = 0; i < min_i64(end, p->model->count); i++) {
+        int64_t marker = entries[i].marker;
+        if (marker >= end && sim_age_ms(world, entries[marker].seen_us) >= p->delete_retention_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Before a gap that compaction has left, a batch may be older than its arrival. */
 static int64_t expiry_base_ms(const struct broker_server_partition *view, const struct producer *p)
 {
@@ -13,13 +26,17 @@ static int64_t expiry_base_ms(const struct broker_server_partition *view, const 
 }
 
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
- * follower that has copied such a batch forgets the producer, by its age, before it leads. */
+ * follower that has copied such a batch forgets the producer, by its age, before it leads. If
+ * producers expire, that takes clocks that agree, and a log without a gap (X-STALE-COPY). */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
                            const struct broker_server_partition *view)
 {
+    bool expires = m->world->producer_expiration_ms > 0;
+    if (expires && (m->world->jumps_ms > 0 || p->has_stale_copy)) {
+        return;
+    }
     int64_t expired_before_ms = net_wall_ms(m->loop) - m->world->producer_expiration_ms;
-    bool may_expire =
-        m->world->producer_expiration_ms > 0 && view->state->role != PARTITION_ROLE_LEADER;
+    bool may_expire = expires && view->state->role != PARTITION_ROLE_LEADER;
     for (int i = 0; i < p->model->producer_count; i++) {
         const struct producer_batch *last = &p->model->producers[i];
         const struct producer *known = producers_find(view->producers, last->producer_id);
@@ -102,7 +119,7 @@ static const char *judge(const struct sim_world *world, const struct check_parti
         return NULL;
     }
     if (present[offset] && p->model->entries[newest].record.tombstone) {
-        return "CompactionForgets: a deleted key is back";
+        return p->has_stale_copy ? NULL : "CompactionForgets: a deleted key is back";
     }
     /* X-COMPACTED: the last record of a key goes only if it is a tombstone that has had its time.
      */

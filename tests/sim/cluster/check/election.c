@@ -49,12 +49,9 @@ static bool allows_unclean(const struct sim_checks *checks, const struct metadat
                         "true");
 }
 
-/* A leader that died before it had recovered returns as the member of the ISR. */
-static bool is_unclean(const struct metadata_partition_diff *d)
+static bool has_elr(const struct sim_checks *checks)
 {
-    bool returns = d->before->recovering && check_is_candidate(d->before, d->after->leader);
-    return d->after->leader >= 0 && d->after->recovering && !returns &&
-           d->after->leader_epoch > d->before->leader_epoch;
+    return metadata_feature_level(checks->image, slice_str(METADATA_ELR_FEATURE)) > 0;
 }
 
 /* Has the controller a reason to doubt the broker's log? */
@@ -75,8 +72,7 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
 {
     struct metadata_ids replicas = metadata_replicas(d->after);
     int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
-    if (metadata_feature_level(checks->image, slice_str(METADATA_ELR_FEATURE)) == 0 ||
-        d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
+    if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
         return;
     }
     for (size_t i = 0; i < check_candidate_count(d->before); i++) {
@@ -123,6 +119,26 @@ static bool has_more(struct log_end a, struct log_end b, int64_t least)
         return a.offset > b.offset;
     }
     return a.epoch != b.epoch ? a.epoch > b.epoch : a.offset > b.offset;
+}
+
+/* G-ELECTION: a leader that died before it had recovered is a candidate like any other, unless it
+ * has lost records since it was elected. Without KIP-966 it is one even then (X-ALL-LOSSY). */
+static bool returns_whole(const struct sim_checks *checks, const struct check_partition *p,
+                          const struct metadata_partition_diff *d)
+{
+    struct log_end end;
+    int32_t id = d->after->leader;
+    bool has_lost = sim_machine_of_node(checks->world, id)->tainted &&
+                    find_end(checks, id, d, &end) && end.offset < p->elected_with;
+    return d->before->recovering && check_is_candidate(d->before, id) &&
+           !(has_lost && has_elr(checks));
+}
+
+static bool is_unclean(const struct sim_checks *checks, const struct check_partition *p,
+                       const struct metadata_partition_diff *d)
+{
+    return d->after->leader >= 0 && d->after->recovering &&
+           d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d);
 }
 
 static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
@@ -175,10 +191,15 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     }
     /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
-    if (is_unclean(d) && !(dropped && allows_unclean(checks, d->topic))) {
+    bool unclean = is_unclean(checks, p, d);
+    if (unclean) {
+        struct log_end end;
+        p->elected_with = find_end(checks, d->after->leader, d, &end) ? end.offset : 0;
+    }
+    if (unclean && !(dropped && allows_unclean(checks, d->topic))) {
         check_longest(checks, d);
     }
-    if (is_unclean(d) && allows_unclean(checks, d->topic)) {
+    if (unclean && allows_unclean(checks, d->topic)) {
         check_give_up(checks, p, CHECK_LOST, "X-UNCLEAN");
     } else {
         check_eligible(checks, before, d);

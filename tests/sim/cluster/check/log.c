@@ -75,6 +75,20 @@ bool check_epochs_true(const struct check_log *committed, const struct store_log
     return *offset >= to;
 }
 
+bool check_epochs_known(const struct check_log *committed, const struct store_log *log, int64_t to,
+                        int64_t *offset)
+{
+    for (uint32_t i = 0; i < store_log_epoch_count(log); i++) {
+        int32_t epoch;
+        store_log_epoch_get(log, i, &epoch, offset);
+        if (*offset > store_log_start_offset(log) && *offset < to &&
+            !is_of_epoch(committed, *offset, epoch)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void check_log_add(struct check_log *log, const struct check_batch *batch)
 {
     if (log->count == log->cap) {
@@ -123,6 +137,21 @@ struct check_batch check_batch_of(const struct store_batch *batch)
                                 .crc = batch->crc,
                                 .size = batch->size,
                                 .max_timestamp = batch->max_timestamp};
+}
+
+enum err check_read_sent_us(const struct wire_batch *batch, int64_t *out)
+{
+    struct arena arena = {0};
+    struct wire_records records;
+    struct wire_record record;
+    struct sim_record found = {0};
+    bool got;
+    enum err e = wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &arena);
+    e = e == ERR_NONE ? wire_record_next(&records, &record, &got) : e;
+    e = e == ERR_NONE && got ? sim_record_decode(&record, &found) : e;
+    *out = found.sent_us;
+    arena_fini(&arena);
+    return e;
 }
 
 /* Compaction takes records out of a batch (X-COMPACTED), but leaves its place and epoch. */

@@ -129,6 +129,18 @@ static bool backup_refers_to(struct sim_checks *checks, const struct sim_object 
 
 /* ---- deletions ---- */
 
+static const char referenced[] =
+    "ReferencedObjectsStay: an object is deleted that a pointer refers to";
+
+static void judge_deferred_deletion(struct sim_checks *checks,
+                                    const struct check_deferred *deferred)
+{
+    struct remote_object name;
+    if (remote_key_parse(deferred->subject, &name) && refers_to(checks, checks->image, &name)) {
+        sim_fail(checks->world, referenced, "%s", deferred->subject);
+    }
+}
+
 /* The invariant that its deletion breaks, or NULL. */
 static const char *judge_deletion(struct sim_checks *checks, const struct sim_object *object)
 {
@@ -147,8 +159,12 @@ static const char *judge_deletion(struct sim_checks *checks, const struct sim_ob
     if (!remote_key_parse(object->key, &name)) {
         return NULL;
     }
-    if (!check_is_any_ahead(checks) && refers_to(checks, checks->image, &name)) {
-        return "ReferencedObjectsStay: an object is deleted that a pointer refers to";
+    if (check_is_any_ahead(checks)) {
+        const char *key = arena_printf(&checks->world->arena, "%s", object->key);
+        check_defer(checks,
+                    (struct check_deferred){.judge = judge_deferred_deletion, .subject = key});
+    } else if (refers_to(checks, checks->image, &name)) {
+        return referenced;
     }
     if (backup != NULL && backup_refers_to(checks, backup, &name)) {
         return "BackupStaysWhole: an object is deleted that the newest backup refers to";
@@ -188,7 +204,8 @@ void check_add_foreign_objects(struct sim_checks *checks, const struct remote_pa
 
 /* ---- orphans ---- */
 
-/* The grace time counts on the active controller's clock, which may be behind an earlier one's. */
+/* The grace time counts on the active controller's clock, which may be behind an earlier one's:
+ * G-TIER-OBJECTS then keeps what G-TIER-SWEEP would delete. */
 static bool is_deleted_in_the_future(const struct sim_checks *checks, struct uuid topic_id)
 {
     const struct metadata_deleted_topic *topic = metadata_deleted_topic(checks->image, topic_id);

@@ -33,7 +33,9 @@ void check_partition_moved(struct sim_checks *checks, const struct metadata_part
     for (size_t i = 0; i < before.count; i++) {
         const struct sim_machine *m = sim_machine_of_node(checks->world, before.items[i]);
         if (m != NULL && !metadata_ids_contain(metadata_replicas(d->after), m->node_id)) {
-            check_partition_find(checks, d->topic->id, d->index)->replicas[m->index].left = true;
+            struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
+            p->replicas[m->index].left = true;
+            p->replicas[m->index].left_copied_to = check_remote_end(p);
         }
     }
 }
@@ -67,21 +69,6 @@ static void bad(const struct reading *r, const char *invariant, int64_t offset)
              r->view->state->log_end_offset, r->view->state->high_watermark, r->partition->log.end);
 }
 
-static enum err read_sent_us(const struct wire_batch *batch, int64_t *out)
-{
-    struct arena arena = {0};
-    struct wire_records records;
-    struct wire_record record;
-    struct sim_record found = {0};
-    bool got;
-    enum err e = wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &arena);
-    e = e == ERR_NONE ? wire_record_next(&records, &record, &got) : e;
-    e = e == ERR_NONE && got ? sim_record_decode(&record, &found) : e;
-    *out = found.sent_us;
-    arena_fini(&arena);
-    return e;
-}
-
 /* A batch that no replica had below its high watermark before. */
 static enum err add_committed(struct reading *r, const struct store_batch *batch)
 {
@@ -95,7 +82,7 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
         TRY(p->share_state == NULL
                 ? ERR_NONE
                 : check_share_state_add(r->checks->world, p->share_state, &whole));
-        TRY(b.max_timestamp >= 0 ? ERR_NONE : read_sent_us(&whole, &b.sent_us));
+        TRY(b.max_timestamp >= 0 ? ERR_NONE : check_read_sent_us(&whole, &b.sent_us));
     }
     check_log_add(&p->log, &b);
     return ERR_NONE;
@@ -120,7 +107,7 @@ static bool each_batch(void *arg, const struct store_batch *batch)
     }
     enum err e = is_new ? add_committed(r, batch) : ERR_NONE;
     e = e == ERR_NONE && r->whole ? check_read_batch(batch, &r->bytes, &whole) : e;
-    if (e != ERR_NONE && !r->m->unsound) {
+    if (e != ERR_NONE && !r->m->unsound) { /* X-DAMAGE */
         bad(r, "LogMatching: a committed batch cannot be read", batch->base_offset);
     }
     return e == ERR_NONE;
@@ -137,6 +124,7 @@ static void check_log(struct reading *r, int64_t from)
     enum err e = store_log_scan(r->view->log, from, each_batch, r);
     check_look_done(r->m);
     buf_fini(&r->bytes);
+    /* X-DISK-FAILED, X-DAMAGE */
     if (e != ERR_NONE && !store_log_is_offline(r->view->log) && !r->m->unsound) {
         bad(r, "LogMatching: committed records cannot be read", from);
     }
@@ -154,11 +142,58 @@ static bool is_stale_copy(const struct reading *r)
            sim_age_ms(r->checks->world, next->seen_us) >= p->delete_retention_ms;
 }
 
+/* Without the marker, the records of a transaction get another outcome, or none. Of a coordinator's
+ * log the checks have no model. */
+static void excuse_stale_copy(const struct reading *r)
+{
+    struct check_partition *p = r->partition;
+    if (p->model == NULL ||
+        check_model_misses_marker(r->checks->world, p, store_log_end_offset(r->view->log))) {
+        check_give_up(r->checks, p, CHECK_ABANDONED, "X-STALE-COPY");
+    } else {
+        sim_tally(r->checks->world->report, "stale copies without a lost marker", 1);
+        p->has_stale_copy = true;
+    }
+}
+
+/* May the replica have less than it was seen to have? */
+static bool may_be_shorter(const struct reading *r)
+{
+    const struct check_partition *p = r->partition;
+    const struct check_replica *replica = r->replica;
+    /* X-DELETED: a follower behind the leader's log start truncates fully, and may die in between.
+     */
+    if (r->m->unsound || replica->checked_to <= p->deleted_to) { /* X-DAMAGE */
+        return true;
+    }
+    const struct metadata_partition *state = check_state_of(r->checks, p);
+    if (state != NULL && check_is_candidate(state, r->m->node_id)) {
+        return false;
+    }
+    /* G-DURABLE rests on the candidates. Another replica may drop its whole log, and nothing less
+     * unless it dies meanwhile: to copy a compacted log from one leader (G-COMPACT), or to restart
+     * behind a remote part that has all its committed records (G-TIER-LOCAL). */
+    bool is_new = replica->life != r->m->life;
+    bool is_empty = store_log_start_offset(r->view->log) == store_log_end_offset(r->view->log);
+    return replica->left || (p->compacts && (is_new || is_empty)) ||
+           (is_new && replica->checked_to < check_remote_end(p));
+}
+
 static void check_ends(struct reading *r)
 {
     if (r->replica->life != r->m->life && is_stale_copy(r)) {
-        check_give_up(r->checks, r->partition, CHECK_ABANDONED, "X-STALE-COPY");
+        excuse_stale_copy(r);
+    }
+    if (r->partition->standing != CHECK_KEPT) {
         return;
+    }
+    if (r->view->state->log_end_offset < r->replica->checked_to) {
+        if (!may_be_shorter(r)) {
+            bad(r, "CommittedNotTruncated: a replica cut what was committed",
+                r->replica->checked_to);
+        }
+        r->replica->left = false;
+        r->replica->checked_to = r->view->state->log_end_offset;
     }
     check_log_start(r->checks, r->m, r->partition, r->view);
     r->replica->life = r->m->life;
@@ -171,9 +206,12 @@ void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
     {
         struct check_partition *p = LIST_ENTRY(at, struct check_partition, watched_link);
         struct broker_server_partition view;
-        if (p->standing != CHECK_KEPT ||
-            !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
+        if (!broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
             view.log == NULL) {
+            continue;
+        }
+        check_note_size(p, view.log);
+        if (p->standing != CHECK_KEPT) {
             continue;
         }
         struct reading r = reading_of(checks, m, &view, p);
@@ -265,7 +303,7 @@ static void check_leader(const struct reading *r)
     struct check_replica *known = r->replica;
     int32_t epoch = state->state.leader_epoch;
     if (p != NULL && epoch > p->leader_epoch && check_is_ahead(r->checks, r->m)) {
-        return;
+        return; /* X-DAMAGE */
     }
     if (p != NULL &&
         (epoch > p->leader_epoch || (epoch == p->leader_epoch && p->leader != r->m->node_id))) {
@@ -292,7 +330,7 @@ static void check_dir(const struct reading *r)
     struct store_error why;
     struct uuid found = UUID_ZERO;
     if (*life == r->m->life || r->m->unsound || store_log_is_offline(r->view->log)) {
-        return;
+        return; /* X-DAMAGE, X-DISK-FAILED */
     }
     *life = r->m->life;
     check_look(r->m);
@@ -304,19 +342,6 @@ static void check_dir(const struct reading *r)
     }
 }
 
-/* May the replica have less than it was seen to have? */
-static bool may_be_shorter(const struct reading *r)
-{
-    const struct metadata_partition *state = check_state_of(r->checks, r->partition);
-    bool counts = state != NULL && check_is_candidate(state, r->m->node_id);
-    /* A follower behind the leader's log start truncates fully, and may die in between; the copy of
-     * a compacted log starts again with another leader; one that is rebuilt from the remote part
-     * is empty for a moment. */
-    return r->replica->left || r->replica->checked_to <= r->partition->deleted_to ||
-           (!counts &&
-            (r->partition->compacts || r->replica->checked_to < check_remote_end(r->partition)));
-}
-
 static void check_replica(struct reading *r)
 {
     const struct partition *state = r->view->state;
@@ -325,13 +350,6 @@ static void check_replica(struct reading *r)
     if (state->high_watermark > state->log_end_offset ||
         state->log_end_offset > store_log_end_offset(log)) {
         bad(r, "HighWatermarkWithinLog", state->high_watermark);
-    }
-    if (state->log_end_offset < replica->checked_to) {
-        if (!may_be_shorter(r) && !r->m->unsound) {
-            bad(r, "CommittedNotTruncated: a replica cut what was committed", replica->checked_to);
-        }
-        replica->left = false;
-        replica->checked_to = state->log_end_offset;
     }
     int64_t start;
     if (!check_epochs_within(log, false, &start)) {
@@ -346,16 +364,15 @@ static void check_replica(struct reading *r)
     }
     check_log(r, replica->checked_to);
     const struct metadata_partition *now = check_state_of(r->checks, r->partition);
-    /* The age of a producer that is read from a log depends on clocks that agree. */
-    if (r->partition->model != NULL && r->checks->world->jumps_ms == 0 &&
-        state->log_end_offset >= r->partition->log.end && now != NULL &&
-        check_is_candidate(now, r->m->node_id)) {
+    if (r->partition->model != NULL && state->log_end_offset >= r->partition->log.end &&
+        now != NULL && check_is_candidate(now, r->m->node_id)) {
         check_model_producers(r->m, r->partition, r->view);
     }
     replica->checked_to = max_i64(replica->checked_to, state->high_watermark);
-    /* A copy of a compacted log may lack the first batches of epoch 0. */
-    if (!r->partition->compacted && !store_log_is_offline(log) &&
-        !check_epochs_true(&r->partition->log, log, state->high_watermark, &start)) {
+    /* X-COMPACTED: a copy of a compacted log may lack the first batches of an epoch, or all. */
+    if (!store_log_is_offline(log) &&
+        !(r->partition->compacted ? check_epochs_known : check_epochs_true)(
+            &r->partition->log, log, state->high_watermark, &start)) {
         bad(r, "EpochsAreTrue: a replica does not know where a leader epoch began", start);
     }
 }
@@ -488,6 +505,7 @@ void check_partition_end(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
+        /* X-COMPACTED: replicas differ in ways that only the model of a kept log can judge. */
         if (p->standing == CHECK_KEPT || (p->standing == CHECK_LOST && !p->compacted)) {
             check_whole(checks, p);
         }

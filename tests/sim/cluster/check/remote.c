@@ -47,7 +47,8 @@ static bool is_intact(const struct sim_object *object, const struct remote_segme
     return intact;
 }
 
-/* The checks may not have seen what a leader with a damaged disk has committed (X-DAMAGE). */
+/* The checks may not have seen what a leader with a damaged disk has committed (X-DAMAGE). They
+ * compare it with the copy when a sound replica has it. */
 static bool is_committed(const struct check_partition *p, const struct store_batch *batch)
 {
     bool may_be_unseen = p->last_leader->unsound;
@@ -74,6 +75,10 @@ static void check_batches(struct sim_checks *checks, struct check_partition *p,
         }
         if (batch.base_offset >= p->copied.end) {
             struct check_batch copied = check_batch_of(&batch);
+            if (copied.max_timestamp < 0 &&
+                check_read_sent_us(&whole, &copied.sent_us) != ERR_NONE) {
+                bad(checks, p, "RemoteIsTheLog: a copied batch is of no client", next);
+            }
             check_log_add(&p->copied, &copied);
         }
         next = batch.last_offset + 1;
@@ -164,14 +169,10 @@ static void check_offsets(struct sim_checks *checks, struct check_partition *p,
                         (remote->end_offset < old->end_offset && !is_dropped))) {
         bad(checks, p, "MonotonicPointer", old->end_offset);
     }
-    /* What is lost may be lost from the beginning too, unless it was copied. */
-    if (p->standing == CHECK_KEPT || had_records) {
-        check_remote_start(checks, p, old);
-    }
+    check_remote_start(checks, p, old);
     p->tiering.may_discard = p->tiering.discards;
     if (!metadata_remote_has_records(remote)) {
-        p->copied.count = 0;
-        p->copied.end = 0;
+        p->copied = (struct check_log){.at = p->copied.at, .cap = p->copied.cap};
     }
     if (remote->cleaned_offset > old->cleaned_offset && old->version > 0) {
         sim_tally(checks->world->report, "remote compactions", 1);
@@ -237,7 +238,8 @@ void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
 {
     const struct metadata_partition *state = check_state_of(checks, p);
     int64_t end = check_remote_end(p);
-    if (end == 0 || state == NULL || m->unsound || view->state->role != PARTITION_ROLE_LEADER ||
+    if (end == 0 || state == NULL || m->unsound /* X-DAMAGE */ ||
+        view->state->role != PARTITION_ROLE_LEADER ||
         view->state->state.leader_epoch != state->leader_epoch) {
         return;
     }
@@ -254,11 +256,23 @@ void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
 
 /* ---- the end ---- */
 
+/* G-TIER-COPY holds for what is left after a loss too: the leader's last stable offset. */
+static int64_t stable_end(const struct sim_checks *checks, const struct check_partition *p)
+{
+    struct broker_server_partition view;
+    const struct sim_machine *m =
+        sim_machine_of_node(checks->world, check_state_of(checks, p)->leader);
+    bool found = broker_server_partition_find(m->broker, p->topic_id, p->index, &view);
+    ASSERT(found);
+    return min_i64(view.state->high_watermark, producers_first_unstable(view.producers));
+}
+
 void sim_check_note_remote_goals(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
-        p->tiering.goal = p->standing == CHECK_KEPT ? p->log.end : 0;
+        p->tiering.goal =
+            p->standing == CHECK_LOST && p->tiering.copies ? stable_end(checks, p) : p->log.end;
     }
     if (metadata_archive(checks->image) != NULL) {
         check_note_orphans(checks);
@@ -270,7 +284,7 @@ static const char *remote_work(const struct check_partition *p)
 {
     const struct metadata_remote *remote = &p->pointer.remote;
     if (p->standing == CHECK_ABANDONED) {
-        return NULL;
+        return NULL; /* X-OPERATOR */
     }
     if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < p->tiering.goal) {
         return "is not copied";

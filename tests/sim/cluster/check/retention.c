@@ -43,11 +43,18 @@ static bool is_too_much(const struct check_partition *p, const struct check_repl
     return p->retention_bytes >= 0 && left >= p->retention_bytes;
 }
 
-static void judge(struct sim_checks *checks, struct sim_machine *m, const struct check_partition *p,
-                  const struct broker_server_partition *view)
+static bool has_expired(struct sim_machine *m, const struct check_partition *p,
+                        const struct store_log *log)
 {
     const struct check_replica *before = &p->replicas[m->index];
     bool is_new = before->life != m->life;
+    return is_too_old(m, p, store_log_start_offset(log), is_new) ||
+           is_too_much(p, before, log, is_new);
+}
+
+static void judge(struct sim_checks *checks, struct sim_machine *m, const struct check_partition *p,
+                  const struct broker_server_partition *view)
+{
     int64_t start = store_log_start_offset(view->log);
     const struct sim_machine *lacks = check_who_lacks(checks, p, start);
     sim_tally(checks->world->report, "logs shortened by retention", 1);
@@ -64,7 +71,7 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                      "%s %s-%d begins at %" PRId64 ", and %" PRId64 " is needed", m->name,
                      view->topic, view->index, start, needed);
         }
-    } else if (!is_too_old(m, p, start, is_new) && !is_too_much(p, before, view->log, is_new)) {
+    } else if (!has_expired(m, p, view->log)) {
         sim_fail(checks->world,
                  p->pointer.remote.version > 0 ? "LocalCopyStays: what is deleted is not copied"
                                                : "RetentionKeeps: what is deleted had to stay",
@@ -74,12 +81,31 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
     }
 }
 
-/* A recall does not wait for it. It has not yet learned that the partition has moved away. */
-static bool is_former_replica(const struct sim_checks *checks, const struct sim_machine *m,
-                              const struct check_partition *p)
+/* G-TIER-LOCAL. A broker that has not yet learned that the partition has moved away goes by the
+ * pointers until then: a recall does not wait for it. */
+static int64_t copied_end(const struct sim_checks *checks, const struct sim_machine *m,
+                          const struct check_partition *p)
 {
     const struct metadata_partition *state = check_state_of(checks, p);
-    return state != NULL && !metadata_ids_contain(metadata_replicas(state), m->node_id);
+    bool has_left = state != NULL && !metadata_ids_contain(metadata_replicas(state), m->node_id);
+    return has_left ? p->replicas[m->index].left_copied_to : check_remote_end(p);
+}
+
+static void judge_deferred_start(struct sim_checks *checks, const struct check_deferred *deferred)
+{
+    const struct check_partition *p = deferred->partition;
+    if (p->standing == CHECK_KEPT &&
+        deferred->offset > max_i64(check_remote_end(p), p->deleted_to)) {
+        sim_fail(checks->world, "LocalCopyStays: what is deleted is not copied",
+                 "%s began at %" PRId64 " when the metadata ended at %" PRId64, deferred->subject,
+                 deferred->offset, checks->log.end);
+    }
+}
+
+static void note_end(struct check_log *known, const struct store_log *log)
+{
+    int64_t base = check_log_position(known, store_log_base_offset(log));
+    known->bytes_reached = max_i64(known->bytes_reached, base + (int64_t)store_log_size(log));
 }
 
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
@@ -90,27 +116,36 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
         start > p->deleted_to) {
         sim_tally(checks->world->report, "remote local starts raised", 1);
     }
-    /* With a pointer that the checks have not seen yet, a broker may be right. */
-    bool is_copied = start <= check_remote_end(p) ||
-                     (p->pointer.remote.version > 0 &&
-                      (check_is_any_ahead(checks) || is_former_replica(checks, m, p)));
-    if (start > p->deleted_to && !is_copied) {
+    bool is_explained = start <= max_i64(p->deleted_to, copied_end(checks, m, p));
+    bool may_be_copied = p->pointer.remote.version > 0 && check_is_any_ahead(checks);
+    if (!is_explained && (!may_be_copied || has_expired(m, p, view->log))) {
         judge(checks, m, p, view);
         sim_check_may_delete(checks->world, p, start);
+    } else if (!is_explained && start != p->replicas[m->index].start) {
+        check_defer(checks, (struct check_deferred){
+                                .judge = judge_deferred_start,
+                                .subject = arena_printf(&checks->world->arena, "%s %s-%d", m->name,
+                                                        view->topic, view->index),
+                                .partition = p,
+                                .offset = start});
     }
     p->replicas[m->index].start = start;
     p->replicas[m->index].size = (int64_t)store_log_size(view->log);
-    int64_t base = check_log_position(&p->log, store_log_base_offset(view->log));
-    p->bytes_reached = max_i64(p->bytes_reached, base + p->replicas[m->index].size);
+    note_end(&p->log, view->log);
+}
+
+void check_note_size(struct check_partition *p, const struct store_log *log)
+{
+    note_end(&p->copied, log);
 }
 
 /* The leader has decided some time ago, by its clock and by the size that its log had. */
 static bool may_retention_delete(const struct sim_world *world, const struct check_partition *p,
-                                 int64_t start)
+                                 const struct check_log *log, int64_t start)
 {
-    const struct check_batch *last = batch_before(&p->log, start);
+    const struct check_batch *last = batch_before(log, start);
     if (p->retention_bytes >= 0 &&
-        p->bytes_reached - check_log_position(&p->log, start) >= p->retention_bytes) {
+        log->bytes_reached - check_log_position(log, start) >= p->retention_bytes) {
         return true;
     }
     if (p->retention_ms < 0 || last == NULL) {
@@ -125,13 +160,15 @@ void check_remote_start(struct sim_checks *checks, struct check_partition *p,
                         const struct metadata_remote *old)
 {
     int64_t start = p->pointer.remote.start_offset;
-    bool has_retention = p->retention_ms >= 0 || p->retention_bytes >= 0;
-    if (start <= max_i64(p->deleted_to, old->start_offset) ||
-        (p->standing != CHECK_KEPT && has_retention)) { /* its log is not known */
+    /* X-UNCLEAN and X-ALL-LOSSY spare what is copied (G-TIER-DURABLE), and only that. */
+    bool is_kept = p->standing == CHECK_KEPT;
+    int64_t judged = is_kept ? start : min_i64(start, p->copied.end);
+    if (judged <= max_i64(p->deleted_to, old->start_offset)) {
         return;
     }
     sim_tally(checks->world->report, "remote parts shortened by retention", 1);
-    if (!may_retention_delete(checks->world, p, start)) {
+    sim_tally(checks->world->report, "remote parts shortened after a loss", !is_kept);
+    if (!may_retention_delete(checks->world, p, is_kept ? &p->log : &p->copied, judged)) {
         sim_fail(checks->world, "RetentionKeeps: a pointer deletes what had to stay",
                  "%.*s-%d begins at %" PRId64 " instead of %" PRId64,
                  SLICE_ARG(metadata_topic_by_id(checks->image, p->topic_id)->name), p->index, start,

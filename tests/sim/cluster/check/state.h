@@ -32,7 +32,8 @@ struct check_log {
     struct check_batch *at;
     int64_t count;
     int64_t cap;
-    int64_t end; /* offset behind the last one */
+    int64_t end;           /* offset behind the last one */
+    int64_t bytes_reached; /* the highest position at which a replica's log has ended */
 };
 
 /* A member of the quorum, voter or observer. */
@@ -66,6 +67,7 @@ struct check_replica {
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
     bool left;              /* it was no replica for a while: its log may be another one */
+    int64_t left_copied_to; /* the end of the remote part when it last ceased to be a replica */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
 };
@@ -91,6 +93,7 @@ struct check_partition {
     int32_t index;
     enum check_standing standing;
     const struct sim_machine *last_leader; /* NULL: it never had one */
+    int64_t elected_with; /* the log end of the winner of the last unclean election */
     struct check_log log; /* it lacks batches that were deleted before a check saw them */
     struct check_replica replicas[SIM_MACHINES_MAX];
     int64_t deleted_to;               /* what clients asked to delete, or retention has */
@@ -98,8 +101,9 @@ struct check_partition {
     int deletion_count;
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
-    bool compacts;  /* by its cleanup.policy */
-    bool compacted; /* the batches of its replicas differ */
+    bool compacts;       /* by its cleanup.policy */
+    bool compacted;      /* the batches of its replicas differ */
+    bool has_stale_copy; /* X-STALE-COPY: deleted keys may be back */
     int64_t delete_retention_ms;
     struct check_model *model;             /* of a compacted one that is not internal */
     struct check_share_state *share_state; /* of a share coordinator's log */
@@ -107,13 +111,21 @@ struct check_partition {
     struct check_tiering tiering;
     struct metadata_pointer pointer; /* version 0: there is none */
     struct check_log copied;         /* the batches of the remote part, as they were first copied */
-    int64_t bytes_reached;           /* the highest position at which a replica's log has ended */
     struct list watched_link;        /* in checks->watched */
 };
 
 struct check_image {
     int64_t offset;
     struct metadata_image *image;
+};
+
+/* A verdict that waits until the checks have read the metadata log up to `until`. */
+struct check_deferred {
+    void (*judge)(struct sim_checks *checks, const struct check_deferred *deferred);
+    int64_t until;
+    const char *subject; /* lives as long as the world */
+    const struct check_partition *partition;
+    int64_t offset;
 };
 
 struct sim_checks {
@@ -126,6 +138,9 @@ struct sim_checks {
     struct metadata_image *image; /* all that is committed */
     struct check_image images[CHECK_IMAGES];
     size_t image_count; /* ever */
+
+    struct check_deferred *deferred;
+    int deferred_count;
 
     const struct sim_object *backup; /* the one that was read last */
     struct metadata_image *backup_image;
@@ -145,6 +160,9 @@ void check_log_add(struct check_log *log, const struct check_batch *batch);
 const struct check_batch *check_log_find(const struct check_log *log, int64_t offset);
 
 struct check_batch check_batch_of(const struct store_batch *batch);
+
+/* When the first record of a client's batch was sent. */
+enum err check_read_sent_us(const struct wire_batch *batch, int64_t *out) MUST_USE;
 
 /* True also if nothing is known at its offsets. */
 bool check_log_matches(const struct check_log *log, const struct store_batch *batch,
@@ -173,6 +191,23 @@ bool check_epochs_within(const struct store_log *log, bool strict, int64_t *star
 bool check_epochs_true(const struct check_log *committed, const struct store_log *log, int64_t to,
                        int64_t *offset);
 
+/* Each leader epoch that begins below `to` does so at a batch of that epoch. False: not at *offset.
+ */
+bool check_epochs_known(const struct check_log *committed, const struct store_log *log, int64_t to,
+                        int64_t *offset);
+
+/* ---- ahead.c ---- */
+
+/* Does the node, or any, know of committed metadata that the checks have not read? */
+bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m);
+bool check_is_any_ahead(const struct sim_checks *checks);
+
+/* While one does: sets `until` to what it knows. */
+void check_defer(struct sim_checks *checks, struct check_deferred deferred);
+
+/* After each committed batch of the metadata. */
+void check_judge_deferred(struct sim_checks *checks);
+
 /* ---- topics.c ---- */
 
 /* The topic's own value; null: it has none. */
@@ -195,11 +230,6 @@ size_t check_candidate_count(const struct metadata_partition *state);
 int32_t check_candidate(const struct metadata_partition *state, size_t i);
 bool check_is_candidate(const struct metadata_partition *state, int32_t id);
 
-/* The checks do not read the metadata log of a damaged disk (X-DAMAGE): what only that node knows
- * to be committed, they learn when another node does. */
-bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m);
-bool check_is_any_ahead(const struct sim_checks *checks);
-
 /* One of the candidates whose log ends before `to`; NULL: there is none. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to);
@@ -213,6 +243,9 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 /* Has the replica deleted records? Before its `life` is noted. */
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view);
+
+/* After each event, also of a partition that is given up. */
+void check_note_size(struct check_partition *p, const struct store_log *log);
 
 /* The partition has a new pointer: has it deleted records? */
 void check_remote_start(struct sim_checks *checks, struct check_partition *p,
@@ -285,6 +318,10 @@ struct check_model *check_model_new(struct sim_world *world);
 /* The next committed batch. ERR_CORRUPT: it does not continue the log, or is of no client. */
 enum err check_model_add(struct sim_world *world, struct check_model *model,
                          const struct wire_batch *batch) MUST_USE;
+
+/* Has a log that ends there records of a transaction whose marker compaction may have removed? */
+bool check_model_misses_marker(const struct sim_world *world, const struct check_partition *p,
+                               int64_t end);
 
 /* Of a replica that has everything: would it take the next batch of each producer? */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,

@@ -89,7 +89,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         }
         learn_tiering(checks, topic, &p->tiering);
         list_remove(&p->watched_link);
-        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacted ||
+        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts ||
             p->share_state != NULL || p->tiering.is_on || p->pointer.remote.version > 0) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
@@ -133,22 +133,7 @@ static bool may_lack(const struct sim_checks *checks, const struct sim_machine *
     return m->unsound || (m->tainted && !registered);
 }
 
-bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m)
-{
-    return m->unsound && checks->nodes[m->index].high_watermark > checks->log.end;
-}
-
-/* Then the candidates may be others than the checks know. */
-bool check_is_any_ahead(const struct sim_checks *checks)
-{
-    for (int i = 0; i < checks->world->count; i++) {
-        if (check_is_ahead(checks, &checks->world->machines[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
+/* X-DAMAGE: while a node is ahead, the candidates may be others than the checks know. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to)
 {
