@@ -356,7 +356,8 @@ void sim_machine_start(struct sim_machine *m)
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
-        bool lacks_address = m->nameless && strstr(buf_cstr(&why), "name resolution") != NULL;
+        bool lacks_address = m->nameless && memmem(why.data, why.len, SIM_DNS_DOWN_TEXT,
+                                                   strlen(SIM_DNS_DOWN_TEXT)) != NULL;
         if (!lacks_address && (e != ERR_NO_SPACE || had_reserve)) {
             check_reason_to_end(m, buf_slice(&why));
         }

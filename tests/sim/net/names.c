@@ -109,7 +109,7 @@ const char *os_resolve(const char *host, int port, bool numeric_only, struct add
     }
     if (here->dns_down) {
         sim_net_fault(here->net, "name not resolved");
-        return "Temporary failure in name resolution";
+        return SIM_DNS_DOWN_TEXT;
     }
     const struct sim_host *found = find_name(here->net, host);
     if (found == NULL) {

@@ -236,6 +236,7 @@ void sim_net_stall(struct sim_net *net, const struct sim_host *a, const struct s
 void sim_net_set_name(struct sim_net *net, const char *name, const struct sim_host *host);
 
 /* No name server answers this host: names do not resolve, addresses do. */
+#define SIM_DNS_DOWN_TEXT "Temporary failure in name resolution"
 void sim_host_set_dns_down(struct sim_host *host, bool down);
 
 /* So many connections are not accepted: the host has no descriptor left. Those that wait wait on.
