@@ -89,6 +89,7 @@ MISTAKES = {
     "jepsen/04-any-log-loses-its-beginning": "--workload append --nemesis term",
     "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
     "jepsen/06-transactions-never-time-out": "abandoned-transactions",
+    "jepsen/07-copies-stop-after-a-failure": "--workload append --nemesis store --rate 100",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {

@@ -15,7 +15,7 @@ from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
 from features import RECORDS
 from history import Writer
 from isolate import must, scratch
-from nemesis import FAMILIES, membership, preload
+from nemesis import FAMILIES, membership, preload, store
 from nemesis.damage import DAMAGE_WITHOUT_COPIES
 from nemesis.fault import Family, Scene
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
@@ -211,11 +211,11 @@ class Trial:
         self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
 
     def check_bucket(self) -> None:
-        flaws = object_store.wait_until_swept()
+        flaws = store.wait_until_copied(self.driver) or object_store.wait_until_swept()
         deletions = object_store.local_deletions(self.driver.brokers)
         status = judge.INVALID if flaws else judge.VALID if deletions else judge.UNKNOWN
         self.verdict.add("bucket", status, "; ".join(flaws[:10]) or
-                         f"no orphans; local copies were deleted {deletions} times")
+                         f"all is copied; no orphans; local copies were deleted {deletions} times")
 
     def note_assignment(self) -> None:
         """Which brokers must have which partition on their disks."""

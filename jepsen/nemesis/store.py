@@ -67,10 +67,25 @@ def offsets(driver: Driver, time_name: str) -> dict[str, int]:
     return {name: int(offset) for name, offset in re.findall(r"^(\S+):(\d+)$", lines, re.M)}
 
 
-def is_all_copied(driver: Driver, broker: Node) -> bool:
+def uncopied(driver: Driver, broker: Node) -> list[str]:
+    """The partitions that have records which the store lacks."""
     names = partitions(driver, broker)
     copied, ends = offsets(driver, "latest-tiered"), offsets(driver, "latest")
-    return all(ends.get(name) == copied.get(name, -1) + 1 for name in names)
+    return [name for name in names if ends.get(name) != copied.get(name, -1) + 1]
+
+
+def wait_until_copied(driver: Driver) -> list[str]:
+    """G-TIER-COPY. What is still wrong at the deadline."""
+    deadline = time.monotonic() + driver.recovery_deadline_s
+    while True:
+        try:
+            names = uncopied(driver, next(node for node in driver.brokers if node.member))
+            flaws = [f"{name} is not copied to its end" for name in names]
+        except Refused as error:
+            flaws = [str(error)]
+        if not flaws or time.monotonic() > deadline:
+            return flaws
+        time.sleep(1)
 
 
 def elect(driver: Driver, broker: Node) -> bool:
@@ -117,7 +132,7 @@ def elect_behind(scene: Scene, value: Value) -> None:
     time.sleep(BEHIND_S)
     scene.network.disturb("cut", "unclean", both_ways(scene.clients, value["nodes"]))
     is_elected = False
-    if wait_until(lambda: is_all_copied(driver, others[0])):
+    if wait_until(lambda: not uncopied(driver, others[0])):
         driver.kill(*others)
         driver.start(behind)
         is_elected = wait_until(lambda: elect(driver, behind))
