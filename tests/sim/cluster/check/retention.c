@@ -14,19 +14,44 @@ static const struct check_batch *batch_before(const struct check_log *log, int64
     return batch;
 }
 
+static bool exceeds_size(const struct check_partition *p, const struct check_log *log,
+                         int64_t start)
+{
+    return p->retention_bytes >= 0 &&
+           log->bytes_reached - check_log_position(log, start) >= p->retention_bytes;
+}
+
+/* The batch with the newest timestamp of those that only their age can have deleted. */
+static const struct check_batch *newest_deleted(const struct check_partition *p,
+                                                const struct check_log *log, int64_t start)
+{
+    const struct check_batch *newest = batch_before(log, start);
+    if (newest == NULL || newest->max_timestamp < 0) {
+        return newest;
+    }
+    for (int64_t i = newest - log->at; i >= 0; i--) {
+        const struct check_batch *b = &log->at[i];
+        if (b->base_offset < p->deleted_to || exceeds_size(p, log, b->last_offset + 1)) {
+            break;
+        }
+        newest = b->max_timestamp > newest->max_timestamp ? b : newest;
+    }
+    return newest;
+}
+
 static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
                        bool is_new)
 {
-    const struct check_batch *last = batch_before(&p->log, start);
-    if (p->retention_ms < 0 || last == NULL) {
+    const struct check_batch *newest = newest_deleted(p, &p->log, start);
+    if (p->retention_ms < 0 || newest == NULL) {
         return false;
     }
-    if (last->max_timestamp < 0) {
-        return sim_age_ms(m->world, last->sent_us) > p->retention_ms;
+    if (newest->max_timestamp < 0) {
+        return sim_age_ms(m->world, newest->sent_us) > p->retention_ms;
     }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
     /* The process before may have had a clock that has jumped back since. */
-    return now_ms + (is_new ? m->world->jumps_ms : 0) - last->max_timestamp > p->retention_ms;
+    return now_ms + (is_new ? m->world->jumps_ms : 0) - newest->max_timestamp > p->retention_ms;
 }
 
 /* A new process may have lost the end of the log: then the size counts that the log had, less what
@@ -112,6 +137,7 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                      const struct broker_server_partition *view)
 {
     int64_t start = store_log_start_offset(view->log);
+    note_end(&p->log, view->log);
     if (start > p->replicas[m->index].start && start <= check_remote_end(p) &&
         start > p->deleted_to) {
         sim_tally(checks->world->report, "remote local starts raised", 1);
@@ -131,7 +157,6 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
     }
     p->replicas[m->index].start = start;
     p->replicas[m->index].size = (int64_t)store_log_size(view->log);
-    note_end(&p->log, view->log);
 }
 
 void check_note_size(struct check_partition *p, const struct store_log *log)
@@ -143,16 +168,15 @@ void check_note_size(struct check_partition *p, const struct store_log *log)
 static bool may_retention_delete(const struct sim_world *world, const struct check_partition *p,
                                  const struct check_log *log, int64_t start)
 {
-    const struct check_batch *last = batch_before(log, start);
-    if (p->retention_bytes >= 0 &&
-        log->bytes_reached - check_log_position(log, start) >= p->retention_bytes) {
+    const struct check_batch *newest = newest_deleted(p, log, start);
+    if (exceeds_size(p, log, start)) {
         return true;
     }
-    if (p->retention_ms < 0 || last == NULL) {
+    if (p->retention_ms < 0 || newest == NULL) {
         return false;
     }
-    int64_t since_us =
-        last->max_timestamp < 0 ? last->sent_us : (last->max_timestamp - SIM_WALL_MS) * SIM_MS;
+    int64_t since_us = newest->max_timestamp < 0 ? newest->sent_us
+                                                 : (newest->max_timestamp - SIM_WALL_MS) * SIM_MS;
     return sim_age_ms(world, since_us) > p->retention_ms;
 }
 
