@@ -43,7 +43,8 @@ compile() {
 
 # link NAME: build/plants/CORE/NAME/*.o with the common objects.
 link() {
-    $CC "$OUT/$1"/objects/*.o "$OUT"/common/base/*.o "$OUT"/common/sim/*.o $LIBS -o "$OUT/$1/sim"
+    $CC "$OUT/$1"/objects/*.o "$OUT"/common/base/*.o "$OUT"/common/sim/*.o $LIBS -lisal \
+        -o "$OUT/$1/sim"
 }
 
 try() {

@@ -407,6 +407,9 @@ void sim_machine_stop(struct sim_machine *m)
         return;
     }
     m->stopping = true;
+    bool serves = m->broker != NULL && broker_server_is_serving(m->broker);
+    m->stopped_epoch = serves ? broker_server_epoch(m->broker) : -1;
+    m->stopped_life = 0;
     sim_host_enter(m->host);
     if (m->roles != NULL) {
         combined_server_stop(m->roles, on_stopped, m);
@@ -435,6 +438,7 @@ void sim_machine_settle(struct sim_machine *m)
                      sim_disk_open_count(m->disk));
         }
         m->left = true;
+        m->stopped_life = m->life;
         break;
     case SIM_END_FAILED:
         sim_machine_crash(m, SIM_CRASH_KILL);

@@ -180,6 +180,7 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         fail(world, m, order);
     } else if (strcmp(what, "full") == 0) {
         sim_struck(m, "full disk");
+        m->was_full = true;
         sim_disk_set_free(m->disk, strtoull(value, NULL, 10));
     } else if (strcmp(what, "slow") == 0 && sim_parse_times(value, &low, &high)) {
         sim_disk_set_speed(m->disk, low, high);

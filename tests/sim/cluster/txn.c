@@ -57,6 +57,7 @@ static void on_init(void *arg, enum err e, const void *response, struct net_resp
     struct txn_client *t = arg;
     const struct wire_init_producer_id_response *r = response;
     t->history->inits_unanswered -= e == ERR_NONE;
+    t->history->init_answered_us = sim_now_us(txn_world(t));
     if (!txn_is_good(t, e == ERR_NONE ? (enum err)r->error_code : e)) {
         return;
     }

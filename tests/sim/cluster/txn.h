@@ -32,10 +32,11 @@ struct txn_values {
 struct txn_history {
     struct txn_values *asked; /* to be committed */
     int count;
-    int64_t offsets;        /* the commit (commits.h) whose fate is open; −1: none */
-    bool offsets_asked;     /* it is in the last of `asked` */
-    int inits_unanswered;   /* they may yet fence a later process */
-    int64_t newest_init_us; /* when the last one that succeeded was sent */
+    int64_t offsets;          /* the commit (commits.h) whose fate is open; −1: none */
+    bool offsets_asked;       /* it is in the last of `asked` */
+    int inits_unanswered;     /* they may yet fence a later process */
+    int64_t newest_init_us;   /* when the last one that succeeded was sent */
+    int64_t init_answered_us; /* the last response, whatever it said */
 };
 
 struct txn_write {

@@ -71,13 +71,29 @@ static bool writes_to_lost(const struct txn_client *t)
     return false;
 }
 
+/* May another producer's InitProducerId for this id have come after this one's? */
+static bool may_have_successor(const struct txn_client *t)
+{
+    LIST_EACH(at, &txn_world(t)->loads)
+    {
+        const struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
+        const struct txn_history *h = load->memory;
+        if (load != t->worker.load && load->kind == t->worker.load->kind && h != NULL &&
+            strcmp(sim_load_str(load, "id", ""), t->id) == 0 &&
+            (h->inits_unanswered > 0 || h->init_answered_us >= t->history->newest_init_us)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* G-TXN-ERROR: another producer has the id, an InitProducerId of its own may have come late
  * (X-UNKNOWN), or the transaction has had its time, as may its producer (X-FORGOTTEN-PRODUCER). */
 static bool may_be_fenced(const struct txn_client *t)
 {
     int64_t expiration_ms = txn_world(t)->producer_expiration_ms;
     int64_t limit_ms = expiration_ms > 0 ? min_i64(expiration_ms, TXN_TIMEOUT_MS) : TXN_TIMEOUT_MS;
-    return sim_load_str(t->worker.load, "id", NULL) != NULL || t->history->inits_unanswered > 0 ||
+    return may_have_successor(t) || t->history->inits_unanswered > 0 ||
            (t->step > TXN_REST && sim_age_ms(txn_world(t), t->begun_us) >= limit_ms);
 }
 

@@ -78,6 +78,10 @@ struct sim_machine {
 
     int32_t epoch; /* of the quorum, when its last process ended */
 
+    /* A broker that was last told to stop while it served: its epoch, and that life if it did. */
+    int64_t stopped_epoch;
+    uint32_t stopped_life;
+
     bool held;          /* nobody starts it again but a scenario, or the end of all faults */
     int64_t restart_us; /* when its supervisor starts it again; INT64_MAX: not */
     bool doomed;        /* it will lose its power in a change of its disk to come */
@@ -86,7 +90,8 @@ struct sim_machine {
     bool unsound;   /* bits of it have rotted, or cannot be read: it may refuse to start */
     bool replacing; /* it stays down until it may be given a new disk */
     struct uuid old_directory; /* a voter: that of its disk before; zero: it was none */
-    bool renewed; /* its disk is new, and it has not got everything from the others yet */
+    bool renewed;  /* its disk is new, and it has not got everything from the others yet */
+    bool was_full; /* its disk was filled up at some time */
     uint32_t disks_replaced;
     int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
     uint64_t disk_errors;          /* sim_disk_struck() when they were last counted */

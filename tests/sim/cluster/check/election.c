@@ -54,14 +54,23 @@ static bool has_elr(const struct sim_checks *checks)
     return metadata_feature_level(checks->image, slice_str(METADATA_ELR_FEATURE)) > 0;
 }
 
-/* Has the controller a reason to doubt the broker's log? */
+/* Is the process the successor of one that stopped in order in that epoch, on the same disk? A full
+ * disk may have had no space for the file that says so. */
+static bool has_restarted_cleanly(const struct sim_machine *m, int64_t epoch)
+{
+    return m->stopped_life > 0 && m->stopped_life + 1 == m->life && m->stopped_epoch == epoch &&
+           !m->tainted && !m->was_full;
+}
+
+/* Has the controller a reason to doubt the broker's log? It cannot tell a kill from a power cut. */
 static bool may_be_doubted(const struct sim_checks *checks, const struct metadata_image *before,
                            int32_t id)
 {
     const struct metadata_broker *was = metadata_broker(before, id);
     const struct metadata_broker *is = metadata_broker(checks->image, id);
     const struct sim_machine *m = sim_machine_of_node(checks->world, id);
-    return was == NULL || is == NULL || was->epoch != is->epoch || m->unsound ||
+    return was == NULL || is == NULL ||
+           (was->epoch != is->epoch && !has_restarted_cleanly(m, was->epoch)) || m->unsound ||
            sim_disk_struck(m->disk) > 0;
 }
 
