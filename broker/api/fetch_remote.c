@@ -7,18 +7,13 @@
 #include "broker/tiered/read.h"
 #include "broker/tiered/tiered.h"
 
-enum {
-    /* Further partitions get their turn as those that were served move to the end. */
-    DOWNLOADS_MAX = 32,
-    /* A client that does not read its response holds at most this part of the cache, and a block.
-     */
-    CACHE_PARTS = 8,
-};
+/* Further partitions get their turn as those that were served move to the end. */
+enum { DOWNLOADS_MAX = 32 };
 
 struct fetch_remote {
     struct tiered_reader readers[DOWNLOADS_MAX];
     size_t downloads; /* the readers in use */
-    int64_t held_bytes;
+    size_t held_bytes;
     bool waits;
     int64_t until_ms;
 };
@@ -42,8 +37,7 @@ bool fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
         fetch->remote = remote_new(fetch);
     }
     struct fetch_remote *remote = fetch->remote;
-    if (remote->held_bytes >=
-        settings_long(fetch->broker->settings, "craft.remote.cache.bytes") / CACHE_PARTS) {
+    if (tiered_response_is_full(fetch->broker, remote->held_bytes)) {
         return true;
     }
     struct tiered_read read = {
@@ -56,7 +50,7 @@ bool fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
         remote->waits = true;
         remote->downloads += read.reader != NULL && tiered_reader_is_downloading(read.reader);
     }
-    remote->held_bytes += (int64_t)tiered_piece_held_bytes(&result->read);
+    remote->held_bytes += tiered_piece_held_bytes(&result->read);
     return e != ERR_NOT_FOUND;
 }
 

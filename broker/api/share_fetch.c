@@ -5,6 +5,7 @@
 #include "broker/api/api.h"
 #include "broker/api/share_request.h"
 #include "broker/permit.h"
+#include "broker/tiered/read.h"
 #include "daemon/door.h"
 
 enum { MEMBER_ID_MAX = 36, MODE_BATCH = 0, MODE_RECORD_LIMIT = 1 };
@@ -144,6 +145,7 @@ static enum err acquire(struct share_request *request, struct queue_entry *entry
     if (got.acquired.records > 0) {
         struct share_result *result = result_of(request, entry);
         result->piece = got.piece;
+        request->held_bytes += tiered_piece_held_bytes(&got.piece);
         result->ranges_at = at;
         result->ranges_count = request->ranges.len / sizeof(struct share_range) - at;
         demand->records_max -= (int32_t)min_i64(got.acquired.records, demand->records_max);
@@ -165,7 +167,8 @@ static enum outcome acquire_all(struct share_request *request)
     {
         struct queue_entry *entry = ENTRY_OF(node);
         size_t before = request->ranges.len;
-        if (!entry->fetches || has_failed(entry) || request->demand.records_max == 0) {
+        if (!entry->fetches || has_failed(entry) || request->demand.records_max == 0 ||
+            tiered_response_is_full(request->broker, request->held_bytes)) {
             continue;
         }
         enum err e = acquire(request, entry);

@@ -26,6 +26,7 @@ struct share_request {
     size_t count;
     size_t acks_pending;
     struct buf ranges; /* struct share_range: what was acquired */
+    size_t held_bytes; /* by its pieces from the object store */
     struct share_demand demand;
     int32_t min_bytes;
     struct net_timer timer;

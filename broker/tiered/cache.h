@@ -86,6 +86,10 @@ enum err tiered_cache_block(struct tiered_cache *cache, const struct tiered_bloc
 void tiered_block_hold(struct tiered_block *block);
 void tiered_block_release(struct tiered_block *block);
 
+/* For a holder that may never let go, as a response to a client that has stopped reading: would the
+ * held blocks stay within a quarter of the cache? */
+bool tiered_block_may_hold(struct tiered_block *block);
+
 /* A reader has got to its end: it is the first to be evicted. */
 void tiered_block_consumed(struct tiered_block *block);
 

@@ -20,6 +20,7 @@ enum {
     RETRY_MS = 1000,
     LOG_INTERVAL_MS = 10000,
     SHARES = 16,
+    HELD_PARTS = 4,
 };
 
 /* Of the size, in sixteenths. */
@@ -29,6 +30,7 @@ static const int64_t shares[CACHE_KINDS] = {
 struct cache_pool {
     struct list queue;
     int64_t busy_bytes;
+    int64_t held_bytes;
     int64_t unconsumed_bytes;
     int running; /* failed ones included */
 };
@@ -90,6 +92,7 @@ static void count(struct cache_entry *entry, int sign)
     stats->running += runs ? sign : 0;
     pool->running += runs || entry->state == CACHE_FAILED ? sign : 0;
     pool->busy_bytes += is_idle(entry) ? 0 : bytes;
+    pool->held_bytes += entry->holders > 0 ? bytes : 0;
     pool->unconsumed_bytes += entry->consumed ? 0 : bytes;
 }
 
@@ -411,6 +414,13 @@ const struct remote_manifest *cache_last_manifest(struct tiered_cache *cache,
 static struct cache_entry *entry_of(struct tiered_block *block)
 {
     return container_of(block, struct cache_entry, content.block);
+}
+
+bool tiered_block_may_hold(struct tiered_block *block)
+{
+    const struct cache_entry *entry = entry_of(block);
+    return entry->holders > 0 || entry->cache->pools[CACHE_BLOCK].held_bytes + entry->bytes <=
+                                     bytes_max(entry->cache) / HELD_PARTS;
 }
 
 void tiered_block_hold(struct tiered_block *block)

@@ -8,6 +8,7 @@ enum {
     RETRY_MS = 100,
     /* One download from S3 carries 50 to 100 MB/s. */
     AHEAD_BLOCKS = 8,
+    RESPONSE_PARTS = 8,
 };
 
 /* ---- readers ---- */
@@ -51,8 +52,8 @@ struct tiered_position tiered_reader_position(const struct replica *r, int64_t o
 /* What a piece's file stands for. */
 struct source {
     struct store_memory memory;
-    struct tiered_block *block; /* NULL: the bytes are `empty_batch` */
-    struct buf empty_batch;
+    struct tiered_block *block; /* NULL: the bytes are `own` */
+    struct buf own;
 };
 
 static void source_release(struct store_memory *memory)
@@ -61,7 +62,7 @@ static void source_release(struct store_memory *memory)
     if (source->block != NULL) {
         tiered_block_release(source->block);
     }
-    buf_fini(&source->empty_batch);
+    buf_fini(&source->own);
     mem_free(source);
 }
 
@@ -82,6 +83,13 @@ size_t tiered_piece_held_bytes(const struct store_read *piece)
 {
     const struct source *source = source_of(piece);
     return source == NULL ? 0 : source->memory.bytes.len;
+}
+
+bool tiered_response_is_full(const struct broker *broker, size_t held_bytes)
+{
+    return held_bytes > 0 &&
+           (int64_t)held_bytes >=
+               settings_long(broker->settings, "craft.remote.cache.bytes") / RESPONSE_PARTS;
 }
 
 void tiered_piece_sent(struct replica *r, const struct store_read *piece)
@@ -112,7 +120,7 @@ static void give_gap(const struct metadata_remote *pointer, const struct store_r
     options.base_offset = pointer->end_offset - 1;
     options.leader_epoch = pointer->end_epoch;
     struct wire_builder builder;
-    wire_builder_init(&builder, &options, &source->empty_batch);
+    wire_builder_init(&builder, &options, &source->own);
     wire_builder_set_last_offset(&builder, options.base_offset);
     wire_builder_set_timestamps(&builder, -1, -1);
     struct slice bytes = wire_builder_finish(&builder);
@@ -152,27 +160,38 @@ static size_t seek(const struct tiered_block *block, int64_t offset, size_t limi
     return at;
 }
 
-static void give_batches(struct tiered_block *block, const struct store_read_query *query,
-                         struct store_read *out)
+/* Returns where the piece ends in the block. */
+static size_t give_batches(struct tiered_block *block, const struct store_read_query *query,
+                           struct store_read *out)
 {
     size_t from = seek(block, query->offset, SIZE_MAX);
     if (from == block->bytes.len) {
-        return;
+        return 0;
     }
     struct store_batch first = batch_at(block, from);
     size_t bytes_max = max_size(query->max_bytes, query->min_one ? first.size : 0);
     size_t to = seek(block, query->end_offset, from + bytes_max);
     if (to <= from) {
-        return;
+        return 0;
     }
     struct source *source = MEM_NEW(struct source);
-    source->block = block;
-    tiered_block_hold(block);
-    *out = (struct store_read){.file = source_file(source, block->bytes),
-                               .position = from,
-                               .length = (uint32_t)(to - from),
-                               .base_offset = first.base_offset,
-                               .has_epoch = first.magic == WIRE_BATCH_MAGIC};
+    bool holds = tiered_block_may_hold(block);
+    if (holds) {
+        source->block = block;
+        tiered_block_hold(block);
+    } else {
+        buf_put(&source->own, block->bytes.data + from, to - from);
+    }
+    if (!holds && to == block->bytes.len) {
+        tiered_block_consumed(block);
+    }
+    *out = (struct store_read){
+        .file = source_file(source, holds ? block->bytes : buf_slice(&source->own)),
+        .position = holds ? from : 0,
+        .length = (uint32_t)(to - from),
+        .base_offset = first.base_offset,
+        .has_epoch = first.magic == WIRE_BATCH_MAGIC};
+    return to;
 }
 
 /* Nothing in the piece reaches `bound`. */
@@ -280,8 +299,7 @@ static enum err read_piece(struct replica *r, const struct tiered_read *read,
         return ERR_NONE;
     }
     TRY(tiered_cache_block(cursor.cache, &cursor.ref, wait, &block));
-    give_batches(block, &read->query, out);
-    size_t to = out->position + out->length;
+    size_t to = give_batches(block, &read->query, out);
     if (out->length > 0 && read->aborted != NULL) {
         list_aborted(&cursor.footer->state, read,
                      to < block->bytes.len ? batch_at(block, to).base_offset

@@ -44,7 +44,8 @@ struct tiered_read {
 };
 
 /* store_log_read() for an offset that replica_is_remote(). The piece has whole batches of one
- * block, and holds that block in the cache; give it back on the main loop.
+ * block; give it back on the main loop. It holds that block in the cache, or is a copy if too many
+ * are held.
  *
  * Compaction may have left nothing between the offset and the end of the remote part. The piece is
  * then one empty batch that ends there. As some clients fail on that, a caller with `may_go_local`
@@ -53,8 +54,12 @@ struct tiered_read {
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 
-/* The bytes of the cache that a piece holds. */
+/* The memory that a piece holds; 0 if it is local. */
 size_t tiered_piece_held_bytes(const struct store_read *piece);
+
+/* Do the pieces of a response hold an eighth of the cache's size? Then it takes no more, as its
+ * client may never read it. */
+bool tiered_response_is_full(const struct broker *broker, size_t held_bytes);
 
 /* The piece, or the part that it was trimmed to, goes to a consumer: counts it for the metrics and
  * for remote.log.manager.fetch.max.bytes.per.second. Does nothing for a local piece. */

@@ -15,7 +15,7 @@ import tiers
 from batches import batch
 from lib import Cluster, case, main, read_all, wait_for
 from mock_s3 import MockS3
-from queues import REJECT, Member, Queue, acquired, offsets_in
+from queues import REJECT, RELEASE, Member, Queue, acquired, offsets_in
 from raw import Raw
 from txn import producer_of, read_to_end, write
 from wire import Connection
@@ -190,6 +190,35 @@ def consumers_read_both_tiers(cluster: Cluster) -> None:
 
 
 @case
+def a_share_fetch_holds_an_eighth_of_the_cache(cluster: Cluster) -> None:
+    partitions = range(5)  # the blocks of four are more than that
+    topic = new_topic(cluster, "held", len(partitions))
+    for partition in [*partitions, *partitions]:
+        produce(cluster, topic, partition, bytes(batch([FIRST_MS], value=b"v" * 900000)))
+    queue = Queue(lambda node: dial(cluster, node), topic)
+    for partition in partitions:
+        wait_for_local_start(cluster, topic, partition)
+        queue.ask_coordinator("InitializeShareGroupState", 0, Partition=partition, StateEpoch=2,
+                              StartOffset=0)
+    held: dict[int, list[Body]] = {partition: [] for partition in partitions}
+
+    def take(member: Member, releases: bool) -> int:
+        """From how many partitions it has acquired the first record."""
+        member.fetch(Topics=[{"TopicId": queue.topic_id, "Partitions": [
+            {"PartitionIndex": partition, "AcknowledgementBatches": acks if releases else []}
+            for partition, acks in held.items()]}])
+        got = [p["PartitionIndex"] for t in member.last["Responses"] for p in t["Partitions"]
+               if any(first == 0 for first, _, _ in acquired(p))]
+        for partition in got:
+            held[partition] = [{"FirstOffset": 0, "LastOffset": 0, "AcknowledgeTypes": [RELEASE]}]
+        return len(got)
+
+    with queue.member() as member:
+        wait_for(lambda: take(member, False) >= 0 and all(held.values()), PATIENCE_S, "all five")
+        assert take(member, True) < len(partitions)
+
+
+@case
 def offsets_and_messages_are_found_in_both_tiers(cluster: Cluster) -> None:
     topic = filled(cluster, "found")
     end = BATCHES * RECORDS
@@ -291,7 +320,7 @@ def the_quota_holds_up_remote_reads_only(cluster: Cluster) -> None:
 
 main(controllers=1, brokers=2, racks=2, overrides=[
     *tiers.settings(S3.settings()), "craft.http.listener=127.0.0.1:0",
-    "remote.fetch.max.wait.ms=200",
+    "remote.fetch.max.wait.ms=200", f"craft.remote.cache.bytes={24 << 20}",
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
     "share.coordinator.state.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
     "offsets.topic.num.partitions=1"])

@@ -252,6 +252,38 @@ START_TEST(read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once)
 }
 END_TEST
 
+START_TEST(pieces_that_are_never_given_back_do_not_stall_other_readers)
+{
+    enum { SEGMENTS = 12 };
+    struct store_read pieces[SEGMENTS];
+    struct buf why = {0};
+    start();
+    ck_assert_int_eq(settings_set_pair(f.settings, "craft.remote.cache.bytes=1048576", &why),
+                     ERR_NONE);
+    for (int64_t i = 1; i <= SEGMENTS; i++) {
+        add_segment(2 * i, MIB / 16, NULL);
+    }
+    publish(0, 0);
+    for (int64_t i = 0; i < SEGMENTS; i++) {
+        pieces[i] = read_at((struct store_read_query){(2 * i) + 1, 2 * SEGMENTS, 1, true}, NULL);
+        tiered_piece_sent(f.r, &pieces[i]);
+    }
+    for (int64_t i = 0; i < SEGMENTS; i++) {
+        struct buf bytes = {0};
+        struct store_batch batch;
+        ck_assert_int_eq(store_read_copy(&pieces[i], buf_extend(&bytes, pieces[i].length)),
+                         ERR_NONE);
+        ck_assert_int_eq(store_batch_parse(buf_slice(&bytes), &batch), ERR_NONE);
+        ck_assert_int_eq(batch.base_offset, (2 * i) + 1);
+        ck_assert_uint_eq(batch.size, bytes.len);
+        store_read_done(&pieces[i]);
+        buf_fini(&bytes);
+    }
+    buf_fini(&why);
+    stop();
+}
+END_TEST
+
 START_TEST(a_gap_at_the_end_leads_to_the_local_log_if_that_has_records)
 {
     struct store_read piece;
@@ -423,6 +455,7 @@ END_TEST
 UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_end_while_it_waits,
           a_search_leaves_no_block_reserved, aborted_transactions_are_those_that_overlap_the_piece,
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
+          pieces_that_are_never_given_back_do_not_stall_other_readers,
           a_gap_at_the_end_leads_to_the_local_log_if_that_has_records,
           old_formats_are_sent_as_they_are_and_searched,
           epochs_below_the_local_start_come_from_a_footer,
