@@ -13,6 +13,7 @@
 #include "broker/clients/client.h"
 #include "broker/permit.h"
 #include "broker/replica/log/read.h"
+#include "broker/replica/log/gap.h"
 #include "broker/replica/log/rebuild.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
@@ -126,12 +127,17 @@ static enum err check_divergence(struct fetch *fetch, struct fetch_result *resul
 
 static enum err check_range(const struct fetch *fetch, const struct fetch_result *result)
 {
-    const struct replica *r = result->replica;
+    struct replica *r = result->replica;
     const struct partition *part = &r->part;
     int64_t offset = result->entry->fetch_offset;
     if (r->remote != NULL && fetch_is_follower(fetch) &&
         replica_follower_must_rebuild(r, offset, result->entry->last_fetched_epoch)) {
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE; /* in every version, as Apache Kafka does */
+    }
+    if (fetch_is_follower(fetch) &&
+        replica_follower_has_gap(r, fetch->session->replica_id, result->entry->log_start_offset)) {
+        partition_forget_fetch(&r->part, fetch->session->replica_id);
+        return ERR_POSITION_OUT_OF_RANGE;
     }
     return offset < part->log_start_offset || offset > partition_replication_end(part)
                ? ERR_OFFSET_OUT_OF_RANGE
@@ -162,7 +168,8 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
                                       .fetch_offset = result->entry->fetch_offset,
                                       .log_start_offset = result->entry->log_start_offset,
                                       .disk_full = result->entry->disk_full,
-                                      .recalled = result->entry->recalled};
+                                      .recalled = result->entry->recalled,
+                                      .pointer_version = result->entry->pointer_version};
     struct partition_effects effects;
     TRY(partition_fetched(&r->part, &fetched, net_now_ms(fetch->broker->loop), &may_join,
                           &effects));

@@ -84,6 +84,7 @@ static void update_entries(struct fetch_session *session, const struct wire_fetc
             entry->max_bytes = p->partition_max_bytes;
             entry->disk_full = p->disk_full;
             entry->recalled = p->recalled;
+            entry->pointer_version = p->pointer_version;
             /* Who names a partition again may have dropped the last answer, which was for another
              * position or epoch, and the high watermark with it. */
             entry->answered_hw = -1;

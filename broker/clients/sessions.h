@@ -34,6 +34,7 @@ struct fetch_entry {
     int32_t max_bytes;
     bool disk_full;
     bool recalled;
+    int64_t pointer_version;
     /* What was answered last. */
     int64_t answered_hw;
     int64_t answered_log_start;

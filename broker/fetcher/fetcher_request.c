@@ -49,7 +49,8 @@ static void fill_position(struct fetch_partition *p,
     out->last_fetched_epoch = fetch_last_epoch(r);
     out->log_start_offset = replica_local_start(r);
     out->disk_full = replica_lacks_space(r);
-    out->recalled = r->recall.complete;
+    out->recalled = replica_keeps_recalled(r);
+    out->pointer_version = replica_pointer_version(r);
     out->partition_max_bytes = p->source->limits.partition_bytes_max;
     p->sent_offset = end;
     p->sent_epoch = r->part.state.leader_epoch;

@@ -307,7 +307,10 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
     if (!is_current(source, p, request)) {
         return;
     }
-    if (answer->error_code != ERR_NONE) {
+    /* The leader has found a gap (gap.h). By a later request it might count this log again. */
+    if (answer->error_code == ERR_POSITION_OUT_OF_RANGE && request == source->requests) {
+        replica_begin_anew(r, 0);
+    } else if (answer->error_code != ERR_NONE) {
         take_error(p, (enum err)answer->error_code);
     } else if (answer->diverging_epoch.end_offset >= 0) {
         cut_divergence(p, answer);

@@ -11,9 +11,7 @@ bool partition_caught_up(const struct partition *p, const struct partition_remot
             now_ms - remote->last_caught_up_ms <= p->config.replica_lag_time_max_ms);
 }
 
-/* Members of the committed ISR and of a proposal in flight: a proposed expansion counts at once, a
- * proposed shrink does not count yet. */
-static bool in_maximal_isr(const struct partition *p, int32_t id)
+bool partition_in_maximal_isr(const struct partition *p, int32_t id)
 {
     return partition_in_isr(p, id) ||
            (p->proposal_in_flight &&
@@ -40,7 +38,7 @@ static int effective_min_isr(const struct partition *p)
 static bool holds_back(const struct partition *p, const struct partition_remote *remote,
                        int64_t now_ms, const struct partition_eligibility *may_join)
 {
-    if (in_maximal_isr(p, remote->id)) {
+    if (partition_in_maximal_isr(p, remote->id)) {
         return true;
     }
     int64_t broker_epoch;
@@ -105,6 +103,7 @@ static void note_fetch(struct partition *p, struct partition_remote *remote,
     remote->log_start_offset = fetch->log_start_offset;
     remote->disk_full = fetch->disk_full;
     remote->recalled = fetch->recalled;
+    remote->pointer_version = fetch->pointer_version;
     remote->last_fetch_leader_leo = p->log_end_offset;
     remote->last_fetch_ms = now_ms;
 }
@@ -131,6 +130,14 @@ enum err partition_fetched(struct partition *p, const struct partition_fetch *fe
                        : partition_can_join(p, remote, may_join);
     effects->isr_wanted = !p->proposal_in_flight && changes;
     return ERR_NONE;
+}
+
+void partition_forget_fetch(struct partition *p, int32_t replica_id)
+{
+    struct partition_remote *remote = partition_remote_find(p, replica_id);
+    if (remote != NULL) {
+        remote->log_end_offset = -1;
+    }
 }
 
 void partition_stayed(struct partition *p, int32_t replica_id, int64_t until_ms)

@@ -73,8 +73,9 @@ struct partition_remote {
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_leo; /* our log end offset when it fetched last */
     int64_t last_caught_up_ms;
-    bool disk_full; /* as its last fetch said */
-    bool recalled;  /* the same: it has the remote part on its own disk */
+    bool disk_full;          /* as its last fetch said */
+    bool recalled;           /* the same: it has the remote part on its own disk */
+    int64_t pointer_version; /* the same: of the remote pointer that it knows; 0: none */
 };
 
 /* The ISR as it would be, offered to the controller, always with LeaderRecoveryState RECOVERED: a
@@ -168,7 +169,15 @@ struct partition_fetch {
     int64_t log_start_offset;
     bool disk_full;
     bool recalled;
+    int64_t pointer_version;
 };
+
+/* Members of the committed ISR and of a proposal in flight: a proposed expansion counts at once, a
+ * proposed shrink does not count yet. */
+bool partition_in_maximal_isr(const struct partition *p, int32_t id);
+
+/* A follower outside of that is told to truncate fully: its last fetch no longer counts. */
+void partition_forget_fetch(struct partition *p, int32_t replica_id);
 
 /* A follower fetched. UNKNOWN_LEADER… checks are the caller's; an id that is not a replica gives
  * ERR_NOT_LEADER_OR_FOLLOWER, a smaller broker epoch than seen ERR_NOT_LEADER_OR_FOLLOWER too

@@ -203,6 +203,7 @@ void producers_clear(struct producers *ps)
     ps->compacted_below = 0;
     ps->markers_unknown_below = 0;
     ps->history_unknown = false;
+    ps->unknown_below = 0;
     producers_expire_guards(ps, INT64_MAX);
     producers_clear_txns(ps);
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {

@@ -58,7 +58,8 @@ struct producers {
     /* A snapshot was loaded that does not say where its markers are: any transaction that has ended
      * below this offset may be unstable until the high watermark is there. */
     int64_t markers_unknown_below;
-    bool history_unknown; /* the log is empty, and no snapshot tells who wrote before its start */
+    bool history_unknown;  /* the log is empty, and no snapshot tells who wrote before its start */
+    int64_t unknown_below; /* the log began here when it was read, and no snapshot told of before */
 };
 
 void producers_fini(struct producers *ps);

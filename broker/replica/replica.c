@@ -1,6 +1,7 @@
 /* Finding replicas, who waits on them, and obeying the replication core. */
 #include "broker/replica/replica.h"
 
+#include "broker/replica/log/gap.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/metadata.h"
@@ -344,7 +345,8 @@ static bool may_join_isr(void *arg, int32_t broker_id, int64_t *broker_epoch)
     const struct metadata_broker *known = metadata_broker(r->broker->image, broker_id);
     *broker_epoch = known == NULL ? -1 : known->epoch;
     return known != NULL && metadata_broker_is_active(known) &&
-           metadata_broker_dir_online(known, replica_dir_of(r, broker_id));
+           metadata_broker_dir_online(known, replica_dir_of(r, broker_id)) &&
+           !replica_follower_may_have_gap(r, broker_id);
 }
 
 struct partition_eligibility replica_eligibility(const struct replica *r)

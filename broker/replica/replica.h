@@ -14,6 +14,7 @@
  *   log/trim.h       the start of the log: retention and DeleteRecords
  *   log/remote.h     the part of the log that is in the object store
  *   log/rebuild.h    making the local log agree with that part
+ *   log/gap.h        followers that lack records which that part lacks too
  *   log/cut.h        truncating a log that has diverged from its leader's
  *   log/compact.h    what compaction needs of it
  *   log/log.h        its settings
@@ -138,7 +139,7 @@ struct replica {
     /* Of broker/tiered/recall.c. */
     struct {
         struct tiered_recall *state; /* NULL: the topic is not being recalled */
-        bool complete;               /* the remote part is durable in the local log */
+        int64_t version; /* of the last pointer whose remote part it has recalled; 0: none */
     } recall;
 
     /* Of broker/link/assign.c, which tells the controller the directory. */

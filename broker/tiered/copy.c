@@ -3,6 +3,7 @@
  * A copy makes one commit. It builds a segment when it has its turn, and the next one while that is
  * being uploaded, for as long as more is due and no other partition waits. */
 #include "base/mem.h"
+#include "broker/replica/log/gap.h"
 #include "broker/replica/log/txn.h"
 #include "broker/tiered/build.h"
 #include "store/view.h"
@@ -121,11 +122,21 @@ static bool must_copy_all(const struct replica *r)
            (r->config.compact || r->compaction.done_to > replica_local_start(r));
 }
 
+/* How far the next commit must reach. */
+static int64_t least_end(struct replica *r)
+{
+    if (replica_remote_part(r) != NULL) {
+        return 0;
+    }
+    return max_i64(replica_highest_local_start(r),
+                   must_copy_all(r) ? replica_last_stable_offset(r) : 0);
+}
+
 static int64_t next_end(const struct tiered_copy *copy)
 {
-    const struct replica *r = copy->leader->replica;
+    struct replica *r = copy->leader->replica;
     if (copy->from < copy->least_end && replica_is_online(r) && r->remote->config.copies) {
-        return copy->least_end;
+        return replica_last_stable_offset(r);
     }
     return due_end(copy->leader, copy->from, copy->goal);
 }
@@ -272,7 +283,7 @@ static void maybe_start(struct tiered_leader *leader)
         return; /* the last leader may have known more to be stable */
     }
     int64_t goal = leader->copy.may_be_overdue && is_overdue(leader) ? committed_end(r) : 0;
-    if (due_end(leader, from, goal) <= from) {
+    if (due_end(leader, from, goal) <= from || least_end(r) > replica_last_stable_offset(r)) {
         return;
     }
     if (has_gap) {
@@ -290,7 +301,7 @@ static void maybe_start(struct tiered_leader *leader)
                                  .wait.ready = on_downloaded,
                                  .from = from,
                                  .goal = goal,
-                                 .least_end = must_copy_all(r) ? replica_last_stable_offset(r) : 0};
+                                 .least_end = least_end(r)};
     list_init(&copy->in_queue);
     list_init(&copy->wait.node);
     leader->copy.running = copy;

@@ -28,6 +28,7 @@ struct tiered_recall {
     struct tiered_wait wait;
     struct replicas_checkpoint_wait checkpoint;
     bool settled;                   /* see is_settled() */
+    bool complete;                  /* the remote part is durable in the local log */
     int64_t end_offset;             /* of the pointer */
     struct list in_queue;           /* the first one of the broker's queue may download */
     struct recall_segment *segment; /* being brought back, or NULL */
@@ -49,14 +50,6 @@ static bool is_wanted(const struct replica *r)
 int64_t tiered_recall_lag(const struct replica *r)
 {
     return r->recall.state == NULL ? 0 : replica_local_start(r) - replica_log_start(r);
-}
-
-static void set_complete(struct replica *r, bool complete)
-{
-    if (r->recall.complete != complete) {
-        r->recall.complete = complete;
-        broker_fetcher_tell_leader(r);
-    }
 }
 
 static bool is_time_to_report(struct tiered_recall *rc)
@@ -220,11 +213,12 @@ static void on_dropped(void *arg, enum err e)
     step_in(rc, e == ERR_NONE ? 0 : RETRY_MS);
 }
 
-/* A report from before a restart does not count: the disk may have been replaced. */
+/* A report from before a restart does not count: the disk may have been replaced. Nor does one for
+ * another pointer: see replica_keeps_recalled(). */
 static bool has_recalled(const struct replica *r, const struct partition_remote *follower)
 {
     const struct metadata_broker *known = metadata_broker(r->broker->image, follower->id);
-    return follower->recalled &&
+    return follower->recalled && follower->pointer_version == replica_pointer_version(r) &&
            (known == NULL || follower->broker_epoch < 0 || follower->broker_epoch >= known->epoch);
 }
 
@@ -232,6 +226,9 @@ static void maybe_drop(struct tiered_recall *rc)
 {
     struct replica *r = rc->replica;
     step_in(rc, POLL_MS);
+    if (r->remote->committing || !list_empty(&r->remote->leader->changes.queue)) {
+        return; /* the drop must follow the pointer that the replicas have recalled */
+    }
     for (int i = 0; i < r->part.remotes_count; i++) {
         if (has_recalled(r, &r->part.remotes[i])) {
             continue;
@@ -242,6 +239,7 @@ static void maybe_drop(struct tiered_recall *rc)
         }
         return;
     }
+    r->remote->committing = true; /* from now on a new replica does not join the ISR (gap.h) */
     rc->drop = tiered_change_new(r, on_dropped, rc);
     tiered_change_commit(rc->drop, &(struct tiered_edit){.kind = TIERED_EDIT_DROP_ALL});
 }
@@ -250,13 +248,17 @@ static void finish(struct tiered_recall *rc)
 {
     struct replica *r = rc->replica;
     leave_queue(rc);
-    if (!r->recall.complete && is_settled(rc)) {
+    if (!rc->complete && is_settled(rc)) {
         log_info(r->broker->log, "tiered", "recalled", "partition=%s-%d start=%" PRId64, r->topic,
                  r->index, replica_local_start(r));
         rc->report_ms = 0;
-        set_complete(r, true);
+        rc->complete = true;
     }
-    if (r->recall.complete && r->remote->leader != NULL) {
+    if (rc->complete && r->recall.version != replica_pointer_version(r)) {
+        r->recall.version = replica_pointer_version(r);
+        broker_fetcher_tell_leader(r);
+    }
+    if (rc->complete && r->remote->leader != NULL) {
         maybe_drop(rc);
     }
 }
@@ -298,7 +300,7 @@ static void step(void *arg)
     if (!is_fit(r)) {
         unsettle(rc);
         leave_queue(rc);
-        set_complete(r, false);
+        rc->complete = false;
         step_in(rc, POLL_MS);
         return;
     }
@@ -312,7 +314,7 @@ static void step(void *arg)
         finish(rc);
         return;
     }
-    set_complete(r, false);
+    rc->complete = false;
     enum err e = begin_segment(rc);
     if (e != ERR_NONE && e != ERR_WOULD_BLOCK) {
         failed(rc, e);
@@ -366,7 +368,6 @@ void tiered_recall_notify(struct replica *r, enum broker_news news)
     }
     if (!is_wanted(r)) {
         recall_free(r);
-        set_complete(r, false);
         return;
     }
     if (r->recall.state == NULL) {
@@ -376,7 +377,7 @@ void tiered_recall_notify(struct replica *r, enum broker_news news)
     if (news == BROKER_NEWS_TRUNCATED || rc->end_offset != r->remote->pointer.end_offset) {
         rc->end_offset = r->remote->pointer.end_offset;
         unsettle(rc);
-        set_complete(r, false);
+        rc->complete = false;
     }
     step_in(rc, 0);
 }

@@ -113,8 +113,18 @@ static enum err trim_remote(struct tiered_leader *leader)
 
 /* ---- what is due ---- */
 
-/* Copying begins at an empty pointer at the local start. And a pointer that was refused cannot turn
- * up any more once another has its version. */
+static bool any_keeps_recalled(const struct replica *r)
+{
+    bool keeps = replica_keeps_recalled(r);
+    for (int i = 0; i < r->part.remotes_count; i++) {
+        const struct partition_remote *follower = &r->part.remotes[i];
+        keeps |= follower->recalled && follower->pointer_version == replica_pointer_version(r);
+    }
+    return keeps;
+}
+
+/* Copying begins at an empty pointer at the local start. And a pointer that was refused, or that
+ * would end a recall which was given up, cannot turn up any more once another has its version. */
 static bool needs_new_version(const struct tiered_leader *leader)
 {
     const struct replica *r = leader->replica;
@@ -122,7 +132,7 @@ static bool needs_new_version(const struct tiered_leader *leader)
     bool is_astray =
         replica_remote_part(r) == NULL && remote->config.enabled &&
         (remote->pointer.version == 0 || remote->pointer.end_offset != replica_local_start(r));
-    return is_astray ||
+    return is_astray || (remote->config.copies && any_keeps_recalled(r)) ||
            (remote->committing && !leader->changes.awaited && list_empty(&leader->changes.queue));
 }
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/ingest/validate.h"
@@ -295,8 +296,7 @@ static void begin(struct dir_write *io)
     }
     io->plain = store_write_is_plain(&w->store);
     if (store_write_rolls(&w->store)) {
-        w->snapshot = replica_producers_snapshot(&r->producers, store_log_end_offset(r->log),
-                                                 r->remote != NULL);
+        w->snapshot = replica_log_snapshot(r);
         w->syncs_snapshot = r->remote != NULL && w->snapshot.offset > 0 && w->snapshot.count > 0;
     }
 }

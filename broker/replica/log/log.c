@@ -8,6 +8,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/producers.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/compress.h"
 #include "store/prefix.h"
@@ -20,6 +21,17 @@ void replica_log_drop_stale_producers(struct replica *r)
         int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
         producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
     }
+}
+
+/* 0: none is written. One that lacks producers would hide that loss from the next start. */
+static int64_t snapshot_offset(const struct replica *r)
+{
+    return replica_has_lost_producers(r) ? 0 : store_log_end_offset(r->log);
+}
+
+struct store_snapshot replica_log_snapshot(const struct replica *r)
+{
+    return replica_producers_snapshot(&r->producers, snapshot_offset(r), r->remote != NULL);
 }
 
 void replica_log_rolled(void *arg, int64_t base_offset)
@@ -134,7 +146,7 @@ enum err replica_log_close(struct replica *r)
     /* In a directory that has failed they may not know the last write. */
     enum err saved = replica_is_online(r)
                          ? replica_producers_save(&r->producers, r->broker->fs, r->log,
-                                                  store_log_end_offset(r->log), r->remote != NULL)
+                                                  snapshot_offset(r), r->remote != NULL)
                          : ERR_IO;
     /* The checkpoint of the recovery point is written after this: everything is flushed then. */
     r->part.log_end_offset = store_log_end_offset(r->log);

@@ -21,6 +21,10 @@ void replica_log_rolled(void *arg, int64_t base_offset);
  * its last, and would refuse its next sequence number until the periodic expiry. */
 void replica_log_drop_stale_producers(struct replica *r);
 
+/* The producers at the end of the log, for replica_snapshot_write(). The caller frees the entries.
+ */
+struct store_snapshot replica_log_snapshot(const struct replica *r);
+
 /* Flushes, writes the producer snapshot, closes; r->log is NULL afterwards. */
 enum err replica_log_close(struct replica *r) MUST_USE;
 

@@ -218,27 +218,37 @@ static int compare_entries(const void *a, const void *b)
     return (x->last_offset > y->last_offset) - (x->last_offset < y->last_offset);
 }
 
+enum err replica_producers_load_from(struct producers *ps, struct store_log *log,
+                                     struct store_snapshot *snapshot, int64_t now_ms)
+{
+    int64_t base = store_log_base_offset(log);
+    int64_t end = store_log_end_offset(log);
+    struct reading reading = {.producers = ps,
+                              .log = log,
+                              .now_ms = now_ms,
+                              .fresh_from = INT64_MAX,
+                              .snapshot = snapshot};
+    if (snapshot->count > 1) {
+        qsort(snapshot->entries, snapshot->count, sizeof *snapshot->entries, compare_entries);
+    }
+    enum err e = scan_tail(&reading);
+    ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot->offset < end;
+    ps->unknown_below = snapshot->offset < base ? base : 0;
+    return e;
+}
+
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms)
 {
     const char *dir = store_log_dir(log);
     int64_t end = store_log_end_offset(log);
     struct store_snapshot snapshot;
-    struct reading reading = {.producers = ps,
-                              .log = log,
-                              .now_ms = now_ms,
-                              .fresh_from = INT64_MAX,
-                              .snapshot = &snapshot};
     /* One from behind the end is of records that are gone; the log may grow past it again. */
     TRY(store_snapshot_remove(fs, dir, end + 1, INT64_MAX));
     enum err e = store_snapshot_load(fs, dir, end, &snapshot);
-    if (e == ERR_NONE && snapshot.count > 1) {
-        qsort(snapshot.entries, snapshot.count, sizeof *snapshot.entries, compare_entries);
-    }
     if (e == ERR_NONE) {
-        e = scan_tail(&reading);
+        e = replica_producers_load_from(ps, log, &snapshot, now_ms);
     }
-    ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot.offset < end;
     mem_free(snapshot.entries);
     return e;
 }

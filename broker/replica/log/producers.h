@@ -26,6 +26,10 @@ enum err replica_producers_note(struct producers *ps, struct store_log *log,
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms) MUST_USE;
 
+/* The same with this snapshot, whose entries it sorts. */
+enum err replica_producers_load_from(struct producers *ps, struct store_log *log,
+                                     struct store_snapshot *snapshot, int64_t now_ms) MUST_USE;
+
 /* Replaces `*snapshot` with the state behind `batches`, which are whole, and which follow it in a
  * log. ERR_CORRUPT_MESSAGE and others: a transaction marker cannot be read. */
 enum err replica_snapshot_advance(struct store_snapshot *snapshot, struct slice batches,

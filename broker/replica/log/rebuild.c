@@ -43,8 +43,8 @@ static const char *restart_reason(const struct replica *r, const struct metadata
     if (replica_contradicts_pointer(r)) {
         return "the log has diverged from the remote part";
     }
-    if (replica_has_lost_producers(r)) {
-        return "the log is empty and has no producer snapshot";
+    if (replica_has_lost_producers(r) && (is_behind || r->producers.history_unknown)) {
+        return "the log has no producer snapshot, and nothing beyond the remote part";
     }
     if (is_behind && r->rebuild.requested) {
         return "the leader no longer has the next records";
@@ -81,7 +81,7 @@ bool replica_rebuild_is_due(const struct replica *r, int32_t leader, int32_t lea
     bool leads = leader == r->broker->id;
     bool has_begun =
         r->part.role == PARTITION_ROLE_LEADER && r->part.state.leader_epoch == leader_epoch;
-    return restart_reason(r, pointer, leads) != NULL ||
+    return restart_reason(r, pointer, leads) != NULL || replica_has_lost_producers(r) ||
            (leads && !has_begun && r->rebuild.markers_epoch != leader_epoch &&
             lacks_markers(r, pointer));
 }
@@ -158,7 +158,9 @@ struct rebuild {
     struct store_aborted_txn *aborted; /* whose markers were at or behind the prefix's end */
     size_t aborted_count;
     bool restarts;
-    int32_t leader_epoch; /* −1: it does not lead */
+    struct store_snapshot producers; /* those of the prefix */
+    bool reloads;                    /* the log stays, and its producers are read from there on */
+    int32_t leader_epoch;            /* −1: it does not lead */
     int markers;
 };
 
@@ -214,6 +216,8 @@ static enum err rebuild_log(struct rebuild *rb)
         rb->markers = 0;
         TRY(store_log_restart(job->log, &rb->prefix));
         TRY(replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms));
+    } else if (rb->reloads) { /* writes no snapshot: the disk may still be full */
+        TRY(replica_producers_load_from(&job->producers, job->log, &rb->producers, job->now_ms));
     }
     if (rb->leader_epoch >= 0) {
         TRY(append_markers(rb));
@@ -292,6 +296,7 @@ static void copy_state(struct rebuild *rb, const struct remote_state *state, int
                                        .epoch_count = state->epoch_count,
                                        .producers = producers,
                                        .producer_count = state->producer_count};
+    rb->producers = (struct store_snapshot){end_offset, producers, state->producer_count};
     rb->aborted = ARENA_ARRAY(&rb->arena, state->aborted_count, struct store_aborted_txn);
     for (size_t i = 0; i < state->aborted_count; i++) {
         const struct store_aborted_txn *txn = &state->aborted[i];
@@ -320,6 +325,7 @@ bool replica_rebuild(struct replica *r, const struct remote_state *state)
     rb->job = (struct replica_job){.work = work, .done = done, .free = rebuild_free};
     rb->owner = r;
     rb->restarts = reason != NULL;
+    rb->reloads = replica_has_lost_producers(r);
     rb->leader_epoch = leads ? r->part.state.leader_epoch : -1;
     copy_state(rb, state, pointer->end_offset);
     net_timer_init(&rb->retry, r->broker->loop, retry, &rb->job);

@@ -7,7 +7,11 @@
  *
  * - reaches that end in another leader epoch;
  * - ends below it, and the replica is to lead, or its leader no longer has what it lacks;
- * - is empty and has lost its producer state, as after a crash in the middle of a rebuild.
+ * - has lost its producer state, and is empty or ends below that end, as after a crash in the
+ * middle of a rebuild.
+ *
+ * Any other log without a producer snapshot stays, and gets the producers of the footer. A crash or
+ * a full disk may have kept the snapshot from being written when a segment was rolled.
  *
  * A new leader also ends the transactions that are open below the pointer's end: they were decided
  * before they were copied, so their markers were lost. All of this follows from the log and the

@@ -31,8 +31,8 @@ bool replica_has_lost_producers(const struct replica *r)
 {
     const struct metadata_remote *remote = replica_remote_part(r);
     int64_t end = store_log_end_offset(r->log);
-    return remote != NULL && r->producers.history_unknown && end > remote->start_offset &&
-           end <= remote->end_offset;
+    int64_t below = r->producers.history_unknown ? end : r->producers.unknown_below;
+    return remote != NULL && below > remote->start_offset && below <= remote->end_offset;
 }
 
 bool replica_matches_pointer(const struct replica *r)

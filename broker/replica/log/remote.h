@@ -49,6 +49,12 @@ static inline const struct metadata_remote *replica_remote_part(const struct rep
     return has ? &r->remote->pointer : NULL;
 }
 
+/* 0: the partition has never been tiered. */
+static inline int64_t replica_pointer_version(const struct replica *r)
+{
+    return r->remote == NULL ? 0 : r->remote->pointer.version;
+}
+
 /* The log start offset that clients and followers are told. */
 static inline int64_t replica_log_start(const struct replica *r)
 {
@@ -76,14 +82,25 @@ static inline bool replica_is_tiered(const struct replica *r)
            (r->remote->config.enabled || r->remote->committing || replica_remote_part(r) != NULL);
 }
 
+/* Has it recalled the remote part of this very pointer? The commit that drops that part may be on
+ * its way, so until the pointer changes it keeps all of it, even if tiering is switched on again.
+ */
+static inline bool replica_keeps_recalled(const struct replica *r)
+{
+    const struct metadata_remote *remote = replica_remote_part(r);
+    return remote != NULL && r->recall.version == remote->version &&
+           replica_local_start(r) <= remote->start_offset &&
+           r->part.log_end_offset >= remote->end_offset;
+}
+
 /* Does the local log reach the end of the pointer, with the records that were copied? An empty
  * pointer has no batch to compare with: its end_epoch is the epoch of the leader that wrote it, and
  * a log matches unless it has records of a later epoch below that offset. The replica is online,
  * and `r->remote` is not NULL. */
 bool replica_matches_pointer(const struct replica *r);
 
-/* The reasons for a mismatch, besides being behind: the log has other records there; or it is
- * empty, and lacks the producer state of the remote records before it. */
+/* The reasons for a mismatch, besides being behind: the log has other records there; or it
+ * lacks the producer state of the remote records before it. */
 bool replica_contradicts_pointer(const struct replica *r);
 bool replica_has_lost_producers(const struct replica *r);
 

@@ -119,14 +119,24 @@ static void on_rolled(struct replica *r, enum err e)
     }
 }
 
+/* An active segment whose records are all deleted. */
+static struct store_retention only_deleted(const struct replica *r)
+{
+    return (struct store_retention){.high_watermark = replica_local_start(r), .ms = -1};
+}
+
+static bool may_remove_copied(const struct replica *r)
+{
+    return replica_remote_part(r) != NULL && r->remote->config.copies && !replica_keeps_recalled(r);
+}
+
 /* Of a tiered partition only what has been copied may go, and all of that if the disk is full. */
 static struct store_retention local_retention(const struct replica *r)
 {
     const struct metadata_remote *remote = replica_remote_part(r);
     const struct replica_remote_config *config = &r->remote->config;
-    if (remote == NULL || !config->copies || !replica_matches_pointer(r)) {
-        /* An active segment whose records are all deleted. */
-        return (struct store_retention){.high_watermark = replica_local_start(r), .ms = -1};
+    if (!may_remove_copied(r) || !replica_matches_pointer(r)) {
+        return only_deleted(r);
     }
     return (struct store_retention){
         .bytes = replica_lacks_space(r) ? 0 : config->local_retention.bytes,
@@ -139,6 +149,9 @@ static struct store_retention retention_of(const struct replica *r)
 {
     if (replica_is_tiered(r)) {
         return local_retention(r);
+    }
+    if (replica_pointer_version(r) > 0 && r->part.role != PARTITION_ROLE_LEADER) {
+        return only_deleted(r); /* a start above the leader's would be taken for a gap */
     }
     return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),
                                     .ms = replica_log_setting(r, "retention.ms"),
@@ -214,10 +227,9 @@ void replica_retain(struct replica *r)
 static int64_t lowest_local_offset(const struct replica *r)
 {
     const struct metadata_remote *pointer = &r->remote->pointer;
-    bool drops_compacted = replica_remote_part(r) != NULL && r->remote->config.copies;
     int64_t compacted =
         max_i64(pointer->cleaned_offset, min_i64(r->compaction.done_to, pointer->end_offset));
-    return max_i64(pointer->start_offset, drops_compacted ? compacted : -1);
+    return max_i64(pointer->start_offset, may_remove_copied(r) ? compacted : -1);
 }
 
 void replica_follow_pointer(struct replica *r)

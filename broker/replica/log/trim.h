@@ -1,7 +1,8 @@
 /* The beginning of a replica's log: raised by DeleteRecords (KIP-107) at the leader, learnt by its
  * followers through Fetch, and by retention on each; segments below it go in the background.
  * The log start of a tiered partition is raised through its pointer (remote.h), and retention on
- * each replica raises only the local start. */
+ * each replica raises only the local start. After tiering is switched off, only the leader applies
+ * retention (gap.h). */
 #ifndef BROKER_REPLICA_LOG_TRIM_H
 #define BROKER_REPLICA_LOG_TRIM_H
 

@@ -493,8 +493,7 @@ static void rename_on(struct replica_move *move)
     move->path = replica_path_in(r, move->view.to);
     /* The local part of a tiered log does not have all that recovery must know of producers. */
     move->snapshots_dir = r->remote == NULL ? NULL : mem_strdup(store_log_dir(r->log));
-    move->snapshot =
-        replica_producers_snapshot(&r->producers, store_log_end_offset(r->log), r->remote != NULL);
+    move->snapshot = replica_log_snapshot(r);
     work(move, rename_log, renamed);
 }
 

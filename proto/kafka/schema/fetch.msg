@@ -28,6 +28,8 @@ request 0-18 flexible 12+
             DiskFull bool 12+ tag 100 ignorable
             # craft's own: the follower has brought the whole remote part back to its disk.
             Recalled bool 12+ tag 101 ignorable
+            # craft's own: the version of the remote pointer that the follower knows; 0: none.
+            PointerVersion int64 12+ tag 102 ignorable
     ForgottenTopicsData []struct 7+
         Topic string 7-12 ignorable
         TopicId uuid 13+ ignorable

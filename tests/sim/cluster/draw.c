@@ -147,5 +147,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (is_mixed && seed % BALANCER_EVERY == BALANCER_FIRST) {
         draw_balancer(&d);
     }
+    if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
+        draw_tiered_sequences(&d);
+    }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

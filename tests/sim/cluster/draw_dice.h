@@ -91,6 +91,10 @@ void draw_compaction(struct draw *d);
 /* draw_tiered.c: tiered storage for the topics drawn so far and for more, and its faults. */
 void draw_tiered(struct draw *d);
 
+/* In some of those seeds, one more topic with a sequence of events that chance would rarely bring.
+ */
+void draw_tiered_sequences(struct draw *d);
+
 /* draw_queue.c: a share group with its topic and its producers. */
 void draw_queue(struct draw *d);
 

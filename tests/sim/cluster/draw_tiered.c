@@ -144,3 +144,50 @@ void draw_tiered(struct draw *d)
         fail_store(d);
     }
 }
+
+/* ---- rare sequences, on a topic of their own ---- */
+
+/* It is switched off and on quickly while replicas and leaders move. With a copy lag the first
+ * commit covers little. */
+static void switched_topic(struct draw *d)
+{
+    bool compacts = chance(d, 40);
+    int64_t lag_ms = chance(d, 50) ? 0 : between(d, 1000, 4000);
+    int64_t local_ms = lag_ms + some(d, 50, 2000);
+    AT(d, 500, "load client-1 topic topic=w partitions=2%s",
+       compacts ? " cleanup.policy=compact min.cleanable.dirty.ratio=0.01" : "");
+    AT(d, 600,
+       "load client-1 tier topic=w local=%" PRId64 " lag=%" PRId64
+       " segment=200 modes=recall%s every=300ms..3s",
+       local_ms, lag_ms, compacts ? "" : ",discard");
+    AT(d, 1000, "load client-1 produce topic=w every=50ms..200ms");
+    AT(d, 2000, "load client-2 consume topic=w again=2s..6s");
+    AT(d, 3000, "load client-2 reassign topic=w every=200ms..2s");
+    AT(d, 3000, "load client-2 elect topic=w every=300ms..3s");
+}
+
+/* Responses are lost while no producer snapshot can be written; then all brokers are killed. */
+static void unwritten_snapshots(struct draw *d)
+{
+    int64_t at_ms = between(d, WARM_UP_MS, d->end_ms - 3000);
+    AT(d, 500, "load client-1 topic topic=w partitions=4");
+    AT(d, 600, "load client-1 tier topic=w local=50 segment=100");
+    AT(d, 1000, "load client-2 produce topic=w every=20ms..60ms batch=1");
+    AT(d, 1000, "load client-1 acks1 topic=w every=20ms..60ms");
+    AT(d, at_ms, "cut brokers -> client-2");
+    for (int i = 1; i <= d->s->brokers; i++) {
+        AT(d, at_ms - 1000, "disk broker-%d fail write full 200 path .snapshot", i);
+        AT(d, at_ms + 2500, "crash broker-%d kill", i);
+    }
+    AT(d, at_ms + 3000, "mend brokers -> client-2");
+}
+
+void draw_tiered_sequences(struct draw *d)
+{
+    d->now_ms = 0;
+    if (chance(d, 15)) {
+        switched_topic(d);
+    } else if (chance(d, 8)) {
+        unwritten_snapshots(d);
+    }
+}

@@ -28,11 +28,13 @@
  *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
- *     tier     topic=NAME [local=MS] [segment=MS] [modes=frozen,warm,recall,discard] [every=TIMES]
- *              switches tiered storage on, with that local.retention.ms and segment.ms, and then
- *              among the modes
+ *     tier     topic=NAME [local=MS] [segment=MS] [lag=MS] [first=MODE]
+ *              [modes=frozen,warm,recall,discard] [every=TIMES]   switches tiered storage on or
+ *              to the first mode, with that local.retention.ms, segment.ms and
+ *              remote.copy.lag.ms, and then among the modes
  *     audit    topic=NAME [every=TIMES]    reads what is copied, also after unclean elections
- *     reassign [every=TIMES]               replicas move; in the end no move may be under way
+ *     reassign [topic=NAME] [to=ID,…] [every=TIMES]   replicas move; to: those of one partition,
+ *              once. In the end no move may be under way
  *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
  *              makes a replica the leader that nobody has to miss, again and again or N times;
  *              broker ID is asked, not any

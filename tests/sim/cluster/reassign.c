@@ -1,6 +1,7 @@
 /* A load: replicas move (KIP-455), and some moves are called off. In the end none may be under way.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/mem.h"
 #include "tests/sim/cluster/check/check.h"
@@ -10,6 +11,7 @@ enum { ALTER_VERSION = 0, LIST_VERSION = 0, TIMEOUT_MS = 5000, CANCEL_PERCENT = 
 
 struct mover {
     struct sim_worker worker;
+    bool has_moved;
     bool none_left; /* as the controller said last, when all was quiet */
 };
 
@@ -44,6 +46,7 @@ static void on_asked(void *arg, enum err e, const void *response, struct net_res
     m->worker.call = NULL;
     if (e == ERR_NONE && r->error_code == 0 && r->responses_count == 1 &&
         r->responses[0].partitions[0].error_code == 0) {
+        m->has_moved = true;
         sim_tally(m->worker.client->world->report, "load reassignments", 1);
     }
     rest(m);
@@ -65,31 +68,49 @@ static void draw_replicas(struct mover *m, int32_t *replicas, int32_t count)
     }
 }
 
+/* The one that the load names, or any. */
+static const struct wire_metadata_response_topics *draw_topic(struct mover *m)
+{
+    const struct wire_metadata_response *all = m->worker.client->metadata;
+    const char *name = sim_load_str(m->worker.load, "topic", "");
+    for (int32_t i = 0; i < all->topics_count; i++) {
+        if (slice_eq_str(all->topics[i].name, name)) {
+            return &all->topics[i];
+        }
+    }
+    return &all->topics[prng_below(&m->worker.client->prng, (uint64_t)all->topics_count)];
+}
+
 static void move(struct mover *m)
 {
     struct sim_client *c = m->worker.client;
     const struct wire_metadata_response *all = c->metadata;
     int32_t replicas[SIM_MACHINES_MAX];
     char name[SIM_TOPIC_MAX];
-    if (all == NULL || all->topics_count == 0) {
+    const char *to = sim_load_str(m->worker.load, "to", NULL);
+    if (all == NULL || all->topics_count == 0 || (to != NULL && m->has_moved)) {
         rest(m);
         return;
     }
-    const struct wire_metadata_response_topics *t =
-        &all->topics[prng_below(&c->prng, (uint64_t)all->topics_count)];
+    const struct wire_metadata_response_topics *t = draw_topic(m);
     if (t->error_code != 0 || t->partitions_count == 0) {
         rest(m);
         return;
     }
     const struct wire_metadata_response_topics_partitions *p =
         &t->partitions[prng_below(&c->prng, (uint64_t)t->partitions_count)];
-    bool cancel = prng_chance(&c->prng, CANCEL_PERCENT, 100);
+    bool cancel = to == NULL && prng_chance(&c->prng, CANCEL_PERCENT, 100);
     int32_t count = p->replica_nodes_count;
     if (count == 0 || count > all->brokers_count) {
         rest(m); /* with fewer, the only one that is left could lose its power next */
         return;
     }
     draw_replicas(m, replicas, count);
+    for (int32_t i = 0; to != NULL && *to != '\0' && i < count; i++) {
+        char *end = NULL;
+        replicas[i] = (int32_t)strtol(to, &end, 10);
+        to = end + (*end == ',');
+    }
     snprintf(name, sizeof name, "%.*s", SLICE_ARG(t->name));
     m->worker.call = sim_ask_reassignment(
         sim_client_any(c),
@@ -161,7 +182,7 @@ static bool is_idle(const struct sim_worker *w)
     return ((const struct mover *)w)->none_left;
 }
 
-static const char *const options[] = {"every", NULL};
+static const char *const options[] = {"topic", "to", "every", NULL};
 
 const struct sim_load_kind sim_load_reassign = {
     .name = "reassign",

@@ -66,6 +66,7 @@ static void tick(void *arg)
         {"craft.remote.recall", text_of(mode->recall)},
         {"remote.log.delete.on.disable", text_of(mode->delete_on_disable)},
         {"local.retention.ms", mode->copy_disable ? "-2" : sim_load_str(load, "local", "500")},
+        {"remote.copy.lag.ms", sim_load_str(load, "lag", "0")},
         {"segment.ms", sim_load_str(load, "segment", "500")},
     };
     struct wire_incremental_alter_configs_request_resources_configs configs[ARRAY_LEN(pairs)];
@@ -89,11 +90,17 @@ static void tick(void *arg)
 
 static void start(struct sim_worker *w)
 {
-    ((struct tierer *)w)->mode = modes;
+    struct tierer *t = (struct tierer *)w;
+    t->mode = modes;
+    for (size_t i = 0; i < ARRAY_LEN(modes); i++) {
+        t->mode =
+            strcmp(modes[i].name, sim_load_str(w->load, "first", "")) == 0 ? &modes[i] : t->mode;
+    }
     net_timer_set(&w->timer, 0);
 }
 
-static const char *const options[] = {"topic", "local", "segment", "modes", "every", NULL};
+static const char *const options[] = {"topic", "local", "segment", "lag",
+                                      "first", "modes", "every",   NULL};
 
 const struct sim_load_kind sim_load_tier = {
     .name = "tier",

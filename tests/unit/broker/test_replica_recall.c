@@ -130,7 +130,7 @@ static void check_whole(void)
 /* What it tells its leader must outlive the power. */
 static void finish(void)
 {
-    UNTIL(f.r->recall.complete);
+    UNTIL(replica_keeps_recalled(f.r));
     check_whole();
     restart(false);
     check_whole();
@@ -161,9 +161,9 @@ START_TEST(a_damaged_segment_does_not_get_into_the_log)
     recall(true);
     UNTIL(objects_health(f.broker.objects).failing_since_ms >= 0);
     ck_assert_int_eq(tiered_recall_lag(f.r), 20);
-    ck_assert(!f.r->recall.complete);
+    ck_assert(!replica_keeps_recalled(f.r));
     *byte ^= 1;
-    UNTIL((hurry(), f.r->recall.complete));
+    UNTIL((hurry(), replica_keeps_recalled(f.r)));
     finish();
 }
 END_TEST
@@ -208,7 +208,7 @@ START_TEST(it_goes_on_after_a_power_cut_at_any_step)
 {
     start_rebuilt();
     recall(true);
-    for (int steps = 1; !f.r->recall.complete; steps++) {
+    for (int steps = 1; !replica_keeps_recalled(f.r); steps++) {
         ck_assert_int_lt(steps, BUCKET_TURNS_MAX);
         restart(false);
         ck_assert_int_eq(f.r->part.log_end_offset, END);
@@ -280,26 +280,34 @@ START_TEST(the_cleaner_starts_over)
     f.r->compaction.done_to = _i == 0 ? END : -1;
     cluster.pointer.cleaned_offset = _i == 0 ? -1 : 20;
     recall(true);
-    UNTIL(f.r->recall.complete);
+    UNTIL(replica_keeps_recalled(f.r));
     restart(false);
     ck_assert_int_eq(f.r->compaction.done_to, 0);
     finish();
 }
 END_TEST
 
-START_TEST(a_follower_takes_its_word_back_when_tiering_is_switched_on_again)
+/* The commit that drops the remote part may still arrive, until another pointer has its version. */
+START_TEST(a_follower_keeps_what_it_has_recalled_until_the_pointer_changes)
 {
     start_rebuilt();
     recall(true);
-    UNTIL(f.r->recall.complete);
+    UNTIL(replica_keeps_recalled(f.r));
+    cluster.pointer.cleaned_offset = END;
     recall(false);
-    ck_assert(!f.r->recall.complete);
+    ck_assert(replica_keeps_recalled(f.r));
+    check_whole();
+    cluster.pointer.version++;
+    publish();
+    ck_assert(!replica_keeps_recalled(f.r));
+    ck_assert_int_eq(replica_local_start(f.r), END);
     end();
 }
 END_TEST
 
-/* It may have come back with an empty disk, and have restarted its log at the pointer's end. */
-START_TEST(a_leader_does_not_rely_on_what_a_follower_said_before_it_restarted)
+/* It may have come back with an empty disk, and have restarted its log at the pointer's end. Or it
+ * may remove its copy when it learns of the newer pointer. */
+START_TEST(a_leader_does_not_rely_on_a_report_from_before_a_restart_or_a_commit)
 {
     fill_bucket();
     start("log.retention.ms=-1");
@@ -307,16 +315,18 @@ START_TEST(a_leader_does_not_rely_on_what_a_follower_said_before_it_restarted)
     cluster.recall = true;
     tier();
     elect(FIXTURE_ME);
-    UNTIL(f.r->recall.complete);
+    UNTIL(replica_keeps_recalled(f.r));
     struct partition_remote *follower = &f.r->part.remotes[0];
     follower->recalled = true;
-    follower->broker_epoch = 7;
+    follower->broker_epoch = _i == 0 ? 7 : 8;
+    follower->pointer_version = cluster.pointer.version - _i;
     for (int i = 0; i < 20; i++) {
         hurry();
         bucket_turn(&bucket, f.broker.loop);
     }
     ck_assert(!f.r->remote->committing);
     follower->broker_epoch = 8;
+    follower->pointer_version = cluster.pointer.version;
     UNTIL((hurry(), f.r->remote->committing));
     end();
 }
@@ -330,11 +340,12 @@ int main(void)
                                   the_journal_is_not_replayed_into_a_recalled_segment,
                                   it_goes_on_after_a_power_cut_at_any_step,
                                   a_segment_may_overlap_the_local_log,
-                                  a_follower_takes_its_word_back_when_tiering_is_switched_on_again};
+                                  a_follower_keeps_what_it_has_recalled_until_the_pointer_changes};
     TCase *tc = tcase_create("recall");
     tcase_set_timeout(tc, 120);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
-    tcase_add_test(tc, a_leader_does_not_rely_on_what_a_follower_said_before_it_restarted);
+    tcase_add_loop_test(tc, a_leader_does_not_rely_on_a_report_from_before_a_restart_or_a_commit, 0,
+                        2);
     tcase_add_loop_test(tc, the_cleaner_starts_over, 0, 2);
     return unit_run(suite_create("replica recall"), tc);
 }

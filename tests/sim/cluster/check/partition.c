@@ -35,7 +35,7 @@ void check_partition_moved(struct sim_checks *checks, const struct metadata_part
         if (m != NULL && !metadata_ids_contain(metadata_replicas(d->after), m->node_id)) {
             struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
             p->replicas[m->index].left = true;
-            p->replicas[m->index].left_copied_to = check_remote_end(p);
+            p->replicas[m->index].established = false;
         }
     }
 }
@@ -171,11 +171,12 @@ static bool may_be_shorter(const struct reading *r)
         return false;
     }
     /* G-DURABLE rests on the candidates. Another replica may drop its whole log, and nothing less
-     * unless it dies meanwhile: to copy a compacted log from one leader (G-COMPACT), or to restart
-     * behind a remote part that has all its committed records (G-TIER-LOCAL). */
+     * unless it dies meanwhile: to copy a compacted log from one leader (G-COMPACT), to close a gap
+     * (G-READ), or to restart behind a remote part that has all its committed records
+     * (G-TIER-LOCAL). */
     bool is_new = replica->life != r->m->life;
     bool is_empty = store_log_start_offset(r->view->log) == store_log_end_offset(r->view->log);
-    return replica->left || (p->compacts && (is_new || is_empty)) ||
+    return replica->left || ((p->compacts || replica->had_gap) && (is_new || is_empty)) ||
            (is_new && replica->checked_to < check_remote_end(p));
 }
 
@@ -193,6 +194,7 @@ static void check_ends(struct reading *r)
                 r->replica->checked_to);
         }
         r->replica->left = false;
+        r->replica->had_gap = false;
         r->replica->checked_to = r->view->state->log_end_offset;
     }
     check_log_start(r->checks, r->m, r->partition, r->view);

@@ -187,6 +187,7 @@ void check_pointer(struct sim_checks *checks, const struct metadata_image *befor
     struct metadata_remote old = p->pointer.remote;
     struct check_listing listing;
     p->pointer = *pointer;
+    p->tiering.ever_copied_to = max_i64(p->tiering.ever_copied_to, check_remote_end(p));
     if (check_state_of(checks, p) == NULL) {
         return; /* its topic was deleted in the same batch */
     }
@@ -233,9 +234,23 @@ static bool has_open_transaction(const struct producers *producers, int64_t belo
     return false;
 }
 
+/* G-READ: as a leader it would skip the records between the tiers. */
+static void check_no_gap(struct sim_checks *checks, const struct sim_machine *m,
+                         const struct check_partition *p, int64_t local_start)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    int64_t end = check_remote_end(p);
+    if (end > 0 && local_start > end && p->standing == CHECK_KEPT && state != NULL &&
+        check_is_candidate(state, m->node_id) && !check_is_any_ahead(checks)) {
+        bad(checks, p, "NoGap: the log of a possible leader begins above the remote part",
+            local_start);
+    }
+}
+
 void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
                    const struct check_partition *p, const struct broker_server_partition *view)
 {
+    check_no_gap(checks, m, p, store_log_start_offset(view->log));
     const struct metadata_partition *state = check_state_of(checks, p);
     int64_t end = check_remote_end(p);
     if (end == 0 || state == NULL || m->unsound /* X-DAMAGE */ ||

@@ -106,14 +106,21 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
     }
 }
 
-/* G-TIER-LOCAL. A broker that has not yet learned that the partition has moved away goes by the
- * pointers until then: a recall does not wait for it. */
+static bool is_candidate(const struct sim_checks *checks, const struct sim_machine *m,
+                         const struct check_partition *p)
+{
+    const struct metadata_partition *state = check_state_of(checks, p);
+    return state == NULL || check_is_candidate(state, m->node_id);
+}
+
+/* G-TIER-LOCAL. A recall does not wait for a replica that has moved away, or that is added or loses
+ * its disk as it ends. That one may lack what was copied, until it is a candidate. */
 static int64_t copied_end(const struct sim_checks *checks, const struct sim_machine *m,
                           const struct check_partition *p)
 {
-    const struct metadata_partition *state = check_state_of(checks, p);
-    bool has_left = state != NULL && !metadata_ids_contain(metadata_replicas(state), m->node_id);
-    return has_left ? p->replicas[m->index].left_copied_to : check_remote_end(p);
+    bool is_awaited =
+        is_candidate(checks, m, p) || (p->replicas[m->index].established && !m->tainted);
+    return is_awaited ? check_remote_end(p) : p->tiering.ever_copied_to;
 }
 
 static void judge_deferred_start(struct sim_checks *checks, const struct check_deferred *deferred)
@@ -155,6 +162,9 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                                 .partition = p,
                                 .offset = start});
     }
+    p->replicas[m->index].established |= is_candidate(checks, m, p);
+    p->replicas[m->index].had_gap |=
+        p->pointer.remote.version > 0 && start > p->pointer.remote.end_offset;
     p->replicas[m->index].start = start;
     p->replicas[m->index].size = (int64_t)store_log_size(view->log);
 }

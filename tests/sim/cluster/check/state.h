@@ -66,8 +66,9 @@ struct check_replica {
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
-    bool left;              /* it was no replica for a while: its log may be another one */
-    int64_t left_copied_to; /* the end of the remote part when it last ceased to be a replica */
+    bool left;        /* it was no replica for a while: its log may be another one */
+    bool had_gap;     /* its log has begun above a pointer's end since it was last shortened */
+    bool established; /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
 };
@@ -83,8 +84,9 @@ struct check_tiering {
     bool is_on;
     bool copies;
     bool discards;
-    bool may_discard; /* `discards` has held at some time since the last pointer */
-    int64_t goal;     /* to be copied in the end */
+    bool may_discard;       /* `discards` has held at some time since the last pointer */
+    int64_t goal;           /* to be copied in the end */
+    int64_t ever_copied_to; /* the highest end of any remote part */
 };
 
 /* One partition of one topic. */

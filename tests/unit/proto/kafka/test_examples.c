@@ -126,7 +126,8 @@ START_TEST(fetch_with_tagged_fields)
            "Topics=[{TopicId=AAAAAAAAAAAAAAAAAAAAAQ, Partitions=[{Partition=2, "
            "CurrentLeaderEpoch=5, FetchOffset=77, LastFetchedEpoch=4, LogStartOffset=-1, "
            "PartitionMaxBytes=4096, ReplicaDirectoryId=AAAAAAAAAAEAAAAAAAAAAg, "
-           "HighWatermark=70, DiskFull=false, Recalled=false}]}], ForgottenTopicsData=[], "
+           "HighWatermark=70, DiskFull=false, Recalled=false, PointerVersion=0}]}], "
+           "ForgottenTopicsData=[], "
            "RackId=\"r\"}");
     golden(&wire_msg_fetch_response, 16,
            "00000000000000000000020000000000000000000000000000000102000000000006ffffffffffffffffff"
