@@ -91,7 +91,8 @@ def build(options: Options, network: Network, real: bool) -> Driver:
     if "tiered" in options.features:
         object_store.create(nodes)
     driver = options.driver(nodes, network, options.bins, options.settings)
-    if "membership" in options.nemesis and not WORKLOADS[options.load.workload].needs_features:
+    needs_features = WORKLOADS[options.load.workload].needs_features or "tiered" in options.features
+    if "membership" in options.nemesis and not needs_features:
         driver.first_release = OLD_RELEASE  # features are raised
     for node in nodes:
         driver.format(node, founds=node in driver.founders)
