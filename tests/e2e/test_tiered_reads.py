@@ -193,8 +193,9 @@ def consumers_read_both_tiers(cluster: Cluster) -> None:
 def a_share_fetch_holds_an_eighth_of_the_cache(cluster: Cluster) -> None:
     partitions = range(5)  # the blocks of four are more than that
     topic = new_topic(cluster, "held", len(partitions))
+    data = bytes(batch([FIRST_MS], value=b"v" * 900000))
     for partition in [*partitions, *partitions]:
-        produce(cluster, topic, partition, bytes(batch([FIRST_MS], value=b"v" * 900000)))
+        produce(cluster, topic, partition, data)
     queue = Queue(lambda node: dial(cluster, node), topic)
     for partition in partitions:
         wait_for_local_start(cluster, topic, partition)
