@@ -233,6 +233,7 @@ static void leader_answers(struct world *w, const struct message *m)
         partition_check_epoch(&n->part, m->leader_epoch) != ERR_NONE) {
         return;
     }
+    CHECK(w, m->leader_epoch == n->part.state.leader_epoch); /* FetchIsCurrent */
     struct message answer = {.kind = FETCHED,
                              .to = m->from,
                              .from = m->to,
@@ -259,6 +260,21 @@ static void leader_answers(struct world *w, const struct message *m)
     obey(w, m->to, &effects);
 }
 
+/* ProposalsCount, for one that is still on its way. */
+static void check_counted(struct world *w, const struct partition *part,
+                          const struct partition_proposal *sent)
+{
+    if (sent->partition_epoch != part->state.partition_epoch ||
+        sent->partition_epoch != newest(w)->partition_epoch) {
+        return; /* the controller will refuse it */
+    }
+    for (int i = 0; i < sent->isr_count; i++) {
+        bool is_proposed = part->proposal_in_flight &&
+                           contains(part->proposal.isr, part->proposal.isr_count, sent->isr[i]);
+        CHECK(w, is_proposed || partition_in_isr(part, sent->isr[i]));
+    }
+}
+
 static void leader_hears(struct world *w, const struct message *m)
 {
     struct partition *part = &w->nodes[m->to].part;
@@ -266,6 +282,12 @@ static void leader_hears(struct world *w, const struct message *m)
     if (part->proposal_in_flight && m->request == w->nodes[m->to].proposals) {
         partition_isr_answered(part, m->error, m->error == ERR_NONE ? &m->state : NULL, w->now_ms,
                                &effects);
+        for (int i = 0; i < w->message_count; i++) {
+            const struct message *sent = &w->messages[i];
+            if (sent->kind == ALTER && sent->from == m->to) {
+                check_counted(w, part, &sent->proposal);
+            }
+        }
         obey(w, m->to, &effects);
     }
 }

@@ -8,6 +8,8 @@
  *   HwBelowIsr       a leader's high watermark ≤ log end of every member of the controller's ISR
  *   HwMonotonic      a leader's high watermark never goes back within its epoch
  *   HwNeedsMinIsr    it stands still while the committed ISR is below min.insync.replicas
+ *   FetchIsCurrent   a leader serves only fetches that name its leader epoch
+ *   ProposalsCount   a leader counts the members of every proposal that may still be accepted
  *   ProducerOrder    a producer's sequences in any log have no gap and no repetition
  *   NoDuplicates     no log has a value twice (but if its client gave its epoch up)
  *   NoFalseGap       a leader with complete windows of five knows every retry
