@@ -309,6 +309,9 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
     }
     /* The leader has found a gap (gap.h). By a later request it might count this log again. */
     if (answer->error_code == ERR_POSITION_OUT_OF_RANGE && request == source->requests) {
+        log_warn(r->broker->log, "fetcher", "the log lacks old records that are not in the store",
+                 "partition=%s-%d local_start=%" PRId64, r->topic, r->index,
+                 replica_local_start(r));
         replica_begin_anew(r, 0);
     } else if (answer->error_code != ERR_NONE) {
         take_error(p, (enum err)answer->error_code);
