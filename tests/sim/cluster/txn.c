@@ -83,10 +83,24 @@ static void init(struct txn_client *t)
 
 /* ---- beginning ---- */
 
+/* The first partition from this one on, in a circle, that is not given up; −1: there is none. */
+static int32_t kept_partition(const struct txn_client *t, int32_t from)
+{
+    const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
+    int32_t count =
+        topic == NULL ? 1 : (int32_t)min_i64(topic->partition_count, TXN_PARTITIONS_MAX);
+    for (int32_t i = 0; i < count; i++) {
+        if (!txn_is_lost(t, (from + i) % count)) {
+            return (from + i) % count;
+        }
+    }
+    return -1;
+}
+
 static bool owes_a_commit(const struct txn_client *t)
 {
     return txn_world(t)->phase == SIM_PHASE_WRITE && t->committed_in != SIM_PHASE_WRITE &&
-           !txn_topic_is_lost(t);
+           kept_partition(t, 0) >= 0;
 }
 
 static void rest(struct txn_client *t)
@@ -94,14 +108,14 @@ static void rest(struct txn_client *t)
     struct sim_client *c = t->worker.client;
     const struct wire_metadata_response_topics *topic = sim_client_topic(c, t->topic);
     if ((c->world->quiet && !owes_a_commit(t)) || topic == NULL || topic->error_code != 0 ||
-        txn_topic_is_lost(t)) {
+        kept_partition(t, 0) < 0) {
         txn_go_on(t, TXN_REST, TXN_PAUSE_MS);
         return;
     }
     t->write_count = (int)prng_range(&c->prng, 1, TXN_WRITES_MAX);
     for (int i = 0; i < t->write_count; i++) {
         int64_t count = min_i64(topic->partitions_count, TXN_PARTITIONS_MAX);
-        int32_t partition = (int32_t)prng_below(&c->prng, (uint64_t)count);
+        int32_t partition = kept_partition(t, (int32_t)prng_below(&c->prng, (uint64_t)count));
         int log = sim_ledger_log(c->world->ledger, topic->topic_id, t->topic, partition);
         t->writes[i] = (struct txn_write){.record = sim_ledger_send(c->world->ledger, log, -1),
                                           .partition = partition};
@@ -110,7 +124,7 @@ static void rest(struct txn_client *t)
     }
     t->begun_us = sim_now_us(c->world);
     t->commit = c->world->quiet || !prng_chance(&c->prng, 1, 4);
-    t->has_offsets = draw_percent(t, "offsets", 0);
+    t->has_offsets = draw_percent(t, "offsets", 0) && !txn_is_lost(t, 0);
     t->asked = false;
     txn_go_on(t, t->v2 ? TXN_WRITE : TXN_ADD, 0);
 }
@@ -300,7 +314,7 @@ static void write_records(struct txn_client *t)
     while (next < t->write_count && t->writes[next].stored) {
         next++;
     }
-    if (txn_topic_is_lost(t)) {
+    if (txn_writes_to_lost(t)) {
         txn_go_on(t, TXN_INIT, 0);
     } else if (next == t->write_count) {
         txn_go_on(t,

@@ -35,6 +35,7 @@ struct txn_history {
     int64_t offsets;          /* the commit (commits.h) whose fate is open; −1: none */
     bool offsets_asked;       /* it is in the last of `asked` */
     int inits_unanswered;     /* they may yet fence a later process */
+    int unexplained;          /* errors that only one of those can have caused */
     int64_t newest_init_us;   /* when the last one that succeeded was sent */
     int64_t init_answered_us; /* the last response, whatever it said */
 };
@@ -94,8 +95,9 @@ bool txn_ask(struct txn_client *t, enum txn_coordinator to, const struct sim_ask
  * over. */
 bool txn_is_good(struct txn_client *t, enum err e);
 
-/* Is a partition of its topic given up? Then it makes no more transactions. */
-bool txn_topic_is_lost(const struct txn_client *t);
+/* Is this partition of its topic given up? Later transactions write to the others. */
+bool txn_is_lost(const struct txn_client *t, int32_t partition);
+bool txn_writes_to_lost(const struct txn_client *t);
 
 /* ---- txn_offsets.c: steps ---- */
 

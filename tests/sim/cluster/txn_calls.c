@@ -46,25 +46,17 @@ bool txn_ask(struct txn_client *t, enum txn_coordinator to, const struct sim_ask
     return false;
 }
 
-bool txn_topic_is_lost(const struct txn_client *t)
+bool txn_is_lost(const struct txn_client *t, int32_t partition)
 {
-    struct sim_checks *checks = txn_world(t)->checks;
     const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
-    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
-        if (sim_check_standing(checks, topic->id, i) != CHECK_KEPT) {
-            return true;
-        }
-    }
-    return false;
+    return topic != NULL &&
+           sim_check_standing(txn_world(t)->checks, topic->id, partition) != CHECK_KEPT;
 }
 
-/* X-UNCLEAN, X-ALL-LOSSY: such a partition may have forgotten the transaction. */
-static bool writes_to_lost(const struct txn_client *t)
+bool txn_writes_to_lost(const struct txn_client *t)
 {
-    const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
-    for (int i = 0; topic != NULL && i < t->write_count; i++) {
-        if (sim_check_standing(txn_world(t)->checks, topic->id, t->writes[i].partition) !=
-            CHECK_KEPT) {
+    for (int i = 0; i < t->write_count; i++) {
+        if (txn_is_lost(t, t->writes[i].partition)) {
             return true;
         }
     }
@@ -87,13 +79,13 @@ static bool may_have_successor(const struct txn_client *t)
     return false;
 }
 
-/* G-TXN-ERROR: another producer has the id, an InitProducerId of its own may have come late
- * (X-UNKNOWN), or the transaction has had its time, as may its producer (X-FORGOTTEN-PRODUCER). */
+/* G-TXN-ERROR: another producer has the id, or the transaction has had its time, as may its
+ * producer (X-FORGOTTEN-PRODUCER). */
 static bool may_be_fenced(const struct txn_client *t)
 {
     int64_t expiration_ms = txn_world(t)->producer_expiration_ms;
     int64_t limit_ms = expiration_ms > 0 ? min_i64(expiration_ms, TXN_TIMEOUT_MS) : TXN_TIMEOUT_MS;
-    return may_have_successor(t) || t->history->inits_unanswered > 0 ||
+    return may_have_successor(t) ||
            (t->step > TXN_REST && sim_age_ms(txn_world(t), t->begun_us) >= limit_ms);
 }
 
@@ -114,7 +106,10 @@ bool txn_is_good(struct txn_client *t, enum err e)
         txn_go_on(t, t->step, TXN_PAUSE_MS);
         return false;
     }
-    if (!may_be_fenced(t) && !writes_to_lost(t)) {
+    /* X-UNCLEAN, X-ALL-LOSSY: a partition that was given up may have forgotten the transaction.
+     * X-UNKNOWN: each InitProducerId without a response may fence its own producer once. */
+    t->history->unexplained += !may_be_fenced(t) && !txn_writes_to_lost(t);
+    if (t->history->unexplained > t->history->inits_unanswered) {
         sim_fail(world, "TxnError: a transaction fails for no reason", "%s: %s in step %d", t->id,
                  err_name(e), t->step);
     }
