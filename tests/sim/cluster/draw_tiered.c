@@ -147,8 +147,7 @@ void draw_tiered(struct draw *d)
 
 /* ---- rare sequences, on a topic of their own ---- */
 
-/* It is switched off and on quickly while replicas and leaders move. With a copy lag the first
- * commit covers little. */
+/* It is switched off and on quickly while replicas and leaders move. */
 static void switched_topic(struct draw *d)
 {
     bool compacts = chance(d, 40);
@@ -182,6 +181,36 @@ static void unwritten_snapshots(struct draw *d)
     AT(d, at_ms + 3000, "mend brokers -> client-2");
 }
 
+/* New replicas begin at the end of the remote part, which is then discarded. The next one begins
+ * with a copy lag, so its first commit covers little. */
+static void discarded_topic(struct draw *d)
+{
+    int64_t at_ms = between(d, WARM_UP_MS, d->end_ms - 3000);
+    sim_scenario_set(d->s, "brokers", "follower.fetch.last.tiered.offset.enable=true");
+    AT(d, 500, "load client-1 topic topic=w partitions=4");
+    AT(d, 600, "load client-1 tier topic=w local=6000 segment=200");
+    AT(d, 1000, "load client-1 produce topic=w every=20ms..100ms");
+    AT(d, 3000, "load client-2 reassign topic=w every=300ms..1s");
+    AT(d, at_ms, "load client-1 tier topic=w first=discard segment=200");
+    AT(d, at_ms + 1000, "load client-1 tier topic=w local=6000 lag=5000 segment=200");
+}
+
+/* A broker is down while its replica is moved away, recalled and moved back. */
+static void missed_recall(struct draw *d)
+{
+    int64_t at_ms = between(d, WARM_UP_MS, d->end_ms - 5000);
+    AT(d, 500, "load client-1 topic topic=w partitions=1 replicas=3");
+    AT(d, 600, "load client-1 tier topic=w local=100 segment=200");
+    AT(d, 1000, "load client-1 produce topic=w every=50ms..200ms");
+    AT(d, 1000, "load client-2 reassign topic=w to=1,2,3 every=100ms");
+    AT(d, at_ms, "hold broker-1");
+    AT(d, at_ms, "stop broker-1");
+    AT(d, at_ms, "load client-1 tier topic=w first=recall");
+    AT(d, at_ms + 500, "load client-2 reassign topic=w to=2,3,4 every=100ms");
+    AT(d, at_ms + 4000, "load client-2 reassign topic=w to=1,2,3 every=100ms");
+    AT(d, at_ms + 4500, "start broker-1");
+}
+
 void draw_tiered_sequences(struct draw *d)
 {
     d->now_ms = 0;
@@ -189,5 +218,7 @@ void draw_tiered_sequences(struct draw *d)
         switched_topic(d);
     } else if (chance(d, 8)) {
         unwritten_snapshots(d);
+    } else if (d->s->brokers >= 4 && chance(d, 30)) {
+        (chance(d, 50) ? discarded_topic : missed_recall)(d);
     }
 }
