@@ -143,7 +143,7 @@ struct metadata_feature_ranges {
     size_t count;
 };
 
-/* Since when something has been as it is, and why; it only informs. */
+/* Since when something has been as it is, and why. */
 struct metadata_since {
     int64_t timestamp_ms; /* -1: not known */
     struct metadata_cause cause;
