@@ -2,7 +2,6 @@
 #include "broker/replica/log/remote.h"
 
 #include "base/mem.h"
-#include "broker/replica/log/log.h"
 
 /* Two logs that have the same epoch at an offset are the same up to there. */
 bool replica_contradicts_pointer(const struct replica *r)
@@ -60,18 +59,24 @@ static bool is_set(const struct replica *r, const char *name)
     return settings_topic_bool(&view, slice_str(r->topic), name);
 }
 
+static int64_t setting_long(const struct replica *r, const char *name)
+{
+    struct settings_view view = broker_settings_view(r->broker);
+    return settings_topic_long(&view, slice_str(r->topic), name);
+}
+
 /* The setting, or `fallback` if it has the value that asks for that. */
 static int64_t setting_or(const struct replica *r, const char *name, int64_t asks, int64_t fallback)
 {
-    int64_t value = replica_log_setting(r, name);
+    int64_t value = setting_long(r, name);
     return value == asks ? fallback : value;
 }
 
 static struct replica_remote_config read_config(const struct replica *r, bool is_on,
                                                 bool superseded)
 {
-    struct replica_limits all = {replica_log_setting(r, "retention.ms"),
-                                 replica_log_setting(r, "retention.bytes")};
+    struct replica_limits all = {setting_long(r, "retention.ms"),
+                                 setting_long(r, "retention.bytes")};
     struct replica_limits local = {setting_or(r, "local.retention.ms", -2, all.ms),
                                    setting_or(r, "local.retention.bytes", -2, all.bytes)};
     bool enabled = is_on && !superseded;
