@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/job.h"
+#include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
 
@@ -13,8 +14,9 @@ struct cut {
     struct replica_job job;
     struct net_timer retry;
     int64_t offset;
-    bool anew; /* everything goes, the log begins at the offset */
-    bool read; /* what is known of producers is not whole: the log has to say it */
+    bool anew;  /* everything goes, the log begins at the offset */
+    bool syncs; /* the topic has flush.messages */
+    bool read;  /* what is known of producers is not whole: the log has to say it */
 };
 
 /* On a thread. A cut takes a few batches away, as a rule: what is known of their producers loses
@@ -25,7 +27,9 @@ static enum err cut_log(struct cut *cut)
     if (cut->anew) {
         producers_clear(&job->producers);
         job->producers.history_unknown = cut->offset > 0;
-        return store_log_truncate_fully(job->log, cut->offset);
+        TRY(store_log_truncate_fully(job->log, cut->offset));
+        /* The follower reports its new end without an append whose flush would make it durable. */
+        return cut->syncs ? store_fs_sync_dir(job->broker->fs, store_log_dir(job->log)) : ERR_NONE;
     }
     TRY(store_log_truncate_to(job->log, cut->offset));
     TRY(store_log_prepare_writes(job->log));
@@ -83,6 +87,7 @@ static void start(struct replica *r, int64_t offset, bool anew)
     cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
     cut->offset = offset;
     cut->anew = anew;
+    cut->syncs = replica_log_setting(r, "flush.messages") < INT64_MAX;
     net_timer_init(&cut->retry, r->broker->loop, retry, &cut->job);
     replica_tell(r, BROKER_NEWS_BUSY);
     replica_job_start(r, &cut->job);
