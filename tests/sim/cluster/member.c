@@ -46,6 +46,9 @@ void sim_member_fini(struct sim_member *m)
 {
     give_up_commit(m);
     sim_reader_fini(&m->reader);
+    for (size_t i = 0; i < ARRAY_LEN(m->connections); i++) {
+        net_client_free(m->connections[i]);
+    }
 }
 
 struct slice sim_member_instance(const struct sim_member *m)
@@ -69,7 +72,14 @@ void sim_member_go_on(struct sim_member *m, int step, int64_t delay_ms)
 
 struct net_client *sim_member_coordinator(struct sim_member *m)
 {
-    return sim_client_node(m->worker.client, m->coordinator);
+    if (m->coordinator < 0 || sim_client_node(m->worker.client, m->coordinator) == NULL) {
+        return NULL;
+    }
+    ASSERT(m->coordinator < SIM_MACHINES_MAX);
+    if (m->connections[m->coordinator] == NULL) {
+        m->connections[m->coordinator] = sim_client_dial(m->worker.client, m->coordinator);
+    }
+    return m->connections[m->coordinator];
 }
 
 static void on_found(void *arg, enum err e, const void *response, struct net_response *raw)

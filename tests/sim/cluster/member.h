@@ -25,6 +25,8 @@ struct sim_member {
     int32_t epoch; /* the group's generation, or the member's epoch */
     int step;
     int32_t coordinator;
+    /* By broker id. Its own, as a JoinGroup that waits holds up the requests behind it. */
+    struct net_client *connections[SIM_MACHINES_MAX];
     /* In the ledger; −1: not known. */
     int (*log_of)(const struct sim_member *m, int32_t partition);
     int64_t floors[SIM_READER_PARTITIONS]; /* by partition, for the OffsetFetch under way */
