@@ -20,7 +20,14 @@ static const struct mode {
 struct tierer {
     struct sim_worker worker;
     const struct mode *mode;
+    bool is_set; /* its only mode */
+    bool lifts;  /* the last request ends the copy lag */
 };
+
+static bool has_lag(const struct tierer *t)
+{
+    return strcmp(sim_load_str(t->worker.load, "lag", "0"), "0") != 0;
+}
 
 /* Every other time it is on again. */
 static void choose_mode(struct tierer *t)
@@ -37,6 +44,7 @@ static void on_altered(void *arg, enum err e, const void *response, struct net_r
     (void)raw;
     struct tierer *t = arg;
     const struct wire_incremental_alter_configs_response *r = response;
+    bool has_modes = sim_load_str(t->worker.load, "modes", NULL) != NULL;
     t->worker.call = NULL;
     e = e == ERR_NONE ? (enum err)r->responses[0].error_code : e;
     if (e == ERR_INVALID_CONFIG) {
@@ -44,9 +52,14 @@ static void on_altered(void *arg, enum err e, const void *response, struct net_r
                  "%.*s", SLICE_ARG(r->responses[0].error_message));
     } else if (e != ERR_NONE) {
         net_timer_set(&t->worker.timer, PAUSE_MS);
-    } else if (sim_load_str(t->worker.load, "modes", NULL) != NULL) {
+    } else if (t->lifts || (!has_modes && !has_lag(t))) {
+        return;
+    } else if (has_modes) {
         choose_mode(t);
         net_timer_set(&t->worker.timer, sim_load_draw_ms(&t->worker, "every", "1s..8s"));
+    } else {
+        t->is_set = true;
+        net_timer_set(&t->worker.timer, PAUSE_MS);
     }
 }
 
@@ -60,17 +73,24 @@ static void tick(void *arg)
     struct tierer *t = arg;
     const struct sim_load *load = t->worker.load;
     const struct mode *mode = t->mode;
+    const struct sim_world *world = t->worker.client->world;
+    /* A leader whose clock was set back holds records back for that much longer. */
+    t->lifts = world->quiet && world->jumps_ms > 0 && has_lag(t);
     const char *const pairs[][2] = {
+        {"remote.copy.lag.ms", t->lifts ? "0" : sim_load_str(load, "lag", "0")},
         {"remote.storage.enable", text_of(mode->enable)},
         {"remote.log.copy.disable", text_of(mode->copy_disable)},
         {"craft.remote.recall", text_of(mode->recall)},
         {"remote.log.delete.on.disable", text_of(mode->delete_on_disable)},
         {"local.retention.ms", mode->copy_disable ? "-2" : sim_load_str(load, "local", "500")},
-        {"remote.copy.lag.ms", sim_load_str(load, "lag", "0")},
         {"segment.ms", sim_load_str(load, "segment", "500")},
     };
     struct wire_incremental_alter_configs_request_resources_configs configs[ARRAY_LEN(pairs)];
-    if (t->worker.client->world->quiet) {
+    if (world->quiet && !t->lifts) {
+        return;
+    }
+    if (t->is_set && !t->lifts) {
+        net_timer_set(&t->worker.timer, PAUSE_MS);
         return;
     }
     for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
@@ -78,7 +98,8 @@ static void tick(void *arg)
             slice_str(pairs[i][0]), CONFIG_SET, slice_str(pairs[i][1])};
     }
     struct wire_incremental_alter_configs_request_resources resource = {
-        CONFIG_TOPIC, slice_str(sim_load_str(load, "topic", "a")), configs, ARRAY_LEN(configs)};
+        CONFIG_TOPIC, slice_str(sim_load_str(load, "topic", "a")), configs,
+        t->lifts ? 1 : (int32_t)ARRAY_LEN(configs)};
     struct wire_incremental_alter_configs_request request;
     wire_init(&wire_msg_incremental_alter_configs_request, &request);
     request.resources = &resource;
