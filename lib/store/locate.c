@@ -70,14 +70,11 @@ static bool recent_find(struct store_log *log, int64_t offset, struct place *out
     return true;
 }
 
-enum err segment_position_floor(struct store_log *log, struct segment *seg, int64_t offset,
-                                uint32_t *position)
+/* Slot −1 is the beginning of the segment. */
+static enum err position_of_slot(struct segment *seg, int64_t slot, uint32_t *position)
 {
     uint8_t entry[INDEX_OFFSET_ENTRY];
-    int64_t slot = -1;
     *position = 0;
-    TRY(segment_load(log, seg));
-    TRY(index_floor(&seg->offsets, offset - seg->base, &slot));
     if (slot >= 0) {
         TRY(index_get(&seg->offsets, (uint32_t)slot, entry));
         *position = load_u32(entry + 4);
@@ -85,27 +82,59 @@ enum err segment_position_floor(struct store_log *log, struct segment *seg, int6
     return *position < seg->size || *position == 0 ? ERR_NONE : ERR_CORRUPT;
 }
 
-/* Walks from the index entry on to the first batch that ends at or behind the offset. */
+static enum err slot_floor(struct store_log *log, struct segment *seg, int64_t offset,
+                           int64_t *slot)
+{
+    TRY(segment_load(log, seg));
+    return index_floor(&seg->offsets, offset - seg->base, slot);
+}
+
+enum err segment_position_floor(struct store_log *log, struct segment *seg, int64_t offset,
+                                uint32_t *position)
+{
+    int64_t slot = -1;
+    TRY(slot_floor(log, seg, offset, &slot));
+    return position_of_slot(seg, slot, position);
+}
+
+/* Walks to the first batch that ends at or behind the offset. If none holds the offset, either
+ * compaction has removed it or the header of the batch before is damaged; only the CRC tells. */
+static enum err walk_to(struct walk *walk, int64_t offset, struct store_batch *batch, bool *found)
+{
+    struct store_batch before = {0};
+    TRY(walk_next(walk, batch, found));
+    while (*found && batch->last_offset < offset) {
+        before = *batch;
+        TRY(walk_next(walk, batch, found));
+    }
+    bool is_gap = !*found || batch->base_offset > offset;
+    return is_gap && before.size > 0 ? batch_verify(&before, walk->nowait) : ERR_NONE;
+}
+
+/* The index has no checksum. An entry that leads past the offset is not trusted: the search begins
+ * again at the one before. */
 static enum err locate_on_disk(struct store_log *log, uint32_t i, int64_t offset, struct place *out,
                                bool *found)
 {
     struct segment *seg = &log->segments[i];
-    uint32_t from = 0;
-    TRY(segment_position_floor(log, seg, offset, &from));
-    struct walk walk;
     struct store_batch batch;
-    TRY(walk_segment(&walk, log, seg, from));
-    enum err e;
-    while ((e = walk_next(&walk, &batch, found)) == ERR_NONE && *found) {
-        if (batch.last_offset >= offset) {
-            *out = (struct place){
-                i,          batch.position,         batch.base_offset, batch.last_offset,
-                batch.size, batch.leader_epoch >= 0};
-            break;
-        }
+    int64_t slot = -1;
+    uint32_t from = 0;
+    TRY(slot_floor(log, seg, offset, &slot));
+    do {
+        struct walk walk;
+        TRY(position_of_slot(seg, slot--, &from));
+        TRY(walk_segment(&walk, log, seg, from));
+        enum err e = walk_to(&walk, offset, &batch, found);
+        walk_end(&walk);
+        TRY(e);
+    } while (*found && from > 0 && batch.position == from && batch.base_offset > offset);
+    if (*found) {
+        *out =
+            (struct place){i,          batch.position,         batch.base_offset, batch.last_offset,
+                           batch.size, batch.leader_epoch >= 0};
     }
-    walk_end(&walk);
-    return e;
+    return ERR_NONE;
 }
 
 enum err segment_locate(struct store_log *log, uint32_t i, int64_t offset, struct place *out,

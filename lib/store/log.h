@@ -331,7 +331,8 @@ struct store_read {
 };
 
 /* Copies no byte. Nothing to read, or a first batch that does not fit without min_one: ERR_NONE
- * and length 0. ERR_OFFSET_OUT_OF_RANGE: below log start or above LEO. */
+ * and length 0. ERR_OFFSET_OUT_OF_RANGE: below log start or above LEO. ERR_CORRUPT: damage hides
+ * where the offset is. */
 enum err store_log_read(struct store_log *log, const struct store_read_query *query,
                         struct store_read *out) MUST_USE;
 void store_read_done(struct store_read *read);

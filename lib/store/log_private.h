@@ -308,7 +308,8 @@ struct place {
 /* The last segment whose base is ≤ `offset`, or the first one. */
 uint32_t log_segment_floor(const struct store_log *log, int64_t offset);
 
-/* The first batch whose last offset is ≥ `offset`; `*found` false: there is none. */
+/* The first batch whose last offset is ≥ `offset`; `*found` false: there is none. ERR_CORRUPT: a
+ * damaged batch may hold the offset. */
 enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bool *found) MUST_USE;
 
 /* The same inside of one segment. */
@@ -369,6 +370,9 @@ struct segment_scan {
  * batch, which is no error. */
 enum err segment_scan(struct store_log *log, struct segment *seg, bool check_crc,
                       struct segment_scan *out) MUST_USE;
+
+/* Reads a batch of a pinned file. ERR_CORRUPT: it fails its CRC. */
+enum err batch_verify(const struct store_batch *batch, bool nowait) MUST_USE;
 
 /* ---- recover.c ---- */
 

@@ -39,6 +39,9 @@ static enum err find_span(struct store_log *log, const struct store_read_query *
         return ERR_NONE;
     }
     TRY(log_locate(log, query->offset, &place, &found));
+    if (found && place.last_offset >= log_segment_end(log, place.segment)) {
+        return ERR_CORRUPT; /* else the reader would wait for records that never come */
+    }
     if (!found || place.last_offset >= query->end_offset) {
         return ERR_NONE;
     }

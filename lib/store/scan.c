@@ -15,6 +15,7 @@ struct window {
     uint32_t at;
     uint32_t len;
     uint32_t file_end;
+    bool nowait;
 };
 
 /* Borrows `want` bytes at `position`, or as many as a window holds or the file has. */
@@ -24,7 +25,7 @@ static enum err view(struct window *w, uint32_t position, uint32_t want, struct 
     if (position < w->at || position + want > w->at + w->len) {
         w->at = position;
         w->len = (uint32_t)min_size(WINDOW_BYTES, w->file_end - position);
-        TRY(store_file_pread(w->file, store_room(w->bytes, w->len), position));
+        TRY(store_file_read(w->file, store_room(w->bytes, w->len), position, w->nowait));
     }
     *out = slice_of(w->bytes + (position - w->at), want);
     return ERR_NONE;
@@ -46,6 +47,18 @@ static enum err check_batch(struct window *w, const struct store_batch *batch, b
     }
     *good = crc == batch->crc;
     return ERR_NONE;
+}
+
+enum err batch_verify(const struct store_batch *batch, bool nowait)
+{
+    struct window w = {.file = batch->file,
+                       .bytes = mem_alloc(min_size(WINDOW_BYTES, batch->size)),
+                       .file_end = batch->position + batch->size,
+                       .nowait = nowait};
+    bool good = false;
+    enum err e = check_batch(&w, batch, &good);
+    mem_free(w.bytes);
+    return e == ERR_NONE && !good ? ERR_CORRUPT : e;
 }
 
 /* Finds out whether a good batch begins at `position`; `*reason` says why not. */
