@@ -6,8 +6,8 @@
 struct producer_guard {
     int64_t producer_id;
     uint64_t number;         /* each guard has another one */
-    int32_t lowest_sequence; /* that was seen: a later batch must not overtake it (KAFKA-14920) */
-    int16_t epoch;
+    int32_t lowest_sequence; /* of the epoch: a later batch must not overtake it (KAFKA-14920) */
+    int16_t epoch;           /* the newest that was seen */
     bool v2;
     int64_t last_used_ms;
 };
@@ -72,11 +72,13 @@ uint64_t producer_guard(struct producers *ps, const struct producer_batch *batch
                                      .epoch = batch->producer_epoch};
         map_put(&ps->guards, MAP_KEY(g->producer_id), g);
     }
-    bool newer = v2 && batch->producer_epoch > g->epoch;
-    if (newer || batch->first_sequence < g->lowest_sequence) {
+    if (batch->producer_epoch < g->epoch) {
+        return g->number; /* a fenced producer must not hold up its successor */
+    }
+    if (batch->producer_epoch > g->epoch || batch->first_sequence < g->lowest_sequence) {
         g->lowest_sequence = batch->first_sequence;
     }
-    g->epoch = newer ? batch->producer_epoch : g->epoch;
+    g->epoch = batch->producer_epoch;
     g->v2 = v2;
     g->last_used_ms = now_ms;
     return g->number;
@@ -113,9 +115,11 @@ enum err producer_check_txn(const struct producers *ps, const struct producer *p
     }
     const struct producer_guard *g = guard_of(ps, batch->producer_id);
     TRY(check_guard(g, guard));
-    bool is_first = producer == NULL || producer->batches_count == 0;
-    bool gap = g != NULL && (batch->first_sequence > g->lowest_sequence ||
-                             (g->v2 && is_first && batch->first_sequence != 0));
+    /* Known batches tell the next sequence exactly. The guard's may be that of a delayed copy. */
+    if (g == NULL || (producer != NULL && producer->batches_count > 0)) {
+        return ERR_NONE;
+    }
+    bool gap = batch->first_sequence > (g->v2 ? 0 : g->lowest_sequence);
     return gap ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER : ERR_NONE;
 }
 

@@ -127,6 +127,31 @@ START_TEST(batches_do_not_overtake_each_other)
 }
 END_TEST
 
+/* The partition has forgotten the producer. Its predecessor writes before or after it asks. */
+START_TEST(a_fenced_producer_does_not_hold_up_its_successor)
+{
+    struct producers ps = {0};
+    guard(&ps, _i == 0 ? batch_of(3, 2, 10) : batch_of(4, 8, 10), false);
+    uint64_t agreed = guard(&ps, _i == 0 ? batch_of(4, 8, 10) : batch_of(3, 2, 10), false);
+    ck_assert_int_eq(check(&ps, batch_of(4, 9, 10), agreed), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(check(&ps, batch_of(4, 8, 10), agreed), ERR_NONE);
+    producers_fini(&ps);
+}
+END_TEST
+
+START_TEST(a_delayed_copy_does_not_hold_up_the_next_transaction)
+{
+    struct producers ps = {0};
+    write_by(&ps, batch_of(0, 0, 10), false);
+    end(&ps, marker_of(0, 11));
+    guard(&ps, batch_of(0, 0, 12), false);
+    uint64_t agreed = guard(&ps, batch_of(0, 1, 12), false);
+    ck_assert_int_eq(check(&ps, batch_of(0, 2, 12), agreed), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    ck_assert_int_eq(check(&ps, batch_of(0, 1, 12), agreed), ERR_NONE);
+    producers_fini(&ps);
+}
+END_TEST
+
 /* KAFKA-19690: clients go on after the one error and die of the other. */
 START_TEST(an_old_epoch_is_told_before_anything_else)
 {
@@ -373,6 +398,8 @@ int main(void)
     tcase_add_test(tc, a_marker_outdates_what_was_agreed);
     tcase_add_test(tc, a_marker_leaves_the_next_transaction_alone);
     tcase_add_test(tc, batches_do_not_overtake_each_other);
+    tcase_add_loop_test(tc, a_fenced_producer_does_not_hold_up_its_successor, 0, 2);
+    tcase_add_test(tc, a_delayed_copy_does_not_hold_up_the_next_transaction);
     tcase_add_test(tc, an_old_epoch_is_told_before_anything_else);
     tcase_add_test(tc, nothing_else_is_written_in_a_transaction);
     tcase_add_test(tc, a_late_marker_does_not_reset_the_sequence);
