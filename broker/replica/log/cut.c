@@ -15,7 +15,7 @@ struct cut {
     struct net_timer retry;
     int64_t offset;
     bool anew;  /* everything goes, the log begins at the offset */
-    bool syncs; /* the topic has flush.messages */
+    bool syncs; /* and that is made durable */
     bool read;  /* what is known of producers is not whole: the log has to say it */
 };
 
@@ -87,7 +87,7 @@ static void start(struct replica *r, int64_t offset, bool anew)
     cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
     cut->offset = offset;
     cut->anew = anew;
-    cut->syncs = replica_log_setting(r, "flush.messages") < INT64_MAX;
+    cut->syncs = anew && replica_has_flush_messages(r);
     net_timer_init(&cut->retry, r->broker->loop, retry, &cut->job);
     replica_tell(r, BROKER_NEWS_BUSY);
     replica_job_start(r, &cut->job);

@@ -42,12 +42,6 @@ void replica_log_rolled(void *arg, int64_t base_offset)
 
 /* ---- settings ---- */
 
-int64_t replica_log_setting(const struct replica *r, const char *name)
-{
-    struct settings_view view = broker_settings_view(r->broker);
-    return settings_topic_long(&view, slice_str(r->topic), name);
-}
-
 static int compression_of(const struct replica *r)
 {
     static const char *const names[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
@@ -114,8 +108,8 @@ void replica_log_configure(struct replica *r)
             settings_topic_has(&view, topic, "message.timestamp.type", "LogAppendTime"),
         .timestamp_before_max_ms = replica_log_setting(r, "message.timestamp.before.max.ms"),
         .flush_ms = replica_log_setting(r, "flush.ms"),
-        .asks_for_syncs = replica_log_setting(r, "flush.messages") < INT64_MAX ||
-                          replica_log_setting(r, "flush.ms") < INT64_MAX,
+        .asks_for_syncs =
+            replica_has_flush_messages(r) || replica_log_setting(r, "flush.ms") < INT64_MAX,
         .leader_throttled = is_throttled(r, "leader.replication.throttled.replicas"),
         .follower_throttled = is_throttled(r, "follower.replication.throttled.replicas"),
         .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),

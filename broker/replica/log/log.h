@@ -3,12 +3,9 @@
 #ifndef BROKER_REPLICA_LOG_LOG_H
 #define BROKER_REPLICA_LOG_LOG_H
 
-#include "broker/replica/replica.h"
+#include "broker/replica/log/setting.h"
 
-/* A setting of the topic, or else of the broker. */
-int64_t replica_log_setting(const struct replica *r, const char *name);
-
-/* Resolves those that are used often again. */
+/* Resolves the settings that are used often again. */
 void replica_log_configure(struct replica *r);
 
 /* The same for a log that is to be opened. */

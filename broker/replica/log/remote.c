@@ -2,6 +2,7 @@
 #include "broker/replica/log/remote.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/setting.h"
 
 /* Two logs that have the same epoch at an offset are the same up to there. */
 bool replica_contradicts_pointer(const struct replica *r)
@@ -53,39 +54,27 @@ void replica_note_local_start(struct replica *r, int64_t local_start)
 
 /* ---- settings ---- */
 
-static bool is_set(const struct replica *r, const char *name)
-{
-    struct settings_view view = broker_settings_view(r->broker);
-    return settings_topic_bool(&view, slice_str(r->topic), name);
-}
-
-static int64_t setting_long(const struct replica *r, const char *name)
-{
-    struct settings_view view = broker_settings_view(r->broker);
-    return settings_topic_long(&view, slice_str(r->topic), name);
-}
-
 /* The setting, or `fallback` if it has the value that asks for that. */
 static int64_t setting_or(const struct replica *r, const char *name, int64_t asks, int64_t fallback)
 {
-    int64_t value = setting_long(r, name);
+    int64_t value = replica_log_setting(r, name);
     return value == asks ? fallback : value;
 }
 
 static struct replica_remote_config read_config(const struct replica *r, bool is_on,
                                                 bool superseded)
 {
-    struct replica_limits all = {setting_long(r, "retention.ms"),
-                                 setting_long(r, "retention.bytes")};
+    struct replica_limits all = {replica_log_setting(r, "retention.ms"),
+                                 replica_log_setting(r, "retention.bytes")};
     struct replica_limits local = {setting_or(r, "local.retention.ms", -2, all.ms),
                                    setting_or(r, "local.retention.bytes", -2, all.bytes)};
     bool enabled = is_on && !superseded;
-    bool recall = is_set(r, "craft.remote.recall");
+    bool recall = replica_log_flag(r, "craft.remote.recall");
     return (struct replica_remote_config){
         .enabled = enabled,
-        .copies = enabled && !recall && !is_set(r, "remote.log.copy.disable"),
+        .copies = enabled && !recall && !replica_log_flag(r, "remote.log.copy.disable"),
         .recall = recall,
-        .discard = !is_on && !recall && is_set(r, "remote.log.delete.on.disable"),
+        .discard = !is_on && !recall && replica_log_flag(r, "remote.log.delete.on.disable"),
         .retention = r->config.delete ? all : (struct replica_limits){-1, -1},
         .local_retention = local,
         .copy_lag = {setting_or(r, "remote.copy.lag.ms", -1, local.ms),
@@ -100,7 +89,7 @@ bool replica_remote_load(struct replica *r)
         return false;
     }
     const struct metadata_remote *pointer = metadata_remote(image, r->topic_id, r->index);
-    bool is_on = is_set(r, "remote.storage.enable");
+    bool is_on = replica_log_flag(r, "remote.storage.enable");
     if (r->remote == NULL && pointer == NULL && !is_on) {
         return false;
     }

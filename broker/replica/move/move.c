@@ -413,7 +413,7 @@ static bool has_all(const struct replica_move *move)
 static bool is_durable(const struct replica_move *move)
 {
     const struct replica *r = move->replica;
-    bool syncs = replica_log_setting(r, "flush.messages") < INT64_MAX;
+    bool syncs = replica_has_flush_messages(r);
     int64_t needed = syncs ? store_log_end_offset(r->log) : store_log_durable_offset(r->log);
     return move->view.recovery_point >= needed && !move->backfilled;
 }
