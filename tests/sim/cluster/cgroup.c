@@ -46,7 +46,9 @@ static void drop_all(struct member *m)
 
 static void after_error(struct member *m, enum err e)
 {
-    if (e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_MEMBER_EPOCH || e == ERR_FENCED_INSTANCE_ID) {
+    bool is_gone = e == ERR_GROUP_ID_NOT_FOUND && sim_member_standing(&m->common) != CHECK_KEPT;
+    if (is_gone || e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_MEMBER_EPOCH ||
+        e == ERR_FENCED_INSTANCE_ID) {
         drop_all(m);
         m->common.epoch = 0;
     }
@@ -140,7 +142,7 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
         after_error(m, e);
         return;
     }
-    if (m->must_fail) {
+    if (m->must_fail && sim_member_standing(&m->common) == CHECK_KEPT) {
         sim_fail(m->common.worker.client->world,
                  "NoDoubleClientAssignment: a partition was handed on before its release",
                  "group %s member %s", m->common.group, m->common.id);
@@ -292,6 +294,9 @@ static bool is_idle(const struct sim_worker *w)
 {
     const struct member *m = (const struct member *)w;
     int32_t owned[SIM_READER_PARTITIONS];
+    if (sim_member_standing(&m->common) == CHECK_ABANDONED) {
+        return true; /* X-OPERATOR */
+    }
     return m->common.epoch > 0 && m->common.step != STEP_FIND &&
            (list_owned(m, owned) == 0 || sim_member_is_done(&m->common));
 }

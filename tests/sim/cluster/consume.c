@@ -1,5 +1,6 @@
 /* A load: reads all partitions of a topic from the beginning. */
 #include "base/mem.h"
+#include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 #include "tests/sim/cluster/reader.h"
 
@@ -44,13 +45,20 @@ static void start(struct sim_worker *w)
     look(c);
 }
 
+/* X-LOST-COORDINATOR: nobody reads past a hanging transaction. */
+static int64_t readable_end(const struct sim_worker *w, const struct sim_reader_partition *p)
+{
+    const struct check_partition *known = sim_ledger_partition(w->client->world->ledger, p->log);
+    return min_i64(p->high_watermark, sim_check_hangs_from(known));
+}
+
 /* Everything that there is was read. */
 static bool is_idle(const struct sim_worker *w)
 {
     const struct consumer *c = (const struct consumer *)w;
     for (int32_t i = 0; i < c->partitions && i < SIM_READER_PARTITIONS; i++) {
         const struct sim_reader_partition *p = &c->reader.partitions[i];
-        if (p->wanted && (p->high_watermark < 0 || p->position < p->high_watermark)) {
+        if (p->wanted && (p->high_watermark < 0 || p->position < readable_end(w, p))) {
             return false;
         }
     }

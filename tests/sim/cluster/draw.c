@@ -80,7 +80,6 @@ static void draw_mix(struct draw *d)
     }
 }
 
-/* Without coordinators, whose loss would end the run before the elections. */
 static void draw_power_cuts(struct draw *d)
 {
     draw_settings(d);

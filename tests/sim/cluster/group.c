@@ -352,6 +352,9 @@ static void start(struct sim_worker *w)
 static bool is_idle(const struct sim_worker *w)
 {
     const struct member *m = (const struct member *)w;
+    if (sim_member_standing(&m->common) == CHECK_ABANDONED) {
+        return true; /* X-OPERATOR */
+    }
     return m->common.step >= STEP_OFFSETS &&
            (m->given_count == 0 || sim_member_is_done(&m->common));
 }

@@ -62,6 +62,11 @@ bool sim_member_is_done(const struct sim_member *m)
            (m->fetched_in == SIM_PHASE_WRITE && m->committed_in == SIM_PHASE_WRITE);
 }
 
+enum check_standing sim_member_standing(const struct sim_member *m)
+{
+    return sim_check_group_standing(m->worker.client->world->checks, m->group);
+}
+
 void sim_member_go_on(struct sim_member *m, int step, int64_t delay_ms)
 {
     m->step = step;

@@ -6,6 +6,7 @@
 #ifndef TESTS_SIM_CLUSTER_MEMBER_H
 #define TESTS_SIM_CLUSTER_MEMBER_H
 
+#include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/commits.h"
 #include "tests/sim/cluster/load.h"
 #include "tests/sim/cluster/reader.h"
@@ -47,6 +48,9 @@ struct slice sim_member_instance(const struct sim_member *m);
 /* Has a member with partitions checked its offsets and committed after the faults, if that is due?
  */
 bool sim_member_is_done(const struct sim_member *m);
+
+/* Of its group's partition (X-LOST-COORDINATOR). A group that is only CHECK_LOST must recover. */
+enum check_standing sim_member_standing(const struct sim_member *m);
 
 void sim_member_go_on(struct sim_member *m, int step, int64_t delay_ms);
 

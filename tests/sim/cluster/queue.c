@@ -75,20 +75,42 @@ static enum check_standing letters_standing(const struct sim_load *load)
     return topic == NULL ? CHECK_KEPT : sim_check_standing(checks, topic->id, 0);
 }
 
-/* X-OPERATOR: records that wait for their dead letters hold up the others. */
-static bool is_stalled(const struct sim_load *load)
+static enum check_standing state_standing(const struct sim_load *load, int32_t key)
 {
-    return letters_standing(load) == CHECK_ABANDONED;
+    struct sim_checks *checks = world_of(load)->checks;
+    const struct metadata_topic *topic = metadata_topic_by_name(
+        sim_checks_image(checks), slice_str(sim_load_str(load, "topic", "q")));
+    return topic == NULL ? CHECK_KEPT
+                         : sim_check_share_standing(checks, name_of(load), topic->id, key);
 }
 
-/* Bit k: partition k was given up (X-UNCLEAN, X-ALL-LOSSY). */
+/* X-OPERATOR: records that wait for their dead letters hold up the others, and without its
+ * coordinator the group has no members. */
+static bool is_stalled(const struct sim_load *load)
+{
+    return letters_standing(load) == CHECK_ABANDONED ||
+           sim_check_group_standing(world_of(load)->checks, name_of(load)) == CHECK_ABANDONED;
+}
+
+/* X-LOST-COORDINATOR. The group's coordinator records which states it has initialized. */
+static bool has_lost_state(const struct sim_load *load, int32_t key, int log)
+{
+    struct sim_world *world = world_of(load);
+    return state_standing(load, key) != CHECK_KEPT ||
+           sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT ||
+           sim_check_hangs_from(sim_ledger_partition(world->ledger, log)) != INT64_MAX;
+}
+
+/* Bit k: partition k was given up (X-UNCLEAN, X-ALL-LOSSY), or what the group needs for it. */
 static uint32_t lost_keys(const struct sim_load *load)
 {
     const struct sim_ledger *ledger = world_of(load)->ledger;
     uint32_t lost = 0;
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-        lost |= log >= 0 && sim_ledger_is_lost(ledger, log) ? 1U << key : 0;
+        bool is_lost =
+            log >= 0 && (sim_ledger_is_lost(ledger, log) || has_lost_state(load, key, log));
+        lost |= is_lost ? 1U << key : 0;
     }
     return lost;
 }

@@ -5,8 +5,6 @@
  * them. A commit without a response must in the end have happened everywhere or nowhere. */
 #include "tests/sim/cluster/txn.h"
 
-#include <stdio.h>
-
 #include "base/grow.h"
 #include "base/mem.h"
 #include "broker/group/group.h"
@@ -45,6 +43,7 @@ static int64_t newest_init_us(const struct txn_client *t)
 
 static void begin_epoch(struct txn_client *t, int64_t producer_id, int16_t epoch)
 {
+    sim_check_note_txn_producer(txn_world(t)->checks, t->id, producer_id);
     t->producer_id = producer_id;
     t->epoch = epoch;
     t->unanswered = false;
@@ -120,11 +119,12 @@ static void rest(struct txn_client *t)
         t->writes[i] = (struct txn_write){.record = sim_ledger_send(c->world->ledger, log, -1),
                                           .partition = partition};
         t->writes[i].record.timestamp = net_wall_ms(c->loop);
+        sim_ledger_in_transaction(c->world->ledger, t->writes[i].record.value, t->id);
         sim_ledger_settle(c->world->ledger, t->writes[i].record.value, SIM_FATE_REFUSED);
     }
     t->begun_us = sim_now_us(c->world);
     t->commit = c->world->quiet || !prng_chance(&c->prng, 1, 4);
-    t->has_offsets = draw_percent(t, "offsets", 0) && !txn_is_lost(t, 0);
+    t->has_offsets = draw_percent(t, "offsets", 0) && !txn_is_lost(t, 0) && !txn_is_group_lost(t);
     t->asked = false;
     txn_go_on(t, t->v2 ? TXN_WRITE : TXN_ADD, 0);
 }
@@ -433,13 +433,14 @@ static void run_step(void *arg)
         [TXN_END] = end,
     };
     struct txn_client *t = arg;
-    steps[t->step](t);
+    if (!txn_is_id_lost(t)) {
+        steps[t->step](t);
+    }
 }
 
 static void start(struct sim_worker *w)
 {
     struct txn_client *t = (struct txn_client *)w;
-    const char *id = sim_load_str(w->load, "id", NULL);
     if (w->load->memory == NULL) {
         t->history = MEM_NEW(struct txn_history);
         t->history->offsets = -1;
@@ -448,11 +449,8 @@ static void start(struct sim_worker *w)
     t->history = w->load->memory;
     t->topic = sim_load_str(w->load, "topic", "a");
     t->v2 = sim_load_int(w->load, "protocol", prng_range(&w->client->prng, 1, 2)) == 2;
-    if (id != NULL) {
-        snprintf(t->id, sizeof t->id, "%s", id);
-    } else {
-        snprintf(t->id, sizeof t->id, "txn-%d", w->load->number);
-    }
+    t->id =
+        sim_load_str(w->load, "id", arena_printf(&txn_world(t)->arena, "txn-%d", w->load->number));
     t->coordinators[TXN_OF_GROUP] = -1;
     t->coordinators[TXN_OF_TRANSACTION] = -1;
     net_timer_init(&t->late, w->client->loop, send_late, t);
@@ -463,6 +461,9 @@ static void start(struct sim_worker *w)
 static bool awaits_operator(const struct txn_client *t)
 {
     const struct metadata_topic *topic = sim_client_topic_committed(t->worker.client, t->topic);
+    if (t->blocked && sim_check_group_standing(txn_world(t)->checks, t->id) == CHECK_ABANDONED) {
+        return true;
+    }
     for (int32_t i = 0; t->blocked && topic != NULL && i < topic->partition_count; i++) {
         if (metadata_partition(topic, i)->leader < 0 &&
             sim_check_standing(txn_world(t)->checks, topic->id, i) == CHECK_ABANDONED) {
@@ -475,7 +476,7 @@ static bool awaits_operator(const struct txn_client *t)
 static bool is_idle(const struct sim_worker *w)
 {
     const struct txn_client *t = (const struct txn_client *)w;
-    return (t->step == TXN_REST && !owes_a_commit(t)) || awaits_operator(t);
+    return (t->step == TXN_REST && !owes_a_commit(t)) || awaits_operator(t) || txn_is_id_lost(t);
 }
 
 static void fini(struct sim_worker *w)

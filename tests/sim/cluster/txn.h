@@ -51,7 +51,7 @@ struct txn_client {
     struct sim_worker worker;
     struct txn_history *history;
     const char *topic;
-    char id[32]; /* of its group too */
+    const char *id; /* of its group too */
     bool v2;
     enum txn_step step;
     int32_t coordinators[2]; /* by enum txn_coordinator; −1: not known */
@@ -98,6 +98,11 @@ bool txn_is_good(struct txn_client *t, enum err e);
 /* Is this partition of its topic given up? Later transactions write to the others. */
 bool txn_is_lost(const struct txn_client *t, int32_t partition);
 bool txn_writes_to_lost(const struct txn_client *t);
+
+/* X-LOST-COORDINATOR. A producer whose id is lost stops; one whose group is lost goes on without
+ * offsets. */
+bool txn_is_id_lost(const struct txn_client *t);
+bool txn_is_group_lost(const struct txn_client *t);
 
 /* ---- txn_offsets.c: steps ---- */
 

@@ -53,6 +53,16 @@ bool txn_is_lost(const struct txn_client *t, int32_t partition)
            sim_check_standing(txn_world(t)->checks, topic->id, partition) != CHECK_KEPT;
 }
 
+bool txn_is_id_lost(const struct txn_client *t)
+{
+    return sim_check_is_txn_lost(txn_world(t)->checks, t->id);
+}
+
+bool txn_is_group_lost(const struct txn_client *t)
+{
+    return sim_check_group_standing(txn_world(t)->checks, t->id) != CHECK_KEPT;
+}
+
 bool txn_writes_to_lost(const struct txn_client *t)
 {
     for (int i = 0; i < t->write_count; i++) {
@@ -93,6 +103,9 @@ bool txn_is_good(struct txn_client *t, enum err e)
 {
     struct sim_world *world = txn_world(t);
     t->worker.call = NULL;
+    if (txn_is_id_lost(t)) {
+        return false;
+    }
     t->blocked = e == ERR_CONCURRENT_TRANSACTIONS;
     if (e == ERR_NONE) {
         return true;

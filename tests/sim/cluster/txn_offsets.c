@@ -59,6 +59,10 @@ static void on_committed(void *arg, enum err e, const void *response, struct net
 void txn_commit_offsets(struct txn_client *t)
 {
     int64_t offset = t->writes[0].record.value;
+    if (txn_is_group_lost(t)) {
+        txn_go_on(t, TXN_INIT, 0);
+        return;
+    }
     if (t->history->offsets < 0) {
         struct sim_owner owner = owner_of(t);
         struct sim_commit_id id = sim_commits_send(txn_world(t)->commits, &owner, offset);
@@ -111,7 +115,7 @@ static void on_fetched(void *arg, enum err e, const void *response, struct net_r
     int64_t number =
         sim_commits_fetched(txn_world(t)->commits, &owner,
                             &(struct sim_fetched){t->floor, p->committed_offset, p->metadata});
-    if (t->history->offsets_asked) {
+    if (t->history->offsets_asked && !txn_is_group_lost(t)) {
         resolve(t, number == t->history->offsets);
     }
     txn_go_on(t, TXN_REST, 0);
@@ -129,6 +133,10 @@ void txn_fetch_offsets(struct txn_client *t)
     request.topics = &topic;
     request.topics_count = 1;
     request.require_stable = true;
+    if (txn_is_group_lost(t)) { /* nothing tells how the last transaction ended */
+        txn_go_on(t, TXN_REST, 0);
+        return;
+    }
     if (sim_commits_is_outdated(commits, t->id, t->coordinators[TXN_OF_GROUP])) {
         t->coordinators[TXN_OF_GROUP] = -1; /* its response would decide nothing */
         txn_go_on(t, TXN_FETCH_OFFSETS, TXN_PAUSE_MS);

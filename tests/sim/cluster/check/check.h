@@ -34,6 +34,8 @@
  *
  * ahead.c defers verdicts that need metadata which only a damaged node has (X-DAMAGE).
  *
+ * coordinators.c says what depends on a coordinator's partition (X-LOST-COORDINATOR).
+ *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
  * ledger.h and commits.h check what clients are told.
@@ -132,5 +134,22 @@ enum check_need sim_check_need(const struct check_partition *p, int64_t offset);
 
 /* The record was neither deleted nor compacted away before this time; INT64_MAX: it never was. */
 int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset);
+
+/* ---- coordinators ---- */
+
+/* The standing of the partition that has the group, or the state of its share partition. */
+enum check_standing sim_check_group_standing(struct sim_checks *checks, const char *group);
+enum check_standing sim_check_share_standing(struct sim_checks *checks, const char *group,
+                                             struct uuid topic_id, int32_t index);
+
+/* Is the partition that has the transactional id given up? */
+bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id);
+
+/* The transactional id was given that producer id. */
+void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id);
+
+/* The first offset of an open transaction whose id is lost, so that it may never end; INT64_MAX:
+ * there is none. It does not grow during the last reads. */
+int64_t sim_check_hangs_from(const struct check_partition *p);
 
 #endif

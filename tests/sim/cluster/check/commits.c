@@ -76,7 +76,8 @@ static void fail(const struct sim_commits *commits, const char *invariant,
                  const struct sim_owner *owner, int64_t offset)
 {
     const struct sim_ledger *ledger = commits->world->ledger;
-    if (!sim_ledger_is_lost(ledger, owner->log)) {
+    bool is_kept = sim_check_group_standing(commits->world->checks, owner->group) == CHECK_KEPT;
+    if (is_kept && !sim_ledger_is_lost(ledger, owner->log)) { /* X-LOST-COORDINATOR */
         sim_fail(commits->world, invariant, "group %s %s generation %d member %s offset %" PRId64,
                  owner->group, sim_ledger_name(ledger, owner->log), owner->generation,
                  owner->member, offset);

@@ -11,6 +11,7 @@ struct value {
     int64_t leader_offset; /* acknowledged there with acks=1 … */
     int32_t leader_epoch;  /* … by the leader of this epoch; −1: it was not */
     int32_t log;
+    const char *txn_id; /* NULL: it is of no transaction */
     enum sim_fate fate;
     bool retried;
     bool repeated; /* it is stored twice, and may be */
@@ -119,6 +120,22 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
     return record;
 }
 
+void sim_ledger_in_transaction(struct sim_ledger *ledger, int64_t value, const char *id)
+{
+    ledger->values[value].txn_id = id;
+}
+
+/* X-LOST-COORDINATOR: its transaction may end either way, whatever the client was told. */
+static bool has_lost_outcome(const struct sim_ledger *ledger, const struct value *v)
+{
+    return v->txn_id != NULL && sim_check_is_txn_lost(ledger->world->checks, v->txn_id);
+}
+
+static enum sim_fate fate_of(const struct sim_ledger *ledger, const struct value *v)
+{
+    return has_lost_outcome(ledger, v) ? SIM_FATE_UNKNOWN : v->fate;
+}
+
 void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
 {
     ledger->values[value].retried = true;
@@ -186,7 +203,7 @@ void sim_ledger_settle(struct sim_ledger *ledger, int64_t value, enum sim_fate f
     struct value *v = &ledger->values[value];
     v->fate = fate;
     ledger->acked += fate == SIM_FATE_ACKED;
-    if (fate == SIM_FATE_REFUSED && v->seen) {
+    if (v->seen && fate_of(ledger, v) == SIM_FATE_REFUSED) {
         fail(ledger, "G1a: a value was read and then refused", v->log, v->offset, value);
     }
 }
@@ -195,7 +212,7 @@ int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t of
                             enum sim_fate *fate)
 {
     int64_t value = ledger->logs[log].values[offset];
-    *fate = value < 0 ? SIM_FATE_UNKNOWN : ledger->values[value].fate;
+    *fate = value < 0 ? SIM_FATE_UNKNOWN : fate_of(ledger, &ledger->values[value]);
     return value;
 }
 
@@ -212,7 +229,7 @@ void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_recor
         fail(ledger, "Garbage: a value of another partition", log, record->offset, found.value);
         return;
     }
-    if (v->fate == SIM_FATE_REFUSED) {
+    if (fate_of(ledger, v) == SIM_FATE_REFUSED) {
         fail(ledger, "G1a: a value that was refused or is not committed", log, record->offset,
              found.value);
     }
@@ -238,7 +255,10 @@ enum sim_presence sim_ledger_presence(const struct sim_ledger *ledger, int64_t v
         return SIM_PRESENT;
     }
     bool deleted = v->offset >= 0 && v->offset < sim_check_deleted_to(p);
-    return deleted || sim_check_need(p, v->offset) == CHECK_OBSOLETE || sim_check_is_lost(p)
+    /* X-LOST-COORDINATOR. An outcome that a reader has seen is in the partition, and stays. */
+    bool hidden = v->offset >= sim_check_hangs_from(p) || (!v->seen && has_lost_outcome(ledger, v));
+    return deleted || hidden || sim_check_need(p, v->offset) == CHECK_OBSOLETE ||
+                   sim_check_is_lost(p)
                ? SIM_REMOVED
                : SIM_ABSENT;
 }

@@ -149,7 +149,7 @@ static void excuse_stale_copy(const struct reading *r)
     struct check_partition *p = r->partition;
     if (p->model == NULL ||
         check_model_misses_marker(r->checks->world, p, store_log_end_offset(r->view->log))) {
-        check_give_up(r->checks, p, CHECK_ABANDONED, "X-STALE-COPY");
+        check_give_up(r->checks, p, CHECK_LOST, "X-STALE-COPY");
     } else {
         sim_tally(r->checks->world->report, "stale copies without a lost marker", 1);
         p->has_stale_copy = true;
@@ -322,6 +322,7 @@ static void check_leader(const struct reading *r)
     known->high_watermark = state->high_watermark;
     if (p != NULL && p->leader_epoch == epoch) {
         check_isr(r, p);
+        check_note_hanging(r->checks, r->partition, r->view);
     }
 }
 

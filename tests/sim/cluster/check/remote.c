@@ -301,7 +301,8 @@ static const char *remote_work(const struct check_partition *p)
     if (p->standing == CHECK_ABANDONED) {
         return NULL; /* X-OPERATOR */
     }
-    if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < p->tiering.goal) {
+    int64_t goal = min_i64(p->tiering.goal, p->hangs_from); /* X-LOST-COORDINATOR */
+    if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < goal) {
         return "is not copied";
     }
     return !p->tiering.is_on && metadata_remote_has_records(remote) ? "still has a remote part"

@@ -101,6 +101,7 @@ struct check_partition {
     int64_t deleted_to;               /* what clients asked to delete, or retention has */
     struct check_deletion *deletions; /* the values that it has had */
     int deletion_count;
+    int64_t hangs_from;   /* see sim_check_hangs_from() */
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;       /* by its cleanup.policy */
@@ -130,6 +131,11 @@ struct check_deferred {
     int64_t offset;
 };
 
+struct check_txn_producer {
+    const char *id;
+    int64_t producer_id;
+};
+
 struct sim_checks {
     struct sim_world *world;
     struct check_node nodes[SIM_MACHINES_MAX];
@@ -146,6 +152,9 @@ struct sim_checks {
 
     const struct sim_object *backup; /* the one that was read last */
     struct metadata_image *backup_image;
+
+    struct check_txn_producer *txn_producers;
+    int txn_producer_count;
 
     char lack[256]; /* what convergence waits for */
     struct check_partition **partitions;
@@ -239,6 +248,12 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
 /* The partition may lose records, by the exception with that label. */
 void check_give_up(struct sim_checks *checks, struct check_partition *p,
                    enum check_standing standing, const char *label);
+
+/* ---- coordinators.c ---- */
+
+/* In each sweep, with the replica that leads the newest epoch. */
+void check_note_hanging(struct sim_checks *checks, struct check_partition *p,
+                        const struct broker_server_partition *view);
 
 /* ---- retention.c ---- */
 

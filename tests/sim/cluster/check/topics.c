@@ -22,6 +22,7 @@ struct check_partition *check_partition_find(struct sim_checks *checks, struct u
     p->index = index;
     p->retention_ms = -1;
     p->retention_bytes = -1;
+    p->hangs_from = INT64_MAX;
     list_init(&p->watched_link);
     checks->partitions[checks->partition_count++] = p;
     return p;
@@ -160,7 +161,7 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 {
     struct sim_world *world = checks->world;
     const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
-    if (p->standing >= standing || world->done) {
+    if (p->standing >= standing) {
         return;
     }
     char name[SIM_TALLY_NAME_MAX];
@@ -172,11 +173,7 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
         sim_fail(world, "Scenario: records may be lost, and no line says may-lose", "%s: %.*s-%d",
                  label, SLICE_ARG(topic->name), p->index);
     }
-    /* With the state of a coordinator, the guarantees for groups and transactions are gone. */
-    if (sim_is_internal(topic)) {
-        sim_tally(world->report, "runs given up", 1);
-        world->done = true;
-    }
+    sim_tally(world->report, "partitions given up of coordinators", sim_is_internal(topic));
 }
 
 enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid topic_id,
