@@ -23,6 +23,12 @@ struct sim_page {
     bool bad; /* cannot be read */
 };
 
+/* A bit that has rotted, and was not overwritten since. */
+struct sim_flip {
+    uint64_t byte;
+    uint8_t mask;
+};
+
 /* A name in a directory. */
 struct sim_entry {
     char *name;
@@ -52,6 +58,8 @@ struct sim_inode {
     uint64_t size;
     uint64_t synced_size;
     uint64_t cut; /* the lowest truncation since the last sync; UINT64_MAX: none */
+    struct sim_flip *flips;
+    uint32_t flip_count;
     /* Directories. */
     struct map names;        /* struct sim_entry */
     struct map synced_names; /* struct sim_entry; only in use while there are namings */

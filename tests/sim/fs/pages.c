@@ -117,6 +117,17 @@ static void grow(struct sim_inode *file, uint32_t count)
     }
 }
 
+static void forget_flips(struct sim_inode *file, uint64_t from, uint64_t to)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < file->flip_count; i++) {
+        if (file->flips[i].byte < from || file->flips[i].byte >= to) {
+            file->flips[kept++] = file->flips[i];
+        }
+    }
+    file->flip_count = kept;
+}
+
 /* ---- calls ---- */
 
 enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct store_room into,
@@ -139,6 +150,12 @@ enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct sto
         const uint8_t *bytes = page == NULL ? zeroes : page_bytes(page->live);
         memcpy(into.data + *got, bytes + within, some);
         *got += some;
+    }
+    for (uint32_t i = 0; file->disk->observed && i < file->flip_count; i++) {
+        const struct sim_flip *flip = &file->flips[i];
+        if (flip->byte >= offset && flip->byte < offset + len) {
+            into.data[flip->byte - offset] ^= flip->mask;
+        }
     }
     return ERR_NONE;
 }
@@ -172,6 +189,7 @@ size_t sim_file_write(struct sim_inode *file, uint64_t offset, struct slice data
         }
         done += some;
     }
+    forget_flips(file, offset, offset + done);
     if (done > 0 && offset + done > file->size) {
         file->size = offset + done;
     }
@@ -183,6 +201,7 @@ static void cut_pages(struct sim_inode *file, uint64_t size)
 {
     uint32_t first = (uint32_t)(size / SIM_PAGE);
     size_t within = size % SIM_PAGE;
+    forget_flips(file, size, UINT64_MAX);
     for (uint32_t i = first; i < file->page_count; i++) {
         struct sim_page *page = &file->pages[i];
         size_t from = i == first ? within : 0;
@@ -361,10 +380,13 @@ bool sim_file_rot(struct sim_inode *file, uint64_t byte, uint32_t bit)
     if (page == NULL || page->live == NULL) {
         return false;
     }
-    page->live[byte % SIM_PAGE] ^= (uint8_t)(1u << bit);
+    uint8_t mask = (uint8_t)(1u << bit);
+    page->live[byte % SIM_PAGE] ^= mask;
     if (page->old != NULL) {
-        page->old[byte % SIM_PAGE] ^= (uint8_t)(1u << bit);
+        page->old[byte % SIM_PAGE] ^= mask;
     }
+    file->flips = mem_realloc(file->flips, (file->flip_count + 1) * sizeof *file->flips);
+    file->flips[file->flip_count++] = (struct sim_flip){byte, mask};
     return true;
 }
 
@@ -386,4 +408,5 @@ void sim_file_fini(struct sim_inode *file)
     }
     mem_free(file->pages);
     mem_free(file->touched);
+    mem_free(file->flips);
 }

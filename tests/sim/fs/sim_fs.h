@@ -168,7 +168,8 @@ void sim_disk_set_sync_time(struct sim_disk *disk, int64_t us);
 /* Each write takes its time at this rate, as when the kernel throttles a writer; 0: none. */
 void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s);
 
-/* Calls meet no fault and take no time: somebody looks who is not part of the simulation. */
+/* Calls meet no fault and take no time, and reads return what was written, without rot: somebody
+ * looks who is not part of the simulation. */
 void sim_disk_observe(struct sim_disk *disk, bool observed);
 
 /* The kernel writes some pages and names back by itself. */

@@ -43,11 +43,11 @@ void sim_check_event(struct sim_checks *checks, struct sim_machine *m)
     if (sim_machine_quorum_node(m) == NULL) {
         return;
     }
-    if (m->end != SIM_END_NOT && m->end != SIM_END_STOPPED) {
-        check_raft_dying(checks, m);
-    } else {
+    if (m->end == SIM_END_NOT || m->end == SIM_END_STOPPED) {
         checks->world->report->checks++;
         check_raft_event(checks, m);
+    } else if (!check_raft_dying(checks, m)) {
+        return;
     }
     if (m->broker != NULL) {
         check_partition_event(checks, m);

@@ -32,15 +32,14 @@
  *
  * objects.c (G-TIER-OBJECTS): ReferencedObjectsStay, BackupStaysWhole, ForeignObjectsStay.
  *
- * ahead.c defers verdicts that need metadata which only a damaged node has (X-DAMAGE).
- *
  * coordinators.c says what depends on a coordinator's partition (X-LOST-COORDINATOR).
  *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
  * ledger.h and commits.h check what clients are told.
  *
- * Checks change nothing: their reads bypass the faults of disks. Private to tests/sim/cluster/. */
+ * Checks change nothing: their reads bypass the faults of disks, rot too. Private to
+ * tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_CHECK_H
 #define TESTS_SIM_CLUSTER_CHECK_CHECK_H
 

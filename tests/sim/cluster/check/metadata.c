@@ -271,7 +271,6 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
                                                  .deleted_topic = on_deleted_topic,
                                                  .pointer = on_pointer});
         keep_image(checks);
-        check_judge_deferred(checks);
     }
     metadata_image_unref(before);
     buf_fini(&why);

@@ -129,18 +129,6 @@ static bool backup_refers_to(struct sim_checks *checks, const struct sim_object 
 
 /* ---- deletions ---- */
 
-static const char referenced[] =
-    "ReferencedObjectsStay: an object is deleted that a pointer refers to";
-
-static void judge_deferred_deletion(struct sim_checks *checks,
-                                    const struct check_deferred *deferred)
-{
-    struct remote_object name;
-    if (remote_key_parse(deferred->subject, &name) && refers_to(checks, checks->image, &name)) {
-        sim_fail(checks->world, referenced, "%s", deferred->subject);
-    }
-}
-
 /* The invariant that its deletion breaks, or NULL. */
 static const char *judge_deletion(struct sim_checks *checks, const struct sim_object *object)
 {
@@ -159,12 +147,8 @@ static const char *judge_deletion(struct sim_checks *checks, const struct sim_ob
     if (!remote_key_parse(object->key, &name)) {
         return NULL;
     }
-    if (check_is_any_ahead(checks)) {
-        const char *key = arena_printf(&checks->world->arena, "%s", object->key);
-        check_defer(checks,
-                    (struct check_deferred){.judge = judge_deferred_deletion, .subject = key});
-    } else if (refers_to(checks, checks->image, &name)) {
-        return referenced;
+    if (refers_to(checks, checks->image, &name)) {
+        return "ReferencedObjectsStay: an object is deleted that a pointer refers to";
     }
     if (backup != NULL && backup_refers_to(checks, backup, &name)) {
         return "BackupStaysWhole: an object is deleted that the newest backup refers to";

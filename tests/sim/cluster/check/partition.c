@@ -304,9 +304,6 @@ static void check_leader(const struct reading *r)
     const struct metadata_partition *p = check_state_of(r->checks, r->partition);
     struct check_replica *known = r->replica;
     int32_t epoch = state->state.leader_epoch;
-    if (p != NULL && epoch > p->leader_epoch && check_is_ahead(r->checks, r->m)) {
-        return; /* X-DAMAGE */
-    }
     if (p != NULL &&
         (epoch > p->leader_epoch || (epoch == p->leader_epoch && p->leader != r->m->node_id))) {
         bad(r, "LeadersAreElected: a broker leads an epoch that is not its own", epoch);

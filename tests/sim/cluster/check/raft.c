@@ -186,14 +186,15 @@ static void check_committed(struct sim_checks *checks, struct sim_machine *m,
     struct reading r = {.checks = checks, .m = m, .node = n, .to = glance->high_watermark};
     /* What a snapshot took the place of was compared before, on the node that wrote it. */
     n->checked_to = max_i64(n->checked_to, store_log_start_offset(glance->log));
-    if (n->checked_to >= r.to || m->unsound) {
-        return; /* X-DAMAGE */
+    if (n->checked_to >= r.to) {
+        return;
     }
     check_look(m);
     enum err e = store_log_scan(glance->log, n->checked_to, each_batch, &r);
     check_look_done(m);
     buf_fini(&r.bytes);
-    if (e != ERR_NONE && !store_log_is_offline(glance->log)) {
+    /* X-DISK-FAILED, X-DAMAGE: the process may have loaded a damaged index. */
+    if (e != ERR_NONE && !store_log_is_offline(glance->log) && !m->unsound) {
         sim_fail(checks->world, "LogMatching: committed records cannot be read",
                  "%s from offset %" PRId64 ": %s", m->name, n->checked_to, err_name(e));
     }
@@ -287,7 +288,7 @@ void check_raft_event(struct sim_checks *checks, struct sim_machine *m)
     check_snapshot(checks, m, n, &glance);
 }
 
-void check_raft_dying(struct sim_checks *checks, const struct sim_machine *m)
+bool check_raft_dying(struct sim_checks *checks, struct sim_machine *m)
 {
     struct check_node *n = &checks->nodes[m->index];
     struct node_glance glance;
@@ -295,6 +296,8 @@ void check_raft_dying(struct sim_checks *checks, const struct sim_machine *m)
     n->flushed =
         min_i64(glance.flushed_offset, glance.wanted_end); /* its last turn may tell more */
     check_vote_once(checks, m, n, &glance); /* the vote may have gone out before that */
+    check_committed(checks, m, &glance);    /* it may have acted on that */
+    return glance.high_watermark <= checks->log.end;
 }
 
 /* Every log, from its beginning. */

@@ -241,7 +241,7 @@ static void check_no_gap(struct sim_checks *checks, const struct sim_machine *m,
     const struct metadata_partition *state = check_state_of(checks, p);
     int64_t end = check_remote_end(p);
     if (end > 0 && local_start > end && p->standing == CHECK_KEPT && state != NULL &&
-        check_is_candidate(state, m->node_id) && !check_is_any_ahead(checks)) {
+        check_is_candidate(state, m->node_id)) {
         bad(checks, p, "NoGap: the log of a possible leader begins above the remote part",
             local_start);
     }

@@ -123,17 +123,6 @@ static int64_t copied_end(const struct sim_checks *checks, const struct sim_mach
     return is_awaited ? check_remote_end(p) : p->tiering.ever_copied_to;
 }
 
-static void judge_deferred_start(struct sim_checks *checks, const struct check_deferred *deferred)
-{
-    const struct check_partition *p = deferred->partition;
-    if (p->standing == CHECK_KEPT &&
-        deferred->offset > max_i64(check_remote_end(p), p->deleted_to)) {
-        sim_fail(checks->world, "LocalCopyStays: what is deleted is not copied",
-                 "%s began at %" PRId64 " when the metadata ended at %" PRId64, deferred->subject,
-                 deferred->offset, checks->log.end);
-    }
-}
-
 static void note_end(struct check_log *known, const struct store_log *log)
 {
     int64_t base = check_log_position(known, store_log_base_offset(log));
@@ -149,18 +138,9 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
         start > p->deleted_to) {
         sim_tally(checks->world->report, "remote local starts raised", 1);
     }
-    bool is_explained = start <= max_i64(p->deleted_to, copied_end(checks, m, p));
-    bool may_be_copied = p->pointer.remote.version > 0 && check_is_any_ahead(checks);
-    if (!is_explained && (!may_be_copied || has_expired(m, p, view->log))) {
+    if (start > max_i64(p->deleted_to, copied_end(checks, m, p))) {
         judge(checks, m, p, view);
         sim_check_may_delete(checks->world, p, start);
-    } else if (!is_explained && start != p->replicas[m->index].start) {
-        check_defer(checks, (struct check_deferred){
-                                .judge = judge_deferred_start,
-                                .subject = arena_printf(&checks->world->arena, "%s %s-%d", m->name,
-                                                        view->topic, view->index),
-                                .partition = p,
-                                .offset = start});
     }
     p->replicas[m->index].established |= is_candidate(checks, m, p);
     p->replicas[m->index].had_gap |=

@@ -122,15 +122,6 @@ struct check_image {
     struct metadata_image *image;
 };
 
-/* A verdict that waits until the checks have read the metadata log up to `until`. */
-struct check_deferred {
-    void (*judge)(struct sim_checks *checks, const struct check_deferred *deferred);
-    int64_t until;
-    const char *subject; /* lives as long as the world */
-    const struct check_partition *partition;
-    int64_t offset;
-};
-
 struct check_txn_producer {
     const char *id;
     int64_t producer_id;
@@ -146,9 +137,6 @@ struct sim_checks {
     struct metadata_image *image; /* all that is committed */
     struct check_image images[CHECK_IMAGES];
     size_t image_count; /* ever */
-
-    struct check_deferred *deferred;
-    int deferred_count;
 
     const struct sim_object *backup; /* the one that was read last */
     struct metadata_image *backup_image;
@@ -206,18 +194,6 @@ bool check_epochs_true(const struct check_log *committed, const struct store_log
  */
 bool check_epochs_known(const struct check_log *committed, const struct store_log *log, int64_t to,
                         int64_t *offset);
-
-/* ---- ahead.c ---- */
-
-/* Does the node, or any, know of committed metadata that the checks have not read? */
-bool check_is_ahead(const struct sim_checks *checks, const struct sim_machine *m);
-bool check_is_any_ahead(const struct sim_checks *checks);
-
-/* While one does: sets `until` to what it knows. */
-void check_defer(struct sim_checks *checks, struct check_deferred deferred);
-
-/* After each committed batch of the metadata. */
-void check_judge_deferred(struct sim_checks *checks);
 
 /* ---- topics.c ---- */
 
@@ -352,8 +328,9 @@ void check_model_compare(struct sim_machine *m, const struct check_partition *p,
 void check_raft_begin(struct sim_checks *checks, struct sim_machine *m);
 void check_raft_event(struct sim_checks *checks, struct sim_machine *m);
 
-/* After an event in whose middle its disk stood still: what it claims since counts no more. */
-void check_raft_dying(struct sim_checks *checks, const struct sim_machine *m);
+/* After an event in whose middle its disk halted. What it has committed by then counts. False: its
+ * log has gone offline, so the checks have yet to learn that from another node or its next life. */
+bool check_raft_dying(struct sim_checks *checks, struct sim_machine *m);
 void check_raft_end(struct sim_checks *checks);
 
 /* ---- metadata.c ---- */

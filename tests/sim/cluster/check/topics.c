@@ -134,12 +134,11 @@ static bool may_lack(const struct sim_checks *checks, const struct sim_machine *
     return m->unsound || (m->tainted && !registered);
 }
 
-/* X-DAMAGE: while a node is ahead, the candidates may be others than the checks know. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to)
 {
     const struct metadata_partition *state = check_state_of(checks, p);
-    if (state == NULL || p->standing != CHECK_KEPT || check_is_any_ahead(checks)) {
+    if (state == NULL || p->standing != CHECK_KEPT) {
         return NULL;
     }
     for (size_t i = 0; i < check_candidate_count(state); i++) {
