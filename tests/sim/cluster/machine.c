@@ -324,14 +324,25 @@ bool sim_machine_has_reserve(const struct sim_machine *m)
     return e == ERR_NONE && file.size > 0;
 }
 
+static bool mentions(struct slice text, const char *words)
+{
+    return memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+/* X-STARTING: a listener needs its address. No other name must resolve. */
+static bool lacks_address(const struct sim_machine *m, struct slice why)
+{
+    return m->nameless && mentions(why, "cannot listen on") && mentions(why, SIM_DNS_DOWN_TEXT);
+}
+
 void sim_machine_start(struct sim_machine *m)
 {
     if (sim_machine_is_up(m) || m->replacing) {
         return;
     }
     struct buf why = {0};
-    /* X-STARTING: a listener needs its address. A full disk excuses a start only without a reserve.
-     * It may not have been made yet, be used up, or have gone in a power cut: it is not synced. */
+    /* X-STARTING: a full disk excuses a start only without a reserve. It may not have been made
+     * yet, be used up, or have gone in a power cut: it is not synced. */
     bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
@@ -356,9 +367,7 @@ void sim_machine_start(struct sim_machine *m)
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
-        bool lacks_address = m->nameless && memmem(why.data, why.len, SIM_DNS_DOWN_TEXT,
-                                                   strlen(SIM_DNS_DOWN_TEXT)) != NULL;
-        if (!lacks_address && (e != ERR_NO_SPACE || had_reserve)) {
+        if (!lacks_address(m, buf_slice(&why)) && (e != ERR_NO_SPACE || had_reserve)) {
             check_reason_to_end(m, buf_slice(&why));
         }
         sim_machine_crash(m, SIM_CRASH_KILL);

@@ -169,6 +169,7 @@ static void clock_order(struct sim_world *world, const struct sim_order *order)
     }
     if (strcmp(order->argv[2], "jump") == 0) {
         sim_struck(m, "clock jump");
+        m->clock_jumped = true;
         world->jumps_ms += llabs(value);
         sim_host_jump_wall(m->host, value);
     } else {

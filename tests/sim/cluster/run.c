@@ -9,7 +9,7 @@
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 
-enum { SWEEP_MS = 100, CONVERGE_LOOK_MS = 250, NOT_HEALED = -1 };
+enum { SWEEP_MS = 100, CONVERGE_LOOK_MS = 250, NOT_HEALED = -1, DEFAULT_EXPIRATION_MS = 86400000 };
 
 /* Faults end so long after the last order, if no order says so. */
 static const int64_t heal_after_us = 1 * SIM_S;
@@ -102,7 +102,8 @@ static void init_world(struct sim_world *world)
     const struct sim_scenario *s = world->scenario;
     world->healed_us = NOT_HEALED;
     world->flushed = sim_scenario_number(s, "log.flush.interval.messages", -1) == 1;
-    world->producer_expiration_ms = sim_scenario_number(s, "producer.id.expiration.ms", -1);
+    world->producer_expiration_ms =
+        sim_scenario_number(s, "producer.id.expiration.ms", DEFAULT_EXPIRATION_MS);
     list_init(&world->loads);
     world->net = sim_net_new(&(struct sim_net_options){
         .seed = s->seed,

@@ -93,8 +93,7 @@ static bool may_have_successor(const struct txn_client *t)
  * producer (X-FORGOTTEN-PRODUCER). */
 static bool may_be_fenced(const struct txn_client *t)
 {
-    int64_t expiration_ms = txn_world(t)->producer_expiration_ms;
-    int64_t limit_ms = expiration_ms > 0 ? min_i64(expiration_ms, TXN_TIMEOUT_MS) : TXN_TIMEOUT_MS;
+    int64_t limit_ms = min_i64(txn_world(t)->producer_expiration_ms, TXN_TIMEOUT_MS);
     return may_have_successor(t) ||
            (t->step > TXN_REST && sim_age_ms(txn_world(t), t->begun_us) >= limit_ms);
 }

@@ -72,6 +72,7 @@ struct sim_machine {
     enum sim_end end;
     enum sim_crash halt_how; /* what a halt within a change of the disk will be */
     bool nameless;           /* no name resolves there, not even that of its listener */
+    bool clock_jumped;
     bool paused;
     int64_t resumed_us;
     bool stopping;
@@ -113,10 +114,10 @@ struct sim_world {
     struct list loads; /* struct sim_load */
     int load_count;
     bool flushed; /* every append is synced: power cuts of all machines are survived */
-    int64_t producer_expiration_ms; /* −1: longer than any run */
-    int64_t jumps_ms;               /* of all clocks, forth or back */
-    int64_t drift_ppm;              /* the largest that a clock has had */
-    struct arena arena;             /* for what lives as long as the world */
+    int64_t producer_expiration_ms;
+    int64_t jumps_ms;   /* of all clocks, forth or back */
+    int64_t drift_ppm;  /* the largest that a clock has had */
+    struct arena arena; /* for what lives as long as the world */
 
     struct sim_ledger *ledger;
     struct sim_commits *commits;

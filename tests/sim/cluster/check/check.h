@@ -25,7 +25,7 @@
  * (X-SHARE-PRUNED): PruningKeeps.
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
- * of each partition.
+ * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs after a loss.
  *
  * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
  * RemoteIsTheLog, OneLineage, GraceIsKept. retention.c (G-TIER-LOCAL): LocalCopyStays.

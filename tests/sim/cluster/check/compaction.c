@@ -2,15 +2,75 @@
 #include "base/grow.h"
 #include "tests/sim/cluster/check/model.h"
 
-/* ---- replicas ---- */
+/* ---- stale copies ---- */
 
-bool check_model_misses_marker(const struct sim_world *world, const struct check_partition *p,
-                               int64_t end)
+/* Has a log that ends there records of a transaction whose marker compaction may have removed? */
+static bool misses_marker(const struct sim_world *world, const struct check_partition *p,
+                          int64_t end)
 {
     const struct entry *entries = p->model->entries;
     for (int64_t i = 0; i < min_i64(end, p->model->count); i++) {
         int64_t marker = entries[i].marker;
         if (marker >= end && sim_age_ms(world, entries[marker].seen_us) >= p->delete_retention_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* X-STALE-COPY: a lossy replica restarts with a part of a compacted log, and others may have
+ * removed tombstones or markers from the part that it lacks. */
+static bool starts_stale(const struct sim_machine *m, const struct check_partition *p,
+                         const struct store_log *log)
+{
+    const struct check_replica *replica = &p->replicas[m->index];
+    int64_t end = store_log_end_offset(log);
+    if (!p->compacted || !m->tainted || replica->life == m->life ||
+        end == store_log_start_offset(log) || end >= replica->held) {
+        return false;
+    }
+    const struct check_batch *next = check_log_find(&p->log, end);
+    return next != NULL && sim_age_ms(m->world, next->seen_us) >= p->delete_retention_ms;
+}
+
+void check_note_stale_copy(const struct sim_machine *m, struct check_partition *p,
+                           const struct broker_server_partition *view)
+{
+    struct sim_world *world = m->world;
+    struct check_replica *replica = &p->replicas[m->index];
+    const struct sim_machine *leader = sim_machine_of_node(world, view->state->state.leader);
+    int64_t end = store_log_end_offset(view->log);
+    if (leader != NULL && end < p->replicas[leader->index].stale_below) { /* it will copy them */
+        replica->stale_below =
+            max_i64(replica->stale_below, p->replicas[leader->index].stale_below);
+    }
+    if (!starts_stale(m, p, view->log)) {
+        return;
+    }
+    /* Without the marker, the records of a transaction get another outcome, or none. Of a
+     * coordinator's log the checks have no model. */
+    if (p->model == NULL || misses_marker(world, p, end)) {
+        check_give_up(world->checks, p, CHECK_LOST, "X-STALE-COPY");
+    } else {
+        sim_tally(world->report, "stale copies without a lost marker", 1);
+        replica->stale_below = max_i64(replica->stale_below, end);
+    }
+}
+
+/* Every replica serves the remote part, and may recall it. */
+static int64_t stale_below(const struct sim_machine *m, const struct check_partition *p)
+{
+    return max_i64(p->replicas[m->index].stale_below, p->tiering.stale_below);
+}
+
+/* ---- producers ---- */
+
+/* Of a client, or of a broker that has had a replica. */
+static bool has_any_clock_jumped(const struct sim_world *world, const struct check_partition *p)
+{
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        if (m->clock_jumped && (m->kind == SIM_CLIENT || p->replicas[i].life > 0)) {
             return true;
         }
     }
@@ -26,31 +86,34 @@ static int64_t expiry_base_ms(const struct broker_server_partition *view, const 
 }
 
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
- * follower that has copied such a batch forgets the producer, by its age, before it leads. If
- * producers expire, that takes clocks that agree, and a log without a gap (X-STALE-COPY). */
+ * follower that has copied such a batch forgets the producer, by its age, before it leads. That
+ * takes clocks that agree, and a batch that is not of a stale copy (X-STALE-COPY). */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
                            const struct broker_server_partition *view)
 {
-    bool expires = m->world->producer_expiration_ms > 0;
-    if (expires && (m->world->jumps_ms > 0 || p->has_stale_copy)) {
-        return;
-    }
-    int64_t expired_before_ms = net_wall_ms(m->loop) - m->world->producer_expiration_ms;
-    bool may_expire = expires && view->state->role != PARTITION_ROLE_LEADER;
+    struct sim_world *world = m->world;
+    int64_t expired_before_ms = net_wall_ms(m->loop) - world->producer_expiration_ms;
+    bool follows = view->state->role != PARTITION_ROLE_LEADER;
     for (int i = 0; i < p->model->producer_count; i++) {
         const struct producer_batch *last = &p->model->producers[i];
         const struct producer *known = producers_find(view->producers, last->producer_id);
-        if (known == NULL || (may_expire && expiry_base_ms(view, known) < expired_before_ms)) {
+        if (known == NULL || known->batches_count == 0 ||
+            (follows && expiry_base_ms(view, known) < expired_before_ms)) {
             continue;
         }
-        if (known->batches_count > 0 &&
-            known->batches[known->batches_count - 1].last_offset < last->last_offset) {
-            sim_fail(m->world, "ProducerIsCurrent: a replica knows a producer by an old batch",
+        int64_t known_offset = known->batches[known->batches_count - 1].last_offset;
+        int64_t idle_ms = sim_age_ms(world, p->model->entries[last->last_offset].record.sent_us);
+        bool is_excused = idle_ms >= world->producer_expiration_ms &&
+                          (known_offset < stale_below(m, p) || has_any_clock_jumped(world, p));
+        if (known_offset < last->last_offset && !is_excused) {
+            sim_fail(world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
                      view->topic, view->index, last->producer_id, last->last_offset);
         }
     }
 }
+
+/* ---- records ---- */
 
 struct scan {
     const struct check_model *model;
@@ -104,7 +167,7 @@ static void each_remote_batch(void *arg, const struct wire_batch *batch)
 }
 
 /* The invariant that the replica breaks at this offset, or NULL. */
-static const char *judge(const struct sim_world *world, const struct check_partition *p,
+static const char *judge(const struct sim_machine *m, const struct check_partition *p,
                          const bool *present, int64_t offset)
 {
     const struct entry *e = &p->model->entries[offset];
@@ -119,11 +182,11 @@ static const char *judge(const struct sim_world *world, const struct check_parti
         return NULL;
     }
     if (present[offset] && p->model->entries[newest].record.tombstone) {
-        return p->has_stale_copy ? NULL : "CompactionForgets: a deleted key is back";
+        return offset < stale_below(m, p) ? NULL : "CompactionForgets: a deleted key is back";
     }
     /* X-COMPACTED: the last record of a key goes only if it is a tombstone that has had its time.
      */
-    bool may_go = e->record.tombstone && sim_age_ms(world, e->seen_us) >= p->delete_retention_ms;
+    bool may_go = e->record.tombstone && sim_age_ms(m->world, e->seen_us) >= p->delete_retention_ms;
     return offset != newest || may_go ? NULL
                                       : "CompactionKeeps: the newest record of a key is gone";
 }
@@ -145,7 +208,7 @@ void check_model_compare(struct sim_machine *m, const struct check_partition *p,
         e != ERR_NONE || s.wrong >= 0 ? "LogMatching: a compacted log has other records" : NULL;
     int64_t offset = s.wrong;
     while (broken == NULL && ++offset < p->model->count) {
-        broken = judge(m->world, p, s.present, offset);
+        broken = judge(m, p, s.present, offset);
     }
     if (broken != NULL) {
         sim_fail(m->world, broken, "%s %s-%d at offset %" PRId64, m->name, view->topic, view->index,

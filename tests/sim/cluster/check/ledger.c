@@ -144,8 +144,7 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
 /* Was the producer idle for long enough, if it wrote nothing after this value? */
 static bool may_have_expired(const struct sim_ledger *ledger, const struct value *v)
 {
-    int64_t expiration_ms = ledger->world->producer_expiration_ms;
-    return expiration_ms > 0 && sim_age_ms(ledger->world, v->sent_us) >= expiration_ms;
+    return sim_age_ms(ledger->world, v->sent_us) >= ledger->world->producer_expiration_ms;
 }
 
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value)

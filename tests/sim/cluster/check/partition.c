@@ -130,32 +130,6 @@ static void check_log(struct reading *r, int64_t from)
     }
 }
 
-/* X-STALE-COPY: a lossy replica restarts with a part of a compacted log, and others may have
- * removed tombstones or markers from the part that it lacks. */
-static bool is_stale_copy(const struct reading *r)
-{
-    const struct check_partition *p = r->partition;
-    int64_t end = store_log_end_offset(r->view->log);
-    const struct check_batch *next = check_log_find(&p->log, end);
-    return p->compacted && r->m->tainted && end > store_log_start_offset(r->view->log) &&
-           end < r->replica->held && next != NULL &&
-           sim_age_ms(r->checks->world, next->seen_us) >= p->delete_retention_ms;
-}
-
-/* Without the marker, the records of a transaction get another outcome, or none. Of a coordinator's
- * log the checks have no model. */
-static void excuse_stale_copy(const struct reading *r)
-{
-    struct check_partition *p = r->partition;
-    if (p->model == NULL ||
-        check_model_misses_marker(r->checks->world, p, store_log_end_offset(r->view->log))) {
-        check_give_up(r->checks, p, CHECK_LOST, "X-STALE-COPY");
-    } else {
-        sim_tally(r->checks->world->report, "stale copies without a lost marker", 1);
-        p->has_stale_copy = true;
-    }
-}
-
 /* May the replica have less than it was seen to have? */
 static bool may_be_shorter(const struct reading *r)
 {
@@ -182,9 +156,7 @@ static bool may_be_shorter(const struct reading *r)
 
 static void check_ends(struct reading *r)
 {
-    if (r->replica->life != r->m->life && is_stale_copy(r)) {
-        excuse_stale_copy(r);
-    }
+    check_note_stale_copy(r->m, r->partition, r->view);
     if (r->partition->standing != CHECK_KEPT) {
         return;
     }
@@ -505,8 +477,9 @@ void check_partition_end(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
-        /* X-COMPACTED: replicas differ in ways that only the model of a kept log can judge. */
-        if (p->standing == CHECK_KEPT || (p->standing == CHECK_LOST && !p->compacted)) {
+        if (p->standing == CHECK_LOST && p->compacted) {
+            check_remains(checks, p);
+        } else if (p->standing != CHECK_ABANDONED) {
             check_whole(checks, p);
         }
     }

@@ -66,9 +66,10 @@ struct check_replica {
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
-    bool left;        /* it was no replica for a while: its log may be another one */
-    bool had_gap;     /* its log has begun above a pointer's end since it was last shortened */
-    bool established; /* it has been a candidate since it was last assigned */
+    int64_t stale_below; /* X-STALE-COPY: records below it may have outlived their tombstones */
+    bool left;           /* it was no replica for a while: its log may be another one */
+    bool had_gap;        /* its log has begun above a pointer's end since it was last shortened */
+    bool established;    /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
 };
@@ -87,6 +88,7 @@ struct check_tiering {
     bool may_discard;       /* `discards` has held at some time since the last pointer */
     int64_t goal;           /* to be copied in the end */
     int64_t ever_copied_to; /* the highest end of any remote part */
+    int64_t stale_below;    /* the highest of the leaders that have changed the remote part */
 };
 
 /* One partition of one topic. */
@@ -104,9 +106,8 @@ struct check_partition {
     int64_t hangs_from;   /* see sim_check_hangs_from() */
     int64_t retention_ms; /* the topic's; −1: no limit */
     int64_t retention_bytes;
-    bool compacts;       /* by its cleanup.policy */
-    bool compacted;      /* the batches of its replicas differ */
-    bool has_stale_copy; /* X-STALE-COPY: deleted keys may be back */
+    bool compacts;  /* by its cleanup.policy */
+    bool compacted; /* the batches of its replicas differ */
     int64_t delete_retention_ms;
     struct check_model *model;             /* of a compacted one that is not internal */
     struct check_share_state *share_state; /* of a share coordinator's log */
@@ -312,9 +313,9 @@ struct check_model *check_model_new(struct sim_world *world);
 enum err check_model_add(struct sim_world *world, struct check_model *model,
                          const struct wire_batch *batch) MUST_USE;
 
-/* Has a log that ends there records of a transaction whose marker compaction may have removed? */
-bool check_model_misses_marker(const struct sim_world *world, const struct check_partition *p,
-                               int64_t end);
+/* X-STALE-COPY. Before the replica's `life` is noted. */
+void check_note_stale_copy(const struct sim_machine *m, struct check_partition *p,
+                           const struct broker_server_partition *view);
 
 /* Of a replica that has everything: would it take the next batch of each producer? */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
@@ -323,6 +324,11 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
 /* Of a replica that has everything: its records. */
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view);
+
+/* ---- remains.c ---- */
+
+/* At the end, of a compacted partition that is CHECK_LOST. */
+void check_remains(struct sim_checks *checks, const struct check_partition *p);
 
 /* ---- raft.c ---- */
 void check_raft_begin(struct sim_checks *checks, struct sim_machine *m);

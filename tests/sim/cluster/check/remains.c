@@ -1,0 +1,103 @@
+/* Compares the replicas of a compacted partition that may have lost records (G-RECOVER).
+ *
+ * No model says what is left, and each replica has compacted at its own time (X-COMPACTED). Where
+ * two have a batch or a record at an offset, it must be the same. */
+#include "base/crc32c.h"
+#include "base/grow.h"
+#include "tests/sim/cluster/check/state.h"
+
+/* What the replicas so far have at an offset. */
+struct remain {
+    bool has_batch;
+    bool has_record;
+    struct check_batch batch;
+    uint32_t record_crc; /* of its key and value */
+};
+
+struct comparison {
+    const struct check_partition *partition;
+    struct arena arena;
+    struct buf bytes;
+    struct remain *remains; /* by offset */
+    int64_t count;
+    int64_t to;    /* the high watermark of the replica that is read */
+    int64_t wrong; /* the offset of a batch that differs or cannot be read; −1: none */
+};
+
+static enum err compare_place(struct comparison *c, const struct store_batch *batch)
+{
+    while (c->count <= batch->last_offset) {
+        c->remains = GROW(&c->arena, c->remains, c->count);
+        c->remains[c->count++] = (struct remain){0};
+    }
+    for (int64_t i = batch->base_offset; i <= batch->last_offset; i++) {
+        struct remain *r = &c->remains[i];
+        if (r->has_batch &&
+            (r->batch.base_offset != batch->base_offset ||
+             r->batch.last_offset != batch->last_offset || r->batch.epoch != batch->leader_epoch)) {
+            return ERR_CORRUPT;
+        }
+        r->has_batch = true;
+        r->batch = check_batch_of(batch);
+    }
+    return check_log_matches(&c->partition->copied, batch, true) ? ERR_NONE : ERR_CORRUPT;
+}
+
+static enum err compare_records(struct comparison *c, const struct store_batch *batch)
+{
+    struct wire_batch whole;
+    struct wire_records records;
+    TRY(check_read_batch(batch, &c->bytes, &whole));
+    TRY(wire_records_open(&records, &whole, SIM_BATCH_BYTES_MAX, &c->arena));
+    for (int32_t i = 0; i < whole.record_count; i++) {
+        struct wire_record record;
+        bool got;
+        TRY(wire_record_next(&records, &record, &got));
+        struct remain *r = &c->remains[record.offset];
+        uint32_t crc =
+            crc32c(crc32c(0, record.key.data, record.key.len), record.value.data, record.value.len);
+        if (r->has_record && r->record_crc != crc) {
+            return ERR_CORRUPT;
+        }
+        r->has_record = true;
+        r->record_crc = crc;
+    }
+    return ERR_NONE;
+}
+
+static bool each_batch(void *arg, const struct store_batch *batch)
+{
+    struct comparison *c = arg;
+    if (batch->last_offset >= c->to) {
+        return false;
+    }
+    if (compare_place(c, batch) != ERR_NONE || compare_records(c, batch) != ERR_NONE) {
+        c->wrong = batch->base_offset;
+    }
+    return c->wrong < 0;
+}
+
+void check_remains(struct sim_checks *checks, const struct check_partition *p)
+{
+    struct comparison c = {.partition = p, .wrong = -1};
+    sim_tally(checks->world->report, "compacted logs compared after a loss", 1);
+    for (int i = 0; i < checks->world->count && !checks->world->failed; i++) {
+        struct sim_machine *m = &checks->world->machines[i];
+        struct broker_server_partition view;
+        if (m->broker == NULL || m->unsound /* X-DAMAGE */ ||
+            !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
+            view.log == NULL) {
+            continue;
+        }
+        c.to = view.state->high_watermark;
+        check_look(m);
+        enum err e = store_log_scan(view.log, store_log_start_offset(view.log), each_batch, &c);
+        check_look_done(m);
+        if (e != ERR_NONE || c.wrong >= 0) {
+            sim_fail(checks->world, "LogMatching: compacted logs differ after a loss",
+                     "%s %s-%d at offset %" PRId64, m->name, view.topic, view.index, c.wrong);
+        }
+    }
+    buf_fini(&c.bytes);
+    arena_fini(&c.arena);
+}
