@@ -92,27 +92,34 @@ static bool is_stalled(const struct sim_load *load)
            sim_check_group_standing(world_of(load)->checks, name_of(load)) == CHECK_ABANDONED;
 }
 
-/* X-LOST-COORDINATOR. The group's coordinator records which states it has initialized. */
-static bool has_lost_state(const struct sim_load *load, int32_t key, int log)
+/* The partition was given up (X-UNCLEAN, X-ALL-LOSSY), or its state, or the group, which records
+ * the states that it has initialized (X-LOST-COORDINATOR). */
+static bool is_lost(const struct sim_load *load, int32_t key)
 {
     struct sim_world *world = world_of(load);
-    return state_standing(load, key) != CHECK_KEPT ||
-           sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT ||
-           sim_check_hangs_from(sim_ledger_partition(world->ledger, log)) != INT64_MAX;
+    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
+    return log >= 0 &&
+           (sim_ledger_is_lost(world->ledger, log) || state_standing(load, key) != CHECK_KEPT ||
+            sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT);
 }
 
-/* Bit k: partition k was given up (X-UNCLEAN, X-ALL-LOSSY), or what the group needs for it. */
-static uint32_t lost_keys(const struct sim_load *load)
+/* X-LOST-COORDINATOR: behind a hanging transaction the lag stays. */
+static bool hangs(const struct sim_load *load, int32_t key)
 {
-    const struct sim_ledger *ledger = world_of(load)->ledger;
-    uint32_t lost = 0;
+    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
+    return log >= 0 &&
+           sim_check_hangs_from(sim_ledger_partition(world_of(load)->ledger, log)) != INT64_MAX;
+}
+
+/* Bit k: it holds for partition k. */
+static uint32_t keys_where(const struct sim_load *load,
+                           bool (*holds)(const struct sim_load *, int32_t))
+{
+    uint32_t keys = 0;
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
-        int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-        bool is_lost =
-            log >= 0 && (sim_ledger_is_lost(ledger, log) || has_lost_state(load, key, log));
-        lost |= is_lost ? 1U << key : 0;
+        keys |= holds(load, key) ? 1U << key : 0;
     }
-    return lost;
+    return keys;
 }
 
 /* ---- what the consumers call ---- */
@@ -211,8 +218,9 @@ static void look(void *arg)
         queue_consumer_hurry(q->consumers[i]);
     }
     if (world->phase == SIM_PHASE_READ && first_load(q->worker.load) == q->worker.load) {
-        uint32_t lost = lost_keys(q->worker.load);
-        q->is_drained = is_stalled(q->worker.load) || queue_consumer_drain(q->consumers[0], lost);
+        uint32_t ignored = keys_where(q->worker.load, is_lost) | keys_where(q->worker.load, hangs);
+        q->is_drained =
+            is_stalled(q->worker.load) || queue_consumer_drain(q->consumers[0], ignored);
     }
     net_timer_set(&q->worker.timer, LOOK_MS);
 }
@@ -309,10 +317,12 @@ static void fail(void *arg, const struct queue_anomaly *anomaly)
     const struct sim_load *load = arg;
     const struct queue_event *e = anomaly->event;
     char name[SIM_FAILURE_MAX / 4];
-    if (is_stalled(load) && strcmp(anomaly->type, "undelivered") == 0) {
+    bool is_unfinished =
+        strcmp(anomaly->type, "undelivered") == 0 || strcmp(anomaly->type, "letter-dropped") == 0;
+    if (is_unfinished && (is_stalled(load) || hangs(load, (int32_t)e->key))) {
         return;
     }
-    if (!world_of(load)->failed && (e->key < 0 || (lost_keys(load) >> e->key & 1) == 0)) {
+    if (!world_of(load)->failed && (e->key < 0 || !is_lost(load, (int32_t)e->key))) {
         snprintf(name, sizeof name, "Queue %s: %s", anomaly->type, anomaly->meaning);
         sim_fail(world_of(load), name,
                  "%s-%" PRId64 " offset %" PRId64 ", #%" PRId64 " and #%" PRId64,
@@ -348,7 +358,7 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     if (load != first) {
         return;
     }
-    group_of(first)->has_ended = !is_stalled(load);
+    group_of(first)->has_ended = !is_stalled(load) && keys_where(load, hangs) == 0;
     stop_all(first);
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         add_records(load, key);

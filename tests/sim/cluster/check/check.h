@@ -102,6 +102,7 @@ enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid to
                                        int32_t index);
 
 bool sim_check_is_lost(const struct check_partition *p); /* it is not CHECK_KEPT */
+bool sim_check_is_deleted(const struct check_partition *p);
 
 /* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
 bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,

@@ -77,7 +77,8 @@ static void fail(const struct sim_commits *commits, const char *invariant,
 {
     const struct sim_ledger *ledger = commits->world->ledger;
     bool is_kept = sim_check_group_standing(commits->world->checks, owner->group) == CHECK_KEPT;
-    if (is_kept && !sim_ledger_is_lost(ledger, owner->log)) { /* X-LOST-COORDINATOR */
+    /* X-LOST-COORDINATOR. Offsets go with their topic (X-DELETED). */
+    if (is_kept && !sim_check_is_deleted(sim_ledger_partition(ledger, owner->log))) {
         sim_fail(commits->world, invariant, "group %s %s generation %d member %s offset %" PRId64,
                  owner->group, sim_ledger_name(ledger, owner->log), owner->generation,
                  owner->member, offset);

@@ -44,16 +44,16 @@ void check_note_stale_copy(const struct sim_machine *m, struct check_partition *
         replica->stale_below =
             max_i64(replica->stale_below, p->replicas[leader->index].stale_below);
     }
-    if (!starts_stale(m, p, view->log)) {
-        return;
-    }
-    /* Without the marker, the records of a transaction get another outcome, or none. Of a
-     * coordinator's log the checks have no model. */
-    if (p->model == NULL || misses_marker(world, p, end)) {
-        check_give_up(world->checks, p, CHECK_LOST, "X-STALE-COPY");
-    } else {
-        sim_tally(world->report, "stale copies without a lost marker", 1);
+    bool is_stale = starts_stale(m, p, view->log);
+    if (is_stale) {
+        sim_tally(world->report, "stale copies", 1);
         replica->stale_below = max_i64(replica->stale_below, end);
+    }
+    /* Without the marker, the records of a transaction get another outcome, or none. A
+     * coordinator's log has no model, and is read only where it leads (X-LOST-COORDINATOR). */
+    bool is_loaded = replica->stale_below > 0 && view->state->role == PARTITION_ROLE_LEADER;
+    if (p->model == NULL ? is_loaded : is_stale && misses_marker(world, p, end)) {
+        check_give_up(world->checks, p, CHECK_LOST, "X-STALE-COPY");
     }
 }
 

@@ -135,6 +135,7 @@ static void on_topic(void *arg, const struct metadata_topic *before,
     for (int32_t i = 0; after == NULL && i < before->partition_count; i++) {
         struct check_partition *p = check_partition_find(c->checks, before->id, i);
         p->standing = CHECK_ABANDONED;
+        p->is_deleted = true;
         p->deleted_us = (c->timestamp_ms - SIM_WALL_MS) * SIM_MS;
     }
 }

@@ -111,7 +111,8 @@ struct check_partition {
     int64_t delete_retention_ms;
     struct check_model *model;             /* of a compacted one that is not internal */
     struct check_share_state *share_state; /* of a share coordinator's log */
-    int64_t deleted_us;                    /* its topic: not before this time */
+    bool is_deleted;
+    int64_t deleted_us; /* its topic: not before this time */
     struct check_tiering tiering;
     struct metadata_pointer pointer; /* version 0: there is none */
     struct check_log copied;         /* the batches of the remote part, as they were first copied */

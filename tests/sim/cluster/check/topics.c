@@ -185,3 +185,8 @@ bool sim_check_is_lost(const struct check_partition *p)
 {
     return p->standing != CHECK_KEPT;
 }
+
+bool sim_check_is_deleted(const struct check_partition *p)
+{
+    return p->is_deleted;
+}
