@@ -14,6 +14,7 @@ struct check {
     struct queue_event *terms; /* the last QUEUE_ALIVE of each, sorted by term */
     size_t term_count;
     /* Of the partition: */
+    const struct queue_event *lost; /* its lost fetches, in the order of their sending */
     int64_t lost_fetches;
     int64_t first_lost_us;          /* when the first of those was sent */
     bool has_begun;                 /* an offset up to this one was delivered */
@@ -192,10 +193,14 @@ static void check_record(const struct check *c, const struct queue_event *delive
     }
 }
 
-/* G-SHARE-COUNT. */
+/* G-SHARE-COUNT. A lost fetch counts if it was sent before the response (X-SHARE-UNSEEN). */
 static void check_count(const struct check *c, const struct queue_event *delivery)
 {
-    int64_t possible = c->lost_fetches;
+    int64_t possible = 0;
+    while (possible < min_i64(c->lost_fetches, delivery->count) &&
+           c->lost[possible].sent_us <= delivery->answered_us) {
+        possible++;
+    }
     EACH_EVENT(e, c)
     {
         possible += e->kind == QUEUE_DELIVERED && e->sent_us < delivery->answered_us;
@@ -418,6 +423,7 @@ void queue_history_check(struct queue_history *history, const struct queue_rules
     while (e < end) {
         int64_t key = e->key;
         c.has_begun = false;
+        c.lost = e;
         c.first_lost_us = INT64_MAX;
         for (c.lost_fetches = 0; e < end && e->key == key && e->kind == QUEUE_LOST_FETCH; e++) {
             c.lost_fetches++;

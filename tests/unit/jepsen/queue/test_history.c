@@ -109,6 +109,9 @@ static const struct example {
     /* Counts. */
     {"wrong-count", PLAIN, {RECORD, GETS(2, 0, A), ACK(ACCEPTED, 5, A)}},
     {"", PLAIN, {RECORD, LOST, GETS(2, 0, A), ACK(ACCEPTED, 5, A)}},
+    {"wrong-count",
+     PLAIN,
+     {RECORD, {.kind = QUEUE_LOST_FETCH, .sent_us = US(2)}, GETS(2, 0, A), ACK(ACCEPTED, 5, A)}},
     {"past-limit", PLAIN, {RECORD, LOST, LOST, LOST, GETS(4, 0, A)}},
     {"count-forgotten",
      PLAIN,
