@@ -85,8 +85,9 @@ FEATURES = {
     "bulk": Feature("more large records than the disks can write", frozenset({"retention"}),
                     lambda rng: "--large-one-in 4", needs=("large", "batches", "slow-disks")),
     "tiered": Feature(
-        "the topics are tiered to a directory, and stay on the disks for 3 s", RECORDS,
-        lambda rng: "--topic remote.storage.enable=true --topic local.retention.ms=3000",
+        "the topics are tiered to a directory; every second one stays on the disks for only 3 s",
+        RECORDS,  # the others leave replicas to compare in the end
+        lambda rng: "--topic remote.storage.enable=true --even-topic local.retention.ms=3000",
         {"remote.log.storage.system.enable": "true", "craft.remote.directory": link_of("{id}"),
          "craft.remote.max.lag.ms": "5000", "craft.remote.sweep.interval.ms": "3000",
          "craft.remote.timeout.ms": "5000", "remote.log.manager.task.interval.ms": "500",

@@ -173,7 +173,7 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
     settings = dict(WORKLOADS[workload].settings)
     if "rot" in arguments.nemesis:
         settings |= rot.SETTINGS
-        flags += ["--expect-damage"] * ("java" not in arguments.features)  # Java's never skips it
+        flags += ["--expect-damage"] * ("java" not in arguments.features)  # Java's always does
     for name in arguments.features:
         settings |= FEATURES[name].settings
     settings |= dict(pair.split("=", 1) for pair in arguments.set)

@@ -63,8 +63,7 @@ MISTAKES = {
     "cluster_plants/16-goes-on-after-a-failed-sync": "failed-syncs",
     "cluster_plants/45-retention-by-time-of-the-first-record":
         "--workload retention --nemesis term --rate 200",
-    "cluster_plants/56-tombstones-go-at-once":
-        "--workload compact --nemesis= --rate 200 --time-limit 60",
+    "cluster_plants/56-tombstones-go-at-once": "controller-clock",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",
     "cluster_plants/68-init-does-not-fence": "--workload txn --nemesis term --with zombies",
@@ -90,6 +89,10 @@ MISTAKES = {
     "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
     "jepsen/06-transactions-never-time-out": "abandoned-transactions",
     "jepsen/07-copies-stop-after-a-failure": "--workload append --nemesis store --rate 100",
+    "jepsen/08-intact-replica-sends-damage":
+        "--workload append --nemesis rot --rate 100 --time-limit 20",
+    "jepsen/09-follower-changes-a-timestamp":
+        "--workload append --nemesis= --with tiered --rate 100 --time-limit 20",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {

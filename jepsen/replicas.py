@@ -18,14 +18,14 @@ def absent(brokers: list[Node], assigned: dict[str, list[int]]) -> list[str]:
 
 
 def check_logs(verdict: Verdict, brokers: list[Node], directory: str,
-               assigned: dict[str, list[int]] | None, removal_flags: list[str],
+               assigned: dict[str, list[int]] | None, flags: list[str],
                has_copies: bool) -> None:
     """Below the high watermark all replicas of a partition have the same records (G-OFFSET).
     assigned: the brokers of each partition, if all were in sync when they stopped.
     has_copies: the test has written records to several replicas, so some must be compared."""
     report = os.path.join(directory, "replicas.json")
     run = subprocess.run([judge.CHECKER, "replicas", "--json", report,
-                          *removal_flags, *([] if assigned is None else ["--in-sync"]),
+                          *flags, *([] if assigned is None else ["--in-sync"]),
                           *(root for node in brokers for root in node.log_dirs)],
                          capture_output=True, text=True)
     if run.returncode not in (VALID, INVALID):
@@ -37,9 +37,10 @@ def check_logs(verdict: Verdict, brokers: list[Node], directory: str,
     missing = absent(brokers, assigned or {})
     is_empty = has_copies and not counts["offsets"]
     status = INVALID if missing else run.returncode or (UNKNOWN if is_empty else VALID)
-    verdict.add("replicas", status, "; ".join(missing[:10]) or
-                f"{summary(found)} in {counts['offsets']} offsets of {counts['replicas']} replicas",
-                found)
+    text = f"{summary(found)} in {counts['offsets']} offsets of {counts['replicas']} replicas"
+    if "known" in counts:
+        text += f"; {counts['known']} local records were compared with the history"
+    verdict.add("replicas", status, "; ".join(missing[:10]) or text, found)
 
 
 class Metadata:

@@ -244,11 +244,12 @@ class Trial:
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
         # Tiered logs are not compacted locally, and each may begin anywhere in what is copied
-        # (G-TIER-LOCAL). That the store has the rest is shown by the last reads.
-        removal = ["--retention-ms", "0"] if "tiered" in self.options.features else \
-            self.workload.removal_flags()
+        # (G-TIER-LOCAL). That the store has the rest is shown by the last reads. Those may
+        # have come from the store, so the local records are also compared with the history.
+        flags = ["--retention-ms", "0", "--history", self.path("history.edn")] \
+            if "tiered" in self.options.features else self.workload.removal_flags()
         brokers = [node for node in members if node.is_broker]
-        replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned, removal,
+        replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned, flags,
                             self.options.load.workload in RECORDS and len(brokers) > 1)
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
@@ -262,10 +263,14 @@ class Trial:
     def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
         options = self.options
         self.check_nodes(nemesis)
-        self.check_disks()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
-        counts = judge.check_history(self.verdict, self.workload, history, nemesis.past)
+        self.check_disks()
+        for name, brokers in (self.assigned or {}).items():
+            watcher.note_replicas(name, brokers)
+        counts = judge.check_history(self.verdict, self.workload, history,
+                                     judge.clock_flags(nemesis.past, self.driver, watcher.holders))
+        judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         judge.check_probes(self.verdict, history)
         judge.check_faults(self.verdict, [family.name for family in self.families],
                            nemesis.struck())

@@ -7,11 +7,11 @@ import subprocess
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from drivers.driver import Death, Node
+from drivers.driver import Death, Driver, Node
 from nemesis import MILD, preload
 from nemesis.fault import Fault
 from paths import PROGRAMS
-from workloads import Workload
+from workloads import Workload, key_of
 
 CHECKER = os.path.join(PROGRAMS, "jepsen-check")
 VALID, INVALID, UNKNOWN = 0, 1, 2  # exit statuses, the checker's and ours
@@ -20,6 +20,8 @@ PROBE = re.compile(r':type :(ok|fail),? :f :probe,? :value \[:([\w-]+) "([^"]*)"
 PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} took no commit",
                   "transactional-id": "transactional id {} took no transaction",
                   "fenced": "a fenced producer of {} was told that it had committed"}
+DAMAGED = re.compile(r":damaged \[(\d+) (-?\d+|nil) (-?\d+)\].* :time (\d+)")
+IN_FLIGHT_S = 5  # for a response; the clients give up a request sooner
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
 # Injected delay on a main loop: in one iteration, and as a share of the test's time.
 STALL_MAX_MS = 1000
@@ -85,17 +87,24 @@ def summary(found: Any) -> str:
     return found.get("unknown") or ", ".join(kinds) or "no anomaly"
 
 
-def clock_flags(faults: list[Fault]) -> list[str]:
-    """Tells jepsen-check when a clock was wrong: a node removes records by its own."""
-    return [f"--clock={math.floor(fault.from_s * 1000)},{math.ceil(fault.to_s * 1000)},"
-            f"{fault.value['offset_ms']}" for fault in faults if fault.family == "clock"]
+def clock_flags(faults: list[Fault], driver: Driver, holders: dict[str, set[int]]) -> list[str]:
+    """Tells jepsen-check when a broker with a replica of a partition had a wrong clock: each
+    removes records by its own. holders: by partition, the brokers that had one at some time."""
+    flags = []
+    for fault in (fault for fault in faults if fault.family == "clock"):
+        wrong = {other.id for node in driver.nodes if node.name in fault.value["nodes"]
+                 for other in driver.sharing_clock(node)}
+        flags += [f"--clock={key_of(name)},{math.floor(fault.from_s * 1000)},"
+                  f"{math.ceil(fault.to_s * 1000)},{fault.value['offset_ms']}"
+                  for name, ids in holders.items() if ids & wrong and key_of(name) is not None]
+    return flags
 
 
 def check_history(verdict: Verdict, workload: Workload, history: str,
-                  faults: list[Fault]) -> dict[str, int]:
-    """Runs the checkers of a workload; returns what they counted."""
+                  clocks: list[str]) -> dict[str, int]:
+    """Runs the checkers of a workload; returns what they counted. clocks: of clock_flags()."""
     counts: dict[str, int] = {}
-    flags = [*workload.removal_flags(), *clock_flags(faults)]
+    flags = [*workload.removal_flags(), *clocks]
     for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
         run = subprocess.run([CHECKER, *words.split(), *flags, "--json", path, history],
@@ -128,6 +137,24 @@ def check_probes(verdict: Verdict, history: str) -> None:
     if passed or wrong:
         verdict.add("probes", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
                     "passed: " + ", ".join(f"{count} {what}" for what, count in passed.items()))
+
+
+def check_damage(verdict: Verdict, history: str, faults: list[Fault], nodes: list[Node]) -> None:
+    """A batch fails its CRC only from a replica in which `rot` has flipped a bit, and only until
+    the repair (X-DAMAGE). A client knows an interval in which the response arrived."""
+    names = {str(node.id): node.name for node in nodes}
+    with open(history, encoding="utf-8") as file:
+        seen = [found.groups() for line in file if (found := DAMAGED.search(line))]
+    rotten = [fault for fault in faults if fault.family == "rot" and "log" in fault.value]
+    wrong = [f"{names.get(broker, 'a broker')} sent a damaged batch of key {key} "
+             f"by {int(time_ns) / 1e9:.1f} s" for key, broker, since_ns, time_ns in seen
+             if not any(key_of(fault.value["log"]) == int(key) and
+                        (broker == "nil" or names.get(broker) in fault.value["nodes"]) and
+                        fault.from_s <= int(time_ns) / 1e9 and
+                        int(since_ns) / 1e9 <= fault.to_s + IN_FLIGHT_S for fault in rotten)]
+    if seen or rotten:
+        verdict.add("damage", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
+                    f"{len(seen)} batches failed their CRC, none from an intact replica")
 
 
 def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:

@@ -30,6 +30,7 @@ class Watcher:
         self.now: dict[str, Leader] = {}  # "TOPIC-PARTITION", or CONTROLLER
         self.topic_ids: dict[str, str] = {}
         self.past: dict[str, list[Leader]] = {}
+        self.holders: dict[str, set[int]] = {}  # the brokers that had a replica at some time
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 
@@ -67,6 +68,10 @@ class Watcher:
                     self.topic_ids[name] = topic["topicId"]
                     self.now.pop(name, None)
                 self.note(name, row["leader"], row["leaderEpoch"], row["isr"])
+                self.note_replicas(name, row["replicas"])
+
+    def note_replicas(self, name: str, brokers: list[int]) -> None:
+        self.holders.setdefault(name, set()).update(brokers)
 
     def look_at_quorum(self, controller: Node) -> None:
         quorum = self.driver.quorum(controller)

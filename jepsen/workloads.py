@@ -1,4 +1,5 @@
 """The workloads: what jepsen-client is told for each, and how its history is checked."""
+import re
 from dataclasses import dataclass, field
 
 RETENTION_MS = 15000
@@ -10,6 +11,12 @@ RETAINED_SENDS = (("retained", "retained --no-transactions"),)
 # librdkafka retries after NOT_LEADER_OR_FOLLOWER even with retries=0, and a record may then be
 # stored twice (X-WEAK-ACKS). Jepsen's rules take that for skips and reorderings.
 NOT_IDEMPOTENT = (("retained", "retained --no-transactions --no-idempotent"),)
+
+
+def key_of(partition: str) -> int | None:
+    """The key in histories of "TOPIC-PARTITION"; None: it is no partition of the workload."""
+    found = re.fullmatch(r"t(\d+)-([01])", partition)
+    return 2 * int(found[1]) + int(found[2]) if found else None
 
 
 @dataclass(frozen=True)

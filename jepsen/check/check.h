@@ -4,8 +4,10 @@
 
 #include "jepsen/check/report.h"
 
-/* Between these times of the history a node's clock was off by so much. */
+/* Between these times of the history a broker with a replica of the key had a clock that was off by
+ * so much. */
 struct wrong_clock {
+    int64_t key;
     int64_t from_ms;
     int64_t to_ms;
     int64_t offset_ms;
@@ -16,6 +18,7 @@ struct check_options {
     const char *const *paths; /* ends with NULL */
     const char *output;       /* -o */
     const char *json_path;    /* --json */
+    const char *history;      /* --history */
     bool ww_deps;
     bool no_transactions; /* a send with an offset is acknowledged, however its operation ended */
     bool no_idempotent;   /* a record may be stored twice (X-WEAK-ACKS) */

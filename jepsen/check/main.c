@@ -36,6 +36,7 @@ enum {
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_IDEMPOTENT,
     OPTION_IN_SYNC,
+    OPTION_HISTORY,
     OPTION_RETENTION,
     OPTION_DELETE_RETENTION,
     OPTION_CLOCK,
@@ -52,6 +53,7 @@ static const struct option long_options[] = {
     {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
     {"no-idempotent", no_argument, NULL, OPTION_NO_IDEMPOTENT},
     {"in-sync", no_argument, NULL, OPTION_IN_SYNC},
+    {"history", required_argument, NULL, OPTION_HISTORY},
     {"retention-ms", required_argument, NULL, OPTION_RETENTION},
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
     {"clock", required_argument, NULL, OPTION_CLOCK},
@@ -73,13 +75,14 @@ static void usage(FILE *out)
           "  --ww-deps           kafka: what was written first comes first, for cycles, too\n"
           "  --compacted TOPIC   replicas: it is compacted, and so not the same everywhere\n"
           "  --in-sync           replicas: all were in sync, so each has all that is committed\n"
+          "  --history FILE      replicas: each has what was acknowledged or read at its offsets\n"
           "  --no-transactions   retained: each send of an operation has its own outcome\n"
           "  --no-idempotent     retained: a record may be stored twice\n"
           "  --retention-ms N    retained, replicas: the clients' topics have this retention.ms\n"
           "  --delete-retention-ms N\n"
           "                      likewise: they are compacted, with this delete.retention.ms\n"
-          "  --clock FROM,TO,OFFSET\n"
-          "                      retained: in this time a node's clock was off; all in ms\n"
+          "  --clock KEY,FROM,TO,OFFSET\n"
+          "                      retained: then a replica of the key had a wrong clock; in ms\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -105,19 +108,19 @@ static int64_t number_of(const char *text)
 
 static void add_clock(struct check_options *options, const char *text)
 {
-    int64_t numbers[3];
+    int64_t numbers[4];
     const char *at = text;
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
         char *end;
         numbers[i] = strtoll(at, &end, 10);
         if (end == at || *end != (i + 1 < ARRAY_LEN(numbers) ? ',' : 0)) {
-            refuse("--clock takes FROM,TO,OFFSET, not ", text);
+            refuse("--clock takes KEY,FROM,TO,OFFSET, not ", text);
         }
         at = end + 1;
     }
     options->clocks = array_room(options->clocks, options->clock_count, sizeof *options->clocks);
     options->clocks[options->clock_count++] =
-        (struct wrong_clock){numbers[0], numbers[1], numbers[2]};
+        (struct wrong_clock){numbers[0], numbers[1], numbers[2], numbers[3]};
 }
 
 static void take_option(struct check_options *options, int option)
@@ -149,6 +152,9 @@ static void take_option(struct check_options *options, int option)
         break;
     case OPTION_IN_SYNC:
         options->in_sync = true;
+        break;
+    case OPTION_HISTORY:
+        options->history = optarg;
         break;
     case OPTION_RETENTION:
         options->deletes = true;

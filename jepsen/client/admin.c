@@ -31,9 +31,11 @@ struct outcome admin_create_topic(rd_kafka_t *client, const struct new_topic *to
     if (topic->setting != NULL) {
         rd_kafka_NewTopic_set_config(new_topic, topic->setting, topic->value);
     }
-    for (int i = 0; topic->settings != NULL && i < topic->settings->count; i++) {
-        rd_kafka_NewTopic_set_config(new_topic, topic->settings->at[i].name,
-                                     topic->settings->at[i].value);
+    for (size_t at = 0; at < ARRAY_LEN(topic->settings); at++) {
+        const struct pairs *pairs = topic->settings[at];
+        for (int i = 0; pairs != NULL && i < pairs->count; i++) {
+            rd_kafka_NewTopic_set_config(new_topic, pairs->at[i].name, pairs->at[i].value);
+        }
     }
     struct request request = request_init(client, RD_KAFKA_ADMIN_OP_CREATETOPICS);
     rd_kafka_CreateTopics(client, &new_topic, 1, request.options, request.queue);
@@ -57,8 +59,10 @@ static bool is_there(const struct outcome *creation)
 static struct new_topic topic_of(const struct options *options, int key, char name[TOPIC_NAME_MAX])
 {
     key_topic(key, name);
-    return (struct new_topic){
-        .name = name, .partitions = PARTITIONS_PER_TOPIC, .settings = &options->topic};
+    bool is_even = key / PARTITIONS_PER_TOPIC % 2 == 0;
+    return (struct new_topic){.name = name,
+                              .partitions = PARTITIONS_PER_TOPIC,
+                              .settings = {&options->topic, is_even ? &options->even_topic : NULL}};
 }
 
 bool admin_create_key(rd_kafka_t *client, const struct options *options, int key)

@@ -12,7 +12,7 @@ struct new_topic {
     int partitions;
     const char *setting; /* or NULL */
     const char *value;
-    const struct pairs *settings; /* more of them, or NULL */
+    const struct pairs *settings[2]; /* more of them; each may be NULL */
 };
 
 /* Of all topics that are created. Call it before any thread starts. */

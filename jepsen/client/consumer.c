@@ -27,6 +27,9 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err,
     struct consumer *consumer = opaque;
     consumer->moved = consumer->moved || consumer->count > 0;
     bool gained = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (consumer->subscription == (gained ? SUBSCRIPTION_AWAITS_JOIN : SUBSCRIPTION_CHANGED)) {
+        consumer->subscription = gained ? SUBSCRIPTION_APPLIED : SUBSCRIPTION_AWAITS_JOIN;
+    }
     buf_printf(&consumer->rebalances, "{:type :%s :keys [", gained ? "assigned" : "revoked");
     for (int i = 0; i < partitions->cnt; i++) {
         const rd_kafka_topic_partition_t *partition = &partitions->elems[i];
@@ -42,7 +45,8 @@ void consumer_open(struct consumer *consumer, const struct options *options, con
 {
     *consumer = (struct consumer){.options = options,
                                   .next = mem_alloc(KEYS_MAX * sizeof *consumer->next),
-                                  .parts = mem_zalloc(KEYS_MAX, sizeof *consumer->parts)};
+                                  .parts = mem_zalloc(KEYS_MAX, sizeof *consumer->parts),
+                                  .drained_ns = clock_ns()};
     for (int i = 0; i < KEYS_MAX; i++) {
         consumer->next[i] = -1;
     }
@@ -82,6 +86,12 @@ void consumer_crash(struct consumer *consumer)
         stop(consumer, key);
     }
     rd_kafka_queue_destroy(consumer->queue);
+    /* librdkafka 2.0.2 may apply a postponed subscription while the group terminates, and then
+     * fails an assertion in rd_kafka_cgrp_destroy_final(). Unsubscribing cancels it. A member with
+     * partitions would leave only after the callback that revokes them, which is never called. */
+    if (consumer->subscription != SUBSCRIPTION_APPLIED) {
+        rd_kafka_unsubscribe(consumer->rk);
+    }
     rd_kafka_destroy_flags(consumer->rk, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
     mem_free(consumer->parts);
     mem_free(consumer->next);
@@ -143,6 +153,7 @@ bool consumer_subscribe(struct consumer *consumer, const int *keys, int count)
     }
     rd_kafka_resp_err_t err = rd_kafka_subscribe(consumer->rk, list);
     rd_kafka_topic_partition_list_destroy(list);
+    consumer->subscription = consumer->grouped ? SUBSCRIPTION_CHANGED : SUBSCRIPTION_APPLIED;
     consumer->grouped = err == RD_KAFKA_RESP_ERR_NO_ERROR;
     consumer->assigned = consumer->grouped;
     return consumer->grouped;
@@ -191,6 +202,12 @@ static void take(struct consumer *consumer, const rd_kafka_message_t *message)
     if (key < 0 || !is_record(message)) {
         return;
     }
+    if (message->err == RD_KAFKA_RESP_ERR__BAD_MSG && consumer->options->expect_damage) {
+        consumer->is_damaged = true;
+        consumer->damage =
+            (struct damage){key, rd_kafka_message_broker_id(message), consumer->drained_ns};
+        return;
+    }
     if (consumer->count == consumer->capacity) {
         consumer->capacity = max_size(64, 2 * consumer->capacity);
         consumer->records =
@@ -208,21 +225,20 @@ bool consumer_poll(struct consumer *consumer, int timeout_ms, size_t max)
     }
     char why[256];
     size_t end = consumer->count + max;
-    for (int wait_ms = timeout_ms; consumer->count < end; wait_ms = 0) {
+    for (int wait_ms = timeout_ms; consumer->count < end && !consumer->is_damaged; wait_ms = 0) {
+        int64_t began_ns = clock_ns();
         rd_kafka_message_t *message = consumer->grouped
                                           ? rd_kafka_consumer_poll(consumer->rk, wait_ms)
                                           : rd_kafka_consume_queue(consumer->queue, wait_ms);
         if (message == NULL) {
+            consumer->drained_ns = began_ns;
             break;
-        }
-        if (message->err == RD_KAFKA_RESP_ERR__BAD_MSG && consumer->options->expect_damage) {
-            rd_kafka_message_destroy(message);
-            return false; /* X-DAMAGE; librdkafka would skip the batch */
         }
         take(consumer, message);
         rd_kafka_message_destroy(message);
     }
-    return rd_kafka_fatal_error(consumer->rk, why, sizeof why) == RD_KAFKA_RESP_ERR_NO_ERROR;
+    return !consumer->is_damaged &&
+           rd_kafka_fatal_error(consumer->rk, why, sizeof why) == RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
 bool consumer_rewind(struct consumer *consumer)

@@ -7,6 +7,7 @@
 #define JEPSEN_CLIENT_CONSUMER_H
 
 #include "base/buf.h"
+#include "jepsen/client/history.h"
 #include "jepsen/client/kafka.h"
 #include "jepsen/client/keys.h"
 
@@ -15,6 +16,10 @@ struct record {
     int64_t offset;
     int64_t value;
 };
+
+/* librdkafka postpones a change of the subscription that comes during a rebalance. It has surely
+ * applied it once partitions were revoked and then assigned again. */
+enum subscription { SUBSCRIPTION_APPLIED, SUBSCRIPTION_CHANGED, SUBSCRIPTION_AWAITS_JOIN };
 
 struct consumer {
     rd_kafka_t *rk;
@@ -29,6 +34,10 @@ struct consumer {
     size_t capacity;
     bool moved;            /* the group took or gave partitions after the first of them */
     struct buf rebalances; /* EDN of what the group did since then */
+    int64_t drained_ns;    /* when it last had polled all that librdkafka had received */
+    bool is_damaged;       /* it must be replaced: librdkafka skips a batch that fails its CRC */
+    struct damage damage;
+    enum subscription subscription;
 };
 
 /* `consumer` must stay where it is. `instance`: of a static member, or NULL. */

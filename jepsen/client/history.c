@@ -26,6 +26,12 @@ bool history_open(struct history *history, const char *path, int64_t start_ns)
     return history->fd >= 0;
 }
 
+void history_put_damage(const struct history *history, struct buf *out, const struct damage *damage)
+{
+    buf_printf(out, " :damaged [%d %d %lld]", damage->key, damage->broker,
+               (long long)(damage->since_ns - history->start_ns));
+}
+
 static const char *const type_names[] = {"invoke", "ok", "fail", "info"};
 
 void history_write(struct history *history, struct buf *scratch, const struct event *event)

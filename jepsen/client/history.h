@@ -27,6 +27,17 @@ struct event {
     struct slice more;
 };
 
+/* A broker sent a batch that fails its CRC. The harness decides whether X-DAMAGE allows that. */
+struct damage {
+    int key;
+    int32_t broker;
+    int64_t since_ns; /* of clock_ns(): the response arrived after this */
+};
+
+/* Appends the field " :damaged [KEY BROKER SINCE]", with SINCE in the history's time. */
+void history_put_damage(const struct history *history, struct buf *out,
+                        const struct damage *damage);
+
 /* False, with a message, if the file cannot be written. */
 bool history_open(struct history *history, const char *path, int64_t start_ns);
 

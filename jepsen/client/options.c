@@ -25,14 +25,16 @@ static const char usage[] =
     "  --static-members        consumers have a group.instance.id\n"
     "  --keyed                 records have keys, and one in three is a tombstone\n"
     "  --from-start            consumers begin at the log start, however long the log is\n"
-    "  --expect-damage         a batch that fails its CRC ends the consumer, and is no anomaly\n"
+    "  --expect-damage         a batch that fails its CRC ends the consumer and is written as "
+    ":damaged\n"
     "  --burst N               an operation has up to N records in flight; at most 16 (1)\n"
     "  --record-bytes N        values are padded, the large ones to up to N bytes (0)\n"
     "  --large-one-in N        how many of them are large (100)\n"
     "  --abort-one-in N        how many transactions are aborted on purpose (10)\n"
-    "  --producer NAME=VALUE   a setting of librdkafka; may be repeated, as may the next two\n"
+    "  --producer NAME=VALUE   a setting of librdkafka; may be repeated, as may the next three\n"
     "  --consumer NAME=VALUE\n"
     "  --topic NAME=VALUE      a setting of the topics that records are sent to\n"
+    "  --even-topic NAME=VALUE likewise, of t0, t2, t4, ... only\n"
     "  --concurrency N         processes, each with clients of its own (5)\n"
     "  --first-process K       their numbers are K, K+1, ... (0)\n"
     "  --process-step M        who gets new clients goes on as its number + M (K + N)\n"
@@ -78,6 +80,7 @@ static const struct rule rules[] = {
     {"producer", PAIR, AT(producer), 0},
     {"consumer", PAIR, AT(consumer), 0},
     {"topic", PAIR, AT(topic), 0},
+    {"even-topic", PAIR, AT(even_topic), 0},
     {"burst", NUMBER, AT(burst), 1},
     {"record-bytes", NUMBER, AT(record_bytes), 0},
     {"large-one-in", NUMBER, AT(large_one_in), 1},

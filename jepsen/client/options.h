@@ -33,6 +33,7 @@ struct options {
     struct pairs producer;
     struct pairs consumer;
     struct pairs topic;
+    struct pairs even_topic;
     int64_t burst;
     int64_t record_bytes;
     int64_t large_one_in;

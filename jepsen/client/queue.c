@@ -79,6 +79,14 @@ void queue_close(struct process *process)
     process->clients = NULL;
 }
 
+void queue_put_damage(struct process *process)
+{
+    const struct queue *queue = process->clients;
+    if (queue->consumer.is_damaged) {
+        history_put_damage(&process->program->history, &process->more, &queue->consumer.damage);
+    }
+}
+
 /* Commits what was read, for the group. */
 static struct outcome commit_offsets(struct consumer *consumer)
 {

@@ -47,6 +47,9 @@ void queue_put(struct buf *out, const struct queue *queue);
 /* " :rebalance-log […]" if there was any rebalance. */
 void queue_put_rebalances(struct buf *out, const struct queue *queue);
 
+/* Adds the consumer's damaged batch, if it has met one, to the next line of the history. */
+void queue_put_damage(struct process *process);
+
 void queue_open(struct process *process);
 void queue_close(struct process *process);
 bool queue_prepare(struct program *program);

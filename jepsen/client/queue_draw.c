@@ -189,6 +189,7 @@ bool queue_operate(struct process *process)
         process->workload->transactions ? queue_run_transaction(process, &end) : queue_run(process);
     queue_put(&process->value, queue);
     queue_put_rebalances(&process->more, queue);
+    queue_put_damage(process);
     if (outcome.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         error_put(&process->more, outcome.err, outcome.text);
     }
@@ -202,5 +203,5 @@ bool queue_operate(struct process *process)
     }
     char why[256];
     end = end || rd_kafka_fatal_error(queue->producer, why, sizeof why) != 0;
-    return outcome.type != OP_INFO && !end;
+    return outcome.type != OP_INFO && !end && !queue->consumer.is_damaged;
 }

@@ -102,6 +102,7 @@ static bool poll_all(struct process *process, const int *keys, const int64_t *ta
         step->done = true;
         step->end = queue->consumer.count;
         queue_put(&process->value, queue);
+        queue_put_damage(process);
         process_write(process, alive ? OP_OK : OP_INFO, "poll");
     }
     return missing(&queue->consumer, keys, targets, count) == 0;

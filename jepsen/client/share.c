@@ -88,6 +88,19 @@ static void emit(void *arg, const struct queue_event *event)
     write_line(share, event->member, types[event->outcome], queue_kind_name(event->kind));
 }
 
+static void damaged(void *arg, const struct queue_event *fetch)
+{
+    struct share *share = arg;
+    struct history *history = &share->program->history;
+    struct damage damage = {(int)fetch->key, (int32_t)fetch->broker,
+                            history->start_ns + fetch->sent_us * 1000};
+    struct buf more = {0};
+    history_put_damage(history, &more, &damage);
+    history_write(history, &share->line,
+                  &(struct event){fetch->member, OP_INFO, "fetch", SLICE_NULL, buf_slice(&more)});
+    buf_fini(&more);
+}
+
 /* With `settings` it only sets those. */
 static struct queue_consumer *new_consumer(struct share *share, const char *const *settings)
 {
@@ -111,6 +124,7 @@ static struct queue_consumer *new_consumer(struct share *share, const char *cons
         .now_us = now_us,
         .value_of = value_of,
         .emit = emit,
+        .damaged = damaged,
     });
 }
 

@@ -17,7 +17,7 @@ static struct new_topic topic_of(struct named *named, int key, int64_t value)
 {
     name_format(named->name, "r%d", key);
     snprintf(named->value, sizeof named->value, "%" PRId64, value);
-    return (struct new_topic){named->name, 1, SETTING, named->value, NULL};
+    return (struct new_topic){named->name, 1, SETTING, named->value, {NULL}};
 }
 
 struct outcome topic_create(struct registers *registers, int key, int64_t value)

@@ -66,9 +66,14 @@ class Node:
     @property
     def is_starting(self) -> bool:
         """X-STARTING ends when it serves."""
+        return time.monotonic() < self.started_s + STARTING_S and not self.has_served
+
+    @property
+    def has_served(self) -> bool:
+        """Since its last start."""
         with open(self.log, "rb") as log:
             log.seek(self.logged_before)
-            return time.monotonic() < self.started_s + STARTING_S and READY not in log.read()
+            return READY in log.read()
 
     @property
     def data(self) -> str:
@@ -91,6 +96,7 @@ class Death:
     node: str
     status: int | None  # negative: the signal; None: it did not stop, and was killed
     stopping: bool = False  # it had been sent SIGTERM or SIGKILL
+    had_served: bool = True  # else it was still starting
 
     def __str__(self) -> str:
         if self.status is None:
@@ -149,6 +155,10 @@ class Driver(ABC):
     def clean_statuses(self, node: Node) -> set[int]:
         """Of an orderly stop. A JVM reports the signal after it has run its shutdown hooks."""
         return {0} if self.is_craft(node) else {0, 128 + signal.SIGTERM}
+
+    def sharing_clock(self, node: Node) -> list[Node]:
+        """The nodes whose clock is wrong when a fault sets this one's."""
+        return [node]
 
     def provision(self) -> None:
         """Called once the cluster serves, before clients start."""
@@ -259,7 +269,7 @@ class Driver(ABC):
                 process.wait()
             with self.lock:
                 if status not in expected:
-                    self.deaths.append(Death(node.name, status, stopping=True))
+                    self.deaths.append(Death(node.name, status, True, node.has_served))
                 if node.process is process:
                     node.process, node.ending = None, False
 
@@ -276,7 +286,7 @@ class Driver(ABC):
             found, self.deaths = self.deaths, []
             for node in self.nodes:
                 if node.process and not node.ending and node.process.poll() is not None:
-                    found.append(Death(node.name, node.process.returncode))
+                    found.append(Death(node.name, node.process.returncode, False, node.has_served))
                     node.process = None
         return found
 

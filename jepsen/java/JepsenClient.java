@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -87,8 +88,12 @@ public final class JepsenClient {
 
     private void create(int key) throws ExecutionException, InterruptedException {
         NewTopic topic = new NewTopic(partition(key).topic(), 2, (short) 3);
+        var settings = new HashMap<>(options.pairs("topic"));
+        if (key / 2 % 2 == 0) {
+            settings.putAll(options.pairs("even-topic"));
+        }
         try {
-            admin.createTopics(Set.of(topic.configs(options.pairs("topic")))).all().get();
+            admin.createTopics(Set.of(topic.configs(settings))).all().get();
         } catch (ExecutionException e) {
             if (!(e.getCause() instanceof TopicExistsException)) {
                 throw e;

@@ -17,7 +17,8 @@ final class Options {
 
     private final Map<String, String> given = new HashMap<>();
     private final Map<String, Map<String, String>> pairs =
-        Map.of("producer", new HashMap<>(), "consumer", new HashMap<>(), "topic", new HashMap<>());
+        Map.of("producer", new HashMap<>(), "consumer", new HashMap<>(), "topic", new HashMap<>(),
+            "even-topic", new HashMap<>());
     private final Properties common = new Properties();
 
     Options(String[] arguments) throws IOException {
@@ -63,7 +64,7 @@ final class Options {
         return has(name) ? number(name) : otherwise;
     }
 
-    /** The arguments of --producer, --consumer or --topic. */
+    /** The arguments of --producer, --consumer, --topic or --even-topic. */
     Map<String, String> pairs(String kind) {
         return pairs.get(kind);
     }

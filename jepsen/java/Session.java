@@ -9,15 +9,19 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.SplittableRandom;
 import java.util.concurrent.Future;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -28,6 +32,8 @@ final class Session implements ConsumerRebalanceListener {
     private static final int LARGE_ONE_IN = 100;
     private static final int SMALL_BYTES_MAX = 200;
     private static final int COPIES_MAX = 16;
+    private static final Pattern FAILED_CRC =
+        Pattern.compile("for partition (t\\d+)-(\\d+) at offset \\d+ is invalid");
 
     record Polled(int key, long offset, long value) {}
 
@@ -38,7 +44,10 @@ final class Session implements ConsumerRebalanceListener {
     final Map<TopicPartition, Long> firstOffsets = new HashMap<>();
     final Map<TopicPartition, OffsetAndMetadata> nextOffsets = new HashMap<>();
     final List<String> rebalances = new ArrayList<>();
+    /** The field :damaged of the history, once a batch has failed its CRC. */
+    String damage = "";
     private final Options options;
+    private final long openedNs = System.nanoTime();
 
     Session(JepsenClient program, long thread, String transactionalId) {
         options = program.options;
@@ -117,9 +126,24 @@ final class Session implements ConsumerRebalanceListener {
             new ProducerRecord<>(to.topic(), to.partition(), null, payload(value)));
     }
 
+    /** The client says neither which broker sent a damaged batch nor when. */
+    private ConsumerRecords<byte[], byte[]> pollChecked(long timeoutMs) {
+        try {
+            return consumer.poll(Duration.ofMillis(timeoutMs));
+        } catch (KafkaException e) {
+            Matcher found = FAILED_CRC.matcher(e + " " + e.getCause());
+            if (found.find()) {
+                var from = new TopicPartition(found.group(1), Integer.parseInt(found.group(2)));
+                damage = " :damaged [" + JepsenClient.key(from) + " nil "
+                    + (openedNs - options.number("start-ns")) + "]";
+            }
+            throw e;
+        }
+    }
+
     List<Polled> poll(long timeoutMs) {
         List<Polled> found = new ArrayList<>();
-        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(timeoutMs))) {
+        for (ConsumerRecord<byte[], byte[]> record : pollChecked(timeoutMs)) {
             TopicPartition from = new TopicPartition(record.topic(), record.partition());
             found.add(new Polled(JepsenClient.key(from), record.offset(), value(record.value())));
             firstOffsets.putIfAbsent(from, record.offset());

@@ -83,11 +83,11 @@ final class Worker extends Thread {
             : " :rebalance-log [" + String.join(" ", session.rebalances) + "]";
         session.rebalances.clear();
         more += operation.error == null ? "" : " :error \"" + operation.error + "\"";
-        program.write(number, operation.type, name, operation.value() + more);
+        program.write(number, operation.type, name, operation.value() + more + session.damage);
         if (operation.fenced) {
             probe("fenced", session.transactionalId, !operation.fencedAndCommitted);
         }
-        if (operation.endsSession) {
+        if (operation.endsSession || !session.damage.isEmpty()) {
             session.crash();
             number += options.number("process-step");
             open();

@@ -41,6 +41,7 @@ class Excuse:
     status: int
     value: Value  # of the fault
     until_s: float = math.inf
+    only_starting: bool = False  # not once it has served
 
 
 @dataclass
@@ -74,8 +75,9 @@ class Scene:
 
     def excuse_start(self, value: Value) -> None:
         """Those of the fault's nodes that are starting may fail to (X-STARTING)."""
-        self.excuses += [Excuse(node.name, status, value) for node in self.nodes(value)
-                         if node.is_starting for status in NOT_STARTED]
+        self.excuses += [Excuse(node.name, status, value, only_starting=True)
+                         for node in self.nodes(value) if node.is_starting
+                         for status in NOT_STARTED]
 
     def excuse_no_more(self, value: Value) -> None:
         for excuse in self.excuses:
@@ -83,7 +85,8 @@ class Scene:
                 excuse.until_s = self.history.now_s() + GRACE_S
 
     def is_excused(self, death: Death) -> bool:
-        return any((one.node, one.status) == (death.node, death.status) for one in self.excuses)
+        return any((one.node, one.status) == (death.node, death.status) and
+                   not (one.only_starting and death.had_served) for one in self.excuses)
 
     def miss(self, value: Value) -> None:
         self.missed.append(value)

@@ -133,6 +133,8 @@ def begin(scene: Scene, value: Value) -> None:
 
     def work() -> None:
         if value["what"] == "move":
+            # The watcher may not get to see them before the next move.
+            scene.watcher.note_replicas(f"{value['topic']}-{value['partition']}", value["replicas"])
             scene.driver.move_partition(value["topic"], value["partition"], value["replicas"])
         elif value["what"] == "feature":
             scene.driver.raise_feature(value["level"])

@@ -41,6 +41,9 @@ class Cluster(craft.Cluster):
         directory = os.path.join(place_of(self, node).host.directory, node.name)
         return text.replace(node.disk.path, directory)
 
+    def sharing_clock(self, node: Node) -> list[Node]:
+        return [one for one in self.nodes if place_of(self, one).host is place_of(self, node).host]
+
     def format(self, node: Node, founds: bool) -> None:
         place = place_of(self, node)
         words = [self.moved(node, word) for word in self.format_words(node, founds)]

@@ -156,7 +156,7 @@ def a_rolling_restart_excuses_nobody() -> None:
 
 
 def during_disk_fault(what: str, number: signal.Signals, age_s: float = drivers.STARTING_S,
-                      over_for_s: float = 0, reserve: bytes = b"") -> list[str]:
+                      over_for_s: float = 0, reserve: bytes = b"", logs: bytes = b"") -> list[str]:
     shells = Shells()
     node = shells.up("broker-1", age_s)
     node.disk = SimpleNamespace(path=DIR)  # type: ignore[assignment]
@@ -169,6 +169,8 @@ def during_disk_fault(what: str, number: signal.Signals, age_s: float = drivers.
     shells.scene.excuse_no_more(value)
     shells.now_s += over_for_s
     nemesis.look_for_deaths()
+    with open(node.log, "ab") as log:
+        log.write(logs)
     shells.crash(node, number)
     return findings(nemesis)
 
@@ -184,6 +186,7 @@ def a_failed_disk_excuses_an_exit_and_no_crash() -> None:
     assert during_disk_fault("full", signal.SIGUSR1) == exited
     assert during_disk_fault("full", signal.SIGUSR1, age_s=-60) == []
     assert during_disk_fault("full", signal.SIGUSR1, age_s=-60, reserve=b"left") == exited
+    assert during_disk_fault("full", signal.SIGUSR1, age_s=-60, logs=drivers.READY) == exited
     assert during_disk_fault("full", signal.SIGSEGV, age_s=-60) != []
     assert during_disk_fault("torn-write", signal.SIGKILL) == []
     assert during_disk_fault("torn-write", signal.SIGUSR1) == exited
@@ -278,7 +281,7 @@ def replicas_without_a_committed_record_show_nothing() -> None:
 
 
 @case
-def the_checker_is_told_when_each_clock_was_wrong() -> None:
+def only_the_clock_of_a_replica_excuses_a_removal() -> None:
     """The record is sent at 2 s, and is not in the last reads at 3 s."""
     history = os.path.join(DIR, "history.edn")
     with open(history, "w", encoding="utf-8") as file:
@@ -286,12 +289,35 @@ def the_checker_is_told_when_each_clock_was_wrong() -> None:
                                           (9, "assign", "[0] :seek-to-beginning? true", 3)):
             file.writelines(f"{{:process {process} :type :{kind} :f :{f} :time {time_s}000000000 "
                             f":value {value}}}\n" for kind in ("invoke", "ok"))
-    for family, to_s, status in (("clock", 2.1, judge.VALID), ("clock", 1.9, judge.INVALID),
-                                 ("kill", 2.1, judge.INVALID)):
+    holders = {"t0-0": {1, 2}, "t0-1": {3}, "__consumer_offsets-0": {3}}
+    for family, node, to_s, status in (
+            ("clock", "broker-1", 2.1, judge.VALID), ("clock", "broker-1", 1.9, judge.INVALID),
+            ("clock", "broker-3", 2.1, judge.INVALID), ("kill", "broker-1", 2.1, judge.INVALID),
+            ("clock", "controller-1", 2.1, judge.INVALID)):
         verdict = judge.Verdict()
+        fault = Fault(family, "", {"nodes": [node], "offset_ms": 60000}, 1, to_s)
         judge.check_history(verdict, WORKLOADS["retention"], history,
-                            [Fault(family, "", {"offset_ms": 60000}, 1, to_s)])
+                            judge.clock_flags([fault], Shells(), holders))
         assert verdict.status == status, verdict.text()
+
+
+@case
+def only_the_damaged_replica_may_send_a_damaged_batch() -> None:
+    """X-DAMAGE. Key 3 is damaged on broker 2 from 10 s to 20 s."""
+    def status(key: int, broker: int | str, since_s: int, time_s: int, log: str = "t1-1") -> int:
+        history = os.path.join(DIR, "damaged.edn")
+        with open(history, "w", encoding="utf-8") as file:
+            file.write(f"{{:type :info, :f :poll, :damaged [{key} {broker} {since_s}000000000], "
+                       f':error [:fatal ""], :time {time_s}000000000}}\n')
+        verdict = judge.Verdict()
+        judge.check_damage(verdict, history,
+                           [Fault("rot", "", {"nodes": ["broker-2"], "log": log}, 10, 20)],
+                           Shells().nodes)
+        return verdict.findings[0].status
+    assert status(3, 2, 1, 10) == status(3, 2, 25, 90) == status(3, "nil", 1, 10) == judge.VALID
+    for outside in ((3, 1, 11, 12), (2, 2, 11, 12), (3, 2, 1, 9), (3, 2, 26, 27)):
+        assert status(*outside) == judge.INVALID, outside
+    assert status(2, "nil", 1, 10) == status(3, 2, 11, 12, "__cluster_metadata-0") == judge.INVALID
 
 
 @case

@@ -13,6 +13,15 @@ struct replicas {
     uint32_t first; /* of the directory that is being read */
 };
 
+/* As jepsen-client names them: key k is partition k % 2 of topic t<k / 2>. */
+static int64_t key_of(const struct store_dir_name *name)
+{
+    const char *number = name->topic + 1;
+    size_t digits = name->topic[0] == 't' ? strspn(number, "0123456789") : 0;
+    bool is_of_workload = digits > 0 && digits < 10 && number[digits] == 0;
+    return is_of_workload ? strtoll(number, NULL, 10) * 2 + name->partition : -1;
+}
+
 /* The metadata log has no high watermark here: nodes know of it by a protocol of its own. */
 static void add(void *arg, const char *path, const struct store_dir_name *name)
 {
@@ -21,7 +30,7 @@ static void add(void *arg, const char *path, const struct store_dir_name *name)
         return;
     }
     struct store_error why = {0};
-    struct replica replica = {.dir = mem_strdup(path)};
+    struct replica replica = {.dir = mem_strdup(path), .key = key_of(name)};
     enum err e = store_partition_meta_read(store_fs_posix(), path, &replica.topic_id, &why);
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         fprintf(stderr, "%s: %s\n", path, why.text);
@@ -81,18 +90,11 @@ static bool is_same(const struct replica *a, const struct replica *b)
            memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id) == 0;
 }
 
-/* As jepsen-client names them: t0, t1, … */
-static bool is_of_workload(const char *name, size_t topic)
-{
-    return name[0] == 't' && topic > 1 && strspn(name + 1, "0123456789") == topic - 1;
-}
-
 /* Kafka's own topics are, and those of the command line. */
 static bool is_compacted(const struct check_options *options, const struct replica *replica)
 {
     size_t topic = (size_t)(strrchr(replica->name, '-') - replica->name);
-    if (strncmp(replica->name, "__", 2) == 0 ||
-        (options->compacts && is_of_workload(replica->name, topic))) {
+    if (strncmp(replica->name, "__", 2) == 0 || (options->compacts && replica->key >= 0)) {
         return true;
     }
     for (uint32_t i = 0; i < options->compacted_count; i++) {
@@ -139,6 +141,15 @@ enum verdict check_replicas(const struct check_options *options)
         compared++;
         records += replica->high_watermark;
         compare(&report, options, &replicas.all[first], replica);
+        /* The first may begin later than the others do. */
+        for (uint32_t other = first + 1; other < i && !is_compacted(options, replica); other++) {
+            compare(&report, options, &replicas.all[other], replica);
+        }
+    }
+    if (options->history != NULL) {
+        report_count(&report, "known",
+                     replicas_compare_history(&report, options->history, replicas.all,
+                                              replicas.count, options->compacts));
     }
     report_count(&report, "replicas", replicas.count);
     report_count(&report, "compared", compared);

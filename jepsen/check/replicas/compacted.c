@@ -5,8 +5,6 @@
 #include "jepsen/check/replicas/replica.h"
 #include "jepsen/check/replicas/replicas.h"
 
-#define BATCH_BYTES_MAX (256u << 20)
-
 struct entry {
     struct slice key;
     struct slice value;
@@ -86,8 +84,8 @@ static void read_all(struct content *content, const struct replica *replica, int
     while (replica_log_next(&log)) {
         struct wire_records records;
         struct wire_record record;
-        bool got =
-            wire_records_open(&records, &log.batch, BATCH_BYTES_MAX, &content->arena) == ERR_NONE;
+        bool got = wire_records_open(&records, &log.batch, REPLICA_BATCH_BYTES_MAX,
+                                     &content->arena) == ERR_NONE;
         while (got && wire_record_next(&records, &record, &got) == ERR_NONE && got) {
             if (!wire_batch_has(&log.batch, WIRE_BATCH_CONTROL)) {
                 add(content, &log.batch, &record);

@@ -8,6 +8,8 @@
 #include "store/store.h"
 #include "proto/kafka/batch.h"
 
+#define REPLICA_BATCH_BYTES_MAX (256u << 20) /* decompressed */
+
 struct replica_log {
     const char *dir;
     struct store_names names; /* of the directory, sorted */

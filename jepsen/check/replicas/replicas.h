@@ -7,7 +7,8 @@
 
 struct replica {
     char *dir;
-    char *name; /* "t0-1" */
+    char *name;  /* "t0-1" */
+    int64_t key; /* in histories; -1: it is no partition of the workload */
     struct uuid topic_id;
     int64_t high_watermark;
 };
@@ -27,6 +28,12 @@ void replicas_compare(struct report *report, const struct replica *a, const stru
  * a consumer of committed records must end with the same value of each key. */
 void replicas_compare_compacted(struct report *report, const struct replica *a,
                                 const struct replica *b, int64_t end);
+
+/* Each replica of the clients' topics has what the history says was acknowledged or read, from its
+ * first segment to its high watermark. `has_gaps`: records may be missing (X-COMPACTED). Returns
+ * how many records were compared. */
+int64_t replicas_compare_history(struct report *report, const char *path,
+                                 const struct replica *replicas, uint32_t count, bool has_gaps);
 
 /* One more way in which they differ; the finding to fill, or NULL. */
 struct finding *replicas_differ(struct report *report, const struct replica *a,

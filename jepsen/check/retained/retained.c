@@ -49,16 +49,17 @@ static void find_replacements(struct model_log *log)
     numbers_fini(&next);
 }
 
-/* How much too early a node can have removed the record by then: by a clock that was ahead during
- * its life, and a tombstone also by one that was behind at its first compaction. */
-static int64_t clock_error_ms(const struct check_options *options,
+/* How much too early a replica can have removed the record by then: by a clock that was ahead
+ * during its life, and a tombstone also by one that was behind at its first compaction. */
+static int64_t clock_error_ms(const struct check_options *options, const struct model_log *log,
                               const struct model_record *record, int64_t time_ns)
 {
     int64_t ahead_ms = 0;
     int64_t behind_ms = 0;
     for (uint32_t i = 0; i < options->clock_count; i++) {
         const struct wrong_clock *clock = &options->clocks[i];
-        if (clock->from_ms <= time_ns / NS_PER_MS && clock->to_ms >= record->sent_ns / NS_PER_MS) {
+        if (clock->key == log->name && clock->from_ms <= time_ns / NS_PER_MS &&
+            clock->to_ms >= record->sent_ns / NS_PER_MS) {
             ahead_ms = max_i64(ahead_ms, clock->offset_ms);
             behind_ms = max_i64(behind_ms, -clock->offset_ms);
         }
@@ -66,12 +67,12 @@ static int64_t clock_error_ms(const struct check_options *options,
     return ahead_ms + (options->compacts ? behind_ms : 0);
 }
 
-static bool may_be_gone(const struct model *model, const struct model_record *record,
-                        int64_t time_ns, bool is_replaced)
+static bool may_be_gone(const struct model *model, const struct model_log *log,
+                        const struct model_record *record, int64_t time_ns, bool is_replaced)
 {
     const struct check_options *options = model->options;
     int64_t age_ms =
-        (time_ns - record->sent_ns) / NS_PER_MS + clock_error_ms(options, record, time_ns);
+        (time_ns - record->sent_ns) / NS_PER_MS + clock_error_ms(options, log, record, time_ns);
     if (options->deletes && age_ms >= options->retention_ms) {
         return true; /* X-DELETED */
     }
@@ -93,7 +94,7 @@ static void check_last_reads(struct model *model, struct model_log *log)
     for (uint32_t i = 0; i < log->record_count; i++) {
         struct model_record *record = &log->records[i];
         if (record->committed && record->last_reader == MODEL_NONE &&
-            !may_be_gone(model, record, model->last_read_ns, record->replaced_for_good)) {
+            !may_be_gone(model, log, record, model->last_read_ns, record->replaced_for_good)) {
             model_report(model, log, record, missing, MODEL_NONE);
             record->reported = true;
         }
@@ -115,7 +116,7 @@ static void check_tombstones(struct model *model, const struct model_log *log)
                    record->replaced_ns == MODEL_NEVER) {
             const struct model_process *reader = &model->processes[log->records[at].last_reader];
             int64_t read_ms = (reader->polled_ns - reader->rewound_ns) / NS_PER_MS;
-            int64_t shortened_ms = clock_error_ms(model->options, record, reader->polled_ns);
+            int64_t shortened_ms = clock_error_ms(model->options, log, record, reader->polled_ns);
             if (read_ms + shortened_ms < model->options->delete_retention_ms) {
                 model_report(model, log, &log->records[at], undeleted, record->sent_line);
             }
@@ -145,7 +146,7 @@ static void check_gap(struct model *model, struct model_log *log, const struct m
          i < log->record_count && log->records[i].offset < gap->to; i++) {
         struct model_record *record = &log->records[i];
         if (record->committed && !record->reported &&
-            !may_be_gone(model, record, gap->time_ns, record->replaced_ns <= gap->time_ns)) {
+            !may_be_gone(model, log, record, gap->time_ns, record->replaced_ns <= gap->time_ns)) {
             model_report(model, log, record, skipped, gap->line);
             record->reported = true;
         }

@@ -34,6 +34,8 @@ struct queue_consumer_options {
     /* The number that a record, or its copy in a dead letter, carries; or QUEUE_NO_VALUE. */
     int64_t (*value_of)(void *arg, int key, const struct wire_record *record, bool is_copy);
     void (*emit)(void *arg, const struct queue_event *event);
+    /* The records of that fetch are damaged; it is emitted as lost, too. May be NULL. */
+    void (*damaged)(void *arg, const struct queue_event *fetch);
 };
 
 struct queue_consumer *queue_consumer_new(const struct queue_consumer_options *options);

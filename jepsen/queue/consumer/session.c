@@ -126,6 +126,10 @@ static void take_partition(struct queue_session *s, int key, int32_t lock_ms,
     settle(s, key, outcome_of((enum err)p->acknowledge_error_code), lock_ms);
     if (p->acquired_records_count > 0 &&
         queue_holding_take(s->consumer, &s->keys[key].holding, p, &fetch) != ERR_NONE) {
+        const struct queue_consumer_options *options = &s->consumer->options;
+        if (options->damaged != NULL) {
+            options->damaged(options->arg, &fetch);
+        }
         lose_fetch(s, key); /* X-DAMAGE */
     }
 }

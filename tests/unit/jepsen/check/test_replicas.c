@@ -313,6 +313,81 @@ START_TEST(topics_beside_a_compacted_workload_are_compared_whole)
 }
 END_TEST
 
+/* A log from `start` to 4, with a record for each digit; a space is an offset without one. */
+static void put_digits(const char *root, int start, const char *digits)
+{
+    struct buf log = {0};
+    char path[256];
+    for (int i = 0; digits[i] != 0; i++) {
+        const struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
+                                                     .base_offset = start + i};
+        struct wire_builder builder;
+        struct buf batch = {0};
+        if (digits[i] != ' ') {
+            wire_builder_init(&builder, &options, &batch);
+            add_record(&builder, start + i, "k", (char[]){digits[i], '@', 0});
+            buf_put_slice(&log, wire_builder_finish(&builder));
+        }
+        buf_fini(&batch);
+    }
+    snprintf(path, sizeof path, "%s/t1-1", root);
+    ck_assert_int_eq(store_fs_mkdir(store_fs_posix(), root), ERR_NONE);
+    ck_assert_int_eq(store_fs_mkdir(store_fs_posix(), path), ERR_NONE);
+    snprintf(path, sizeof path, "t1-1/%020d.log", start);
+    write_file(root, path, buf_slice(&log));
+    write_file(root, STORE_HIGH_WATERMARK_FILE, slice_str("0\n1\nt1 1 4\n"));
+    buf_fini(&log);
+}
+
+/* Three replicas of key 3, whose local logs end at the same offset. */
+static enum verdict judge_tails(const char *const tails[3], const char *history)
+{
+    char roots[3][64];
+    char path[256];
+    for (int i = 0; i < 3; i++) {
+        snprintf(roots[i], sizeof roots[i], "/tmp/test_replicas.%d.%d", getpid(), i);
+        put_digits(roots[i], 4 - (int)strlen(tails[i]), tails[i]);
+    }
+    write_file(roots[0], "history.edn", slice_str(history));
+    snprintf(path, sizeof path, "%s/history.edn", roots[0]);
+    enum verdict verdict = check_replicas(
+        &(struct check_options){.paths = (const char *[]){roots[0], roots[1], roots[2], NULL},
+                                .history = path,
+                                .in_sync = true,
+                                .deletes = true});
+    for (int i = 0; i < 3; i++) {
+        ck_assert_int_eq(store_fs_remove_tree(store_fs_posix(), roots[i]), ERR_NONE);
+    }
+    return verdict;
+}
+
+START_TEST(every_local_record_of_a_tiered_log_is_compared)
+{
+#define OP(type, f, value) "{:process 0 :type :" type " :f :" f " :value [" value "]}"
+    static const struct {
+        const char *tails[3];
+        const char *history;
+        enum verdict verdict;
+    } cases[] = {
+        {{"", "678", "5678"}, "", VERDICT_VALID},
+        {{"", "978", "5678"}, "", VERDICT_ANOMALIES},
+        {{"978", "", "5678"}, "", VERDICT_ANOMALIES},
+        {{"978", "5678", ""}, "", VERDICT_ANOMALIES},
+        {{"", "8", "678"}, OP("ok", "poll", "[:poll {3 [[0 5] [1 6] [2 7]]}]"), VERDICT_VALID},
+        {{"", "8", "978"}, OP("ok", "poll", "[:poll {3 [[1 6]]}]"), VERDICT_ANOMALIES},
+        {{"", "8", "978"}, OP("ok", "send", "[:send 3 [1 6]]"), VERDICT_ANOMALIES},
+        {{"", "8", " 78"}, OP("ok", "send", "[:send 3 [1 6]]"), VERDICT_ANOMALIES},
+        {{"", "", "67 "}, OP("ok", "send", "[:send 3 [3 8]]"), VERDICT_ANOMALIES},
+        {{"", "8", "978"}, OP("ok", "send", "[:send 2 [1 6]]"), VERDICT_VALID},
+        {{"", "8", "978"}, OP("fail", "send", "[:send 3 [1 6]]"), VERDICT_VALID},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        ck_assert_msg(judge_tails(cases[i].tails, cases[i].history) == cases[i].verdict, "case %zu",
+                      i);
+    }
+}
+END_TEST
+
 static void put_old_segment(const struct pair *pair, int broker, const char *format)
 {
     struct buf log = {0};
@@ -342,4 +417,4 @@ UNIT_MAIN("jepsen-check replicas", the_same_bytes_are_valid, a_flipped_bit_is_fo
           only_retention_takes_the_beginning_of_a_log, compacted_logs_show_consumers_the_same,
           compacted_logs_have_the_same_last_records, only_a_newer_committed_record_replaces_one,
           topics_beside_a_compacted_workload_are_compared_whole,
-          messages_of_old_formats_are_compared)
+          every_local_record_of_a_tiered_log_is_compared, messages_of_old_formats_are_compared)

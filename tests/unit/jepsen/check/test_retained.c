@@ -168,12 +168,13 @@ START_TEST(a_wrong_clock_excuses_only_the_records_of_its_time)
         const char *found_if_deleted;
         const char *found_if_compacted;
     } cases[] = {
-        {{1000, 2000, 7000}, NULL, NULL},
-        {{5000, 6000, 7000}, NULL, NULL},
-        {{1000, 2000, -7000}, "not-retained", NULL},
-        {{1000, 2000, 6999}, "not-retained", "not-retained"},
-        {{1000, 1999, 60000}, "not-retained", "not-retained"},
-        {{5001, 6000, 60000}, "not-retained", "not-retained"},
+        {{0, 1000, 2000, 7000}, NULL, NULL},
+        {{1, 1000, 2000, 60000}, "not-retained", "not-retained"}, /* of another partition */
+        {{0, 5000, 6000, 7000}, NULL, NULL},
+        {{0, 1000, 2000, -7000}, "not-retained", NULL},
+        {{0, 1000, 2000, 6999}, "not-retained", "not-retained"},
+        {{0, 1000, 1999, 60000}, "not-retained", "not-retained"},
+        {{0, 5001, 6000, 60000}, "not-retained", "not-retained"},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct wrong_clock clock = cases[i].clock;

@@ -2,6 +2,8 @@
 #include "jepsen/client/consumer.h"
 
 #include <librdkafka/rdkafka_mock.h>
+#include <semaphore.h>
+#include <time.h>
 
 #include "tests/unit/unit.h"
 
@@ -55,4 +57,48 @@ START_TEST(who_reads_all_asks_nobody_where_it_begins)
 }
 END_TEST
 
-UNIT_MAIN("consumer", who_reads_all_asks_nobody_where_it_begins)
+static sem_t terminated;
+static bool was_held_up;
+
+/* Keeps the thread that destroys the client from going on until the group has terminated, as a
+ * loaded machine does now and then. */
+static void hold_up_destroy(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+    (void)rk;
+    (void)level;
+    (void)facility;
+    if (strstr(text, "sub-system terminated") != NULL) {
+        sem_post(&terminated);
+    } else if (strstr(text, "to quench close events") != NULL) {
+        struct timespec deadline = {time(NULL) + PATIENCE_MS / 1000, 0};
+        was_held_up = sem_timedwait(&terminated, &deadline) == 0;
+    }
+}
+
+/* The second subscription starts a rebalance, and the third is postponed until that is over. */
+START_TEST(a_member_crashes_with_a_postponed_subscription)
+{
+    struct world w;
+    struct consumer consumer;
+    const int key = 0;
+    set_up(&w);
+    sem_init(&terminated, 0, 0);
+    w.options.consumer = (struct pairs){{{"debug", "consumer,cgrp"}}, 1};
+    consumer_open(&consumer, &w.options, "group", NULL);
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    rd_kafka_set_logger(consumer.rk, hold_up_destroy);
+    ck_assert(consumer_subscribe(&consumer, &key, 1));
+    for (int waited_ms = 0; consumer.count == 0 && waited_ms < PATIENCE_MS; waited_ms += 100) {
+        ck_assert(consumer_poll(&consumer, 100, RECORDS));
+    }
+    ck_assert_uint_gt(consumer.count, 0);
+    ck_assert(consumer_subscribe(&consumer, &key, 1));
+    ck_assert(consumer_subscribe(&consumer, &key, 1));
+    consumer_crash(&consumer);
+    ck_assert(was_held_up);
+    rd_kafka_destroy(w.producer);
+}
+END_TEST
+
+UNIT_MAIN("consumer", who_reads_all_asks_nobody_where_it_begins,
+          a_member_crashes_with_a_postponed_subscription)
