@@ -500,6 +500,28 @@ START_TEST(rot_flips_one_bit_of_what_was_named)
 }
 END_TEST
 
+START_TEST(an_observer_reads_what_was_written)
+{
+    struct bench b = setup(1);
+    int fd = open_file(&b, "/f");
+    put(&b, fd, 0, 'x', 100);
+    struct sim_spot spot;
+    ck_assert(sim_disk_choose(b.disk, NULL, &spot));
+    ck_assert(sim_spot_rot(&spot));
+    ck_assert_uint_ne(byte_at(&b, "/f", spot.byte), 'x');
+    sim_disk_observe(b.disk, true);
+    ck_assert_uint_eq(byte_at(&b, "/f", spot.byte), 'x');
+    put(&b, fd, 0, 'y', 100);
+    ck_assert_uint_eq(byte_at(&b, "/f", spot.byte), 'y');
+    ck_assert(sim_spot_rot(&spot));
+    ck_assert_int_eq(store_fs_truncate(b.fs, fd, 0), ERR_NONE);
+    ck_assert_int_eq(store_fs_truncate(b.fs, fd, 100), ERR_NONE);
+    ck_assert_uint_eq(byte_at(&b, "/f", spot.byte), 0);
+    store_fs_close(b.fs, fd);
+    teardown(&b);
+}
+END_TEST
+
 START_TEST(a_bad_sector_is_good_again_when_it_is_written)
 {
     struct bench b = setup(1);
@@ -570,6 +592,7 @@ int main(void)
                                   a_failed_sync_drops_pages_for_good,
                                   a_full_disk_takes_what_fits,
                                   rot_flips_one_bit_of_what_was_named,
+                                  an_observer_reads_what_was_written,
                                   a_bad_sector_is_good_again_when_it_is_written,
                                   holes_take_no_room,
                                   a_wiped_disk_is_empty_and_locks_end_with_their_process};
