@@ -49,7 +49,8 @@ static int64_t read_batches(const struct auditor *a, struct slice records)
     bool got;
     while (wire_batch_next(&it, &batch, &got) == ERR_NONE && got) {
         bool is_intact = wire_batch_check_crc(&batch) == ERR_NONE;
-        if (!is_intact && sim_machine_of_node(world_of(a), a->broker)->unsound) {
+        if (!is_intact && sim_is_log_damaged(sim_machine_of_node(world_of(a), a->broker),
+                                             slice_str(a->topic), a->index)) {
             break; /* X-DAMAGE */
         }
         if (!is_intact || batch.base_offset > next || !sim_check_fits_remote(p, &batch)) {

@@ -86,8 +86,7 @@ static const char *lacks_reserves(struct sim_world *world)
 {
     for (int i = 0; i < world->count; i++) {
         const struct sim_machine *m = &world->machines[i];
-        if (m->kind != SIM_CLIENT && !m->unsound &&
-            settings_long(m->settings, "craft.disk.reserve.bytes") > 0 &&
+        if (m->kind != SIM_CLIENT && settings_long(m->settings, "craft.disk.reserve.bytes") > 0 &&
             !sim_machine_has_reserve(m)) {
             return "a node has no disk reserve";
         }
@@ -146,6 +145,7 @@ static void next_phase(struct sim_world *world)
     case SIM_PHASE_WRITE:
         world->phase = SIM_PHASE_READ;
         sim_ledger_read_all_again(world->ledger);
+        sim_check_note_log_goals(world->checks);
         sim_check_note_remote_goals(world->checks);
         sim_loads_read_back(world);
         break;

@@ -178,11 +178,9 @@ void sim_machine_fini(struct sim_machine *m)
 
 /* ---- processes ---- */
 
-/* X-DISK-FAILED, X-DAMAGE: only its own disk excuses a process, by damage or by an error in its own
- * time. A power cut or a full disk does not. */
 static void check_reason_to_end(const struct sim_machine *m, struct slice why)
 {
-    if (!m->unsound && sim_disk_struck(m->disk) == m->disk_errors_at_start) {
+    if (!sim_disk_excuses_exit(m, why)) {
         sim_fail(m->world, "SoundDisksServe: a process gives up, and its disk has not failed",
                  "%s: %.*s", m->name, SLICE_ARG(why));
     }
@@ -250,6 +248,7 @@ void sim_machine_note_roles(struct sim_machine *m)
     if (m->roles != NULL) {
         m->broker = combined_server_broker(m->roles);
         m->controller = combined_server_controller(m->roles);
+        m->has_served |= m->broker != NULL && broker_server_is_serving(m->broker);
     }
 }
 
@@ -346,6 +345,9 @@ void sim_machine_start(struct sim_machine *m)
     bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
     m->disk_errors_at_start = sim_disk_struck(m->disk);
+    m->metadata_dir_failed = false;
+    m->other_dir_failed_us = INT64_MAX;
+    m->has_served = false;
     m->end = SIM_END_NOT;
     m->held = false;
     sim_checks_begin(m->world->checks, m);

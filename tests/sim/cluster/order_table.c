@@ -169,11 +169,10 @@ static void clock_order(struct sim_world *world, const struct sim_order *order)
     }
     if (strcmp(order->argv[2], "jump") == 0) {
         sim_struck(m, "clock jump");
-        m->clock_jumped = true;
-        world->jumps_ms += llabs(value);
+        m->jumps_ms += llabs(value);
         sim_host_jump_wall(m->host, value);
     } else {
-        world->drift_ppm = max_i64(world->drift_ppm, llabs(value));
+        m->drift_ppm = max_i64(m->drift_ppm, llabs(value));
         sim_host_set_drift(m->host, (int32_t)value);
     }
 }

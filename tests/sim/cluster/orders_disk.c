@@ -161,7 +161,7 @@ static void damage(struct sim_world *world, struct sim_machine *m, const struct 
         sim_net_trace(world->net, "%s: %s %s at %" PRIu64, m->name, order->argv[ARG_WHAT],
                       spot.path, spot.byte);
         sim_struck(m, "disk damage");
-        m->unsound = true;
+        sim_note_damage(m, spot.path);
         m->tainted = m->kind == SIM_BROKER;
     }
 }

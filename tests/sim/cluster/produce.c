@@ -99,6 +99,16 @@ static struct sim_ledger *ledger_of(const struct partition *p)
     return p->producer->worker.client->world->ledger;
 }
 
+/* A partition that has lost records takes only the last write (G-WRITABLE), and one that waits for
+ * an operator none (X-OPERATOR). */
+static bool is_left_alone(const struct partition *p)
+{
+    const struct producer *producer = p->producer;
+    enum check_standing standing =
+        sim_check_standing(producer->worker.client->world->checks, producer->topic_id, p->index);
+    return standing == CHECK_ABANDONED || (standing == CHECK_LOST && !producer->last);
+}
+
 /* Nobody will know what became of them (X-UNKNOWN). */
 static void drop_batches(struct partition *p)
 {
@@ -125,7 +135,7 @@ static bool is_idle(const struct sim_worker *w)
     for (int i = 0; i < p->partition_count; i++) {
         const struct partition *part = &p->partitions[i];
         bool owes = part->queued > 0 || (p->last && !part->written);
-        if (owes && !sim_ledger_is_lost(ledger_of(part), part->log)) {
+        if (owes && !is_left_alone(part)) {
             return false;
         }
     }
@@ -306,7 +316,7 @@ static void batch_refused(struct batch *b, enum err e)
         }
     } else if (out_of_order && may_be_out_of_order(b)) {
         bump_epoch(p);
-    } else if (!sim_ledger_is_lost(ledger_of(p), p->log)) {
+    } else if (!is_left_alone(p)) {
         sim_fail(p->producer->worker.client->world,
                  "ProducerState: a batch that is due was refused",
                  "%s-%d producer %" PRId64 " sequence %d: %s", p->producer->topic, p->index,
@@ -384,7 +394,7 @@ static void send_batch(struct partition *p, struct batch *b, const struct sim_le
 static void send_more(struct partition *p)
 {
     struct sim_leader leader;
-    if (sim_ledger_is_lost(ledger_of(p), p->log)) {
+    if (is_left_alone(p)) {
         drop_batches(p);
     }
     if (p->draining || net_timer_is_set(&p->retry) || p->queued == 0) {
@@ -414,7 +424,7 @@ static void send_more(struct partition *p)
 
 static void produce(struct partition *p)
 {
-    if (p->queued < QUEUE_MAX && !sim_ledger_is_lost(ledger_of(p), p->log)) {
+    if (p->queued < QUEUE_MAX && !is_left_alone(p)) {
         add_batch(p);
         send_more(p);
     }

@@ -178,7 +178,7 @@ static struct queue_rules rules_of(const struct sim_load *load)
         .delivery_limit = sim_load_int(load, "limit", 5),
         .backoff_us = backoff_us,
         .backoff_max_us = backoff_us * BACKOFF_MAX_FACTOR,
-        .drift_ppm = world_of(load)->drift_ppm,
+        .drift_ppm = sim_drift_ppm(world_of(load), sim_clocks_of(world_of(load), SIM_BROKER)),
         .latest = sim_load_int(load, "latest", 0) != 0,
         .letters = sim_load_str(load, "letters", NULL) != NULL,
         .copies = sim_load_int(load, "copies", 0) != 0,
@@ -312,14 +312,25 @@ static void add_records(const struct sim_load *load, int32_t key)
     }
 }
 
+/* X-UNCLEAN, X-ALL-LOSSY: was the record sent before the dead-letter partition had recovered? */
+static bool may_letter_be_lost(const struct sim_load *load, const struct queue_event *sent)
+{
+    const struct sim_ledger *ledger = world_of(load)->ledger;
+    int log = log_of(load, sim_load_str(load, "letters", ""), 0);
+    return log >= 0 && sim_ledger_is_lost(ledger, log) &&
+           sim_ledger_sent_us(ledger, sent->value) <=
+               sim_check_loses_until_us(sim_ledger_partition(ledger, log));
+}
+
 static void fail(void *arg, const struct queue_anomaly *anomaly)
 {
     const struct sim_load *load = arg;
     const struct queue_event *e = anomaly->event;
     char name[SIM_FAILURE_MAX / 4];
-    bool is_unfinished =
-        strcmp(anomaly->type, "undelivered") == 0 || strcmp(anomaly->type, "letter-dropped") == 0;
-    if (is_unfinished && (is_stalled(load) || hangs(load, (int32_t)e->key))) {
+    bool lacks_letter = strcmp(anomaly->type, "letter-dropped") == 0;
+    bool is_unfinished = lacks_letter || strcmp(anomaly->type, "undelivered") == 0;
+    if ((is_unfinished && (is_stalled(load) || hangs(load, (int32_t)e->key))) ||
+        (lacks_letter && may_letter_be_lost(load, e))) {
         return;
     }
     if (!world_of(load)->failed && (e->key < 0 || !is_lost(load, (int32_t)e->key))) {
@@ -364,7 +375,6 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
         add_records(load, key);
     }
     struct queue_rules rules = rules_of(load);
-    rules.letters = rules.letters && letters_standing(load) == CHECK_KEPT; /* X-ALL-LOSSY */
     queue_history_check(&group_of(load)->history, &rules, fail, first);
 }
 

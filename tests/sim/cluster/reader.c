@@ -167,10 +167,10 @@ static enum err read_batch(struct sim_reader *r, int32_t partition, const struct
 }
 
 /* X-DAMAGE: a broker sends what its disk has. */
-static bool is_damaged(const struct sim_reader *r, int32_t broker)
+static bool is_damaged(const struct sim_reader *r, int32_t broker, int32_t partition)
 {
     const struct sim_machine *m = sim_machine_of_node(r->client->world, broker);
-    return m != NULL && m->unsound;
+    return m != NULL && sim_is_log_damaged(m, slice_str(r->topic), partition);
 }
 
 static void pause_partition(struct sim_reader *r, int32_t partition)
@@ -195,7 +195,7 @@ static void read_records(struct sim_reader *r, int32_t leader,
         if (e == ERR_NONE && got) {
             e = read_batch(r, partition, &batch, &aborted, &arena);
         }
-        if (e != ERR_NONE && is_damaged(r, leader)) {
+        if (e != ERR_NONE && is_damaged(r, leader, partition)) {
             sim_tally(r->client->world->report, "load damaged batches read", 1);
             pause_partition(r, partition);
             break;

@@ -203,6 +203,7 @@ static void renew(struct sim_machine *m)
     sim_disk_heal(m->disk); /* the faults were the old one's */
     sim_disk_wipe(m->disk);
     m->unsound = false;
+    m->damaged_count = 0;
     m->replacing = false;
     m->renewed = true;
     m->disks_replaced++;

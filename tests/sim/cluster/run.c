@@ -76,6 +76,16 @@ static void spend(void *arg, int64_t us, bool syncs)
     }
 }
 
+static void on_failed_call(void *arg, const struct sim_failed_call *call)
+{
+    struct sim_world *world = arg;
+    for (int i = 0; i < world->count; i++) {
+        if (world->machines[i].disk == call->disk) {
+            sim_note_failed_call(&world->machines[i], call);
+        }
+    }
+}
+
 static enum err read_file(void *arg, const struct sim_read *read, size_t *got)
 {
     struct sim_world *world = arg;
@@ -112,8 +122,8 @@ static void init_world(struct sim_world *world)
         .trace = world->options->trace == NULL ? NULL : trace_line,
         .trace_arg = world,
     });
-    world->fs =
-        sim_fs_new(&(struct sim_fs_options){.wall_ms = wall_ms, .spend = spend, .arg = world});
+    world->fs = sim_fs_new(&(struct sim_fs_options){
+        .wall_ms = wall_ms, .spend = spend, .failed = on_failed_call, .arg = world});
     world->prng = sim_net_prng(world->net, "cluster");
     world->bucket = sim_bucket_new(world);
     world->ledger = sim_ledger_new(world);

@@ -75,7 +75,7 @@ static void tick(void *arg)
     const struct mode *mode = t->mode;
     const struct sim_world *world = t->worker.client->world;
     /* A leader whose clock was set back holds records back for that much longer. */
-    t->lifts = world->quiet && world->jumps_ms > 0 && has_lag(t);
+    t->lifts = world->quiet && sim_jumps_ms(world, UINT32_MAX) > 0 && has_lag(t);
     const char *const pairs[][2] = {
         {"remote.copy.lag.ms", t->lifts ? "0" : sim_load_str(load, "lag", "0")},
         {"remote.storage.enable", text_of(mode->enable)},

@@ -95,7 +95,10 @@ static bool may_be_fenced(const struct txn_client *t)
 {
     int64_t limit_ms = min_i64(txn_world(t)->producer_expiration_ms, TXN_TIMEOUT_MS);
     return may_have_successor(t) ||
-           (t->step > TXN_REST && sim_age_ms(txn_world(t), t->begun_us) >= limit_ms);
+           (t->step > TXN_REST && sim_age_ms(txn_world(t),
+                                             sim_clocks_of(txn_world(t), SIM_BROKER) |
+                                                 sim_clock_of(t->worker.client->machine),
+                                             t->begun_us) >= limit_ms);
 }
 
 bool txn_is_good(struct txn_client *t, enum err e)

@@ -1,9 +1,9 @@
 /* A simulated cluster: real controllers, real brokers and clients on simulated machines.
  *
  * Private to tests/sim/cluster/; the manual is cluster.h. scenario.c says what happens; draw*.c
- * draw that from a seed; run.c runs it; machine.c starts and ends processes; orders*.c carry out
- * the lines of a scenario; bucket.h is the object store; client.c and load.h are the clients;
- * check/ has the invariants; converge.c waits for recovery. */
+ * draw that from a seed; run.c runs it; machine.c starts and ends processes; damage.c says what a
+ * bad disk excuses; orders*.c carry out the lines of a scenario; bucket.h is the object store;
+ * client.c and load.h are the clients; check/ has the invariants; converge.c waits for recovery. */
 #ifndef TESTS_SIM_CLUSTER_WORLD_H
 #define TESTS_SIM_CLUSTER_WORLD_H
 
@@ -72,7 +72,8 @@ struct sim_machine {
     enum sim_end end;
     enum sim_crash halt_how; /* what a halt within a change of the disk will be */
     bool nameless;           /* no name resolves there, not even that of its listener */
-    bool clock_jumped;
+    int64_t jumps_ms;        /* of its clock, forth or back */
+    int64_t drift_ppm;       /* the largest that it has had */
     bool paused;
     int64_t resumed_us;
     bool stopping;
@@ -97,6 +98,13 @@ struct sim_machine {
     int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
     uint64_t disk_errors;          /* sim_disk_struck() when they were last counted */
     uint64_t disk_errors_at_start; /* the same, when its process started */
+    const char **damaged;          /* the paths that make it `unsound` */
+    int damaged_count;
+
+    /* Of its process. */
+    bool has_served; /* as a broker */
+    bool metadata_dir_failed;
+    int64_t other_dir_failed_us; /* INT64_MAX: none has */
 };
 
 /* After the faults: converge.c. */
@@ -115,8 +123,6 @@ struct sim_world {
     int load_count;
     bool flushed; /* every append is synced: power cuts of all machines are survived */
     int64_t producer_expiration_ms;
-    int64_t jumps_ms;   /* of all clocks, forth or back */
-    int64_t drift_ppm;  /* the largest that a clock has had */
     struct arena arena; /* for what lives as long as the world */
 
     struct sim_ledger *ledger;
@@ -140,8 +146,21 @@ void sim_fail(struct sim_world *world, const char *invariant, const char *fmt, .
 
 int64_t sim_now_us(const struct sim_world *world);
 
-/* The most that the clock of any node can have counted since then. */
-int64_t sim_age_ms(const struct sim_world *world, int64_t since_us);
+/* Sets of clocks: bit i is that of machines[i]. */
+static inline uint32_t sim_clock_of(const struct sim_machine *m)
+{
+    return 1U << m->index;
+}
+
+/* Of all machines with that role. */
+uint32_t sim_clocks_of(const struct sim_world *world, enum sim_kind role);
+
+int64_t sim_jumps_ms(const struct sim_world *world, uint32_t clocks);
+int64_t sim_drift_ppm(const struct sim_world *world, uint32_t clocks);
+
+/* The most that can have passed since then, if one of these clocks took the time and one reads it.
+ */
+int64_t sim_age_ms(const struct sim_world *world, uint32_t clocks, int64_t since_us);
 
 /* Is it the log of a coordinator? */
 bool sim_is_internal(const struct metadata_topic *topic);
@@ -193,6 +212,20 @@ void sim_machine_note_roles(struct sim_machine *m);
 
 /* After an event of its: a process that has to go goes. */
 void sim_machine_settle(struct sim_machine *m);
+
+/* ---- what a bad disk excuses: damage.c ---- */
+
+void sim_note_damage(struct sim_machine *m, const char *path);
+void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *call);
+
+/* X-DAMAGE: was a file of the replica hit, or one that it shares with others? */
+bool sim_is_log_damaged(const struct sim_machine *m, struct slice topic, int32_t index);
+
+/* X-DAMAGE: was a file in the directory of the metadata log hit? */
+bool sim_is_metadata_damaged(const struct sim_machine *m);
+
+/* May its process give up, with that message? Not for a power cut or a full disk. */
+bool sim_disk_excuses_exit(const struct sim_machine *m, struct slice why);
 
 /* ---- who may lose what: replace.c ---- */
 

@@ -155,6 +155,7 @@ enum err sim_fs_read(struct sim_fs *fs, int fd, struct store_room into, uint64_t
     enum err e = sim_file_read(slot->inode, offset, into, got);
     if (e != ERR_NONE) {
         sim_fault(disk, SIM_FAULT_BAD_SECTOR);
+        sim_disk_report(disk, SIM_OP_READ, slot->path, e);
         return sim_disk_error(e);
     }
     return ERR_NONE;

@@ -58,6 +58,8 @@ enum err sim_disk_error(enum err e);
 /* Before each call: asks the rules and the halt. */
 enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path);
 
+void sim_disk_report(const struct sim_disk *disk, enum sim_op op, const char *path, enum err e);
+
 void sim_rules_clear(struct sim_disk *disk);
 
 /* The calls of store/fs.h. */

@@ -107,6 +107,14 @@ static void count_strike(struct sim_disk *disk, enum sim_op op, enum err e)
                                                              : SIM_FAULT_READ_ERROR);
 }
 
+void sim_disk_report(const struct sim_disk *disk, enum sim_op op, const char *path, enum err e)
+{
+    const struct sim_fs_options *o = &disk->fs->options;
+    if (o->failed != NULL) {
+        o->failed(o->arg, &(struct sim_failed_call){disk, op, path, e});
+    }
+}
+
 /* The rules' verdict alone. */
 static enum err ask_rules(struct sim_disk *disk, enum sim_op op, const char *path)
 {
@@ -122,6 +130,7 @@ static enum err ask_rules(struct sim_disk *disk, enum sim_op op, const char *pat
         }
         rule->times -= rule->times == SIM_FOR_EVER ? 0 : 1;
         count_strike(disk, op, rule->error);
+        sim_disk_report(disk, op, path, rule->error);
         return sim_disk_error(rule->error);
     }
     return ERR_NONE;

@@ -71,11 +71,20 @@ const char *sim_disk_fault_name(enum sim_disk_fault fault);
 
 /* ---- the world ---- */
 
+struct sim_failed_call {
+    const struct sim_disk *disk;
+    enum sim_op op;
+    const char *path;
+    enum err error;
+};
+
 /* Members may be NULL. */
 struct sim_fs_options {
     int64_t (*wall_ms)(void *arg); /* the time of modification */
     /* A call of a slow disk takes so long; `syncs`: no page cache would have spared it. */
     void (*spend)(void *arg, int64_t us, bool syncs);
+    /* A call has failed by a rule, or at a page that cannot be read. */
+    void (*failed)(void *arg, const struct sim_failed_call *call);
     void *arg;
 };
 

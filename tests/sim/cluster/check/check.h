@@ -25,7 +25,7 @@
  * (X-SHARE-PRUNED): PruningKeeps.
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
- * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs after a loss.
+ * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one.
  *
  * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
  * RemoteIsTheLog, OneLineage, GraceIsKept. retention.c (G-TIER-LOCAL): LocalCopyStays.
@@ -66,7 +66,11 @@ void sim_check_blackout(struct sim_checks *checks);
 /* When the cluster has converged: reads everything. */
 void sim_check_end(struct sim_checks *checks);
 
-/* NULL: all replicas of all topics but internal ones have the same log, all of it committed. */
+/* From now on sim_check_logs_equal() waits for what is committed now in internal topics. */
+void sim_check_note_log_goals(struct sim_checks *checks);
+
+/* NULL: all replicas have the same log, all of it committed; of an internal topic, up to its goal.
+ */
 const char *sim_check_logs_equal(struct sim_checks *checks);
 
 /* The metadata as of what is known to be committed; borrowed until the next event. */
@@ -94,7 +98,7 @@ struct check_partition *check_partition_find(struct sim_checks *checks, struct u
 
 enum check_standing {
     CHECK_KEPT,      /* all guarantees hold */
-    CHECK_LOST,      /* it may have lost records, but must recover; clients leave it alone */
+    CHECK_LOST,      /* it may have lost records, but must recover and take the last write */
     CHECK_ABANDONED, /* it is deleted, or may wait for an operator */
 };
 
@@ -103,6 +107,16 @@ enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid to
 
 bool sim_check_is_lost(const struct check_partition *p); /* it is not CHECK_KEPT */
 bool sim_check_is_deleted(const struct check_partition *p);
+
+/* Of a partition that is given up: what was written after this time is kept again. INT64_MAX: that
+ * time has not come. */
+int64_t sim_check_loses_until_us(const struct check_partition *p);
+
+/* The client whose code runs stamps a record for it. */
+void sim_check_note_writer(const struct sim_world *world, struct check_partition *p);
+
+/* The clocks that have stamped its records or may apply its limits. */
+uint32_t sim_check_clocks(const struct check_partition *p);
 
 /* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
 bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,

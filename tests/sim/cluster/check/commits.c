@@ -8,10 +8,18 @@
 #include "broker/partition/partition.h"
 #include "tests/sim/cluster/check/ledger.h"
 
+/* A claim's floor, as it was last while its group's partition had that leader epoch. */
+struct past_floor {
+    int32_t epoch;
+    int64_t floor;
+};
+
 /* One partition in one group. */
 struct claim {
-    struct sim_owner owner; /* the newest; generation −1: none yet */
-    int64_t floor;          /* when the last commit that took effect was sent */
+    struct sim_owner owner;  /* the newest; generation −1: none yet */
+    int64_t floor;           /* when the last commit that took effect was sent */
+    struct past_floor *past; /* by ascending epoch */
+    int past_count;
 };
 
 /* Times are ticks of commits->clock. */
@@ -153,10 +161,32 @@ struct sim_commit_id sim_commits_send(struct sim_commits *commits, const struct 
     return (struct sim_commit_id){number, slice_str(arena_printf(arena, "%" PRId64, number))};
 }
 
+/* NULL: no group has a partition yet. */
+static const struct metadata_topic *find_offsets(const struct sim_commits *commits,
+                                                 const char *group, int32_t *index)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(
+        sim_checks_image(commits->world->checks), slice_str("__consumer_offsets"));
+    *index = topic == NULL ? -1 : group_partition_for(slice_str(group), topic->partition_count);
+    return topic;
+}
+
+static void raise_floor(struct sim_commits *commits, struct claim *claim, int64_t floor)
+{
+    int32_t index;
+    const struct metadata_topic *topic = find_offsets(commits, claim->owner.group, &index);
+    int32_t epoch = topic == NULL ? 0 : metadata_partition(topic, index)->leader_epoch;
+    claim->floor = max_i64(claim->floor, floor);
+    if (claim->past_count == 0 || claim->past[claim->past_count - 1].epoch != epoch) {
+        claim->past = GROW(&commits->world->arena, claim->past, claim->past_count);
+        claim->past_count++;
+    }
+    claim->past[claim->past_count - 1] = (struct past_floor){epoch, claim->floor};
+}
+
 static void took_effect(struct sim_commits *commits, const struct commit *c)
 {
-    struct claim *claim = &commits->claims[c->claim];
-    claim->floor = max_i64(claim->floor, c->sent);
+    raise_floor(commits, &commits->claims[c->claim], c->sent);
     if (c->must_fail) {
         fail(commits, "ZombieCommit: a superseded member or generation has committed", &c->owner,
              c->offset);
@@ -185,27 +215,41 @@ void sim_commits_unanswered(struct sim_commits *commits, int64_t number, int32_t
 
 /* ---- fetches ---- */
 
+/* The leader epoch of the group's partition that the broker knows, if there is a newer one; else
+ * INT32_MAX. */
+static int32_t outdated_epoch(const struct sim_commits *commits, const char *group,
+                              int32_t coordinator)
+{
+    int32_t index;
+    struct broker_server_partition view;
+    const struct sim_machine *m = sim_machine_of_node(commits->world, coordinator);
+    const struct metadata_topic *topic = find_offsets(commits, group, &index);
+    if (topic == NULL || m == NULL || m->broker == NULL ||
+        !broker_server_partition_find(m->broker, topic->id, index, &view)) {
+        return INT32_MAX;
+    }
+    int32_t epoch = view.state->state.leader_epoch;
+    return epoch < metadata_partition(topic, index)->leader_epoch ? epoch : INT32_MAX;
+}
+
 bool sim_commits_is_outdated(const struct sim_commits *commits, const char *group,
                              int32_t coordinator)
 {
-    const struct sim_machine *m = sim_machine_of_node(commits->world, coordinator);
-    const struct metadata_topic *topic = metadata_topic_by_name(
-        sim_checks_image(commits->world->checks), slice_str("__consumer_offsets"));
-    if (topic == NULL || m == NULL || m->broker == NULL) {
-        return false;
-    }
-    struct broker_server_partition view;
-    int32_t index = group_partition_for(slice_str(group), topic->partition_count);
-    return broker_server_partition_find(m->broker, topic->id, index, &view) &&
-           view.state->state.leader_epoch < metadata_partition(topic, index)->leader_epoch;
+    return outdated_epoch(commits, group, coordinator) != INT32_MAX;
 }
 
+/* X-OLD-COORDINATOR: it has what had taken effect by the end of its leader epoch. */
 int64_t sim_commits_floor(struct sim_commits *commits, const struct sim_owner *owner,
                           int32_t coordinator)
 {
     int at = find_claim(commits, owner);
-    return sim_commits_is_outdated(commits, owner->group, coordinator) ? 0
-                                                                       : commits->claims[at].floor;
+    const struct claim *claim = &commits->claims[at];
+    int32_t epoch = outdated_epoch(commits, owner->group, coordinator);
+    int64_t floor = 0;
+    for (int i = 0; i < claim->past_count && claim->past[i].epoch <= epoch; i++) {
+        floor = claim->past[i].floor;
+    }
+    return floor;
 }
 
 int64_t sim_commits_fetched(struct sim_commits *commits, const struct sim_owner *owner,

@@ -4,18 +4,72 @@
 
 /* ---- stale copies ---- */
 
-/* Has a log that ends there records of a transaction whose marker compaction may have removed? */
-static bool misses_marker(const struct sim_world *world, const struct check_partition *p,
-                          int64_t end)
+static bool is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
+                                     int64_t seen_us)
 {
+    return sim_age_ms(world, p->replica_clocks, seen_us) >= p->delete_retention_ms;
+}
+
+struct marker_search {
+    int64_t offset;
+    bool found;
+    struct buf bytes;
+};
+
+static bool match_marker(void *arg, const struct store_batch *batch)
+{
+    struct marker_search *s = arg;
+    struct wire_batch whole;
+    s->found = batch->base_offset == s->offset &&
+               check_read_batch(batch, &s->bytes, &whole) == ERR_NONE && whole.record_count > 0;
+    return batch->last_offset < s->offset;
+}
+
+static bool has_marker(struct sim_machine *m, struct store_log *log, int64_t offset)
+{
+    struct marker_search s = {.offset = offset};
+    check_look(m);
+    enum err e = store_log_scan(log, offset, match_marker, &s);
+    check_look_done(m);
+    buf_fini(&s.bytes);
+    return e == ERR_NONE && s.found;
+}
+
+/* Has a stale copy just gone past the marker of a transaction whose records it had kept, because
+ * compaction has removed that marker? */
+static bool skips_marker(struct sim_machine *m, struct check_partition *p, struct store_log *log)
+{
+    struct check_replica *replica = &p->replicas[m->index];
     const struct entry *entries = p->model->entries;
-    for (int64_t i = 0; i < min_i64(end, p->model->count); i++) {
+    int64_t from = replica->markers_checked_to;
+    int64_t end = store_log_end_offset(log);
+    replica->markers_checked_to = end;
+    for (int64_t i = 0; from < end && i < min_i64(replica->kept_to, p->model->count); i++) {
         int64_t marker = entries[i].marker;
-        if (marker >= end && sim_age_ms(world, entries[marker].seen_us) >= p->delete_retention_ms) {
+        if (marker >= max_i64(from, replica->kept_to) && marker < end &&
+            is_past_delete_retention(m->world, p, entries[marker].seen_us) &&
+            !has_marker(m, log, marker)) {
             return true;
         }
     }
     return false;
+}
+
+/* An empty log is not stale. If its process ends before it appends, the old one may be back. */
+static void note_emptied(const struct sim_machine *m, struct check_replica *replica,
+                         const struct store_log *log)
+{
+    if (store_log_start_offset(log) == store_log_end_offset(log)) {
+        replica->was_stale_below = max_i64(replica->was_stale_below, replica->stale_below);
+        replica->stale_below = 0;
+        replica->kept_to = 0;
+        return;
+    }
+    if (replica->life != m->life) {
+        replica->stale_below = max_i64(replica->stale_below, replica->was_stale_below);
+        replica->kept_to = max_i64(replica->kept_to, replica->was_stale_below);
+    }
+    replica->was_stale_below = 0;
 }
 
 /* X-STALE-COPY: a lossy replica restarts with a part of a compacted log, and others may have
@@ -25,34 +79,36 @@ static bool starts_stale(const struct sim_machine *m, const struct check_partiti
 {
     const struct check_replica *replica = &p->replicas[m->index];
     int64_t end = store_log_end_offset(log);
-    if (!p->compacted || !m->tainted || replica->life == m->life ||
+    if (!p->compacted || !check_is_lossy(p, m) || replica->life == m->life ||
         end == store_log_start_offset(log) || end >= replica->held) {
         return false;
     }
     const struct check_batch *next = check_log_find(&p->log, end);
-    return next != NULL && sim_age_ms(m->world, next->seen_us) >= p->delete_retention_ms;
+    return next != NULL && is_past_delete_retention(m->world, p, next->seen_us);
 }
 
-void check_note_stale_copy(const struct sim_machine *m, struct check_partition *p,
+void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
                            const struct broker_server_partition *view)
 {
     struct sim_world *world = m->world;
     struct check_replica *replica = &p->replicas[m->index];
     const struct sim_machine *leader = sim_machine_of_node(world, view->state->state.leader);
     int64_t end = store_log_end_offset(view->log);
+    note_emptied(m, replica, view->log);
     if (leader != NULL && end < p->replicas[leader->index].stale_below) { /* it will copy them */
         replica->stale_below =
             max_i64(replica->stale_below, p->replicas[leader->index].stale_below);
     }
-    bool is_stale = starts_stale(m, p, view->log);
-    if (is_stale) {
+    if (starts_stale(m, p, view->log)) {
         sim_tally(world->report, "stale copies", 1);
         replica->stale_below = max_i64(replica->stale_below, end);
+        replica->kept_to = end;
+        replica->markers_checked_to = end;
     }
     /* Without the marker, the records of a transaction get another outcome, or none. A
      * coordinator's log has no model, and is read only where it leads (X-LOST-COORDINATOR). */
     bool is_loaded = replica->stale_below > 0 && view->state->role == PARTITION_ROLE_LEADER;
-    if (p->model == NULL ? is_loaded : is_stale && misses_marker(world, p, end)) {
+    if (p->model == NULL ? is_loaded : skips_marker(m, p, view->log)) {
         check_give_up(world->checks, p, CHECK_LOST, "X-STALE-COPY");
     }
 }
@@ -64,18 +120,6 @@ static int64_t stale_below(const struct sim_machine *m, const struct check_parti
 }
 
 /* ---- producers ---- */
-
-/* Of a client, or of a broker that has had a replica. */
-static bool has_any_clock_jumped(const struct sim_world *world, const struct check_partition *p)
-{
-    for (int i = 0; i < world->count; i++) {
-        const struct sim_machine *m = &world->machines[i];
-        if (m->clock_jumped && (m->kind == SIM_CLIENT || p->replicas[i].life > 0)) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Before a gap that compaction has left, a batch may be older than its arrival. */
 static int64_t expiry_base_ms(const struct broker_server_partition *view, const struct producer *p)
@@ -102,9 +146,11 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
             continue;
         }
         int64_t known_offset = known->batches[known->batches_count - 1].last_offset;
-        int64_t idle_ms = sim_age_ms(world, p->model->entries[last->last_offset].record.sent_us);
-        bool is_excused = idle_ms >= world->producer_expiration_ms &&
-                          (known_offset < stale_below(m, p) || has_any_clock_jumped(world, p));
+        int64_t idle_ms = sim_age_ms(world, sim_check_clocks(p),
+                                     p->model->entries[last->last_offset].record.sent_us);
+        bool is_excused =
+            idle_ms >= world->producer_expiration_ms &&
+            (known_offset < stale_below(m, p) || sim_jumps_ms(world, sim_check_clocks(p)) > 0);
         if (known_offset < last->last_offset && !is_excused) {
             sim_fail(world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
@@ -186,7 +232,7 @@ static const char *judge(const struct sim_machine *m, const struct check_partiti
     }
     /* X-COMPACTED: the last record of a key goes only if it is a tombstone that has had its time.
      */
-    bool may_go = e->record.tombstone && sim_age_ms(m->world, e->seen_us) >= p->delete_retention_ms;
+    bool may_go = e->record.tombstone && is_past_delete_retention(m->world, p, e->seen_us);
     return offset != newest || may_go ? NULL
                                       : "CompactionKeeps: the newest record of a key is gone";
 }

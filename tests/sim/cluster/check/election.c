@@ -9,10 +9,10 @@ static bool has_bad_disk(const struct check_partition *p, const struct sim_machi
     return m->unsound || p->replicas[m->index].joined_on_disk != m->disks_replaced;
 }
 
-static bool is_lossy(const struct check_partition *p, const struct sim_machine *m)
+/* G-SYNCED: with flush.messages=1 only a bad disk loses records. */
+bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m)
 {
-    (void)p;
-    return m->tainted;
+    return m->tainted && (!p->flushes || m->renewed || has_bad_disk(p, m));
 }
 
 /* False also if there is none. */
@@ -187,11 +187,21 @@ static bool awaits_damaged_leader(const struct check_partition *p,
 
 /* ---- events ---- */
 
+static void note_clocks(const struct sim_checks *checks, struct check_partition *p,
+                        struct metadata_ids replicas)
+{
+    for (size_t i = 0; i < replicas.count; i++) {
+        const struct sim_machine *m = sim_machine_of_node(checks->world, replicas.items[i]);
+        p->replica_clocks |= m == NULL ? 0 : sim_clock_of(m);
+    }
+}
+
 void check_election(struct sim_checks *checks, const struct metadata_image *before,
                     const struct metadata_partition_diff *d)
 {
     struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
     note_joiners(checks, p, d);
+    note_clocks(checks, p, metadata_replicas(d->after));
     if (d->after->leader >= 0) {
         p->last_leader = sim_machine_of_node(checks->world, d->after->leader);
     }
@@ -221,10 +231,30 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     }
 }
 
+/* A former leader that was alone in its ISR acknowledges records until it learns of its successor.
+ */
+void check_note_recovery(const struct sim_checks *checks, struct check_partition *p)
+{
+    if (p->standing != CHECK_LOST || p->loses_until_us != INT64_MAX) {
+        return;
+    }
+    const struct metadata_partition *state = check_state_of(checks, p);
+    bool is_whole = state != NULL && state->isr_count == metadata_replicas(state).count;
+    for (int i = 0; is_whole && i < checks->world->count; i++) {
+        const struct sim_machine *m = &checks->world->machines[i];
+        struct broker_server_partition view;
+        bool is_behind = m->broker != NULL &&
+                         broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+                         view.state->state.leader_epoch < state->leader_epoch;
+        is_whole = !is_behind && !check_is_lossy(p, m);
+    }
+    p->loses_until_us = is_whole ? sim_now_us(checks->world) : INT64_MAX;
+}
+
 void sim_check_blackout(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
-        if (all_candidates(checks, checks->partitions[i], is_lossy)) {
+        if (all_candidates(checks, checks->partitions[i], check_is_lossy)) {
             check_give_up(checks, checks->partitions[i], CHECK_LOST, "X-ALL-LOSSY");
         }
     }

@@ -107,6 +107,7 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
 {
     struct sim_record record = {
         .value = ledger->value_count, .key = SIM_NO_KEY, .sent_us = sim_now_us(ledger->world)};
+    sim_check_note_writer(ledger->world, ledger->logs[log].partition);
     if (sim_check_is_compacted(ledger->logs[log].partition)) {
         sim_record_draw_key(&record, &ledger->prng);
     }
@@ -118,6 +119,11 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
                                                            .sent_us = record.sent_us,
                                                            .log = log};
     return record;
+}
+
+int64_t sim_ledger_sent_us(const struct sim_ledger *ledger, int64_t value)
+{
+    return ledger->values[value].sent_us;
 }
 
 void sim_ledger_in_transaction(struct sim_ledger *ledger, int64_t value, const char *id)
@@ -144,7 +150,8 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
 /* Was the producer idle for long enough, if it wrote nothing after this value? */
 static bool may_have_expired(const struct sim_ledger *ledger, const struct value *v)
 {
-    return sim_age_ms(ledger->world, v->sent_us) >= ledger->world->producer_expiration_ms;
+    uint32_t clocks = sim_check_clocks(ledger->logs[v->log].partition);
+    return sim_age_ms(ledger->world, clocks, v->sent_us) >= ledger->world->producer_expiration_ms;
 }
 
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value)

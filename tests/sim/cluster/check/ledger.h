@@ -43,6 +43,8 @@ int64_t sim_ledger_end(const struct sim_ledger *ledger, int log);
  * before it of the same producer and partition; −1: none. */
 struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t after);
 
+int64_t sim_ledger_sent_us(const struct sim_ledger *ledger, int64_t value);
+
 /* It is of a transaction with that id, which lives as long as the world. */
 void sim_ledger_in_transaction(struct sim_ledger *ledger, int64_t value, const char *id);
 

@@ -23,7 +23,7 @@ void check_partition_begin(struct sim_checks *checks, struct sim_machine *m)
         struct check_replica *replica = &checks->partitions[i]->replicas[m->index];
         replica->leader_epoch = -1;
         replica->high_watermark = 0;
-        replica->checked_to = m->tainted ? 0 : replica->checked_to;
+        replica->checked_to = check_is_lossy(checks->partitions[i], m) ? 0 : replica->checked_to;
     }
 }
 
@@ -48,6 +48,7 @@ struct reading {
     const struct broker_server_partition *view;
     struct check_partition *partition;
     struct check_replica *replica;
+    bool is_damaged;
     bool whole; /* CRCs too */
     struct buf bytes;
 };
@@ -56,8 +57,13 @@ static struct reading reading_of(struct sim_checks *checks, struct sim_machine *
                                  const struct broker_server_partition *view,
                                  struct check_partition *p)
 {
-    return (struct reading){
-        .checks = checks, .m = m, .view = view, .partition = p, .replica = &p->replicas[m->index]};
+    return (struct reading){.checks = checks,
+                            .m = m,
+                            .view = view,
+                            .partition = p,
+                            .replica = &p->replicas[m->index],
+                            .is_damaged =
+                                sim_is_log_damaged(m, slice_str(view->topic), view->index)};
 }
 
 static void bad(const struct reading *r, const char *invariant, int64_t offset)
@@ -76,7 +82,7 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
     struct check_batch b = check_batch_of(batch);
     b.seen_us = sim_now_us(r->checks->world);
     struct wire_batch whole;
-    if (p->model != NULL || p->share_state != NULL || b.max_timestamp < 0 || r->m->unsound) {
+    if (p->model != NULL || p->share_state != NULL || b.max_timestamp < 0 || r->is_damaged) {
         TRY(check_read_batch(batch, &r->bytes, &whole));
         TRY(p->model == NULL ? ERR_NONE : check_model_add(r->checks->world, p->model, &whole));
         TRY(p->share_state == NULL
@@ -107,7 +113,7 @@ static bool each_batch(void *arg, const struct store_batch *batch)
     }
     enum err e = is_new ? add_committed(r, batch) : ERR_NONE;
     e = e == ERR_NONE && r->whole ? check_read_batch(batch, &r->bytes, &whole) : e;
-    if (e != ERR_NONE && !r->m->unsound) { /* X-DAMAGE */
+    if (e != ERR_NONE && !r->is_damaged) { /* X-DAMAGE */
         bad(r, "LogMatching: a committed batch cannot be read", batch->base_offset);
     }
     return e == ERR_NONE;
@@ -125,7 +131,7 @@ static void check_log(struct reading *r, int64_t from)
     check_look_done(r->m);
     buf_fini(&r->bytes);
     /* X-DISK-FAILED, X-DAMAGE */
-    if (e != ERR_NONE && !store_log_is_offline(r->view->log) && !r->m->unsound) {
+    if (e != ERR_NONE && !store_log_is_offline(r->view->log) && !r->is_damaged) {
         bad(r, "LogMatching: committed records cannot be read", from);
     }
 }
@@ -137,7 +143,7 @@ static bool may_be_shorter(const struct reading *r)
     const struct check_replica *replica = r->replica;
     /* X-DELETED: a follower behind the leader's log start truncates fully, and may die in between.
      */
-    if (r->m->unsound || replica->checked_to <= p->deleted_to) { /* X-DAMAGE */
+    if (r->is_damaged || replica->checked_to <= p->deleted_to) { /* X-DAMAGE */
         return true;
     }
     const struct metadata_partition *state = check_state_of(r->checks, p);
@@ -301,7 +307,7 @@ static void check_dir(const struct reading *r)
     uint32_t *life = &r->replica->dir_life;
     struct store_error why;
     struct uuid found = UUID_ZERO;
-    if (*life == r->m->life || r->m->unsound || store_log_is_offline(r->view->log)) {
+    if (*life == r->m->life || r->is_damaged || store_log_is_offline(r->view->log)) {
         return; /* X-DAMAGE, X-DISK-FAILED */
     }
     *life = r->m->life;
@@ -331,7 +337,7 @@ static void check_replica(struct reading *r)
     if (state->role == PARTITION_ROLE_LEADER) {
         check_leader(r);
     }
-    if (r->m->unsound) {
+    if (r->is_damaged) {
         return; /* X-DAMAGE */
     }
     check_log(r, replica->checked_to);
@@ -401,24 +407,54 @@ void check_partition_sweep(struct sim_checks *checks)
             m->tainted = false;
         }
     }
+    for (int i = 0; i < checks->partition_count; i++) {
+        check_note_recovery(checks, checks->partitions[i]);
+    }
 }
 
 /* ---- the end ---- */
+
+/* NULL: no broker leads it. */
+static const struct partition *leader_of(const struct sim_checks *checks,
+                                         const struct check_partition *p)
+{
+    struct broker_server_partition view;
+    const struct metadata_partition *state = check_state_of(checks, p);
+    const struct sim_machine *m =
+        state == NULL ? NULL : sim_machine_of_node(checks->world, state->leader);
+    return m != NULL && m->broker != NULL &&
+                   broker_server_partition_find(m->broker, p->topic_id, p->index, &view)
+               ? view.state
+               : NULL;
+}
+
+void sim_check_note_log_goals(struct sim_checks *checks)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        const struct partition *leader = leader_of(checks, checks->partitions[i]);
+        checks->partitions[i]->goal = leader == NULL ? 0 : leader->high_watermark;
+    }
+}
 
 /* Where a converged replica must end: at what is committed, or, if that may be lost, where its
  * leader does. */
 static int64_t wanted_end(const struct sim_checks *checks, const struct check_partition *p)
 {
-    struct broker_server_partition view;
     if (p->standing == CHECK_KEPT) {
         return max_i64(p->log.end, p->deleted_to); /* its last records may have gone unseen */
     }
-    const struct sim_machine *m =
-        sim_machine_of_node(checks->world, check_state_of(checks, p)->leader);
-    return m != NULL && m->broker != NULL &&
-                   broker_server_partition_find(m->broker, p->topic_id, p->index, &view)
-               ? view.state->log_end_offset
-               : -1;
+    const struct partition *leader = leader_of(checks, p);
+    return leader != NULL ? leader->log_end_offset : -1;
+}
+
+static bool has_converged(const struct sim_checks *checks, const struct check_partition *p,
+                          const struct broker_server_partition *view)
+{
+    if (strncmp(view->topic, "__", 2) == 0) { /* a coordinator may write all the time */
+        return p->goal == 0 || (view->log != NULL && view->state->high_watermark >= p->goal);
+    }
+    return view->log != NULL && view->state->log_end_offset == view->state->high_watermark &&
+           view->state->log_end_offset == wanted_end(checks, p);
 }
 
 const char *sim_check_logs_equal(struct sim_checks *checks)
@@ -431,11 +467,7 @@ const char *sim_check_logs_equal(struct sim_checks *checks)
                broker_server_partition_next(world->machines[i].broker, &at, &view)) {
             const struct check_partition *p =
                 check_partition_find(checks, view.topic_id, view.index);
-            if (p->standing == CHECK_ABANDONED || strncmp(view.topic, "__", 2) == 0) {
-                continue;
-            }
-            if (view.log == NULL || view.state->log_end_offset != view.state->high_watermark ||
-                view.state->log_end_offset != wanted_end(checks, p)) {
+            if (p->standing != CHECK_ABANDONED && !has_converged(checks, p, &view)) {
                 snprintf(checks->lack, sizeof checks->lack,
                          "%s %s-%d: log end %" PRId64 ", high watermark %" PRId64
                          ", committed %" PRId64,
@@ -481,6 +513,9 @@ void check_partition_end(struct sim_checks *checks)
             check_remains(checks, p);
         } else if (p->standing != CHECK_ABANDONED) {
             check_whole(checks, p);
+        }
+        if (p->standing == CHECK_KEPT && p->compacted && p->model == NULL) {
+            check_remains(checks, p);
         }
     }
 }

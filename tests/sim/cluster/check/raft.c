@@ -103,7 +103,8 @@ static void check_first_look(struct sim_checks *checks, const struct sim_machine
                              struct check_node *n, const struct node_glance *glance)
 {
     n->fresh = false;
-    if (m->votes && !m->unsound && !m->renewed && glance->log_end_offset < n->flushed) {
+    if (m->votes && !sim_is_metadata_damaged(m) && !m->renewed &&
+        glance->log_end_offset < n->flushed) {
         sim_fail(checks->world, "AckedValueNotLost",
                  "%s had synced its log up to %" PRId64 " and has it up to %" PRId64
                  " after a restart",
@@ -194,7 +195,7 @@ static void check_committed(struct sim_checks *checks, struct sim_machine *m,
     check_look_done(m);
     buf_fini(&r.bytes);
     /* X-DISK-FAILED, X-DAMAGE: the process may have loaded a damaged index. */
-    if (e != ERR_NONE && !store_log_is_offline(glance->log) && !m->unsound) {
+    if (e != ERR_NONE && !store_log_is_offline(glance->log) && !sim_is_metadata_damaged(m)) {
         sim_fail(checks->world, "LogMatching: committed records cannot be read",
                  "%s from offset %" PRId64 ": %s", m->name, n->checked_to, err_name(e));
     }
@@ -207,7 +208,7 @@ static void check_snapshot(struct sim_checks *checks, const struct sim_machine *
                            struct check_node *n, const struct node_glance *glance)
 {
     int64_t end = glance->snapshot_offset;
-    if (m->unsound) {
+    if (sim_is_metadata_damaged(m)) {
         return; /* X-DAMAGE: it may have set a snapshot aside */
     }
     if (store_log_start_offset(glance->log) > end) {

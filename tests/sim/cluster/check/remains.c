@@ -1,4 +1,5 @@
-/* Compares the replicas of a compacted partition that may have lost records (G-RECOVER).
+/* Compares the replicas of a compacted partition that may have lost records, or is a
+ * coordinator's (G-RECOVER).
  *
  * No model says what is left, and each replica has compacted at its own time (X-COMPACTED). Where
  * two have a batch or a record at an offset, it must be the same. */
@@ -80,13 +81,15 @@ static bool each_batch(void *arg, const struct store_batch *batch)
 void check_remains(struct sim_checks *checks, const struct check_partition *p)
 {
     struct comparison c = {.partition = p, .wrong = -1};
-    sim_tally(checks->world->report, "compacted logs compared after a loss", 1);
+    sim_tally(checks->world->report, "compacted logs compared after a loss",
+              p->standing == CHECK_LOST);
     for (int i = 0; i < checks->world->count && !checks->world->failed; i++) {
         struct sim_machine *m = &checks->world->machines[i];
         struct broker_server_partition view;
-        if (m->broker == NULL || m->unsound /* X-DAMAGE */ ||
+        if (m->broker == NULL ||
             !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
-            view.log == NULL) {
+            view.log == NULL ||
+            sim_is_log_damaged(m, slice_str(view.topic), view.index) /* X-DAMAGE */) {
             continue;
         }
         c.to = view.state->high_watermark;
@@ -94,7 +97,7 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
         enum err e = store_log_scan(view.log, store_log_start_offset(view.log), each_batch, &c);
         check_look_done(m);
         if (e != ERR_NONE || c.wrong >= 0) {
-            sim_fail(checks->world, "LogMatching: compacted logs differ after a loss",
+            sim_fail(checks->world, "LogMatching: compacted logs differ",
                      "%s %s-%d at offset %" PRId64, m->name, view.topic, view.index, c.wrong);
         }
     }

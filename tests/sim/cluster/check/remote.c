@@ -47,13 +47,18 @@ static bool is_intact(const struct sim_object *object, const struct remote_segme
     return intact;
 }
 
-/* The checks may not have seen what a leader with a damaged disk has committed (X-DAMAGE). They
+/* The checks may not have seen what a leader with a damaged log has committed (X-DAMAGE). They
  * compare it with the copy when a sound replica has it. */
-static bool is_committed(const struct check_partition *p, const struct store_batch *batch)
+static bool is_committed(const struct sim_checks *checks, const struct check_partition *p,
+                         const struct store_batch *batch)
 {
-    bool may_be_unseen = p->last_leader->unsound;
-    return p->standing != CHECK_KEPT || ((batch->last_offset < p->log.end || may_be_unseen) &&
-                                         check_log_matches(&p->log, batch, p->compacted));
+    if (p->standing != CHECK_KEPT) {
+        return true;
+    }
+    const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    bool may_be_unseen = topic != NULL && sim_is_log_damaged(p->last_leader, topic->name, p->index);
+    return (batch->last_offset < p->log.end || may_be_unseen) &&
+           check_log_matches(&p->log, batch, p->compacted);
 }
 
 static void check_batches(struct sim_checks *checks, struct check_partition *p,
@@ -69,7 +74,7 @@ static void check_batches(struct sim_checks *checks, struct check_partition *p,
             bad(checks, p, "RemoteIsTheLog: a copied batch is damaged", next);
             return;
         }
-        if (!is_committed(p, &batch) || (batch.base_offset > next && !p->compacted) ||
+        if (!is_committed(checks, p, &batch) || (batch.base_offset > next && !p->compacted) ||
             !check_log_matches(&p->copied, &batch, p->compacted)) {
             bad(checks, p, "RemoteIsTheLog: other records are copied than are committed", next);
         }
@@ -217,7 +222,8 @@ void check_topic_forgotten(struct sim_checks *checks, struct uuid topic_id)
     int64_t grace_ms =
         sim_scenario_number(world->scenario, "craft.remote.deleted.topic.grace.ms", INT64_MAX);
     sim_tally(world->report, "remote topics purged", 1);
-    if (sim_age_ms(world, check_partition_find(checks, topic_id, 0)->deleted_us) < grace_ms) {
+    if (sim_age_ms(world, sim_clocks_of(world, SIM_CONTROLLER),
+                   check_partition_find(checks, topic_id, 0)->deleted_us) < grace_ms) {
         sim_fail(world, "GraceIsKept: a deleted topic is forgotten early", "%s",
                  uuid_text(topic_id).text);
     }
@@ -255,7 +261,8 @@ void check_lineage(struct sim_checks *checks, const struct sim_machine *m,
     check_no_gap(checks, m, p, store_log_start_offset(view->log));
     const struct metadata_partition *state = check_state_of(checks, p);
     int64_t end = check_remote_end(p);
-    if (end == 0 || state == NULL || m->unsound /* X-DAMAGE */ ||
+    if (end == 0 || state == NULL ||
+        sim_is_log_damaged(m, slice_str(view->topic), view->index) /* X-DAMAGE */ ||
         view->state->role != PARTITION_ROLE_LEADER ||
         view->state->state.leader_epoch != state->leader_epoch) {
         return;

@@ -47,11 +47,11 @@ static bool is_too_old(struct sim_machine *m, const struct check_partition *p, i
         return false;
     }
     if (newest->max_timestamp < 0) {
-        return sim_age_ms(m->world, newest->sent_us) > p->retention_ms;
+        return sim_age_ms(m->world, sim_check_clocks(p), newest->sent_us) > p->retention_ms;
     }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
     /* The process before may have had a clock that has jumped back since. */
-    return now_ms + (is_new ? m->world->jumps_ms : 0) - newest->max_timestamp > p->retention_ms;
+    return now_ms + (is_new ? m->jumps_ms : 0) - newest->max_timestamp > p->retention_ms;
 }
 
 /* A new process may have lost the end of the log: then the size counts that the log had, less what
@@ -167,7 +167,7 @@ static bool may_retention_delete(const struct sim_world *world, const struct che
     }
     int64_t since_us = newest->max_timestamp < 0 ? newest->sent_us
                                                  : (newest->max_timestamp - SIM_WALL_MS) * SIM_MS;
-    return sim_age_ms(world, since_us) > p->retention_ms;
+    return sim_age_ms(world, sim_check_clocks(p), since_us) > p->retention_ms;
 }
 
 void check_remote_start(struct sim_checks *checks, struct check_partition *p,

@@ -66,10 +66,13 @@ struct check_replica {
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
-    int64_t stale_below; /* X-STALE-COPY: records below it may have outlived their tombstones */
-    bool left;           /* it was no replica for a while: its log may be another one */
-    bool had_gap;        /* its log has begun above a pointer's end since it was last shortened */
-    bool established;    /* it has been a candidate since it was last assigned */
+    int64_t stale_below;     /* X-STALE-COPY: records below it may have outlived their tombstones */
+    int64_t was_stale_below; /* before its log was emptied */
+    int64_t kept_to;         /* the log end with which it last started stale */
+    int64_t markers_checked_to; /* of the transactions that were open there */
+    bool left;                  /* it was no replica for a while: its log may be another one */
+    bool had_gap;     /* its log has begun above a pointer's end since it was last shortened */
+    bool established; /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
 };
@@ -103,8 +106,13 @@ struct check_partition {
     int64_t deleted_to;               /* what clients asked to delete, or retention has */
     struct check_deletion *deletions; /* the values that it has had */
     int deletion_count;
-    int64_t hangs_from;   /* see sim_check_hangs_from() */
-    int64_t retention_ms; /* the topic's; −1: no limit */
+    int64_t goal;            /* see sim_check_note_log_goals() */
+    uint32_t replica_clocks; /* of all brokers that were ever assigned */
+    uint32_t writer_clocks;  /* of all clients that have sent it a record */
+    bool flushes;            /* it has always had flush.messages=1 */
+    int64_t loses_until_us;  /* see sim_check_loses_until_us() */
+    int64_t hangs_from;      /* see sim_check_hangs_from() */
+    int64_t retention_ms;    /* the topic's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;  /* by its cleanup.policy */
     bool compacted; /* the batches of its replicas differ */
@@ -315,7 +323,7 @@ enum err check_model_add(struct sim_world *world, struct check_model *model,
                          const struct wire_batch *batch) MUST_USE;
 
 /* X-STALE-COPY. Before the replica's `life` is noted. */
-void check_note_stale_copy(const struct sim_machine *m, struct check_partition *p,
+void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
                            const struct broker_server_partition *view);
 
 /* Of a replica that has everything: would it take the next batch of each producer? */
@@ -328,7 +336,7 @@ void check_model_compare(struct sim_machine *m, const struct check_partition *p,
 
 /* ---- remains.c ---- */
 
-/* At the end, of a compacted partition that is CHECK_LOST. */
+/* At the end, of a compacted partition that is CHECK_LOST or has no model. */
 void check_remains(struct sim_checks *checks, const struct check_partition *p);
 
 /* ---- raft.c ---- */
@@ -351,6 +359,12 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
 void check_metadata_node(struct sim_checks *checks, struct sim_machine *m);
 
 /* ---- election.c ---- */
+
+/* May the replica lack records that it once had? */
+bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m);
+
+/* In each sweep: has a partition that was given up stopped losing records? */
+void check_note_recovery(const struct sim_checks *checks, struct check_partition *p);
 
 /* A partition is new, or has another state than in the image `before`. */
 void check_election(struct sim_checks *checks, const struct metadata_image *before,

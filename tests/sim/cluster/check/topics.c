@@ -80,6 +80,8 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", -1);
         p->delete_retention_ms =
             check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
+        p->flushes = (p->flushes || p->log.end == 0) &&
+                     check_topic_number(checks, topic, "flush.messages", -1) == 1;
         p->compacts = compacts;
         p->compacted = compacts && (rolls || !sim_is_internal(topic));
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
@@ -95,6 +97,20 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }
+}
+
+/* ---- clocks ---- */
+
+void sim_check_note_writer(const struct sim_world *world, struct check_partition *p)
+{
+    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
+        p->writer_clocks |= m->host == sim_host_current() ? sim_clock_of(m) : 0;
+    }
+}
+
+uint32_t sim_check_clocks(const struct check_partition *p)
+{
+    return p->replica_clocks | p->writer_clocks;
 }
 
 /* ---- who may lead ---- */
@@ -127,11 +143,12 @@ bool check_is_candidate(const struct metadata_partition *state, int32_t id)
 
 /* X-ALL-LOSSY tolerates lossy candidates, but the controller must drop one as soon as it can know:
  * when the broker registers again. Of damage it cannot know. */
-static bool may_lack(const struct sim_checks *checks, const struct sim_machine *m)
+static bool may_lack(const struct sim_checks *checks, const struct check_partition *p,
+                     const struct sim_machine *m)
 {
     const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
     bool registered = broker != NULL && broker->epoch == broker_server_epoch(m->broker);
-    return m->unsound || (m->tainted && !registered);
+    return m->unsound || (check_is_lossy(p, m) && !registered);
 }
 
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
@@ -144,7 +161,7 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
     for (size_t i = 0; i < check_candidate_count(state); i++) {
         struct broker_server_partition view;
         const struct sim_machine *m = sim_machine_of_node(checks->world, check_candidate(state, i));
-        if (m->broker != NULL && !may_lack(checks, m) &&
+        if (m->broker != NULL && !may_lack(checks, p, m) &&
             broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
             view.log != NULL && store_log_end_offset(view.log) < to) {
             return m;
@@ -160,6 +177,7 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 {
     struct sim_world *world = checks->world;
     const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+    p->loses_until_us = INT64_MAX;
     if (p->standing >= standing) {
         return;
     }
@@ -184,6 +202,11 @@ enum check_standing sim_check_standing(struct sim_checks *checks, struct uuid to
 bool sim_check_is_lost(const struct check_partition *p)
 {
     return p->standing != CHECK_KEPT;
+}
+
+int64_t sim_check_loses_until_us(const struct check_partition *p)
+{
+    return p->standing == CHECK_ABANDONED ? INT64_MAX : p->loses_until_us;
 }
 
 bool sim_check_is_deleted(const struct check_partition *p)
