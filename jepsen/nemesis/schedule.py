@@ -195,8 +195,10 @@ class Drawn:
         elif now_s >= max(self.next_s.setdefault("", self.profile.pause_s), self.retry_s):
             self.retry_s = now_s + RETRY_S / 2
             self.turn = self.turn or next(self.turns, None)
+            # The fault before may have taken long to begin or to end.
+            since_s = max([self.next_s[""], *(fault.to_s for fault in nemesis.past[-1:])])
             if self.turn and (self.begin(nemesis, *self.turn, now_s) or
-                              now_s > self.next_s[""] + PATIENCE_S):
+                              now_s > since_s + PATIENCE_S):
                 self.turn = None
                 self.next_s[""] = now_s
 

@@ -226,6 +226,25 @@ def each_family_strikes_before_one_comes_twice() -> None:
 
 
 @case
+def a_slow_fault_does_not_use_up_the_turn_of_the_next() -> None:
+    """The first takes 20 s to begin. The second is possible only 5 s after that."""
+    shells = Shells()
+
+    def begin_slowly(*_: object) -> None:
+        shells.now_s += 20
+    slow = Family("slow", {"any": lambda scene, rng: {}}, begin_slowly, lambda *_: None)
+    late = Family("late", {"any": lambda scene, rng: {} if shells.now_s > 27 else None},
+                  lambda *_: None, lambda *_: None)
+    nemesis = Nemesis(shells.scene, {"slow": slow, "late": late})
+    plan = Drawn(PROFILES["brief"], [slow, late], 0)
+    while len(nemesis.past) < 2:
+        shells.now_s += 0.1
+        nemesis.end_due(shells.now_s)
+        plan.due(nemesis, shells.now_s)
+    assert [fault.family for fault in nemesis.past] == ["slow", "late"]
+
+
+@case
 def a_ring_and_a_bridge_cut_within_each_role() -> None:
     for draw in partition.ring, partition.bridge:
         for seed in range(50):
