@@ -141,6 +141,18 @@ static int64_t value_of(void *arg, int key, const struct wire_record *record, bo
     return sim_record_decode(record, &found) == ERR_NONE ? found.value : QUEUE_NO_VALUE;
 }
 
+/* X-DAMAGE */
+static void on_damaged(void *arg, const struct queue_event *fetch)
+{
+    const struct queue *q = arg;
+    struct sim_world *world = world_of(q->worker.load);
+    const struct sim_machine *m = sim_machine_of_node(world, (int32_t)fetch->broker);
+    if (!sim_is_log_damaged(m, slice_str(q->topic), (int32_t)fetch->key)) {
+        sim_fail(world, "Garbage: a batch that cannot be read", "%s-%" PRId64 " from %s", q->topic,
+                 fetch->key, m->name);
+    }
+}
+
 static void emit(void *arg, const struct queue_event *event)
 {
     static const char *const outcomes[] = {
@@ -254,6 +266,7 @@ static void start(struct sim_worker *w)
             .now_us = now_us,
             .value_of = value_of,
             .emit = emit,
+            .damaged = on_damaged,
         });
     }
     look(q);
