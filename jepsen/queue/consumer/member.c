@@ -157,10 +157,24 @@ static void on_lag(void *arg, enum err e, const void *response, struct net_respo
     go_on(c, c->has_no_lag ? ask_metadata : heartbeat, c->has_no_lag ? 0 : QUEUE_PAUSE_MS);
 }
 
+/* The response would wait for an ignored partition whose state has no coordinator. */
 static void ask_lag(struct queue_consumer *c)
 {
+    int32_t partitions[QUEUE_KEYS_MAX];
+    struct wire_describe_share_group_offsets_request_groups_topics topics[QUEUE_KEYS_MAX] = {0};
+    for (int t = 0, key = 0; t < c->options.topic_count; t++) {
+        topics[t].topic_name = slice_str(c->options.topics[t]);
+        topics[t].partitions = &partitions[key];
+        for (int32_t i = 0; i < c->options.partitions; i++, key++) {
+            if ((c->ignored & 1U << key) == 0) {
+                topics[t].partitions[topics[t].partitions_count++] = i;
+            }
+        }
+    }
     struct wire_describe_share_group_offsets_request_groups group = {
-        .group_id = slice_str(c->options.group), .topics_count = -1};
+        .group_id = slice_str(c->options.group),
+        .topics = topics,
+        .topics_count = c->ignored == 0 ? -1 : c->options.topic_count};
     struct wire_describe_share_group_offsets_request request = {.groups = &group,
                                                                 .groups_count = 1};
     ask(c, WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &request, on_lag);
