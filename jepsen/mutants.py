@@ -66,6 +66,11 @@ MISTAKES = {
     "cluster_plants/56-tombstones-go-at-once": "controller-clock",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",
+    "cluster_plants/67-aborted-offsets-count":
+        "--workload txn --nemesis= --with groups,aborts,crashes --rate 40",
+    "cluster_plants/95-second-batch-of-a-transaction-is-refused":
+        "--workload txn --nemesis= --rate 40 --time-limit 10",
+    "cluster_plants/106-any-directory-ends-the-broker": "second-directory-fails",
     "cluster_plants/68-init-does-not-fence": "--workload txn --nemesis term --with zombies",
     "cluster_plants/q01-lock-expires-early": QUEUE,
     "cluster_plants/q04-anyone-acknowledges": QUEUE,

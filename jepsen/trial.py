@@ -271,6 +271,8 @@ class Trial:
         counts = judge.check_history(self.verdict, self.workload, history,
                                      judge.clock_flags(nemesis.past, self.driver, watcher.holders))
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
+        if all(map(self.driver.is_craft, self.driver.nodes)):
+            judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)
         judge.check_probes(self.verdict, history)
         judge.check_faults(self.verdict, [family.name for family in self.families],
                            nemesis.struck())

@@ -7,6 +7,7 @@ import subprocess
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
+import refusals
 from drivers.driver import Death, Driver, Node
 from nemesis import MILD, preload
 from nemesis.fault import Fault
@@ -155,6 +156,15 @@ def check_damage(verdict: Verdict, history: str, faults: list[Fault], nodes: lis
     if seen or rotten:
         verdict.add("damage", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
                     f"{len(seen)} batches failed their CRC, none from an intact replica")
+
+
+def check_refusals(verdict: Verdict, history: str, faults: list[Fault], flags: list[str]) -> None:
+    """flags: of the clients."""
+    with open(history, encoding="utf-8") as file:
+        checked, wrong = refusals.find(file, faults, flags)
+    if checked:
+        verdict.add("refusals", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
+                    f"no fatal error in {checked} operations that no fault came near")
 
 
 def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:

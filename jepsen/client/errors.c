@@ -78,8 +78,17 @@ enum op_type error_outcome(rd_kafka_resp_err_t err)
     return OP_INFO;
 }
 
-enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t status)
+enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t status,
+                                bool is_first_attempt)
 {
+    /* The status does not help here: it is POSSIBLY_PERSISTED after some refusals, and
+     * NOT_PERSISTED after an attempt at a leader that was deposed. */
+    bool is_refusal = err == ERR(OUT_OF_ORDER_SEQUENCE_NUMBER) ||
+                      err == ERR(INVALID_PRODUCER_EPOCH) || err == ERR(UNKNOWN_PRODUCER_ID) ||
+                      error_outcome(err) == OP_FAIL;
+    if (is_refusal && is_first_attempt) {
+        return OP_FAIL;
+    }
     return status == RD_KAFKA_MSG_STATUS_NOT_PERSISTED ? error_outcome(err) : OP_INFO;
 }
 

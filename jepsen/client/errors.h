@@ -11,8 +11,10 @@
  * or OP_INFO, nobody knows. What is not in the table of errors.c is open. */
 enum op_type error_outcome(rd_kafka_resp_err_t err);
 
-/* The same of a delivery report: it is open as well if any attempt may have reached the log. */
-enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t status);
+/* The same of a delivery report: it is open as well if any attempt may have reached the log. A
+ * broker's non-retriable error is definite if the record was surely sent only once. */
+enum op_type error_outcome_sent(rd_kafka_resp_err_t err, rd_kafka_msg_status_t status,
+                                bool is_first_attempt);
 
 /* Appends " :error [:name \"text\"]". */
 void error_put(struct buf *out, rd_kafka_resp_err_t err, const char *text);

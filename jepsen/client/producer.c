@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "jepsen/client/keys.h"
 #include "jepsen/client/payload.h"
@@ -25,16 +26,26 @@ static struct outcome failed(enum op_type type, rd_kafka_resp_err_t err, const c
     return outcome;
 }
 
+/* A retry waits for retry.backoff.ms, which newer versions of librdkafka shorten by up to 20%. */
+static bool is_first_attempt(rd_kafka_t *rk, const rd_kafka_message_t *message)
+{
+    char backoff_ms[24] = "0";
+    size_t size = sizeof backoff_ms;
+    rd_kafka_conf_get(rd_kafka_conf(rk), "retry.backoff.ms", backoff_ms, &size);
+    int64_t latency_us = rd_kafka_message_latency(message);
+    return latency_us >= 0 && latency_us < strtoll(backoff_ms, NULL, 10) * 750;
+}
+
 static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void *opaque)
 {
-    (void)rk;
     (void)opaque;
     struct send *send = message->_private;
     send->reported = true;
     send->offset = max_i64(message->offset, -1);
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        send->outcome = failed(error_outcome_sent(message->err, rd_kafka_message_status(message)),
-                               message->err, rd_kafka_err2str(message->err));
+        enum op_type type = error_outcome_sent(message->err, rd_kafka_message_status(message),
+                                               is_first_attempt(rk, message));
+        send->outcome = failed(type, message->err, rd_kafka_err2str(message->err));
     }
 }
 

@@ -87,13 +87,27 @@ void queue_put_damage(struct process *process)
     }
 }
 
+/* librdkafka reports success unless all partitions were refused. */
+static void on_commit(rd_kafka_t *rk, rd_kafka_resp_err_t err,
+                      rd_kafka_topic_partition_list_t *offsets, void *opaque)
+{
+    (void)rk;
+    (void)err;
+    rd_kafka_resp_err_t *refused = opaque;
+    for (int i = 0; offsets != NULL && i < offsets->cnt; i++) {
+        *refused = offsets->elems[i].err != 0 ? offsets->elems[i].err : *refused;
+    }
+}
+
 /* Commits what was read, for the group. */
 static struct outcome commit_offsets(struct consumer *consumer)
 {
     struct outcome outcome = {.type = OP_OK};
     rd_kafka_topic_partition_list_t *offsets = consumer_offsets(consumer);
     if (offsets->cnt > 0) {
-        outcome.err = rd_kafka_commit(consumer->rk, offsets, 0);
+        rd_kafka_resp_err_t err =
+            rd_kafka_commit_queue(consumer->rk, offsets, NULL, on_commit, &outcome.err);
+        outcome.err = err != RD_KAFKA_RESP_ERR_NO_ERROR ? err : outcome.err;
         snprintf(outcome.text, sizeof outcome.text, "commit: %s", rd_kafka_err2str(outcome.err));
     }
     rd_kafka_topic_partition_list_destroy(offsets);

@@ -70,10 +70,13 @@ class Node:
 
     @property
     def has_served(self) -> bool:
+        return READY in self.output()
+
+    def output(self) -> bytes:
         """Since its last start."""
         with open(self.log, "rb") as log:
             log.seek(self.logged_before)
-            return READY in log.read()
+            return log.read()
 
     @property
     def data(self) -> str:
@@ -96,7 +99,13 @@ class Death:
     node: str
     status: int | None  # negative: the signal; None: it did not stop, and was killed
     stopping: bool = False  # it had been sent SIGTERM or SIGKILL
-    had_served: bool = True  # else it was still starting
+    output: bytes = READY  # of the process
+    started_s: float = 0  # by time.monotonic()
+
+    @property
+    def had_served(self) -> bool:
+        """Else it was still starting."""
+        return READY in self.output
 
     def __str__(self) -> str:
         if self.status is None:
@@ -269,7 +278,8 @@ class Driver(ABC):
                 process.wait()
             with self.lock:
                 if status not in expected:
-                    self.deaths.append(Death(node.name, status, True, node.has_served))
+                    self.deaths.append(
+                        Death(node.name, status, True, node.output(), node.started_s))
                 if node.process is process:
                     node.process, node.ending = None, False
 
@@ -286,7 +296,8 @@ class Driver(ABC):
             found, self.deaths = self.deaths, []
             for node in self.nodes:
                 if node.process and not node.ending and node.process.poll() is not None:
-                    found.append(Death(node.name, node.process.returncode, False, node.has_served))
+                    found.append(Death(node.name, node.process.returncode, False, node.output(),
+                                       node.started_s))
                     node.process = None
         return found
 

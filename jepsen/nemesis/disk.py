@@ -3,11 +3,12 @@ started again when the fault is over."""
 import contextlib
 import os
 import signal
+import time
 from collections.abc import Callable
 from random import Random
 
 import disk
-from drivers.driver import Node
+from drivers.driver import Death, Node
 from nemesis import preload
 from nemesis.fault import Family, Scene, Value
 from nemesis.power import note_loss, spares_records, wait_until_missed
@@ -21,6 +22,9 @@ FAULTS: dict[str, dict[str, int]] = {  # what the node is told of it
     "torn-write": {"torn_writes": 1},
     "dead": {},
 }
+FAILURE_TIMEOUT = "log.dir.failure.timeout.ms"
+FAILURE_TIMEOUT_MS = 30000  # its default
+CONFIRMED = b"the controller knows of the failure"
 
 
 def of_kind(kind: str) -> Callable[[Scene, Random], Value | None]:
@@ -38,10 +42,28 @@ def has_reserve(node: Node) -> bool:
     return False
 
 
+def may_exit_after_sync(scene: Scene, node: Node, since_s: float) -> Callable[[Death], bool]:
+    """X-DISK-FAILED, X-STARTING. A node that serves survives the failure of any directory but that
+    of its metadata log, provided that a controller confirms it in time."""
+    earlier = preload.read(node, "syncs_failed")
+    timeout_s = int(scene.driver.settings.get(FAILURE_TIMEOUT, FAILURE_TIMEOUT_MS)) / 1000
+
+    def applies(death: Death) -> bool:
+        has_metadata_log = f"{preload.failed_sync(node)}/".startswith(
+            f"{os.path.realpath(node.data)}/")
+        is_unconfirmed = time.monotonic() >= since_s + timeout_s and \
+            FAILURE_TIMEOUT.encode() in death.output and CONFIRMED not in death.output
+        return preload.read(node, "syncs_failed") > earlier and \
+            (has_metadata_log or is_unconfirmed or not death.had_served)
+    return applies
+
+
 def excuse(scene: Scene, value: Value, node: Node) -> None:
     what = value["what"]
     if what == "torn-write":
         scene.excuse(value, -signal.SIGKILL)  # the shim sends it
+    elif what == "sync-fails-once" and scene.driver.is_craft(node):
+        scene.excuse(value, applies=may_exit_after_sync(scene, node, time.monotonic()))
     elif what in ("dead", "sync-fails-once"):
         scene.excuse(value)  # X-DISK-FAILED
     elif what == "full" and not scene.driver.is_craft(node):
@@ -69,6 +91,7 @@ def begin(scene: Scene, value: Value) -> None:
 
 
 def end(scene: Scene, value: Value) -> None:
+    scene.excuse_no_more(value)
     for node in scene.nodes(value):
         if not has_struck(node, value["what"]):
             scene.miss(value)
@@ -81,7 +104,6 @@ def end(scene: Scene, value: Value) -> None:
             scene.driver.kill(node)  # its log directory is offline until it starts again
         node.disk.empty()
         scene.driver.start(node)
-    scene.excuse_no_more(value)
     let_go(scene, value)
 
 

@@ -5,6 +5,7 @@ machines that it hit. So it can be repeated, whoever leads then.
 """
 import math
 import subprocess
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
@@ -40,8 +41,13 @@ class Excuse:
     node: str
     status: int
     value: Value  # of the fault
+    applies: Callable[[Death], bool]
     until_s: float = math.inf
-    only_starting: bool = False  # not once it has served
+    started_by_s: float = math.inf  # a process that starts after the fault has no excuse
+
+
+def is_failed_start(death: Death) -> bool:
+    return not death.had_served
 
 
 @dataclass
@@ -69,13 +75,14 @@ class Scene:
             self.poorer.clear()
         return not self.poorer
 
-    def excuse(self, value: Value, status: int = FAILED) -> None:
+    def excuse(self, value: Value, status: int = FAILED,
+               applies: Callable[[Death], bool] = lambda death: True) -> None:
         """The fault's nodes may end with this status, and no other."""
-        self.excuses += [Excuse(name, status, value) for name in value["nodes"]]
+        self.excuses += [Excuse(name, status, value, applies) for name in value["nodes"]]
 
     def excuse_start(self, value: Value) -> None:
         """Those of the fault's nodes that are starting may fail to (X-STARTING)."""
-        self.excuses += [Excuse(node.name, status, value, only_starting=True)
+        self.excuses += [Excuse(node.name, status, value, is_failed_start)
                          for node in self.nodes(value) if node.is_starting
                          for status in NOT_STARTED]
 
@@ -83,10 +90,12 @@ class Scene:
         for excuse in self.excuses:
             if excuse.value is value:
                 excuse.until_s = self.history.now_s() + GRACE_S
+                excuse.started_by_s = time.monotonic()
 
     def is_excused(self, death: Death) -> bool:
         return any((one.node, one.status) == (death.node, death.status) and
-                   not (one.only_starting and death.had_served) for one in self.excuses)
+                   death.started_s <= one.started_by_s and one.applies(death)
+                   for one in self.excuses)
 
     def miss(self, value: Value) -> None:
         self.missed.append(value)

@@ -10,8 +10,10 @@ LIBRARY = os.path.join(PROGRAMS, "faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
 FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures": (12, "i"),
           "torn_writes": (16, "i"), "read_delay_ms": (20, "i"), "write_kb_per_s": (24, "i"),
-          "longest_stall_ms": (28, "i"), "all_stalls_ms": (32, "i"), "syncs_retried": (36, "i")}
-SIZE = 40
+          "longest_stall_ms": (28, "i"), "all_stalls_ms": (32, "i"), "syncs_retried": (36, "i"),
+          "syncs_failed": (40, "i")}
+FAILED_SYNC_AT = 44
+SIZE = 512
 
 
 def why_not() -> str | None:
@@ -39,6 +41,12 @@ def read(node: Node, name: str) -> int:
     offset, kind = FIELDS[name]
     with open(path_of(node), "rb") as file:
         return int(struct.unpack_from(kind, file.read(), offset)[0])
+
+
+def failed_sync(node: Node) -> str:
+    """The path of the file whose sync failed last."""
+    with open(path_of(node), "rb") as file:
+        return os.fsdecode(file.read()[FAILED_SYNC_AT:].partition(b"\0")[0])
 
 
 def tell(node: Node, **values: int) -> None:

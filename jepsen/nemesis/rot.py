@@ -12,7 +12,7 @@ from drivers.driver import Node, Refused
 from isolate import must
 from nemesis import membership
 from nemesis.damage import METADATA_LOG, flip_in, segments
-from nemesis.fault import Family, Scene, Value
+from nemesis.fault import Family, Scene, Value, is_failed_start
 from nemesis.power import is_alone, wait_until_missed
 from nemesis.process import hold, let_go
 
@@ -49,7 +49,7 @@ def begin(scene: Scene, value: Value) -> None:
         value["log"] = os.path.basename(os.path.dirname(path))
         must("sync", "--file-system", path)
         if value["what"] == "voter":
-            scene.excuse(value)
+            scene.excuse(value, applies=is_failed_start)
     else:
         value.pop("log", None)
         scene.miss(value)
@@ -77,9 +77,9 @@ def repair(scene: Scene, value: Value, node: Node) -> None:
 
 
 def end(scene: Scene, value: Value) -> None:
+    scene.excuse_no_more(value)
     if "log" in value:
         repair(scene, value, *scene.nodes(value))
-    scene.excuse_no_more(value)
     let_go(scene, value)
 
 

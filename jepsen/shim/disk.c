@@ -62,6 +62,10 @@ static int sync_by(long call, int file)
     faults_delay_us(__atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED) * 1000L);
     if (take_one(&faults->sync_failures)) {
         __atomic_store_n(&has_failed, segment_path(file, failed_path), __ATOMIC_RELEASE);
+        path_of(file, path);
+        snprintf(faults->failed_sync, sizeof faults->failed_sync, "%.*s",
+                 (int)sizeof faults->failed_sync - 1, path);
+        __atomic_add_fetch(&faults->syncs_failed, 1, __ATOMIC_RELEASE);
         errno = EIO;
         return -1;
     }
@@ -79,14 +83,14 @@ int fdatasync(int file)
 }
 
 /* A node reads and writes its metadata log on the main loop, and counts on the page cache
- * (X-METADATA-IO). */
+ * (X-METADATA-IO). That does not cover the snapshots beside it. */
 static bool is_slow(int file)
 {
     char path[PATH_MAX];
     struct stat status;
     return file > STDERR_FILENO && fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
            path_of(file, path) > 0 && strncmp(path, "/proc/", 6) != 0 &&
-           strstr(path, "/__cluster_metadata-0/") == NULL;
+           (strstr(path, "/__cluster_metadata-0/") == NULL || strstr(path, ".checkpoint") != NULL);
 }
 
 /* What another thread has read lately is in the page cache for the main loop. */

@@ -2,6 +2,7 @@
 import os
 import signal
 import struct
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -18,12 +19,13 @@ sys.path.append(os.path.join(ROOT, "jepsen"))
 import features  # noqa: E402
 import main as command_line  # noqa: E402
 import object_store  # noqa: E402
+import refusals  # noqa: E402
 import replicas  # noqa: E402
 import soak  # noqa: E402
 import verdict as judge  # noqa: E402
 from drivers import driver as drivers  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
-from nemesis import FAMILIES, disk, membership, partition  # noqa: E402
+from nemesis import FAMILIES, disk, membership, partition, preload, rot  # noqa: E402
 from nemesis.fault import Family, Fault, Scene  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
@@ -166,6 +168,7 @@ def during_disk_fault(what: str, number: signal.Signals, age_s: float = drivers.
     value = {"what": what, "nodes": [node.name]}
     nemesis = Nemesis(shells.scene)
     disk.excuse(shells.scene, value, node)
+    node.started_s = min(node.started_s, time.monotonic())
     shells.scene.excuse_no_more(value)
     shells.now_s += over_for_s
     nemesis.look_for_deaths()
@@ -190,6 +193,99 @@ def a_failed_disk_excuses_an_exit_and_no_crash() -> None:
     assert during_disk_fault("full", signal.SIGSEGV, age_s=-60) != []
     assert during_disk_fault("torn-write", signal.SIGKILL) == []
     assert during_disk_fault("torn-write", signal.SIGUSR1) == exited
+
+
+def exits(shells: Shells, node: Node, logs: bytes) -> bool:
+    """With status 1, after it has logged that. True: it is excused."""
+    with open(node.log, "ab") as log:
+        log.write(logs)
+    shells.crash(node, signal.SIGUSR1)
+    return not findings(Nemesis(shells.scene))
+
+
+def may_exit_after_sync(of: str | None, logs: bytes = drivers.READY, timeout_ms: int = 3600000,
+                        is_restarted: bool = False) -> bool:
+    shells = Shells()
+    shells.settings[disk.FAILURE_TIMEOUT] = str(timeout_ms)
+    node = shells.up("broker-1")
+    node.disk = SimpleNamespace(path=DIR)  # type: ignore[assignment]
+    value = {"what": "sync-fails-once", "nodes": [node.name]}
+    with patch.object(preload, "read", side_effect=[0, int(of is not None)]), \
+            patch.object(preload, "failed_sync",
+                         return_value=os.path.realpath(f"{DIR}/{of or 'data'}")):
+        disk.excuse(shells.scene, value, node)
+        if is_restarted:
+            shells.scene.excuse_no_more(value)
+            shells.kill(node)
+            shells.up(node.name, age_s=0)
+        return exits(shells, node, logs)
+
+
+@case
+def a_broker_survives_a_failed_sync_in_its_second_directory() -> None:
+    """X-DISK-FAILED, X-STARTING"""
+    assert may_exit_after_sync("data/t0-0/0.log") and may_exit_after_sync("data")
+    assert not may_exit_after_sync("data", is_restarted=True)
+    assert not may_exit_after_sync(None)
+    assert not may_exit_after_sync("data2/t0-0/0.log")
+    assert may_exit_after_sync("data2/t0-0/0.log", logs=b"")
+    waited = drivers.READY + disk.FAILURE_TIMEOUT.encode()
+    assert may_exit_after_sync("data2", waited, timeout_ms=0)
+    assert not may_exit_after_sync("data2", waited)
+    assert not may_exit_after_sync("data2", waited + disk.CONFIRMED, timeout_ms=0)
+
+
+@case
+def a_damaged_voter_may_only_refuse_to_start() -> None:
+    """X-DAMAGE"""
+    for logs, is_excused in (b"", True), (drivers.READY, False):
+        shells = Shells()
+        value = {"what": "voter", "nodes": ["controller-1"], "choose": [0, 0]}
+        with patch.multiple(rot, targets=lambda *_: ["log/0.log"], flip_in=lambda *_: True,
+                            must=lambda *_: None), patch.object(shells, "start"):
+            rot.begin(shells.scene, value)
+        assert exits(shells, shells.up("controller-1"), logs) == is_excused
+
+
+@case
+def a_fatal_error_is_found_where_no_exception_can_apply() -> None:
+    """G-ORDER, G-TXN-ERROR. The error comes at 20 s."""
+    def is_found(error: str, flags: str = "", fault_to_s: int = 0, first: str = ":time 0") -> bool:
+        lines = [f"{{:process 1 :type :{kind} :f :send :value [[:send 0 1] [:send 0 2]] {rest}}}"
+                 for kind, rest in (("invoke", ":time 0"), ("fail", first),
+                                    ("invoke", ":time 20000000000"),
+                                    ("fail", f":error {error}, :time 20000000000"))]
+        faults = [Fault("kill", "", {}, 1, fault_to_s)] if fault_to_s else []
+        return bool(refusals.find(lines, faults, flags.split())[1])
+    state, fenced = '[:invalid-txn-state ""]', '[:fenced ""]'
+    order = '"java.util.concurrent.ExecutionException: org.apache.OutOfOrderSequenceException: no"'
+    assert is_found(state) and is_found(fenced) and is_found(order)
+    assert not is_found('[:not-coordinator ""]')
+    assert is_found(state, "--burst --zombies", fault_to_s=9) and not is_found(state, fault_to_s=10)
+    assert not is_found(fenced, "--zombies") and not is_found(fenced, fault_to_s=9)
+    assert not is_found(order, "--burst")
+    assert is_found(state, first=':error "given up on purpose", :time 0')
+    assert not is_found(state, first=':error [:transport ""], :time 0')
+    assert not is_found(state, first=":time 1000000000")
+
+
+@case
+def a_slow_disk_spares_the_metadata_log_and_not_its_snapshots() -> None:
+    """X-METADATA-IO. A process with the shim reads a file between two polls."""
+    loop = ("import ctypes, os, select, sys; poll = select.epoll().poll; poll(0); "
+            "ctypes.CDLL(None).pread(os.open(sys.argv[1], 0), None, ctypes.c_size_t(0), "
+            "ctypes.c_long(0)); poll(0)")
+    node = Node("broker-1", 1, "", None, "")  # type: ignore[arg-type]
+    os.makedirs(os.path.join(DIR, "__cluster_metadata-0"), exist_ok=True)
+    with patch.multiple(preload, scratch=lambda name: os.path.join(DIR, name),
+                        LIBRARY=os.path.join(os.path.dirname(judge.CHECKER), "faults.so")):
+        for name, stall_ms in ("0.log", 0), ("5-1.checkpoint", 20):
+            path = os.path.join(DIR, "__cluster_metadata-0", name)
+            open(path, "wb").close()
+            preload.load_into(node)
+            preload.tell(node, read_delay_ms=20)
+            subprocess.run([sys.executable, "-c", loop, path], env=node.environment, check=True)
+            assert preload.read(node, "longest_stall_ms") == stall_ms, name
 
 
 @case

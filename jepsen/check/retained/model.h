@@ -36,6 +36,39 @@ struct model_gap {
     uint32_t line;
 };
 
+/* A member of the group asked to commit an offset, in an operation that lasted for this time. */
+struct model_commit {
+    int64_t offset;
+    int64_t process;
+    int64_t invoked_ns;
+    int64_t ended_ns;
+    bool is_acked;
+    bool may_be_late; /* an attempt may have had no response */
+    bool
+        has_moved; /* the partition; so it may not have been committed, or in the next generation */
+};
+
+/* A consumer got `to` first after a rebalance, which it learned of no sooner than `assigned_ns`. */
+struct model_resume {
+    int64_t from; /* it may also have continued behind this offset; negative: no */
+    int64_t to;
+    int64_t assigned_ns;
+    int64_t time_ns;
+    uint32_t line;
+};
+
+/* A time in which a broker may not have known that it had been replaced. */
+struct model_period {
+    int64_t from_ns;
+    int64_t to_ns;
+};
+
+struct model_position {
+    int64_t offset;      /* that a process polled last from a log */
+    int64_t assigned_ns; /* MODEL_NEVER: it has polled a record since the last rebalance */
+    uint32_t line;       /* of `offset` */
+};
+
 struct model_log {
     int64_t name; /* a scalar (op.h) */
     struct model_record *records;
@@ -44,6 +77,12 @@ struct model_log {
     struct numbers by_offset; /* committed ones */
     struct model_gap *gaps;
     uint32_t gap_count;
+    struct model_commit *commits;
+    uint32_t commit_count;
+    struct model_resume *resumes;
+    uint32_t resume_count;
+    int64_t polled_offset; /* the last so far, by anybody */
+    uint32_t polled_line;
 };
 
 struct model_process {
@@ -51,6 +90,7 @@ struct model_process {
     int64_t rewound_ns; /* of a last reader: when it began */
     int64_t polled_ns;
     bool is_last_reader;
+    bool is_member;           /* of the group */
     struct numbers positions; /* by log: where in `model.positions` */
 };
 
@@ -64,8 +104,11 @@ struct model {
     struct model_process *processes;
     uint32_t process_count;
     struct numbers processes_by_number;
-    int64_t *positions; /* the offset that a process polled last from a log */
+    struct model_position *positions;
     uint32_t position_count;
+    struct model_period *stale;
+    uint32_t stale_count;
+    int isolating_faults; /* that are on */
     int64_t last_read_ns; /* the end of the last reads; -1: there are none */
     int64_t acks;
     int64_t polls; /* that returned records, before the last reads */
@@ -79,6 +122,15 @@ void model_fini(struct model *model);
 void model_report(struct model *model, const struct model_log *log,
                   const struct model_record *record, const char *const type_and_meaning[2],
                   uint32_t line);
+
+/* commits.c: takes note of a fault's start or end, and of the offset that an operation commits. */
+void model_take_fault(struct model *model, const struct op *op);
+void model_take_commit(const struct model *model, struct model_log *log, const struct op *op,
+                       struct model_commit commit);
+
+/* Can the group's offset have been above `above` and at most `resume->to` (X-REBALANCE)? */
+bool model_may_resume(const struct model *model, const struct model_log *log,
+                      const struct model_resume *resume, int64_t above);
 
 /* The values of compacted topics, as jepsen/client/payload.h makes them. */
 static inline int64_t model_row(const struct model_record *record)

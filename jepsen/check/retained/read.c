@@ -49,7 +49,7 @@ static struct model_log *log_of(struct model *model, int64_t name)
     uint32_t at = index_of(&model->logs_by_name, name, &model->log_count, &is_new);
     if (is_new) {
         model->logs = array_room(model->logs, at, sizeof *model->logs);
-        model->logs[at] = (struct model_log){.name = name};
+        model->logs[at] = (struct model_log){.name = name, .polled_line = MODEL_NONE};
     }
     return &model->logs[at];
 }
@@ -86,13 +86,16 @@ static bool removes(const struct model *model)
     return model->options->deletes || model->options->compacts;
 }
 
-static int64_t *position_of(struct model *model, struct model_process *process, int64_t log)
+static struct model_position *position_of(struct model *model, struct model_process *process,
+                                          int64_t log)
 {
     bool is_new;
     uint32_t at = index_of(&process->positions, log, &model->position_count, &is_new);
     if (is_new) {
         model->positions = array_room(model->positions, at, sizeof *model->positions);
-        model->positions[at] = process->is_last_reader || removes(model) ? AT_START : ANYWHERE;
+        model->positions[at] =
+            (struct model_position){process->is_last_reader || removes(model) ? AT_START : ANYWHERE,
+                                    MODEL_NEVER, MODEL_NONE};
     }
     return &model->positions[at];
 }
@@ -173,27 +176,64 @@ static void take_polled(struct model *model, const struct op *op, const struct p
     if (process->is_last_reader) {
         record->last_reader = (uint32_t)(process - model->processes);
     }
-    /* After an operation that did not succeed, a consumer goes back to where it was. */
-    if (op->type != OP_OK || part->offset == PART_NO_OFFSET || has_moved(model, op, part->key)) {
+    if (part->offset == PART_NO_OFFSET) {
         return;
     }
-    int64_t *position = position_of(model, process, part->key);
-    if (*position != ANYWHERE && part->offset > *position + 1) {
-        log->gaps = array_room(log->gaps, log->gap_count, sizeof *log->gaps);
-        log->gaps[log->gap_count++] = (struct model_gap){*position, part->offset, op->time, line};
-    } else if (part->offset <= *position) {
+    bool is_first = log->polled_line != line;
+    log->polled_line = line;
+    log->polled_offset = part->offset;
+    struct model_position *position = position_of(model, process, part->key);
+    bool moved = has_moved(model, op, part->key);
+    if (moved || (is_first && position->assigned_ns != MODEL_NEVER)) {
+        log->resumes = array_room(log->resumes, log->resume_count, sizeof *log->resumes);
+        log->resumes[log->resume_count++] = (struct model_resume){
+            position->offset, part->offset, min_i64(position->assigned_ns, process->invoked_ns),
+            op->time, line};
+    } else if (op->type == OP_OK && part->offset <= position->offset) {
         model_report(model, log, record, went_back, line);
+    } else if (op->type == OP_OK && position->offset != ANYWHERE &&
+               part->offset > position->offset + 1) {
+        log->gaps = array_room(log->gaps, log->gap_count, sizeof *log->gaps);
+        log->gaps[log->gap_count++] =
+            (struct model_gap){position->offset, part->offset, op->time, line};
     }
-    *position = part->offset;
+    /* After an operation that did not succeed, a consumer goes back to where it was. */
+    if (moved || op->type == OP_OK) {
+        position->offset = part->offset;
+        position->assigned_ns = moved ? position->assigned_ns : MODEL_NEVER;
+        position->line = line;
+    }
 }
 
-/* A key that comes or goes is continued anywhere (X-REBALANCE). */
+/* A key that comes or goes is continued at the committed offset (X-REBALANCE). If the operation has
+ * records of it, the history does not say whether that has happened already. */
 static void take_rebalance(struct model *model, const struct op *op)
 {
     struct model_process *process = process_of(model, op->process);
-    for (uint32_t i = 0; op->rebalance != 0 && i < model->log_count; i++) {
-        if (has_moved(model, op, model->logs[i].name)) {
-            *position_of(model, process, model->logs[i].name) = ANYWHERE;
+    uint32_t end = op->rebalance == 0 ? 0 : edn_after(&model->edn, op->rebalance);
+    for (uint32_t at = op->rebalance; at < end; at++) {
+        if (model->edn.tokens[at].kind == EDN_INT) {
+            struct model_position *position =
+                position_of(model, process, model->edn.tokens[at].number);
+            position->offset = position->line == op->index ? position->offset : ANYWHERE;
+            position->assigned_ns = process->invoked_ns;
+        }
+    }
+}
+
+/* A member commits the offset behind the last record that an operation has polled of each key. */
+static void take_commits(struct model *model, const struct op *op)
+{
+    const struct model_process *process = process_of(model, op->process);
+    for (uint32_t i = 0; process->is_member && i < model->log_count; i++) {
+        struct model_log *log = &model->logs[i];
+        if (log->polled_line == op->index) {
+            model_take_commit(model, log, op,
+                              (struct model_commit){.offset = log->polled_offset + 1,
+                                                    .process = op->process,
+                                                    .invoked_ns = process->invoked_ns,
+                                                    .ended_ns = op->time,
+                                                    .has_moved = has_moved(model, op, log->name)});
         }
     }
 }
@@ -229,6 +269,8 @@ static void take_parts(struct model *model, const struct op *op)
     }
     take_rebalance(model, op);
     struct model_process *process = process_of(model, op->process);
+    process->is_member = process->is_member || op->rebalance != 0;
+    take_commits(model, op);
     if (process->is_last_reader && polled) {
         process->polled_ns = op->time;
         model->last_read_ns = op->time;
@@ -248,6 +290,8 @@ void model_read(struct model *model)
             take_parts(model, &op);
         } else if (op.f == NAME_ASSIGN && op.type == OP_OK) {
             take_assignment(model, &op);
+        } else if (op.process == OP_NEMESIS) {
+            model_take_fault(model, &op);
         }
     }
 }
@@ -258,6 +302,8 @@ void model_fini(struct model *model)
         struct model_log *log = &model->logs[i];
         mem_free(log->records);
         mem_free(log->gaps);
+        mem_free(log->commits);
+        mem_free(log->resumes);
         numbers_fini(&log->by_value);
         numbers_fini(&log->by_offset);
     }
@@ -267,6 +313,7 @@ void model_fini(struct model *model)
     mem_free(model->logs);
     mem_free(model->processes);
     mem_free(model->positions);
+    mem_free(model->stale);
     numbers_fini(&model->logs_by_name);
     numbers_fini(&model->processes_by_number);
 }

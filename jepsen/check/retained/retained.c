@@ -15,6 +15,8 @@ static const char *const missing[] = {
     "not-retained", "a record that was acknowledged or read is not in the last reads"};
 static const char *const skipped[] = {"poll-skip",
                                       "a consumer passed over a record that had to be there"};
+static const char *const misplaced[] = {
+    "wrong-resume", "after a rebalance a consumer did not continue at the committed offset"};
 static const char *const undeleted[] = {
     "undeleted", "the last reads have a record, and not the tombstone that deleted its key"};
 static const char *const aborted[] = {"G1a", "an aborted value was polled"};
@@ -153,6 +155,25 @@ static void check_gap(struct model *model, struct model_log *log, const struct m
     }
 }
 
+/* The consumer started somewhere behind the last record that it would have got otherwise. */
+static void check_resume(struct model *model, const struct model_log *log,
+                         const struct model_resume *resume)
+{
+    uint32_t at = first_after(log, resume->to - 1);
+    int64_t above = -1;
+    for (uint32_t i = at; above < 0 && i-- > 0;) {
+        const struct model_record *record = &log->records[i];
+        if (record->committed && !may_be_gone(model, log, record, resume->time_ns,
+                                              record->replaced_ns <= resume->time_ns)) {
+            above = record->offset;
+        }
+    }
+    bool continues = resume->from >= max_i64(above, 0) && resume->from < resume->to;
+    if (!continues && !model_may_resume(model, log, resume, above)) {
+        model_report(model, log, &log->records[at], misplaced, resume->line);
+    }
+}
+
 static void check_log(struct model *model, struct model_log *log)
 {
     const struct check_options *options = model->options;
@@ -171,14 +192,19 @@ static void check_log(struct model *model, struct model_log *log)
     for (uint32_t i = 0; i < log->gap_count; i++) {
         check_gap(model, log, &log->gaps[i]);
     }
+    for (uint32_t i = 0; i < log->resume_count; i++) {
+        check_resume(model, log, &log->resumes[i]);
+    }
 }
 
 static void count(struct model *model)
 {
     int64_t records = 0;
     int64_t retained = 0;
+    int64_t resumes = 0;
     for (uint32_t at = 0; at < model->log_count; at++) {
         const struct model_log *log = &model->logs[at];
+        resumes += log->resume_count;
         for (uint32_t i = 0; i < log->record_count; i++) {
             records += log->records[i].committed;
             retained += log->records[i].last_reader != MODEL_NONE;
@@ -188,6 +214,7 @@ static void count(struct model *model)
     report_count(model->report, "polls", model->polls);
     report_count(model->report, "records", records);
     report_count(model->report, "retained", retained);
+    report_count(model->report, "resumes", resumes);
 }
 
 enum verdict check_retained(const struct check_options *options)

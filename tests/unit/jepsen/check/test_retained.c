@@ -106,14 +106,57 @@ START_TEST(a_consumer_jumps_only_where_its_partition_moved)
 {
     static const struct history histories[] = {
         {THREE POLL(4, "[1 21]") POLL_WITH("ok", 4, "[0 11]", MOVED(0)) LAST(5, ALL), NULL},
-        {THREE POLL(4, "[0 11]") POLL_WITH("ok", 4, "", MOVED(0)) POLL(4, "[2 31]") LAST(5, ALL),
-         NULL},
         {THREE POLL(4, "[1 21]") POLL_WITH("ok", 4, "[0 11]", MOVED(1)) LAST(5, ALL),
          "nonmonotonic-poll"},
         {THREE POLL(4, "[0 11]") POLL_WITH("ok", 4, "", MOVED(1)) POLL(4, "[2 31]") LAST(5, ALL),
          "poll-skip"},
         {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[1 21]", "") POLL(4, "[1 21]") LAST(5, ALL),
          NULL},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
+/* X-REBALANCE */
+START_TEST(a_consumer_continues_at_the_committed_offset)
+{
+#define POLL_OF(process, type, from, to, records, more) \
+    OP(process, "invoke", "poll", from, "[[:poll]]") \
+    OP(process, type, "poll", to, "[[:poll {0 [" records "]}]]" more)
+#define JOINS(process, s) POLL_OF(process, "ok", s, s, "", MOVED(0))
+#define COMMITS(process, s, records) POLL_OF(process, "ok", s, s, records, "")
+#define ONE THREE JOINS(1, 4) COMMITS(1, 5, "[0 11]")
+#define TWO ONE COMMITS(1, 6, "[1 21]")
+#define RESUMES(records) JOINS(3, 30) COMMITS(3, 31, records) LAST(40, ALL)
+#define FAULT(family, from, to) \
+    OP( : nemesis, "info", "start-" family, from, "nil") \
+    OP( : nemesis, "info", "stop-" family, to, "nil")
+#define UNANSWERED THREE JOINS(1, 4) POLL_OF(1, "ok", 5, 5, "[0 11]", " :error :timed-out")
+    static const struct history histories[] = {
+        {THREE RESUMES("[0 11]"), NULL},
+        {THREE RESUMES("[1 21]"), "wrong-resume"},
+        {ONE RESUMES("[1 21]"), NULL},
+        {ONE RESUMES("[0 11]"), "wrong-resume"},
+        {ONE RESUMES("[2 31]"), "wrong-resume"},
+        {TWO RESUMES("[1 21]"), "wrong-resume"},
+        {ONE POLL_OF(3, "ok", 30, 30, "[2 31]", MOVED(0)) LAST(40, ALL), "wrong-resume"},
+        /* The rebalance came after the first record, or between the two. */
+        {ONE POLL_OF(1, "ok", 6, 6, "[1 21] [2 31]", MOVED(0)) LAST(40, ALL), NULL},
+        {ONE POLL_OF(1, "ok", 6, 6, "[1 21] [1 21]", MOVED(0)) LAST(40, ALL), NULL},
+        {ONE POLL_OF(1, "ok", 6, 6, "[1 21] [0 11]", MOVED(0)) LAST(40, ALL), "wrong-resume"},
+        /* Transactions: aborted, and without an outcome (X-UNKNOWN). */
+        {ONE POLL_OF(1, "fail", 6, 6, "[1 21]", "") RESUMES("[2 31]"), "wrong-resume"},
+        {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[2 31]"), NULL},
+        {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[1 21]"), NULL},
+        /* X-LATE-COMMIT ends with the generation. */
+        {UNANSWERED COMMITS(1, 6, "[1 21]") RESUMES("[1 21]"), NULL},
+        {UNANSWERED JOINS(2, 6) COMMITS(2, 7, "[1 21]") RESUMES("[1 21]"), "wrong-resume"},
+        /* X-OLD-COORDINATOR lacks only what was committed since a broker could be isolated. */
+        {ONE FAULT("pause", 6, 20) COMMITS(1, 21, "[1 21]") RESUMES("[1 21]"), NULL},
+        {ONE FAULT("pause", 6, 14) COMMITS(1, 21, "[1 21]") RESUMES("[1 21]"), "wrong-resume"},
+        {ONE FAULT("kill", 6, 20) COMMITS(1, 21, "[1 21]") RESUMES("[1 21]"), "wrong-resume"},
+        {TWO FAULT("pause", 7, 20) RESUMES("[1 21]"), "wrong-resume"},
+        {TWO FAULT("pause", 7, 20) RESUMES("[0 11]"), NULL}, /* X-STALE-METADATA */
     };
     expect((struct check_options){0}, histories, ARRAY_LEN(histories));
 }
@@ -194,6 +237,7 @@ END_TEST
 
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
+          a_consumer_continues_at_the_committed_offset,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time)

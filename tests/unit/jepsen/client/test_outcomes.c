@@ -50,8 +50,16 @@ START_TEST(sends)
     ck_assert_int_eq(send_with(RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION, 1, &offset).type, OP_OK);
     ck_assert_int_eq(offset, 1);
     ck_assert_int_eq(send_with(RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, 1, &offset).type, OP_FAIL);
+    /* After an attempt that may have been appended. */
+    rd_kafka_mock_push_request_errors(cluster, PRODUCE, 1,
+                                      RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION);
     ck_assert_int_eq(send_with(RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, 1, &offset).type,
                      OP_INFO);
+    /* Sooner than any retry. */
+    options.producer = (struct pairs){.count = 1, .at = {{"retry.backoff.ms", "300000"}}};
+    ck_assert_int_eq(send_with(RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, 1, &offset).type,
+                     OP_FAIL);
+    options.producer.count = 0;
     /* There already: acknowledged, but nobody says where. */
     ck_assert_int_eq(send_with(RD_KAFKA_RESP_ERR_DUPLICATE_SEQUENCE_NUMBER, 1, &offset).type,
                      OP_OK);

@@ -1,0 +1,60 @@
+"""A producer that follows the protocol gets no fatal error (G-ORDER, G-TXN-ERROR).
+
+A client cannot see whether an exception applies once a request has had no response or a clock was
+wrong. So this checks the operations that no fault came near, of producers that have never had an
+error or a slow operation.
+"""
+import re
+from collections.abc import Iterable
+
+from nemesis.fault import Fault
+
+OPERATION = re.compile(r":process (\d+),? :type :(\w+),? :f :(?:send|poll|txn)\b.* :time (\d+)")
+ERROR = re.compile(r':error (\[:[\w-]+|"[^":]*(?:: [\w.]+)?)')
+ON_PURPOSE = "given up on purpose"
+SENT_KEY = re.compile(r"\[:send (\d+) ")
+# As librdkafka and the Java client name them.
+OUT_OF_ORDER = re.compile("out-of-order-sequence-number|OutOfOrderSequence")
+FENCED = re.compile(r":fenced$|producer-fenced|invalid-producer-epoch|ProducerFenced|"
+                    "InvalidProducerEpoch")
+INVALID_STATE = re.compile("invalid-txn-state|invalid-producer-id-mapping|unknown-producer-id|"
+                           "InvalidTxnState|InvalidPidMapping|UnknownProducerId|"
+                           "TransactionAbortable")
+SLOW_S = 1  # below every timeout of the clients
+AFTERMATH_S = 10  # of a fault
+
+
+def is_forbidden(error: str, line: str, flags: list[str], had_faults: bool) -> bool:
+    if OUT_OF_ORDER.search(error):  # X-NEW-PRODUCER: the second batch may overtake the first
+        keys = SENT_KEY.findall(line)
+        return "--burst" not in flags or len(set(keys)) == len(keys)
+    if FENCED.search(error):  # by a successor, or by its own delayed InitProducerId (X-UNKNOWN)
+        return "--zombies" not in flags and not had_faults
+    return bool(INVALID_STATE.search(error))
+
+
+def find(lines: Iterable[str], faults: list[Fault], flags: list[str]) -> tuple[int, list[str]]:
+    """How many operations were checked, and the forbidden errors. flags: of the clients."""
+    invoked_s: dict[str, float] = {}
+    troubled: set[str] = set()
+    checked, wrong = 0, []
+    for line in lines:
+        if not (found := OPERATION.search(line)):
+            continue
+        process, time_s = found[1], int(found[3]) / 1e9
+        if found[2] == "invoke":
+            invoked_s[process] = time_s
+            continue
+        error = ERROR.search(line) if ON_PURPOSE not in line else None
+        if time_s - invoked_s[process] >= SLOW_S:
+            troubled.add(process)
+        earlier = [fault for fault in faults if fault.from_s <= time_s]
+        if process not in troubled and \
+                all(fault.to_s + AFTERMATH_S < invoked_s[process] for fault in earlier):
+            checked += 1
+            if error and is_forbidden(error[1], line, flags, bool(earlier)):
+                name = error[1].lstrip('[:"')
+                wrong.append(f"process {process} got {name} at {time_s:.1f} s")
+        if error:
+            troubled.add(process)
+    return checked, wrong
