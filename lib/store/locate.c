@@ -97,42 +97,78 @@ enum err segment_position_floor(struct store_log *log, struct segment *seg, int6
     return position_of_slot(seg, slot, position);
 }
 
-/* Walks to the first batch that ends at or behind the offset. If none holds the offset, either
- * compaction has removed it or the header of the batch before is damaged; only the CRC tells. */
-static enum err walk_to(struct walk *walk, int64_t offset, struct store_batch *batch, bool *found)
+struct search {
+    int64_t offset;
+    bool verifies_gap;
+    bool found;
+    struct store_batch batch;  /* the first that ends at or behind the offset */
+    struct store_batch before; /* size 0: the walk has passed none */
+};
+
+static enum err walk_to(struct walk *walk, struct search *s)
 {
-    struct store_batch before = {0};
-    TRY(walk_next(walk, batch, found));
-    while (*found && batch->last_offset < offset) {
-        before = *batch;
-        TRY(walk_next(walk, batch, found));
+    TRY(walk_next(walk, &s->batch, &s->found));
+    while (s->found && s->batch.last_offset < s->offset) {
+        s->before = s->batch;
+        TRY(walk_next(walk, &s->batch, &s->found));
     }
-    bool is_gap = !*found || batch->base_offset > offset;
-    return is_gap && before.size > 0 ? batch_verify(&before, walk->nowait) : ERR_NONE;
+    /* If no batch holds the offset, either compaction has removed it or the header of the batch
+     * before is damaged; only the CRC tells. Older formats do not say where a batch begins. */
+    bool is_gap =
+        !s->found || (s->batch.base_offset > s->offset && s->batch.magic == WIRE_BATCH_MAGIC);
+    return is_gap && s->verifies_gap && s->before.size > 0 ? batch_verify(&s->before, walk->nowait)
+                                                           : ERR_NONE;
 }
 
-/* The index has no checksum. An entry that leads past the offset is not trusted: the search begins
- * again at the one before. */
-static enum err locate_on_disk(struct store_log *log, uint32_t i, int64_t offset, struct place *out,
-                               bool *found)
+static enum err search_from(struct store_log *log, struct segment *seg, int64_t slot,
+                            struct search *s)
 {
-    struct segment *seg = &log->segments[i];
-    struct store_batch batch;
-    int64_t slot = -1;
+    struct walk walk;
     uint32_t from = 0;
-    TRY(slot_floor(log, seg, offset, &slot));
-    do {
-        struct walk walk;
-        TRY(position_of_slot(seg, slot--, &from));
-        TRY(walk_segment(&walk, log, seg, from));
-        enum err e = walk_to(&walk, offset, &batch, found);
-        walk_end(&walk);
-        TRY(e);
-    } while (*found && from > 0 && batch.position == from && batch.base_offset > offset);
-    if (*found) {
-        *out =
-            (struct place){i,          batch.position,         batch.base_offset, batch.last_offset,
-                           batch.size, batch.leader_epoch >= 0};
+    TRY(position_of_slot(seg, slot, &from));
+    TRY(walk_segment(&walk, log, seg, from));
+    enum err e = walk_to(&walk, s);
+    walk_end(&walk);
+    return e;
+}
+
+/* The index has no checksum. An entry that leads to no batch, or past the offset, is not trusted:
+ * the search begins again at the one before. */
+static enum err search_disk(struct store_log *log, struct segment *seg, struct search *s)
+{
+    int64_t slot = -1;
+    TRY(slot_floor(log, seg, s->offset, &slot));
+    for (;; slot--) {
+        enum err e = search_from(log, seg, slot, s);
+        bool misses = e == ERR_CORRUPT || (e == ERR_NONE && s->batch.base_offset > s->offset);
+        if (slot < 0 || s->before.size > 0 || !misses) {
+            return e;
+        }
+    }
+}
+
+static enum err locate(struct store_log *log, uint32_t i, struct search s, struct place *out,
+                       bool *found)
+{
+    *found = false;
+    if (log->segments[i].size == 0) {
+        return ERR_NONE;
+    }
+    if (i == log->segment_count - 1) {
+        if (s.offset >= log->end) {
+            return ERR_NONE;
+        }
+        *found = recent_find(log, s.offset, out);
+        if (*found) {
+            return ERR_NONE;
+        }
+    }
+    TRY(search_disk(log, &log->segments[i], &s));
+    *found = s.found;
+    if (s.found) {
+        const struct store_batch *b = &s.batch;
+        *out = (struct place){i,       b->position,         b->base_offset, b->last_offset,
+                              b->size, b->leader_epoch >= 0};
     }
     return ERR_NONE;
 }
@@ -140,20 +176,7 @@ static enum err locate_on_disk(struct store_log *log, uint32_t i, int64_t offset
 enum err segment_locate(struct store_log *log, uint32_t i, int64_t offset, struct place *out,
                         bool *found)
 {
-    *found = false;
-    if (log->segments[i].size == 0) {
-        return ERR_NONE;
-    }
-    if (i == log->segment_count - 1) {
-        if (offset >= log->end) {
-            return ERR_NONE;
-        }
-        *found = recent_find(log, offset, out);
-        if (*found) {
-            return ERR_NONE;
-        }
-    }
-    return locate_on_disk(log, i, offset, out, found);
+    return locate(log, i, (struct search){.offset = offset}, out, found);
 }
 
 enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bool *found)
@@ -161,7 +184,7 @@ enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bo
     /* Compaction may have taken the end of a segment: then the next one has the batch. */
     *found = false;
     for (uint32_t i = log_segment_floor(log, offset); i < log->segment_count && !*found; i++) {
-        TRY(segment_locate(log, i, offset, out, found));
+        TRY(locate(log, i, (struct search){.offset = offset, .verifies_gap = true}, out, found));
     }
     return ERR_NONE;
 }

@@ -312,7 +312,7 @@ uint32_t log_segment_floor(const struct store_log *log, int64_t offset);
  * damaged batch may hold the offset. */
 enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bool *found) MUST_USE;
 
-/* The same inside of one segment. */
+/* The same inside of one segment, for where to end or truncate: it verifies no batch. */
 enum err segment_locate(struct store_log *log, uint32_t i, int64_t offset, struct place *out,
                         bool *found) MUST_USE;
 

@@ -1,5 +1,5 @@
-/* Whichever bit of a batch header or of the offset index is flipped, a read fails or begins no
- * later than the batch with its offset. The reader then gets its records or finds a wrong CRC. */
+/* Whichever bit of a batch header or of the offset index is flipped, a read begins no later than
+ * the batch with its offset. Only a damaged header may fail it. */
 #include <check.h>
 #include <stdlib.h>
 
@@ -24,8 +24,8 @@ static void check_reads(struct log_bench *b, const char *path, size_t byte)
         struct store_read read;
         struct store_read_query query = {offset, store_log_end_offset(b->log), BIG, true};
         enum err e = store_log_read(b->log, &query, &read);
-        bool is_right =
-            e == ERR_NONE ? read.length > 0 && read.base_offset <= offset : e == ERR_CORRUPT;
+        bool is_right = e == ERR_NONE ? read.length > 0 && read.base_offset <= offset
+                                      : e == ERR_CORRUPT && strstr(path, ".log") != NULL;
         ck_assert_msg(is_right, "%s, byte %zu: offset %" PRId64 " gives %s, %u bytes from %" PRId64,
                       path, byte, offset, err_name(e), read.length, read.base_offset);
         store_read_done(&read);
@@ -88,6 +88,22 @@ START_TEST(a_damaged_index_hides_no_records)
 }
 END_TEST
 
+/* The failure would take the whole log directory offline. */
+START_TEST(a_truncation_behind_a_damaged_batch_succeeds)
+{
+    struct log_bench b;
+    struct buf bytes = {0};
+    size_t size = write_two_segments(&b);
+    ck_assert_int_eq(store_fs_read_file(b.fs, SEGMENT ".log", BIG, &bytes), ERR_NONE);
+    bytes.data[size + MAGIC_AT] ^= 2; /* in format 0 the second batch has only one offset */
+    ck_assert_int_eq(store_fs_write_file(b.fs, SEGMENT ".log", buf_slice(&bytes), false), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 2 * RECORDS - 1), ERR_NONE);
+    buf_fini(&bytes);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("damage");
@@ -95,6 +111,7 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, a_damaged_header_hides_no_records, BATCHES - 3, BATCHES);
     tcase_add_test(tc, a_damaged_index_hides_no_records);
+    tcase_add_test(tc, a_truncation_behind_a_damaged_batch_succeeds);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
