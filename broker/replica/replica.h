@@ -94,6 +94,7 @@ struct replica {
     bool never_opened;                      /* there was no log yet */
     bool no_room;    /* for want of space or descriptors: to be tried again */
     bool preloading; /* replica_preload() is under way */
+    bool damage_logged;
 
     /* As a leader. */
     struct {

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
 """The whole cluster goes down, cleanly and not, and comes back with everything it had promised."""
+import glob
+
 from confluent_kafka import Consumer
 from confluent_kafka.admin import ConfigResource
 
+from batches import batch
 from lib import (Cluster, admin, case, committed_offsets, create_topic, main, new_topic,
-                 produce_all, read_all, unique)
+                 produce_all, read_all, unique, wait_for)
 from load import Load
 from wire import Connection, request
 
@@ -107,6 +110,35 @@ def a_broker_stops_in_order_while_an_answer_is_half_sent(_: Cluster) -> None:
         assert int.from_bytes(reader.socket.recv(4), "big") > 10_000_000
         cluster.stop()
     assert "BUG" not in cluster.log_text("broker-1"), cluster.log_text("broker-1")[-500:]
+
+
+@case
+def a_damaged_header_fails_a_fetch_and_is_logged_once(_: Cluster) -> None:
+    """As a message of format 0, the first batch seems to hold only its first offset."""
+    magic_at, corrupt_message = 16, 2
+    cluster = Cluster("damaged", controllers=1, brokers=1)
+    cluster.start()
+    topic = new_topic(cluster, "damaged", replicas=1)
+    with Connection("127.0.0.1", cluster.port("broker-1")) as writer:
+        data = [{"Name": topic, "PartitionData": [{"Index": 0, "Records": batch([-1] * 4)}]}]
+        for _batch in range(2):
+            writer.call("Produce", 7, Acks=1, TimeoutMs=30000, TopicData=data)
+    cluster.stop("broker-1")
+    [segment] = glob.glob(f"{cluster.dir}/**/{topic}-0/*.log", recursive=True)
+    with open(segment, "r+b") as file:
+        file.seek(magic_at)
+        file.write(b"\0")
+    cluster.start("broker-1")
+    with Connection("127.0.0.1", cluster.port("broker-1")) as reader:
+        def error_at(offset: int) -> int:
+            wanted = [{"Partition": 0, "FetchOffset": offset, "PartitionMaxBytes": 1 << 20}]
+            response = reader.call("Fetch", 4, ReplicaId=-1, MaxBytes=1 << 20,
+                                   Topics=[{"Topic": topic, "Partitions": wanted}])
+            return int(response["Responses"][0]["Partitions"][0]["ErrorCode"])
+        wait_for(lambda: error_at(8) == 0, 30, "the broker to lead both batches")
+        assert [error_at(offset) for offset in (1, 3, 4)] == [corrupt_message, corrupt_message, 0]
+    cluster.stop()
+    assert cluster.log_text("broker-1").count(f"log is damaged partition={topic}-0 offset=") == 1
 
 
 main(needs_nodes=True)
