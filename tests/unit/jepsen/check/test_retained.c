@@ -128,9 +128,8 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
 #define ONE THREE JOINS(1, 4) COMMITS(1, 5, "[0 11]")
 #define TWO ONE COMMITS(1, 6, "[1 21]")
 #define RESUMES(records) JOINS(3, 30) COMMITS(3, 31, records) LAST(40, ALL)
-#define FAULT(family, from, to) \
-    OP( : nemesis, "info", "start-" family, from, "nil") \
-    OP( : nemesis, "info", "stop-" family, to, "nil")
+#define NEMESIS(f, s) "{:process :nemesis :type :info :f :" f " :time " #s "000000000}"
+#define FAULT(family, from, to) NEMESIS("start-" family, from) NEMESIS("stop-" family, to)
 #define UNANSWERED THREE JOINS(1, 4) POLL_OF(1, "ok", 5, 5, "[0 11]", " :error :timed-out")
     static const struct history histories[] = {
         {THREE RESUMES("[0 11]"), NULL},
