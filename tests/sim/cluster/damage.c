@@ -2,7 +2,10 @@
 #include <stdio.h>
 
 #include "base/grow.h"
+#include "store/store.h"
 #include "tests/sim/cluster/world.h"
+
+enum { PATH_BYTES = 300 };
 
 /* The first of log.dirs, on every machine. */
 static bool is_in_metadata_dir(const char *path)
@@ -10,15 +13,18 @@ static bool is_in_metadata_dir(const char *path)
     return strcmp(path, "/data") == 0 || strncmp(path, "/data/", strlen("/data/")) == 0;
 }
 
-/* ---- damage ---- */
-
-void sim_note_damage(struct sim_machine *m, const char *path)
+void sim_note_loss(struct sim_machine *m)
 {
-    struct arena *arena = &m->world->arena;
-    m->damaged = GROW(arena, m->damaged, m->damaged_count);
-    m->damaged[m->damaged_count++] = arena_printf(arena, "%s", path);
-    m->unsound = true;
+    m->tainted = m->kind == SIM_BROKER;
+    m->losses++;
 }
+
+uint64_t sim_disk_faults(const struct sim_machine *m)
+{
+    return sim_disk_struck(m->disk) + m->disk_faults;
+}
+
+/* ---- damage ---- */
 
 static bool is_any_damaged(const struct sim_machine *m, const char *part_of_path)
 {
@@ -30,6 +36,13 @@ static bool is_any_damaged(const struct sim_machine *m, const char *part_of_path
     return false;
 }
 
+static void add_damaged(struct sim_machine *m, const char *path)
+{
+    struct arena *arena = &m->world->arena;
+    m->damaged = GROW(arena, m->damaged, m->damaged_count);
+    m->damaged[m->damaged_count++] = arena_printf(arena, "%s", path);
+}
+
 /* The journal and the checkpoints of a log directory, which speak of all its partitions. */
 static bool is_shared(const char *path)
 {
@@ -38,21 +51,90 @@ static bool is_shared(const char *path)
            (strcmp(name, "/.journal") == 0 || strstr(name, "-checkpoint") != NULL);
 }
 
+/* An unreadable directory has no names. */
+static struct store_names list_dir(const struct sim_machine *m, const char *dir)
+{
+    struct store_names names;
+    sim_disk_observe(m->disk, true);
+    enum err e = store_fs_names(sim_disk_store(m->disk), dir, &names);
+    sim_disk_observe(m->disk, false);
+    return e == ERR_NONE ? names : (struct store_names){0};
+}
+
+/* Damage to a shared file reaches the replicas that are in its directory when it strikes, or when
+ * a process starts and reads the file. */
+static void spread_damage(struct sim_machine *m, const char *shared)
+{
+    char dir[PATH_BYTES];
+    snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(shared, '/') - shared), shared);
+    struct store_names names = list_dir(m, dir);
+    for (size_t i = 0; i < names.count; i++) {
+        char path[2 * PATH_BYTES];
+        snprintf(path, sizeof path, "%s/%s/", dir, names.at[i]);
+        if (strstr(path, "/__cluster_metadata-") == NULL && !is_any_damaged(m, path)) {
+            add_damaged(m, path);
+        }
+    }
+    store_names_fini(&names);
+}
+
+void sim_note_damage(struct sim_machine *m, const char *path)
+{
+    add_damaged(m, path);
+    m->unsound = true;
+    m->disk_faults++;
+    if (is_shared(path)) {
+        spread_damage(m, path);
+    }
+}
+
 bool sim_is_log_damaged(const struct sim_machine *m, struct slice topic, int32_t index)
 {
-    char dir[300];
-    char copy[300]; /* of a move */
+    char dir[PATH_BYTES];
+    char copy[PATH_BYTES]; /* of a move */
     if (!m->unsound) {
         return false;
-    }
-    for (int i = 0; i < m->damaged_count; i++) {
-        if (is_shared(m->damaged[i])) {
-            return true;
-        }
     }
     snprintf(dir, sizeof dir, "/%.*s-%d/", SLICE_ARG(topic), index);
     snprintf(copy, sizeof copy, "/%.*s-%d.", SLICE_ARG(topic), index);
     return is_any_damaged(m, dir) || is_any_damaged(m, copy);
+}
+
+/* Of "topic-N" in the name of a log's directory, which may go on with ".ID-future". */
+static size_t partition_name_len(const char *name)
+{
+    size_t len = strcspn(name, "-/");
+    return len + strcspn(name + len, "./");
+}
+
+/* Is it a file of a log that is in the metadata log's directory now? A move takes the damage of a
+ * segment along. */
+static bool is_of_log_in(const struct store_names *names, const char *path)
+{
+    const char *log = strchr(path + 1, '/');
+    const char *file = strrchr(path, '/');
+    if (log == file || (!is_in_metadata_dir(path) && strstr(file, ".log") == NULL)) {
+        return false;
+    }
+    size_t len = partition_name_len(++log);
+    for (size_t i = 0; i < names->count; i++) {
+        if (partition_name_len(names->at[i]) == len && strncmp(names->at[i], log, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* X-DISK-FAILED: damage may keep a log from being changed, which fails its directory. */
+static bool may_damage_fail_metadata_dir(const struct sim_machine *m)
+{
+    bool may = false;
+    struct store_names names = list_dir(m, "/data");
+    for (int i = 0; i < m->damaged_count; i++) {
+        may = may || is_of_log_in(&names, m->damaged[i]);
+    }
+    store_names_fini(&names);
+    return may;
 }
 
 bool sim_is_metadata_damaged(const struct sim_machine *m)
@@ -62,10 +144,25 @@ bool sim_is_metadata_damaged(const struct sim_machine *m)
 
 /* ---- errors ---- */
 
+void sim_note_start(struct sim_machine *m)
+{
+    m->disk_errors_at_start = sim_disk_struck(m->disk);
+    m->disk_faults_at_start = sim_disk_faults(m);
+    m->disk_faults += m->is_full ? 1 : 0;
+    m->metadata_dir_failed = false;
+    m->other_dir_failed_us = INT64_MAX;
+    for (int i = 0; i < m->damaged_count; i++) {
+        if (is_shared(m->damaged[i])) {
+            spread_damage(m, m->damaged[i]);
+        }
+    }
+}
+
 void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *call)
 {
     /* A lack of space or of descriptors is no failure of a log directory, except in a sync. */
     bool fails_dir = call->error == ERR_IO || (call->op & (SIM_OP_SYNC | SIM_OP_SYNC_DIR)) != 0;
+    m->losses += (call->op & SIM_OP_SYNC) != 0 ? 1 : 0;
     if (is_in_metadata_dir(call->path)) {
         m->metadata_dir_failed |= fails_dir || strstr(call->path, "/__cluster_metadata-") != NULL;
     } else if (fails_dir) {
@@ -86,9 +183,8 @@ static bool has_waited_for_controller(const struct sim_machine *m, struct slice 
 bool sim_disk_excuses_exit(const struct sim_machine *m, struct slice why)
 {
     if (m->kind == SIM_BROKER && m->has_served) {
-        /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. Damage
-         * may fail its directory, and a move takes that of a segment to another. */
-        return m->metadata_dir_failed || is_any_damaged(m, "/data/") || is_any_damaged(m, ".log") ||
+        /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. */
+        return m->metadata_dir_failed || may_damage_fail_metadata_dir(m) ||
                has_waited_for_controller(m, why);
     }
     /* X-STARTING, X-DAMAGE. A controller has only the directory of its metadata log. */

@@ -344,9 +344,7 @@ void sim_machine_start(struct sim_machine *m)
      * yet, be used up, or have gone in a power cut: it is not synced. */
     bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
-    m->disk_errors_at_start = sim_disk_struck(m->disk);
-    m->metadata_dir_failed = false;
-    m->other_dir_failed_us = INT64_MAX;
+    sim_note_start(m);
     m->has_served = false;
     m->end = SIM_END_NOT;
     m->held = false;
@@ -381,8 +379,9 @@ void sim_machine_start(struct sim_machine *m)
 static void after_crash(struct sim_machine *m, enum sim_crash how)
 {
     sim_disk_crash(m->disk, how == SIM_CRASH_POWER ? SIM_DISK_POWER : SIM_DISK_KILL);
-    m->tainted =
-        m->tainted || (m->kind == SIM_BROKER && how == SIM_CRASH_POWER && !m->world->flushed);
+    if (how == SIM_CRASH_POWER && !m->world->flushed) {
+        sim_note_loss(m);
+    }
     m->doomed = false;
     m->paused = false;
     m->restart_us = INT64_MAX;
@@ -407,6 +406,19 @@ static void on_stopped(void *arg)
     m->end = m->end == SIM_END_NOT ? SIM_END_STOPPED : m->end;
 }
 
+/* Has it yet to open a log after a loss? Then no stop is clean. */
+static bool has_unrecovered_log(const struct sim_machine *m)
+{
+    struct broker_server_partition view;
+    size_t at = 0;
+    while (m->tainted && broker_server_partition_next(m->broker, &at, &view)) {
+        if (view.log == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void sim_machine_stop(struct sim_machine *m)
 {
     if (!sim_machine_is_up(m)) {
@@ -419,7 +431,7 @@ void sim_machine_stop(struct sim_machine *m)
     }
     m->stopping = true;
     bool serves = m->broker != NULL && broker_server_is_serving(m->broker);
-    m->stopped_epoch = serves ? broker_server_epoch(m->broker) : -1;
+    m->stopped_epoch = serves && !has_unrecovered_log(m) ? broker_server_epoch(m->broker) : -1;
     m->stopped_life = 0;
     sim_host_enter(m->host);
     if (m->roles != NULL) {

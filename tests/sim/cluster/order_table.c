@@ -226,6 +226,7 @@ void sim_heal(struct sim_world *world)
     sim_heal_net(world);
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
+        m->is_full = false;
         sim_disk_heal(m->disk);
         *sim_bucket_faults(m) =
             (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};

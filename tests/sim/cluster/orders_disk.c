@@ -59,7 +59,9 @@ static void fail(struct sim_world *world, struct sim_machine *m, const struct si
         sim_net_trace(world->net, "%s keeps its syncs: another one has lost something", m->name);
         return;
     }
-    m->tainted = m->tainted || (loses && !world->flushed);
+    if (loses && !world->flushed) {
+        sim_note_loss(m);
+    }
     (void)sim_disk_fail(m->disk, &rule);
 }
 
@@ -162,7 +164,7 @@ static void damage(struct sim_world *world, struct sim_machine *m, const struct 
                       spot.path, spot.byte);
         sim_struck(m, "disk damage");
         sim_note_damage(m, spot.path);
-        m->tainted = m->kind == SIM_BROKER;
+        sim_note_loss(m);
     }
 }
 
@@ -180,7 +182,8 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         fail(world, m, order);
     } else if (strcmp(what, "full") == 0) {
         sim_struck(m, "full disk");
-        m->was_full = true;
+        m->is_full = true;
+        m->disk_faults++;
         sim_disk_set_free(m->disk, strtoull(value, NULL, 10));
     } else if (strcmp(what, "slow") == 0 && sim_parse_times(value, &low, &high)) {
         sim_disk_set_speed(m->disk, low, high);
@@ -191,6 +194,7 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
     } else if (strcmp(what, "writeback") == 0) {
         sim_disk_write_back(m->disk);
     } else if (strcmp(what, "heal") == 0) {
+        m->is_full = false;
         sim_disk_heal(m->disk);
     } else if (strcmp(what, "swap") == 0) {
         sim_machine_swap_disk(m);

@@ -200,6 +200,7 @@ static void renew(struct sim_machine *m)
     struct buf why = {0};
     sim_struck(m, "new disk");
     m->old_directory = voter_directory(m);
+    m->is_full = false;
     sim_disk_heal(m->disk); /* the faults were the old one's */
     sim_disk_wipe(m->disk);
     m->unsound = false;
@@ -208,7 +209,8 @@ static void renew(struct sim_machine *m)
     m->renewed = true;
     m->disks_replaced++;
     m->replaced_at_offset = metadata_image_offset(sim_checks_image(m->world->checks));
-    m->tainted = m->kind == SIM_BROKER;
+    m->disk_faults++;
+    sim_note_loss(m);
     enum err e = sim_machine_format(m, &why);
     if (e != ERR_NONE) {
         sim_fail(m->world, "Scenario: a new disk cannot be formatted", "%.*s",

@@ -74,8 +74,9 @@ static void tick(void *arg)
     const struct sim_load *load = t->worker.load;
     const struct mode *mode = t->mode;
     const struct sim_world *world = t->worker.client->world;
+    uint32_t clocks = sim_clocks_of(world, SIM_BROKER) | sim_clocks_of(world, SIM_CLIENT);
     /* A leader whose clock was set back holds records back for that much longer. */
-    t->lifts = world->quiet && sim_jumps_ms(world, UINT32_MAX) > 0 && has_lag(t);
+    t->lifts = world->quiet && sim_jumps_ms(world, clocks) > 0 && has_lag(t);
     const char *const pairs[][2] = {
         {"remote.copy.lag.ms", t->lifts ? "0" : sim_load_str(load, "lag", "0")},
         {"remote.storage.enable", text_of(mode->enable)},

@@ -93,12 +93,13 @@ static bool may_have_successor(const struct txn_client *t)
  * producer (X-FORGOTTEN-PRODUCER). */
 static bool may_be_fenced(const struct txn_client *t)
 {
-    int64_t limit_ms = min_i64(txn_world(t)->producer_expiration_ms, TXN_TIMEOUT_MS);
+    const struct sim_world *world = txn_world(t);
+    uint32_t coordinators = sim_check_txn_clocks(world->checks, t->id);
+    uint32_t writers = sim_clocks_of(world, SIM_BROKER) | sim_clock_of(t->worker.client->machine);
     return may_have_successor(t) ||
-           (t->step > TXN_REST && sim_age_ms(txn_world(t),
-                                             sim_clocks_of(txn_world(t), SIM_BROKER) |
-                                                 sim_clock_of(t->worker.client->machine),
-                                             t->begun_us) >= limit_ms);
+           (t->step > TXN_REST &&
+            (sim_age_ms(world, coordinators, t->begun_us) >= TXN_TIMEOUT_MS ||
+             sim_age_ms(world, writers, t->begun_us) >= world->producer_expiration_ms));
 }
 
 bool txn_is_good(struct txn_client *t, enum err e)

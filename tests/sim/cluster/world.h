@@ -88,17 +88,20 @@ struct sim_machine {
     int64_t restart_us; /* when its supervisor starts it again; INT64_MAX: not */
     bool doomed;        /* it will lose its power in a change of its disk to come */
     bool left;          /* in order, and its logs are closed; until it registers again */
-    bool tainted;   /* a broker: lost what it had not synced, and is not in all its ISRs since */
-    bool unsound;   /* bits of it have rotted, or cannot be read: it may refuse to start */
-    bool replacing; /* it stays down until it may be given a new disk */
+    bool tainted;    /* a broker: lost what it had not synced, and is not in all its ISRs since */
+    uint32_t losses; /* counts the faults that may have taken records from it */
+    bool unsound;    /* bits of it have rotted, or cannot be read: it may refuse to start */
+    bool replacing;  /* it stays down until it may be given a new disk */
     struct uuid old_directory; /* a voter: that of its disk before; zero: it was none */
-    bool renewed;  /* its disk is new, and it has not got everything from the others yet */
-    bool was_full; /* its disk was filled up at some time */
+    bool renewed; /* its disk is new, and it has not got everything from the others yet */
+    bool is_full; /* its disk was filled up, and not healed since */
     uint32_t disks_replaced;
     int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
     uint64_t disk_errors;          /* sim_disk_struck() when they were last counted */
     uint64_t disk_errors_at_start; /* the same, when its process started */
-    const char **damaged;          /* the paths that make it `unsound` */
+    uint64_t disk_faults;          /* those of sim_disk_faults() that are no failed calls */
+    uint64_t disk_faults_at_start; /* sim_disk_faults(), when its process started */
+    const char **damaged; /* the paths that make it `unsound`, and the logs that they reach */
     int damaged_count;
 
     /* Of its process. */
@@ -215,10 +218,20 @@ void sim_machine_settle(struct sim_machine *m);
 
 /* ---- what a bad disk excuses: damage.c ---- */
 
+/* A broker may have lost records: all its replicas are lossy. */
+void sim_note_loss(struct sim_machine *m);
+
+/* Before a process starts. */
+void sim_note_start(struct sim_machine *m);
+
+/* Counts failed calls, damage, replacements, and the processes that had a full disk. */
+uint64_t sim_disk_faults(const struct sim_machine *m);
+
 void sim_note_damage(struct sim_machine *m, const char *path);
 void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *call);
 
-/* X-DAMAGE: was a file of the replica hit, or one that it shares with others? */
+/* X-DAMAGE: was a file of the replica hit, or one that it shared with the others in its directory?
+ */
 bool sim_is_log_damaged(const struct sim_machine *m, struct slice topic, int32_t index);
 
 /* X-DAMAGE: was a file in the directory of the metadata log hit? */

@@ -391,7 +391,7 @@ static enum err call_list(void *state, const char *path, store_list_fn *each, vo
     size_t at = 0;
     for (struct sim_entry *e = map_next(&dir->names, &at); e != NULL;
          e = map_next(&dir->names, &at)) {
-        size_t place = (size_t)prng_below(&disk->prng, n + 1);
+        size_t place = disk->observed ? n : (size_t)prng_below(&disk->prng, n + 1);
         names[n++] = names[place];
         names[place] = e->name;
     }

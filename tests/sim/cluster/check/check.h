@@ -25,7 +25,8 @@
  * (X-SHARE-PRUNED): PruningKeeps.
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
- * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one.
+ * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and
+ * CompactionKeeps of those of coordinators.
  *
  * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
  * RemoteIsTheLog, OneLineage, GraceIsKept. retention.c (G-TIER-LOCAL): LocalCopyStays.
@@ -158,6 +159,9 @@ enum check_standing sim_check_share_standing(struct sim_checks *checks, const ch
 
 /* Is the partition that has the transactional id given up? */
 bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id);
+
+/* The clocks of the brokers that have been its coordinator. */
+uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id);
 
 /* The transactional id was given that producer id. */
 void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id);

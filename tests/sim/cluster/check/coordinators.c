@@ -5,13 +5,21 @@
 #include "broker/share_state/shard.h"
 #include "tests/sim/cluster/check/state.h"
 
+/* NULL: the topic does not exist yet. */
+static const struct check_partition *partition_of(struct sim_checks *checks, const char *name,
+                                                  struct slice key)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(checks->image, slice_str(name));
+    return topic == NULL ? NULL
+                         : check_partition_find(checks, topic->id,
+                                                group_partition_for(key, topic->partition_count));
+}
+
 static enum check_standing standing_of(struct sim_checks *checks, const char *name,
                                        struct slice key)
 {
-    const struct metadata_topic *topic = metadata_topic_by_name(checks->image, slice_str(name));
-    return topic == NULL ? CHECK_KEPT
-                         : sim_check_standing(checks, topic->id,
-                                              group_partition_for(key, topic->partition_count));
+    const struct check_partition *p = partition_of(checks, name, key);
+    return p == NULL ? CHECK_KEPT : p->standing;
 }
 
 enum check_standing sim_check_group_standing(struct sim_checks *checks, const char *group)
@@ -35,6 +43,12 @@ enum check_standing sim_check_share_standing(struct sim_checks *checks, const ch
 bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id)
 {
     return standing_of(checks, "__transaction_state", slice_str(id)) != CHECK_KEPT;
+}
+
+uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id)
+{
+    const struct check_partition *p = partition_of(checks, "__transaction_state", slice_str(id));
+    return p == NULL ? 0 : p->leader_clocks;
 }
 
 void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id)

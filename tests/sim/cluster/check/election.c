@@ -9,10 +9,15 @@ static bool has_bad_disk(const struct check_partition *p, const struct sim_machi
     return m->unsound || p->replicas[m->index].joined_on_disk != m->disks_replaced;
 }
 
+bool check_is_recovering(const struct check_partition *p, const struct sim_machine *m)
+{
+    return m->tainted && p->replicas[m->index].recovered_from != m->losses;
+}
+
 /* G-SYNCED: with flush.messages=1 only a bad disk loses records. */
 bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m)
 {
-    return m->tainted && (!p->flushes || m->renewed || has_bad_disk(p, m));
+    return check_is_recovering(p, m) && (!p->flushes || has_bad_disk(p, m));
 }
 
 /* False also if there is none. */
@@ -54,15 +59,14 @@ static bool has_elr(const struct sim_checks *checks)
     return metadata_feature_level(checks->image, slice_str(METADATA_ELR_FEATURE)) > 0;
 }
 
-/* Is the process the successor of one that stopped in order in that epoch, on the same disk? A full
- * disk may have had no space for the file that says so. */
+/* Is the process the successor of one that stopped in order in that epoch? */
 static bool has_restarted_cleanly(const struct sim_machine *m, int64_t epoch)
 {
-    return m->stopped_life > 0 && m->stopped_life + 1 == m->life && m->stopped_epoch == epoch &&
-           !m->tainted && !m->was_full;
+    return m->stopped_life > 0 && m->stopped_life + 1 == m->life && m->stopped_epoch == epoch;
 }
 
-/* Has the controller a reason to doubt the broker's log? It cannot tell a kill from a power cut. */
+/* Has the controller a reason to doubt the broker's log? It cannot tell a kill from a power cut.
+ * A full disk may have had no space for the file that tells of a clean stop. */
 static bool may_be_doubted(const struct sim_checks *checks, const struct metadata_image *before,
                            int32_t id)
 {
@@ -71,7 +75,7 @@ static bool may_be_doubted(const struct sim_checks *checks, const struct metadat
     const struct sim_machine *m = sim_machine_of_node(checks->world, id);
     return was == NULL || is == NULL ||
            (was->epoch != is->epoch && !has_restarted_cleanly(m, was->epoch)) || m->unsound ||
-           sim_disk_struck(m->disk) > 0;
+           sim_disk_faults(m) > checks->nodes[m->index].past_disk_faults;
 }
 
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
@@ -137,7 +141,7 @@ static bool returns_whole(const struct sim_checks *checks, const struct check_pa
 {
     struct log_end end;
     int32_t id = d->after->leader;
-    bool has_lost = sim_machine_of_node(checks->world, id)->tainted &&
+    bool has_lost = check_is_recovering(p, sim_machine_of_node(checks->world, id)) &&
                     find_end(checks, id, d, &end) && end.offset < p->elected_with;
     return d->before->recovering && check_is_candidate(d->before, id) &&
            !(has_lost && has_elr(checks));
@@ -204,6 +208,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     note_clocks(checks, p, metadata_replicas(d->after));
     if (d->after->leader >= 0) {
         p->last_leader = sim_machine_of_node(checks->world, d->after->leader);
+        p->leader_clocks |= p->last_leader == NULL ? 0 : sim_clock_of(p->last_leader);
     }
     if (d->before == NULL) {
         return;
@@ -246,7 +251,7 @@ void check_note_recovery(const struct sim_checks *checks, struct check_partition
         bool is_behind = m->broker != NULL &&
                          broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
                          view.state->state.leader_epoch < state->leader_epoch;
-        is_whole = !is_behind && !check_is_lossy(p, m);
+        is_whole = !is_behind && !(check_is_candidate(state, m->node_id) && check_is_lossy(p, m));
     }
     p->loses_until_us = is_whole ? sim_now_us(checks->world) : INT64_MAX;
 }

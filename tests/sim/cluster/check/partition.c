@@ -82,9 +82,11 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
     struct check_batch b = check_batch_of(batch);
     b.seen_us = sim_now_us(r->checks->world);
     struct wire_batch whole;
-    if (p->model != NULL || p->share_state != NULL || b.max_timestamp < 0 || r->is_damaged) {
+    if (p->compacted || p->share_state != NULL || b.max_timestamp < 0 || r->is_damaged) {
         TRY(check_read_batch(batch, &r->bytes, &whole));
         TRY(p->model == NULL ? ERR_NONE : check_model_add(r->checks->world, p->model, &whole));
+        TRY(p->compacted && p->model == NULL ? check_keys_add(r->checks->world, p, &whole)
+                                             : ERR_NONE);
         TRY(p->share_state == NULL
                 ? ERR_NONE
                 : check_share_state_add(r->checks->world, p->share_state, &whole));
@@ -376,23 +378,31 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
 
 /* ---- brokers that lost something ---- */
 
-/* Has the broker everything again? It has if its present life is in all its ISRs. */
-static bool is_whole(struct sim_checks *checks, const struct sim_machine *m)
+/* Is its present process the one that the metadata know, and unfenced? */
+static bool is_serving(const struct sim_checks *checks, const struct sim_machine *m)
 {
     const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
-    if (broker == NULL || broker->fenced || broker->epoch != broker_server_epoch(m->broker)) {
-        return false;
-    }
+    return broker != NULL && !broker->fenced && broker->epoch == broker_server_epoch(m->broker);
+}
+
+/* A replica of a serving broker is no longer lossy once it is in the ISR. True: all are. */
+static bool note_recovered(struct sim_checks *checks, const struct sim_machine *m)
+{
+    bool is_whole = true;
     struct metadata_partition_iter it =
         metadata_partition_set(checks->image, METADATA_SET_BROKER(m->node_id));
-    const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
-        if (!metadata_ids_contain(metadata_isr(p), m->node_id) &&
-            sim_check_standing(checks, it.topic->id, it.index) != CHECK_ABANDONED) {
-            return false;
+    const struct metadata_partition *state;
+    while ((state = metadata_partition_set_next(&it)) != NULL) {
+        struct check_partition *p = check_partition_find(checks, it.topic->id, it.index);
+        struct broker_server_partition view;
+        if (!metadata_ids_contain(metadata_isr(state), m->node_id)) {
+            is_whole = is_whole && p->standing == CHECK_ABANDONED;
+        } else if (broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+                   view.log != NULL && !store_log_is_offline(view.log)) {
+            p->replicas[m->index].recovered_from = m->losses;
         }
     }
-    return true;
+    return is_whole;
 }
 
 void check_partition_sweep(struct sim_checks *checks)
@@ -403,7 +413,11 @@ void check_partition_sweep(struct sim_checks *checks)
             continue;
         }
         each_replica(checks, m);
-        if (m->tainted && !m->unsound && is_whole(checks, m)) {
+        if (!is_serving(checks, m)) {
+            continue;
+        }
+        checks->nodes[m->index].past_disk_faults = m->disk_faults_at_start;
+        if (m->tainted && !m->unsound && note_recovered(checks, m)) {
             m->tainted = false;
         }
     }

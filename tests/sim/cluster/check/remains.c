@@ -2,15 +2,61 @@
  * coordinator's (G-RECOVER).
  *
  * No model says what is left, and each replica has compacted at its own time (X-COMPACTED). Where
- * two have a batch or a record at an offset, it must be the same. */
+ * two have a batch or a record at an offset, it must be the same. Unless records may be lost, each
+ * has the newest committed record of every key (G-COMPACT). */
 #include "base/crc32c.h"
 #include "base/grow.h"
 #include "tests/sim/cluster/check/state.h"
 
+/* ---- the newest record of each key ---- */
+
+struct check_key {
+    struct slice key;
+    int64_t newest; /* its offset; INT64_MAX: a tombstone or of a transaction, so it may go */
+};
+
+static struct check_key *find_key(struct sim_world *world, struct check_partition *p,
+                                  struct slice key)
+{
+    for (int i = 0; i < p->key_count; i++) {
+        if (slice_eq(p->keys[i].key, key)) {
+            return &p->keys[i];
+        }
+    }
+    p->keys = GROW(&world->arena, p->keys, p->key_count);
+    p->keys[p->key_count].key = arena_dup(&world->arena, key);
+    return &p->keys[p->key_count++];
+}
+
+enum err check_keys_add(struct sim_world *world, struct check_partition *p,
+                        const struct wire_batch *batch)
+{
+    struct arena arena = {0};
+    struct wire_records records;
+    if (wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
+        return ERR_NONE;
+    }
+    enum err e = wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &arena);
+    for (int32_t i = 0; e == ERR_NONE && i < batch->record_count; i++) {
+        struct wire_record record = {0};
+        bool got;
+        e = wire_record_next(&records, &record, &got);
+        if (e == ERR_NONE && !slice_is_null(record.key)) {
+            bool may_go =
+                slice_is_null(record.value) || wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL);
+            find_key(world, p, record.key)->newest = may_go ? INT64_MAX : record.offset;
+        }
+    }
+    arena_fini(&arena);
+    return e;
+}
+
+/* ---- the comparison ---- */
+
 /* What the replicas so far have at an offset. */
 struct remain {
     bool has_batch;
-    bool has_record;
+    const struct sim_machine *holder; /* the last one with a record there; NULL: none */
     struct check_batch batch;
     uint32_t record_crc; /* of its key and value */
 };
@@ -21,7 +67,8 @@ struct comparison {
     struct buf bytes;
     struct remain *remains; /* by offset */
     int64_t count;
-    int64_t to;    /* the high watermark of the replica that is read */
+    const struct sim_machine *m; /* whose replica is read */
+    int64_t to;                  /* its high watermark */
     int64_t wrong; /* the offset of a batch that differs or cannot be read; −1: none */
 };
 
@@ -57,10 +104,10 @@ static enum err compare_records(struct comparison *c, const struct store_batch *
         struct remain *r = &c->remains[record.offset];
         uint32_t crc =
             crc32c(crc32c(0, record.key.data, record.key.len), record.value.data, record.value.len);
-        if (r->has_record && r->record_crc != crc) {
+        if (r->holder != NULL && r->record_crc != crc) {
             return ERR_CORRUPT;
         }
-        r->has_record = true;
+        r->holder = c->m;
         r->record_crc = crc;
     }
     return ERR_NONE;
@@ -78,6 +125,18 @@ static bool each_batch(void *arg, const struct store_batch *batch)
     return c->wrong < 0;
 }
 
+static void check_keys(const struct comparison *c, const char *topic)
+{
+    const struct check_partition *p = c->partition;
+    for (int i = 0; i < p->key_count; i++) {
+        int64_t offset = p->keys[i].newest;
+        if (offset < c->to && (offset >= c->count || c->remains[offset].holder != c->m)) {
+            sim_fail(c->m->world, "CompactionKeeps: a replica lacks the newest record of a key",
+                     "%s %s-%d at offset %" PRId64, c->m->name, topic, p->index, offset);
+        }
+    }
+}
+
 void check_remains(struct sim_checks *checks, const struct check_partition *p)
 {
     struct comparison c = {.partition = p, .wrong = -1};
@@ -92,6 +151,7 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
             sim_is_log_damaged(m, slice_str(view.topic), view.index) /* X-DAMAGE */) {
             continue;
         }
+        c.m = m;
         c.to = view.state->high_watermark;
         check_look(m);
         enum err e = store_log_scan(view.log, store_log_start_offset(view.log), each_batch, &c);
@@ -99,6 +159,8 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
         if (e != ERR_NONE || c.wrong >= 0) {
             sim_fail(checks->world, "LogMatching: compacted logs differ",
                      "%s %s-%d at offset %" PRId64, m->name, view.topic, view.index, c.wrong);
+        } else if (p->standing == CHECK_KEPT) {
+            check_keys(&c, view.topic);
         }
     }
     buf_fini(&c.bytes);

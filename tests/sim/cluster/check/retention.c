@@ -118,8 +118,8 @@ static bool is_candidate(const struct sim_checks *checks, const struct sim_machi
 static int64_t copied_end(const struct sim_checks *checks, const struct sim_machine *m,
                           const struct check_partition *p)
 {
-    bool is_awaited =
-        is_candidate(checks, m, p) || (p->replicas[m->index].established && !m->tainted);
+    bool is_awaited = is_candidate(checks, m, p) ||
+                      (p->replicas[m->index].established && !check_is_recovering(p, m));
     return is_awaited ? check_remote_end(p) : p->tiering.ever_copied_to;
 }
 

@@ -44,8 +44,9 @@ struct check_node {
     int64_t flushed;    /* as last seen, in this life or the one before */
     int64_t checked_to; /* committed records that were compared */
     int64_t log_start;
-    int64_t image_us; /* when its image was compared last */
-    int64_t snapshot; /* the newest that was looked at */
+    int64_t image_us;          /* when its image was compared last */
+    int64_t snapshot;          /* the newest that was looked at */
+    uint64_t past_disk_faults; /* of a broker: those before the last process that has served */
     /* Its newest quorum-state, of all its lives with this directory. */
     struct uuid directory_id;
     int32_t saved_epoch;
@@ -64,6 +65,7 @@ struct check_replica {
     int64_t start;
     int64_t size;
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
+    uint32_t recovered_from; /* the broker's `losses`, when it was last seen in the ISR */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
     int64_t stale_below;     /* X-STALE-COPY: records below it may have outlived their tombstones */
@@ -108,6 +110,7 @@ struct check_partition {
     int deletion_count;
     int64_t goal;            /* see sim_check_note_log_goals() */
     uint32_t replica_clocks; /* of all brokers that were ever assigned */
+    uint32_t leader_clocks;  /* of those that have led */
     uint32_t writer_clocks;  /* of all clients that have sent it a record */
     bool flushes;            /* it has always had flush.messages=1 */
     int64_t loses_until_us;  /* see sim_check_loses_until_us() */
@@ -119,6 +122,8 @@ struct check_partition {
     int64_t delete_retention_ms;
     struct check_model *model;             /* of a compacted one that is not internal */
     struct check_share_state *share_state; /* of a share coordinator's log */
+    struct check_key *keys;                /* of a compacted one without a model */
+    int key_count;
     bool is_deleted;
     int64_t deleted_us; /* its topic: not before this time */
     struct check_tiering tiering;
@@ -336,6 +341,10 @@ void check_model_compare(struct sim_machine *m, const struct check_partition *p,
 
 /* ---- remains.c ---- */
 
+/* The next committed batch of a compacted partition without a model. */
+enum err check_keys_add(struct sim_world *world, struct check_partition *p,
+                        const struct wire_batch *batch) MUST_USE;
+
 /* At the end, of a compacted partition that is CHECK_LOST or has no model. */
 void check_remains(struct sim_checks *checks, const struct check_partition *p);
 
@@ -359,6 +368,9 @@ void check_metadata_commit(struct sim_checks *checks, const struct wire_batch *b
 void check_metadata_node(struct sim_checks *checks, struct sim_machine *m);
 
 /* ---- election.c ---- */
+
+/* Has its broker had a loss since the replica was last in the ISR? */
+bool check_is_recovering(const struct check_partition *p, const struct sim_machine *m);
 
 /* May the replica lack records that it once had? */
 bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m);
