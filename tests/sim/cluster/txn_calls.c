@@ -95,7 +95,9 @@ static bool may_be_fenced(const struct txn_client *t)
 {
     const struct sim_world *world = txn_world(t);
     uint32_t coordinators = sim_check_txn_clocks(world->checks, t->id);
-    uint32_t writers = sim_clocks_of(world, SIM_BROKER) | sim_clock_of(t->worker.client->machine);
+    uint32_t writers = coordinators | sim_check_topic_clocks(world->checks, t->topic) |
+                       sim_check_topic_clocks(world->checks, "__consumer_offsets") |
+                       sim_clock_of(t->worker.client->machine);
     return may_have_successor(t) ||
            (t->step > TXN_REST &&
             (sim_age_ms(world, coordinators, t->begun_us) >= TXN_TIMEOUT_MS ||

@@ -119,6 +119,9 @@ void sim_check_note_writer(const struct sim_world *world, struct check_partition
 /* The clocks that have stamped its records or may apply its limits. */
 uint32_t sim_check_clocks(const struct check_partition *p);
 
+/* Those of all brokers that have had a replica of the topic. */
+uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name);
+
 /* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
 bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,
                              int32_t epoch, int64_t offset);

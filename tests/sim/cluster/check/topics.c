@@ -113,6 +113,16 @@ uint32_t sim_check_clocks(const struct check_partition *p)
     return p->replica_clocks | p->writer_clocks;
 }
 
+uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(checks->image, slice_str(name));
+    uint32_t clocks = 0;
+    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        clocks |= check_partition_find(checks, topic->id, i)->replica_clocks;
+    }
+    return clocks;
+}
+
 /* ---- who may lead ---- */
 
 const struct metadata_partition *check_state_of(const struct sim_checks *checks,
