@@ -137,6 +137,20 @@ static bool may_damage_fail_metadata_dir(const struct sim_machine *m)
     return may;
 }
 
+/* A failed fetch is no reason: a log that cannot be read can still be changed. */
+void sim_note_complaint(struct sim_machine *m, const char *log_line)
+{
+    for (int i = 0; i < m->damaged_count && strstr(log_line, "log is damaged") == NULL; i++) {
+        const char *log = strchr(m->damaged[i] + 1, '/');
+        if (log != strrchr(m->damaged[i], '/')) {
+            char field[PATH_BYTES];
+            snprintf(field, sizeof field, " partition=%.*s ", (int)partition_name_len(log + 1),
+                     log + 1);
+            m->has_met_damage |= strstr(log_line, field) != NULL;
+        }
+    }
+}
+
 bool sim_is_metadata_damaged(const struct sim_machine *m)
 {
     return is_any_damaged(m, "/__cluster_metadata-0/");
@@ -150,6 +164,7 @@ void sim_note_start(struct sim_machine *m)
     m->disk_faults_at_start = sim_disk_faults(m);
     m->disk_faults += m->is_full ? 1 : 0;
     m->metadata_dir_failed = false;
+    m->has_met_damage = false;
     m->other_dir_failed_us = INT64_MAX;
     for (int i = 0; i < m->damaged_count; i++) {
         if (is_shared(m->damaged[i])) {
@@ -184,7 +199,8 @@ bool sim_disk_excuses_exit(const struct sim_machine *m, struct slice why)
 {
     if (m->kind == SIM_BROKER && m->has_served) {
         /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. */
-        return m->metadata_dir_failed || may_damage_fail_metadata_dir(m) ||
+        return m->metadata_dir_failed || sim_is_metadata_damaged(m) ||
+               (m->has_met_damage && may_damage_fail_metadata_dir(m)) ||
                has_waited_for_controller(m, why);
     }
     /* X-STARTING, X-DAMAGE. A controller has only the directory of its metadata log. */

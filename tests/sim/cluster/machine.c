@@ -144,8 +144,10 @@ enum err sim_machine_format(struct sim_machine *m, struct buf *why)
 
 static void on_log(void *arg, enum log_level level, const char *line)
 {
-    (void)level;
     struct sim_machine *m = arg;
+    if (level >= LOG_WARN) {
+        sim_note_complaint(m, line);
+    }
     sim_net_trace(m->world->net, "%s", line);
 }
 

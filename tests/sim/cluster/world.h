@@ -107,6 +107,7 @@ struct sim_machine {
     /* Of its process. */
     bool has_served; /* as a broker */
     bool metadata_dir_failed;
+    bool has_met_damage;         /* it has said that it cannot go on with a damaged log */
     int64_t other_dir_failed_us; /* INT64_MAX: none has */
 };
 
@@ -229,6 +230,7 @@ uint64_t sim_disk_faults(const struct sim_machine *m);
 
 void sim_note_damage(struct sim_machine *m, const char *path);
 void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *call);
+void sim_note_complaint(struct sim_machine *m, const char *log_line);
 
 /* X-DAMAGE: was a file of the replica hit, or one that it shared with the others in its directory?
  */
