@@ -166,13 +166,15 @@ enum err store_snapshot_remove(const struct store_fs *fs, const char *dir, int64
     return e;
 }
 
-static enum err copy_one(const struct store_fs *fs, const char *dir, int64_t offset, const char *to)
+static enum err copy_one(const struct store_fs *fs, const char *dir, int64_t offset, const char *to,
+                         bool *read_failed)
 {
     struct store_producer_entry *entries = NULL;
     size_t count = 0;
     enum err e = store_snapshot_read(fs, dir, offset, &entries, &count);
     if (e != ERR_NONE) {
-        return e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_NONE : e;
+        *read_failed = e != ERR_CORRUPT && e != ERR_NOT_FOUND;
+        return *read_failed ? e : ERR_NONE;
     }
     e = store_snapshot_write(fs, to, offset, entries, count);
     mem_free(entries);
@@ -180,12 +182,13 @@ static enum err copy_one(const struct store_fs *fs, const char *dir, int64_t off
 }
 
 enum err store_snapshots_copy(const struct store_fs *fs, const char *dir, int64_t offset,
-                              const char *to)
+                              const char *to, bool *read_failed)
 {
     struct offsets offsets = {0};
     enum err e = store_fs_list(fs, dir, gather, &offsets);
+    *read_failed = e != ERR_NONE;
     for (size_t i = 0; i < offsets.count && e == ERR_NONE; i++) {
-        e = offsets.at[i] < offset ? ERR_NONE : copy_one(fs, dir, offsets.at[i], to);
+        e = offsets.at[i] < offset ? ERR_NONE : copy_one(fs, dir, offsets.at[i], to, read_failed);
     }
     mem_free(offsets.at);
     return e == ERR_NONE ? store_fs_sync_dir(fs, to) : e;

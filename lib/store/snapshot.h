@@ -25,9 +25,10 @@ enum err store_snapshot_write(const struct store_fs *fs, const char *dir, int64_
 /* Makes it durable, with its name. */
 enum err store_snapshot_sync(const struct store_fs *fs, const char *dir, int64_t offset) MUST_USE;
 
-/* Copies the whole ones from `offset` on into another directory, durably. */
+/* Copies the whole ones from `offset` on into another directory, durably. `*read_failed`: the error
+ * is of `dir`, not of `to`. */
 enum err store_snapshots_copy(const struct store_fs *fs, const char *dir, int64_t offset,
-                              const char *to) MUST_USE;
+                              const char *to, bool *read_failed) MUST_USE;
 
 /* `*entries` (mem_free()). ERR_NOT_FOUND; ERR_CORRUPT: remove it and use an older one. */
 enum err store_snapshot_read(const struct store_fs *fs, const char *dir, int64_t offset,

@@ -421,11 +421,12 @@ static bool is_durable(const struct replica_move *move)
 static void rename_log(void *arg)
 {
     struct replica_move *move = arg;
+    move->read_failed = false;
     move->result = store_log_prepare_writes(move->log);
     if (move->result == ERR_NONE && move->snapshots_dir != NULL) {
-        move->result =
-            store_snapshots_copy(move->broker->fs, move->snapshots_dir,
-                                 store_log_base_offset(move->log), store_log_dir(move->log));
+        move->result = store_snapshots_copy(move->broker->fs, move->snapshots_dir,
+                                            store_log_base_offset(move->log),
+                                            store_log_dir(move->log), &move->read_failed);
     }
     if (move->result == ERR_NONE) {
         move->result = store_log_rename(move->log, move->path);
@@ -474,7 +475,7 @@ static void renamed(void *arg)
     move->busy = false;
     if (move->result != ERR_NONE) {
         move_end_swap(move);
-        failed(move, move->result, false);
+        failed(move, move->result, move->read_failed);
     } else if (replica_is_online(move->replica)) {
         swap_logs(move);
     } else {

@@ -15,7 +15,12 @@ enum err move_first_offset(struct replica *r, int64_t *base)
                                      .max_bytes = 1,
                                      .min_one = true};
     struct store_read read;
-    TRY(store_log_read(r->log, &query, &read));
+    enum err e = store_log_read(r->log, &query, &read);
+    if (e != ERR_NONE && replica_is_disk_error(r, e)) {
+        replica_offline(r, err_text(e));
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
+    TRY(e);
     /* Of a compressed message of format 0 or 1 the read knows only the last offset. */
     *base = read.length > 0 ? min_i64(read.base_offset, query.offset) : r->part.log_end_offset;
     if (read.length > 0) {

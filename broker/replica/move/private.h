@@ -67,7 +67,8 @@ static inline void move_step_soon(struct replica_move *move)
     }
 }
 
-/* Where a copy of the replica's log has to begin: the base of its first batch. */
+/* Where a copy of the replica's log has to begin: the base of its first batch. A disk error takes
+ * the replica offline and gives ERR_KAFKA_STORAGE_ERROR, so that the target is not blamed. */
 enum err move_first_offset(struct replica *r, int64_t *base) MUST_USE;
 
 /* A move in the state MOVE_CREATING. */
