@@ -1,5 +1,5 @@
 /* What the cluster is asked to create, change and tell. Each call is one request, never sent again
- * by this program. Any client can ask. */
+ * by this program. Any client can ask about topics. */
 #ifndef JEPSEN_CLIENT_ADMIN_H
 #define JEPSEN_CLIENT_ADMIN_H
 
@@ -35,6 +35,10 @@ struct place {
 /* A setting of each topic. */
 struct outcome admin_describe_topics(rd_kafka_t *client, const char *setting, struct place *places,
                                      size_t count);
+
+/* A client for the two calls below. It remembers each group's coordinator for minutes, also after
+ * NOT_COORDINATOR, so a retry needs a new one. */
+rd_kafka_t *admin_offsets_client(const struct options *options);
 
 /* Offsets of a group without members. */
 struct outcome admin_commit(rd_kafka_t *client, const char *group, const struct place *place);

@@ -1,6 +1,16 @@
 /* Offsets of groups, by the admin API. */
 #include "jepsen/client/admin.h"
+#include "jepsen/client/names.h"
 #include "jepsen/client/request.h"
+
+/* A consumer that never joins its group: if OffsetFetch is answered with NOT_COORDINATOR,
+ * librdkafka dereferences the client's own group, and crashes if there is none. */
+rd_kafka_t *admin_offsets_client(const struct options *options)
+{
+    char group[NAME_SIZE];
+    const struct setting settings[] = {{"group.id", name_format(group, "admin")}, {NULL, NULL}};
+    return kafka_start(RD_KAFKA_CONSUMER, kafka_conf(options, settings));
+}
 
 static rd_kafka_topic_partition_list_t *list_of(const struct place *places, size_t count)
 {

@@ -39,6 +39,11 @@ static struct outcome read(struct registers *registers, int key, int64_t *value)
 
 static const struct register_kind kind = {.write = write, .read = read};
 
+static void open_client(struct process *process)
+{
+    register_open(process, admin_offsets_client(process->program->options));
+}
+
 static bool step(struct process *process)
 {
     return register_step(process, &kind);
@@ -53,7 +58,7 @@ const struct workload workload_offsets = {
     .name = "offsets",
     .help = "offsets of groups: committed, fetched",
     .prepare = register_prepare,
-    .open = register_open,
+    .open = open_client,
     .close = register_close,
     .step = step,
     .final = final,

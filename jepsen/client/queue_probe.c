@@ -53,10 +53,12 @@ static bool commit_as(struct process *process, const char *id)
 /* As no member: that is refused until the sessions of those that crashed have expired. */
 static bool commit_offset(struct process *process, const char *group)
 {
-    struct queue *queue = process->clients;
     char topic[TOPIC_NAME_MAX];
     key_topic(PROBE_KEY, topic);
-    return admin_commit(queue->producer, group, &(struct place){.topic = topic}).type == OP_OK;
+    rd_kafka_t *client = admin_offsets_client(process->program->options);
+    bool done = admin_commit(client, group, &(struct place){.topic = topic}).type == OP_OK;
+    rd_kafka_destroy(client);
+    return done;
 }
 
 static void probe(struct process *process, const char *what, const char *name,

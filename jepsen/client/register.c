@@ -41,10 +41,10 @@ bool register_prepare(struct program *program)
     return done;
 }
 
-void register_open(struct process *process)
+void register_open(struct process *process, rd_kafka_t *client)
 {
     struct registers *registers = MEM_NEW(struct registers);
-    registers->client = producer_new(process->program->options, NULL);
+    registers->client = client;
     name_fence(registers->fence, process->program->options->first_process + process->index);
     process->clients = registers;
 }
@@ -164,6 +164,7 @@ bool register_final(struct process *process, const struct register_kind *kind)
             if (!process_may_retry(process)) {
                 return false;
             }
+            process_crash(process); /* a coordinator may have moved */
         }
     }
     return true;

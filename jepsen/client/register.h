@@ -30,7 +30,7 @@ struct register_kind {
 };
 
 bool register_prepare(struct program *program);
-void register_open(struct process *process);
+void register_open(struct process *process, rd_kafka_t *client); /* takes `client` */
 void register_close(struct process *process);
 bool register_step(struct process *process, const struct register_kind *kind);
 
@@ -38,6 +38,7 @@ bool register_step(struct process *process, const struct register_kind *kind);
 bool register_final(struct process *process, const struct register_kind *kind);
 
 /* Settings of topics, for two workloads. */
+void topic_open(struct process *process);
 struct outcome topic_create(struct registers *registers, int key, int64_t value);
 struct outcome topic_write(struct registers *registers, int key, int64_t value);
 struct outcome topic_remove(struct registers *registers, int key);

@@ -20,6 +20,11 @@ static struct new_topic topic_of(struct named *named, int key, int64_t value)
     return (struct new_topic){named->name, 1, SETTING, named->value, {NULL}};
 }
 
+void topic_open(struct process *process)
+{
+    register_open(process, producer_new(process->program->options, NULL));
+}
+
 struct outcome topic_create(struct registers *registers, int key, int64_t value)
 {
     struct named named;
