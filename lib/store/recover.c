@@ -156,6 +156,11 @@ static enum err find_end(struct store_log *log)
     TRY(walk_begin(&walk, seg->file, from, seg->size));
     enum err e;
     while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
+        /* If offsets and records differ in number, the batch is compacted or its header damaged. */
+        bool is_dense = batch.last_offset - batch.base_offset + 1 == batch.record_count;
+        if (!is_dense && (e = batch_verify(&batch, false)) != ERR_NONE) {
+            break;
+        }
         log->end = max_i64(log->end, batch.last_offset + 1);
     }
     walk_end(&walk);

@@ -14,6 +14,7 @@ enum {
     LENGTH_AT = 8,
     EPOCH_AT = 12,
     MAGIC_AT = 16,
+    LAST_OFFSET_DELTA_AT = 23,
     TIMESTAMPS_AT = 27, /* no later field helps to find an offset */
     BIG = 1 << 30,
 };
@@ -88,6 +89,29 @@ START_TEST(a_damaged_index_hides_no_records)
 }
 END_TEST
 
+/* A follower would skip the offsets between the two ends, and a leader would assign them twice. */
+START_TEST(a_damaged_last_offset_is_not_taken_for_the_log_end)
+{
+    struct log_bench b;
+    struct buf bytes = {0};
+    log_bench_init(&b, 1);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    for (int i = 0; i < BATCHES; i++) {
+        ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 1000), ERR_NONE);
+    }
+    log_bench_close(&b);
+    ck_assert_int_eq(store_fs_read_file(b.fs, SEGMENT ".log", BIG, &bytes), ERR_NONE);
+    size_t last_at = bytes.len / BATCHES * (BATCHES - 1);
+    bytes.data[last_at + LAST_OFFSET_DELTA_AT + (size_t)_i / 8] ^= (uint8_t)(1u << _i % 8);
+    ck_assert_int_eq(store_fs_write_file(b.fs, SEGMENT ".log", buf_slice(&bytes), false), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(store_log_end_offset(b.log), (int64_t)(BATCHES - 1) * RECORDS);
+    ck_assert_int_eq(store_log_recovery(b.log)->cut_offset, store_log_end_offset(b.log));
+    buf_fini(&bytes);
+    log_bench_fini(&b);
+}
+END_TEST
+
 /* The failure would take the whole log directory offline. */
 START_TEST(a_truncation_behind_a_damaged_batch_succeeds)
 {
@@ -111,6 +135,7 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, a_damaged_header_hides_no_records, BATCHES - 3, BATCHES);
     tcase_add_test(tc, a_damaged_index_hides_no_records);
+    tcase_add_loop_test(tc, a_damaged_last_offset_is_not_taken_for_the_log_end, 0, 32);
     tcase_add_test(tc, a_truncation_behind_a_damaged_batch_succeeds);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
