@@ -26,6 +26,7 @@ FLOORS = {
     "tests/sim/cluster": 6,
     "jepsen/client": 4, "jepsen/check": 3,  # beside the house: they know a cluster from outside
     "jepsen/queue": 1, "jepsen/queue/consumer": 3,  # the simulator uses them too
+    "jepsen/key": 1,
     "jepsen/shim": 0,  # loaded into foreign processes: it has nothing of ours
 }
 
@@ -90,6 +91,7 @@ PUBLIC = {
     "tests/sim/net": "sim_net.h",
     "tests/sim/fs": ["sim_fs.h"],
     "tests/sim/cluster": "cluster.h",
+    "jepsen/key": ["key.h"],
     "jepsen/queue": ["history.h"],
     "jepsen/queue/consumer": ["consumer.h"],
     "controller": ["server.h"],

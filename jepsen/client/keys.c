@@ -25,14 +25,7 @@ void key_topic(int key, char name[TOPIC_NAME_MAX])
 
 int key_of(const char *topic, int32_t partition)
 {
-    char *end;
-    topic = name_without_prefix(topic);
-    long number = *topic == 't' ? strtol(topic + 1, &end, 10) : -1;
-    if (number < 0 || end == topic + 1 || *end != 0 || number >= KEYS_MAX || partition < 0 ||
-        partition >= PARTITIONS_PER_TOPIC) {
-        return -1;
-    }
-    return (int)number * PARTITIONS_PER_TOPIC + partition;
+    return key_of_partition(name_without_prefix(topic), partition);
 }
 
 int keys_draw(struct keys *keys, struct prng *random, bool *due)

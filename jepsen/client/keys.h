@@ -10,8 +10,9 @@
 
 #include "base/prng.h"
 #include "jepsen/client/names.h"
+#include "jepsen/key/key.h"
 
-enum { PARTITIONS_PER_TOPIC = 2, ACTIVE_KEYS = 10, KEYS_MAX = 4096, TOPIC_NAME_MAX = NAME_SIZE };
+enum { ACTIVE_KEYS = 10, TOPIC_NAME_MAX = NAME_SIZE };
 
 /* Its topic takes the writes that only test whether a write is possible. Nobody reads it. */
 enum { PROBE_KEY = KEYS_MAX - PARTITIONS_PER_TOPIC };
@@ -34,7 +35,7 @@ struct keys {
 
 void keys_init(struct keys *keys, int64_t writes_max, int64_t value_first, int64_t value_step);
 
-/* Key k is partition k % 2 of topic t<k / 2>. -1: not a topic of ours. */
+/* With the prefix of names.h. -1: not a topic of ours. */
 void key_topic(int key, char name[TOPIC_NAME_MAX]);
 int key_of(const char *topic, int32_t partition);
 

@@ -3,7 +3,7 @@ FOLDERS := lib/base proto proto/kafka raft metadata lib/store lib/security lib/n
            lib/objects lib/remote lib/planner \
            raft/node lib/daemon migrate controller broker broker/combined cli cli/dev \
            tests/sim/net tests/sim/fs tests/sim/cluster jepsen/client jepsen/check \
-           jepsen/queue jepsen/queue/consumer
+           jepsen/key jepsen/queue jepsen/queue/consumer
 # A folder owns its subfolders, but for those that are folders of their own.
 sources = $(filter-out $(1)/main.c $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),\
                        $(shell find $(1) -name '*.c' 2>/dev/null | sort))
@@ -53,12 +53,14 @@ NEEDS_broker/combined := $(NEEDS_house) broker/combined
 NEEDS_cli/dev := $(NEEDS_house) cli/dev
 NEEDS_tests/sim/net := lib/base lib/net/os tests/sim/net
 NEEDS_tests/sim/fs := $(NEEDS_lib/store) tests/sim/fs
+NEEDS_jepsen/key := lib/base jepsen/key
 NEEDS_jepsen/queue := lib/base jepsen/queue
 NEEDS_jepsen/queue/consumer := $(PROTOCOL) lib/net jepsen/queue jepsen/queue/consumer
 NEEDS_tests/sim/cluster := $(NEEDS_sim/house) broker/combined jepsen/queue jepsen/queue/consumer \
                            tests/sim/cluster
-NEEDS_jepsen/client := $(NEEDS_lib/daemon) jepsen/queue jepsen/queue/consumer jepsen/client
-NEEDS_jepsen/check := $(NEEDS_metadata) lib/store jepsen/queue jepsen/check
+NEEDS_jepsen/client := $(NEEDS_lib/daemon) jepsen/key jepsen/queue jepsen/queue/consumer \
+                       jepsen/client
+NEEDS_jepsen/check := $(NEEDS_metadata) lib/store jepsen/key jepsen/queue jepsen/check
 
 # A program that links lib/net also needs lib/security and an operating system: tests/sim/net if it
 # names that, else lib/net/os.

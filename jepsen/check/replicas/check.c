@@ -6,21 +6,13 @@
 #include "jepsen/check/check.h"
 #include "jepsen/check/replicas/replica.h"
 #include "jepsen/check/replicas/replicas.h"
+#include "jepsen/key/key.h"
 
 struct replicas {
     struct replica *all;
     uint32_t count;
     uint32_t first; /* of the directory that is being read */
 };
-
-/* As jepsen-client names them: key k is partition k % 2 of topic t<k / 2>. */
-static int64_t key_of(const struct store_dir_name *name)
-{
-    const char *number = name->topic + 1;
-    size_t digits = name->topic[0] == 't' ? strspn(number, "0123456789") : 0;
-    bool is_of_workload = digits > 0 && digits < 10 && number[digits] == 0;
-    return is_of_workload ? strtoll(number, NULL, 10) * 2 + name->partition : -1;
-}
 
 /* The metadata log has no high watermark here: nodes know of it by a protocol of its own. */
 static void add(void *arg, const char *path, const struct store_dir_name *name)
@@ -30,7 +22,8 @@ static void add(void *arg, const char *path, const struct store_dir_name *name)
         return;
     }
     struct store_error why = {0};
-    struct replica replica = {.dir = mem_strdup(path), .key = key_of(name)};
+    struct replica replica = {.dir = mem_strdup(path),
+                              .key = key_of_partition(name->topic, name->partition)};
     enum err e = store_partition_meta_read(store_fs_posix(), path, &replica.topic_id, &why);
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         fprintf(stderr, "%s: %s\n", path, why.text);

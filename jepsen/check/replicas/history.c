@@ -5,8 +5,9 @@
 #include "jepsen/check/part.h"
 #include "jepsen/check/replicas/replica.h"
 #include "jepsen/check/replicas/replicas.h"
+#include "jepsen/key/key.h"
 
-enum { KEYS_MAX = 4096, DIGITS_MAX = 18, NO_VALUE = -1 };
+enum { DIGITS_MAX = 18, NO_VALUE = -1 };
 
 /* A record that was acknowledged or read. */
 struct known {
@@ -126,7 +127,7 @@ int64_t replicas_compare_history(struct report *report, const char *path,
     struct comparison c = {.report = report, .has_gaps = has_gaps};
     read_history(&c, path);
     for (uint32_t i = 0; i < count; i++) {
-        if (replicas[i].key >= 0 && replicas[i].key < KEYS_MAX) {
+        if (replicas[i].key >= 0) {
             compare_replica(&c, &replicas[i]);
         }
     }
