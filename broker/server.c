@@ -292,6 +292,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     broker_dynamic_set_rates(broker);
     broker_read_replica_init(broker);
     new_parts(broker);
+    broker_queues_observe(broker->queues, options->acquired, options->arg);
     TRY(broker_observer_new(broker, options, &server->observer, why));
     TRY(broker_tiered_start(broker, options->objects, why));
     broker_replicas_start(broker);

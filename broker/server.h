@@ -24,6 +24,8 @@ struct objects_backend;
 struct partition;
 struct producers;
 struct settings;
+struct share_key;
+struct share_range;
 struct store_fs;
 struct store_log;
 
@@ -44,6 +46,8 @@ struct broker_server_options {
     /* The broker cannot go on; the process must end. */
     void (*failed)(void *arg, const char *what);
     void (*ready)(void *arg); /* its listeners are open; NULL: nobody asks */
+    /* For simulations: a share fetch has acquired these records. May be NULL. */
+    void (*acquired)(void *arg, const struct share_key *key, const struct share_range *range);
     void *arg;
 };
 

@@ -17,6 +17,8 @@ struct broker_queues {
     struct queue_totals totals;
     size_t entries; /* of all sessions */
     uint64_t last_owner;
+    queue_acquired_fn *acquired;
+    void *acquired_arg;
     struct buf scratch; /* for keys and lists, within one call */
 };
 

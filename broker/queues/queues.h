@@ -18,6 +18,11 @@ struct broker_queues *broker_queues_new(struct broker *broker);
 /* Responds to the requests that wait. NULL is allowed. */
 void broker_queues_free(struct broker_queues *queues);
 
+/* `acquired` is called for each range that a fetch acquires, within that fetch. May be NULL. */
+typedef void queue_acquired_fn(void *arg, const struct share_key *key,
+                               const struct share_range *range);
+void broker_queues_observe(struct broker_queues *queues, queue_acquired_fn *acquired, void *arg);
+
 /* Is share.version 1 or more? */
 bool broker_queues_are_on(const struct broker *broker);
 

@@ -148,6 +148,21 @@ static struct store_read take_piece(struct queue_headers *headers,
     return piece;
 }
 
+void broker_queues_observe(struct broker_queues *queues, queue_acquired_fn *acquired, void *arg)
+{
+    queues->acquired = acquired;
+    queues->acquired_arg = arg;
+}
+
+static void notify_observer(const struct queue_partition *p, const struct buf *ranges, size_t from)
+{
+    const struct broker_queues *queues = p->queues;
+    for (size_t at = from; queues->acquired != NULL && at < ranges->len;
+         at += sizeof(struct share_range)) {
+        queues->acquired(queues->acquired_arg, &p->key, (const void *)(ranges->data + at));
+    }
+}
+
 enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
                            struct queue_records *out)
 {
@@ -159,9 +174,11 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
     demand.owner = use->owner;
     enum err e = read_headers(p, r, &demand, &headers);
     if (e == ERR_NONE && headers != NULL) {
+        size_t ranges_at = out->acquired.ranges->len;
         describe(headers, batches);
         share_window_acquire(&p->window, &demand, (const void *)batches->data,
                              batches->len / sizeof(struct share_batch), &out->acquired);
+        notify_observer(p, out->acquired.ranges, ranges_at);
     }
     if (headers != NULL && out->acquired.records > 0) {
         out->piece = take_piece(headers, &out->acquired);

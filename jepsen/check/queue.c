@@ -11,9 +11,8 @@
 #include "jepsen/check/numbers.h"
 #include "jepsen/check/op.h"
 #include "jepsen/check/part.h"
+#include "jepsen/key/key.h"
 #include "jepsen/queue/history.h"
-
-enum { KEYS_MAX = 4096 };
 
 struct reading {
     struct edn edn;
@@ -56,8 +55,12 @@ static void take_sends(struct reading *r, const struct op *op)
         if (at == NUMBERS_NONE) {
             at = r->send_count++;
             r->sends = array_room(r->sends, at, sizeof *r->sends);
-            r->sends[at] = (struct queue_event){
-                .kind = QUEUE_SENT, .key = part.key, .offset = -1, .value = part.value};
+            r->sends[at] =
+                (struct queue_event){.kind = QUEUE_SENT,
+                                     .key = part.key,
+                                     .offset = -1,
+                                     .value = part.value,
+                                     .sent_us = op->type == OP_INVOKE ? op->time / 1000 : 0};
             numbers_put(&r->by_value, id, at);
         }
         r->sends[at].outcome = outcomes[op->type];

@@ -101,21 +101,19 @@ static void damaged(void *arg, const struct queue_event *fetch)
     buf_fini(&more);
 }
 
-/* With `settings` it only sets those. */
-static struct queue_consumer *new_consumer(struct share *share, const char *const *settings)
+static struct queue_consumer_options consumer_options(struct share *share)
 {
     const struct options *options = share->program->options;
     int64_t number = share->members++;
-    return queue_consumer_new(&(struct queue_consumer_options){
+    return (struct queue_consumer_options){
         .loop = share->loop,
         .connection = {.client_id = "jepsen",
                        .connect_timeout_ms = 5000,
                        .security = command_config_security()},
         .bootstrap = options->bootstrap,
         .group = share->group,
-        .settings = settings,
         .topics = share->topics,
-        .topic_count = settings == NULL ? TOPICS : 0,
+        .topic_count = TOPICS,
         .partitions = PARTITIONS_PER_TOPIC,
         .letters = share->letters,
         .member = FIRST_MEMBER * (1 + options->first_process) + number,
@@ -125,7 +123,13 @@ static struct queue_consumer *new_consumer(struct share *share, const char *cons
         .value_of = value_of,
         .emit = emit,
         .damaged = damaged,
-    });
+    };
+}
+
+static struct queue_consumer *new_consumer(struct share *share)
+{
+    struct queue_consumer_options options = consumer_options(share);
+    return queue_consumer_new(&options);
 }
 
 static void look(void *arg)
@@ -135,7 +139,7 @@ static void look(void *arg)
         prng_chance(&share->random, 1, CRASH_ONE_IN)) {
         struct queue_consumer **victim = &share->consumers[prng_below(&share->random, CONSUMERS)];
         queue_consumer_free(*victim);
-        *victim = new_consumer(share, NULL);
+        *victim = new_consumer(share);
     }
     for (int i = 0; i < CONSUMERS && share->hurries; i++) {
         queue_consumer_hurry(share->consumers[i]);
@@ -155,11 +159,15 @@ static void *consume(void *arg)
 {
     struct share *share = arg;
     for (int i = 0; i < CONSUMERS; i++) {
-        share->consumers[i] = new_consumer(share, NULL);
+        share->consumers[i] = new_consumer(share);
     }
+    struct queue_consumer_options options = consumer_options(share);
+    options.only_watches = true;
+    struct queue_consumer *watcher = queue_consumer_new(&options);
     net_timer_init(&share->timer, share->loop, look, share);
     net_timer_set(&share->timer, LOOK_MS);
     net_loop_run(share->loop);
+    queue_consumer_free(watcher);
     for (int i = 0; i < CONSUMERS; i++) {
         queue_consumer_free(share->consumers[i]);
     }
@@ -184,7 +192,10 @@ static bool configure(struct share *share)
                                     "true",
                                     NULL};
     int64_t deadline_ms = net_now_ms(share->loop) + CONFIGURE_DEADLINE_S * (int64_t)1000;
-    struct queue_consumer *admin = new_consumer(share, settings);
+    struct queue_consumer_options options = consumer_options(share);
+    options.settings = settings;
+    options.topic_count = 0;
+    struct queue_consumer *admin = queue_consumer_new(&options);
     while (!queue_consumer_has_configured(admin) && net_now_ms(share->loop) < deadline_ms) {
         net_loop_step(share->loop, LOOK_MS);
     }

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
-#include "jepsen/queue/history.h"
+#include "jepsen/queue/lost.h"
 
 /* Brokers count whole milliseconds, at both ends of a duration. */
 enum { ROUNDING_US = 2000, MILLION = 1000000 };
@@ -14,9 +14,9 @@ struct check {
     struct queue_event *terms; /* the last QUEUE_ALIVE of each, sorted by term */
     size_t term_count;
     /* Of the partition: */
-    const struct queue_event *lost; /* its lost fetches, in the order of their sending */
-    int64_t lost_fetches;
-    int64_t first_lost_us;          /* when the first of those was sent */
+    struct queue_lost lost;
+    const struct queue_event *start; /* the first start offset above the record */
+    const struct queue_event *starts_end;
     bool has_begun;                 /* an offset up to this one was delivered */
     const struct queue_event *last; /* behind the history's events */
     /* Of the record, in the order of their sending: */
@@ -160,15 +160,60 @@ static bool follows(const struct check *c, const struct queue_event *delivery,
            in_same_epoch(c, delivery, earlier);
 }
 
-/* The highest delivery count that the record can have. X-SHARE-UNSEEN: any lost fetch counts. */
-static int64_t count_max(const struct check *c)
+/* The events of that kind that were sent by then. */
+struct tally {
+    int64_t events;
+    int64_t count_max;
+};
+
+static struct tally tally_of(const struct check *c, enum queue_kind kind, int64_t until_us)
 {
-    int64_t highest = 0;
+    struct tally tally = {0};
     EACH_EVENT(e, c)
     {
-        highest = e->kind == QUEUE_DELIVERED ? max_i64(highest, e->count) : highest;
+        if (e->kind == kind && e->sent_us <= until_us) {
+            tally.events++;
+            tally.count_max = max_i64(tally.count_max, e->count);
+        }
     }
-    return highest + c->lost_fetches;
+    return tally;
+}
+
+/* The highest delivery count that those events explain. A new leader may repeat a count. */
+static int64_t explained(struct tally tally)
+{
+    return min_i64(tally.events, tally.count_max);
+}
+
+/* The record had that count by then, of which consumers saw `seen` deliveries. It is an anomaly
+ * unless lost fetches made the others (X-SHARE-UNSEEN). */
+struct claim {
+    int64_t count;
+    int64_t seen;
+    int64_t by_us;
+};
+
+static void check_claim(struct check *c, struct claim claim, struct queue_anomaly anomaly)
+{
+    const struct queue_event *sent = find(c, QUEUE_SENT);
+    if (c->rules->has_acquisitions &&
+        claim.count > explained(tally_of(c, QUEUE_ACQUIRED, claim.by_us))) {
+        c->report(c->arg, &anomaly);
+    } else if (claim.count > claim.seen) {
+        queue_lost_need(&c->lost, &(struct queue_need){.fetches = claim.count - claim.seen,
+                                                       .from_us = sent == NULL ? 0 : sent->sent_us,
+                                                       .to_us = claim.by_us,
+                                                       .anomaly = anomaly});
+    }
+}
+
+/* The record was given up, so it has used up its deliveries, before the start offset passed it. */
+static void check_used_up(struct check *c, struct queue_anomaly anomaly)
+{
+    struct claim claim = {.count = c->rules->delivery_limit,
+                          .seen = explained(tally_of(c, QUEUE_DELIVERED, INT64_MAX)),
+                          .by_us = c->start < c->starts_end ? c->start->answered_us : INT64_MAX};
+    check_claim(c, claim, anomaly);
 }
 
 /* ---- deliveries ---- */
@@ -193,23 +238,19 @@ static void check_record(const struct check *c, const struct queue_event *delive
     }
 }
 
-/* G-SHARE-COUNT. A lost fetch counts if it was sent before the response (X-SHARE-UNSEEN). */
-static void check_count(const struct check *c, const struct queue_event *delivery)
+/* G-SHARE-COUNT. */
+static void check_count(struct check *c, const struct queue_event *delivery)
 {
-    int64_t possible = 0;
-    while (possible < min_i64(c->lost_fetches, delivery->count) &&
-           c->lost[possible].sent_us <= delivery->answered_us) {
-        possible++;
-    }
-    EACH_EVENT(e, c)
-    {
-        possible += e->kind == QUEUE_DELIVERED && e->sent_us < delivery->answered_us;
-    }
+    const struct queue_anomaly wrong = {
+        "wrong-count", "a delivery count that the fetches do not explain", delivery, NULL};
+    int64_t by_us = delivery->answered_us;
     if (delivery->count > c->rules->delivery_limit) {
         report(c, "past-limit", "a record was delivered beyond the limit", delivery, NULL);
-    } else if (delivery->count < 1 || delivery->count > possible) {
-        report(c, "wrong-count", "a delivery count that the fetches do not explain", delivery,
-               NULL);
+    } else if (delivery->count < 1) {
+        c->report(c->arg, &wrong);
+    } else {
+        int64_t seen = tally_of(c, QUEUE_DELIVERED, by_us - 1).events;
+        check_claim(c, (struct claim){delivery->count, seen, by_us}, wrong);
     }
 }
 
@@ -301,36 +342,44 @@ static const struct queue_event *finished_by(const struct check *c, enum queue_k
     return NULL;
 }
 
-static bool may_be_dead(const struct check *c)
-{
-    return find(c, QUEUE_REJECTED) != NULL || count_max(c) >= c->rules->delivery_limit;
-}
-
 /* G-SHARE-LETTER. */
-static void check_letter(const struct check *c, const struct queue_event *letter)
+static void check_letter(struct check *c, const struct queue_event *letter)
 {
-    const struct queue_event *accepted = finished_by(c, QUEUE_ACCEPTED);
     const struct queue_event *sent = find(c, QUEUE_SENT);
+    const struct queue_anomaly needless = {"needless-letter",
+                                           "a dead letter of a record that was not given up",
+                                           letter, finished_by(c, QUEUE_ACCEPTED)};
     bool lacks_copy = letter->value == QUEUE_NO_VALUE;
-    if (accepted != NULL || !may_be_dead(c)) {
-        report(c, "needless-letter", "a dead letter of a record that was not given up", letter,
-               accepted);
-    } else if (c->rules->copies && sent != NULL && sent->outcome == QUEUE_CONFIRMED &&
-               letter->value != sent->value && !(lacks_copy && find(c, QUEUE_REMOVED) != NULL)) {
+    if (needless.other != NULL) {
+        c->report(c->arg, &needless);
+    } else if (find(c, QUEUE_REJECTED) == NULL) {
+        check_used_up(c, needless);
+    }
+    if (c->rules->copies && sent != NULL && sent->outcome == QUEUE_CONFIRMED &&
+        letter->value != sent->value && !(lacks_copy && find(c, QUEUE_REMOVED) != NULL)) {
         report(c, "wrong-letter", "a dead letter does not have the record's value", letter, sent);
     }
 }
 
+/* When a lost fetch can first have acquired the record (X-SHARE-UNSEEN). */
+static int64_t first_unseen_us(const struct check *c)
+{
+    const struct queue_event *first = c->rules->has_acquisitions ? find(c, QUEUE_ACQUIRED)
+                                      : c->lost.count > 0        ? c->lost.fetches
+                                                                 : NULL;
+    return first == NULL ? INT64_MAX : first->sent_us;
+}
+
 /* Records are first acquired in the order of their offsets. So a record that reached nobody was
- * skipped if a later one was delivered before it was removed, and before any fetch was lost that
- * may have acquired it (X-SHARE-UNSEEN). Returns that delivery. */
+ * skipped if a later one was delivered before it was removed, and before a lost fetch can have
+ * acquired it. Returns that delivery. */
 static const struct queue_event *skipped_by(const struct check *c)
 {
     const struct queue_event *removed = find(c, QUEUE_REMOVED);
     if (removed == NULL || find(c, QUEUE_DELIVERED) != NULL) {
         return NULL;
     }
-    int64_t before_us = min_i64(removed->sent_us, c->first_lost_us);
+    int64_t before_us = min_i64(removed->sent_us, first_unseen_us(c));
     for (const struct queue_event *e = c->end; e < c->last && e->key == removed->key; e++) {
         if (e->kind == QUEUE_DELIVERED && e->answered_us < before_us) {
             return e;
@@ -339,8 +388,8 @@ static const struct queue_event *skipped_by(const struct check *c)
     return NULL;
 }
 
-/* G-SHARE-DELIVER and G-SHARE-LETTER. */
-static void check_end(const struct check *c, const struct queue_event *sent)
+/* G-SHARE-DELIVER and G-SHARE-LETTER. A record with a dead letter is left to check_letter(). */
+static void check_end(struct check *c, const struct queue_event *sent)
 {
     bool lacks_letter = c->rules->letters && find(c, QUEUE_LETTER) == NULL;
     const struct queue_event *rejected = finished_by(c, QUEUE_REJECTED);
@@ -350,10 +399,13 @@ static void check_end(const struct check *c, const struct queue_event *sent)
     const struct queue_event *later = is_covered ? skipped_by(c) : NULL;
     if (later != NULL) {
         report(c, "skipped", "a record was passed over before it was removed", sent, later);
-    } else if (is_owed && !may_be_dead(c)) {
-        report(c, "undelivered", "a record was given up before it was finished or at its limit",
-               sent, find(c, QUEUE_DELIVERED));
-    } else if (lacks_letter && (is_owed || rejected != NULL)) {
+    } else if (is_owed && find(c, QUEUE_REJECTED) == NULL && find(c, QUEUE_LETTER) == NULL) {
+        check_used_up(c, (struct queue_anomaly){
+                             "undelivered",
+                             "a record was given up before it was finished or at its limit", sent,
+                             find(c, QUEUE_DELIVERED)});
+    }
+    if (lacks_letter && (is_owed || rejected != NULL)) {
         report(c, "letter-dropped", "a record was given up without a dead letter", sent, rejected);
     }
 }
@@ -381,7 +433,7 @@ static void check_offset(struct check *c)
 
 /* ---- the whole history ---- */
 
-/* Terms first; then for each partition its lost fetches, and its records one after the other. */
+/* Terms first; then for each partition its lost fetches, its start offsets, and its records. */
 static int by_subject(const void *left, const void *right)
 {
     const struct queue_event *a = left;
@@ -390,6 +442,7 @@ static int by_subject(const void *left, const void *right)
         compare(b->kind == QUEUE_ALIVE, a->kind == QUEUE_ALIVE),
         a->kind == QUEUE_ALIVE ? compare(a->term, b->term) : compare(a->key, b->key),
         compare(b->kind == QUEUE_LOST_FETCH, a->kind == QUEUE_LOST_FETCH),
+        compare(b->kind == QUEUE_STARTS, a->kind == QUEUE_STARTS),
         compare(a->offset, b->offset),
         compare(a->sent_us, b->sent_us),
         compare(a->line, b->line),
@@ -400,6 +453,37 @@ static int by_subject(const void *left, const void *right)
         }
     }
     return 0;
+}
+
+/* Behind the events of that kind with which the partition's events go on at `e`. */
+static const struct queue_event *skip(const struct check *c, const struct queue_event *e,
+                                      int64_t key, enum queue_kind kind)
+{
+    while (e < c->last && e->key == key && e->kind == kind) {
+        e++;
+    }
+    return e;
+}
+
+/* `e` is its first event. Returns that of the next partition. */
+static const struct queue_event *check_partition(struct check *c, const struct queue_event *e)
+{
+    int64_t key = e->key;
+    c->has_begun = false;
+    c->start = skip(c, e, key, QUEUE_LOST_FETCH);
+    c->starts_end = skip(c, c->start, key, QUEUE_STARTS);
+    c->lost = (struct queue_lost){.fetches = e, .count = c->start - e};
+    for (e = c->starts_end; e < c->last && e->key == key;) {
+        while (c->start < c->starts_end && c->start->offset <= e->offset) {
+            c->start++;
+        }
+        for (c->first = e; e < c->last && e->key == key && e->offset == c->first->offset;) {
+            c->end = ++e;
+        }
+        check_offset(c);
+    }
+    queue_lost_check(&c->lost, c->report, c->arg);
+    return e;
 }
 
 void queue_history_check(struct queue_history *history, const struct queue_rules *rules,
@@ -421,19 +505,6 @@ void queue_history_check(struct queue_history *history, const struct queue_rules
         c.terms[c.term_count - 1] = *e;
     }
     while (e < end) {
-        int64_t key = e->key;
-        c.has_begun = false;
-        c.lost = e;
-        c.first_lost_us = INT64_MAX;
-        for (c.lost_fetches = 0; e < end && e->key == key && e->kind == QUEUE_LOST_FETCH; e++) {
-            c.lost_fetches++;
-            c.first_lost_us = min_i64(c.first_lost_us, e->sent_us);
-        }
-        while (e < end && e->key == key) {
-            for (c.first = e; e < end && e->key == key && e->offset == c.first->offset;) {
-                c.end = ++e;
-            }
-            check_offset(&c);
-        }
+        e = check_partition(&c, e);
     }
 }

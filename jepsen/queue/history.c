@@ -18,16 +18,12 @@ void queue_history_fini(struct queue_history *history)
 const char *queue_kind_name(enum queue_kind kind)
 {
     static const char *const names[QUEUE_KINDS] = {
-        [QUEUE_SENT] = "sent",
-        [QUEUE_REMOVED] = "removed",
-        [QUEUE_DELIVERED] = "deliver",
-        [QUEUE_ACCEPTED] = "accept",
-        [QUEUE_RELEASED] = "release",
-        [QUEUE_REJECTED] = "reject",
-        [QUEUE_RENEWED] = "renew",
-        [QUEUE_LETTER] = "dead-letter",
-        [QUEUE_LOST_FETCH] = "lost-fetch",
-        [QUEUE_ALIVE] = "session-alive",
+        [QUEUE_SENT] = "sent",           [QUEUE_REMOVED] = "removed",
+        [QUEUE_ACQUIRED] = "acquired",   [QUEUE_DELIVERED] = "deliver",
+        [QUEUE_ACCEPTED] = "accept",     [QUEUE_RELEASED] = "release",
+        [QUEUE_REJECTED] = "reject",     [QUEUE_RENEWED] = "renew",
+        [QUEUE_LETTER] = "dead-letter",  [QUEUE_LOST_FETCH] = "lost-fetch",
+        [QUEUE_STARTS] = "start-offset", [QUEUE_ALIVE] = "session-alive",
     };
     return names[kind];
 }

@@ -16,6 +16,7 @@
 enum queue_kind {
     QUEUE_SENT,      /* a producer's record is at the offset; `outcome` is of its transaction */
     QUEUE_REMOVED,   /* retention or compaction may have removed the record, from `sent_us` on */
+    QUEUE_ACQUIRED,  /* a broker acquired the offset at `sent_us`; only a simulator sees that */
     QUEUE_DELIVERED, /* a fetch acquired the offset */
     QUEUE_ACCEPTED,  /* also: acknowledged as a gap */
     QUEUE_RELEASED,
@@ -23,6 +24,7 @@ enum queue_kind {
     QUEUE_RENEWED,
     QUEUE_LETTER,     /* a dead letter names the offset */
     QUEUE_LOST_FETCH, /* the consumer does not know what a fetch of `key` acquired */
+    QUEUE_STARTS,     /* at `answered_us` the group had finished all records below the offset */
     QUEUE_ALIVE,      /* `term` had not ended when the broker handled a request sent at `sent_us` */
     QUEUE_KINDS,
 };
@@ -62,10 +64,11 @@ struct queue_rules {
     int64_t delivery_limit;
     int64_t backoff_us; /* after the first delivery; it doubles with each further one */
     int64_t backoff_max_us;
-    int64_t drift_ppm; /* how much faster than the history's clock a broker's may run */
-    bool latest;       /* the group began at the end of each partition */
-    bool letters;      /* it has a dead-letter topic */
-    bool copies;       /* its letters have the record's value */
+    int64_t drift_ppm;     /* how much faster than the history's clock a broker's may run */
+    bool latest;           /* the group began at the end of each partition */
+    bool letters;          /* it has a dead-letter topic */
+    bool copies;           /* its letters have the record's value */
+    bool has_acquisitions; /* the history has every QUEUE_ACQUIRED */
 };
 
 struct queue_anomaly {

@@ -28,6 +28,7 @@ struct queue_consumer_options {
     const char *letters; /* the dead-letter topic, with one partition; may be NULL */
     int64_t member;      /* unique in the history */
     uint64_t seed;
+    bool only_watches; /* it does not join the group, and emits its start offsets as they rise */
 
     void *arg;
     int64_t (*now_us)(void *arg); /* the history's clock */

@@ -180,6 +180,45 @@ static void ask_lag(struct queue_consumer *c)
     ask(c, WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &request, on_lag);
 }
 
+/* ---- the start offsets ---- */
+
+static void ask_starts(struct queue_consumer *c);
+
+static void on_starts(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    struct queue_consumer *c = arg;
+    const struct wire_describe_share_group_offsets_response *r = response;
+    if (has_failed(c, e == ERR_NONE ? (enum err)r->groups[0].error_code : e)) {
+        return;
+    }
+    for (int32_t t = 0; t < r->groups[0].topics_count; t++) {
+        for (int32_t i = 0; i < r->groups[0].topics[t].partitions_count; i++) {
+            const struct wire_describe_share_group_offsets_response_groups_topics_partitions *p =
+                &r->groups[0].topics[t].partitions[i];
+            int key = queue_key_by_name(c, r->groups[0].topics[t].topic_name, p->partition_index);
+            if (key >= 0 && p->error_code == 0 && p->start_offset > c->start_offsets[key]) {
+                c->start_offsets[key] = p->start_offset;
+                queue_emit(c, &(struct queue_event){.kind = QUEUE_STARTS,
+                                                    .key = key,
+                                                    .offset = p->start_offset,
+                                                    .answered_us = queue_now_us(c)});
+            }
+        }
+    }
+    go_on(c, ask_starts, HEARTBEAT_MS);
+}
+
+/* Version 0 does not wait for the partitions' leaders. */
+static void ask_starts(struct queue_consumer *c)
+{
+    struct wire_describe_share_group_offsets_request_groups group = {
+        .group_id = slice_str(c->options.group), .topics_count = -1};
+    struct wire_describe_share_group_offsets_request request = {.groups = &group,
+                                                                .groups_count = 1};
+    ask(c, WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &request, on_starts);
+}
+
 /* ---- the group ---- */
 
 static void take_assignment(struct queue_consumer *c,
@@ -245,9 +284,10 @@ static void heartbeat(struct queue_consumer *c)
 static void on_found(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
+    struct queue_consumer *c = arg;
     const struct wire_find_coordinator_response *r = response;
-    if (!has_failed(arg, e == ERR_NONE ? (enum err)r->error_code : e)) {
-        go_to(arg, r->node_id, heartbeat);
+    if (!has_failed(c, e == ERR_NONE ? (enum err)r->error_code : e)) {
+        go_to(c, r->node_id, c->options.only_watches ? ask_starts : heartbeat);
     }
 }
 
@@ -293,10 +333,13 @@ static void learn_brokers(struct queue_consumer *c, const struct wire_metadata_r
 {
     for (int32_t i = 0; i < r->brokers_count; i++) {
         const struct wire_metadata_response_brokers *b = &r->brokers[i];
-        if (find_broker(c, b->node_id) == NULL) {
+        if (find_broker(c, b->node_id) != NULL) {
+            continue;
+        }
+        const struct queue_address *address = add_address(c, b->node_id, b->host, b->port);
+        if (!c->options.only_watches) {
             c->sessions = GROW(&c->arena, c->sessions, c->session_count);
-            c->sessions[c->session_count++] =
-                queue_session_new(c, add_address(c, b->node_id, b->host, b->port));
+            c->sessions[c->session_count++] = queue_session_new(c, address);
         }
     }
 }

@@ -45,6 +45,7 @@ struct queue_consumer {
     bool has_no_lag;
     int64_t letters_position;
     bool has_read_letters;
+    int64_t start_offsets[QUEUE_KEYS_MAX];
 };
 
 static inline int64_t queue_now_us(const struct queue_consumer *c)

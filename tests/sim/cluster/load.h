@@ -146,6 +146,12 @@ extern const struct sim_load_kind sim_load_audit;
 extern const struct sim_load_kind sim_load_trim;
 extern const struct sim_load_kind sim_load_txn;
 
+/* For broker_server_options.acquired; `machine` is the broker's. */
+struct share_key;
+struct share_range;
+void sim_queue_acquired(void *machine, const struct share_key *key,
+                        const struct share_range *range);
+
 /* A move of one partition; `count` −1 calls one off. */
 struct sim_reassignment {
     const char *topic;

@@ -238,6 +238,7 @@ static enum err new_server(struct sim_machine *m, struct buf *why)
                                             .seed = seed,
                                             .objects = sim_bucket_backend(m),
                                             .failed = on_failed,
+                                            .acquired = sim_queue_acquired,
                                             .arg = m},
             &m->roles, why);
     }

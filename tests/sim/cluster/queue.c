@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "jepsen/queue/consumer/consumer.h"
+#include "proto/kafka/share_state.h"
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 
@@ -103,11 +104,11 @@ static bool is_lost(const struct sim_load *load, int32_t key)
             sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT);
 }
 
-/* X-LOST-COORDINATOR: behind a hanging transaction the lag stays. */
+/* X-LOST-COORDINATOR: with read_committed the lag stays behind a hanging transaction. */
 static bool hangs(const struct sim_load *load, int32_t key)
 {
     int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-    return log >= 0 &&
+    return log >= 0 && sim_load_int(load, "committed", 0) != 0 &&
            sim_check_hangs_from(sim_ledger_partition(world_of(load)->ledger, log)) != INT64_MAX;
 }
 
@@ -181,6 +182,31 @@ static void emit(void *arg, const struct queue_event *event)
                   event->member, event->broker, event->epoch, event->term, event->sent_us);
 }
 
+/* ---- what the brokers call ---- */
+
+/* X-SHARE-UNSEEN covers only the records that a lost fetch has really acquired. */
+void sim_queue_acquired(void *machine, const struct share_key *key, const struct share_range *range)
+{
+    struct sim_world *world = ((struct sim_machine *)machine)->world;
+    LIST_EACH(at, &world->loads)
+    {
+        const struct sim_load *load = LIST_ENTRY(at, struct sim_load, link);
+        if (load->kind != &sim_load_queue || !slice_eq_str(key->group, name_of(load))) {
+            continue;
+        }
+        struct queue_history *history = &group_of(load)->history;
+        struct queue_event event = {.kind = QUEUE_ACQUIRED,
+                                    .key = key->partition,
+                                    .count = range->delivery_count,
+                                    .sent_us = sim_now_us(world),
+                                    .line = -1};
+        for (event.offset = range->first; event.offset <= range->last; event.offset++) {
+            queue_history_add(history, &event);
+        }
+        return;
+    }
+}
+
 /* ---- the group's settings ---- */
 
 static struct queue_rules rules_of(const struct sim_load *load)
@@ -194,6 +220,7 @@ static struct queue_rules rules_of(const struct sim_load *load)
         .latest = sim_load_int(load, "latest", 0) != 0,
         .letters = sim_load_str(load, "letters", NULL) != NULL,
         .copies = sim_load_int(load, "copies", 0) != 0,
+        .has_acquisitions = true,
     };
 }
 
@@ -314,6 +341,7 @@ static void add_records(const struct sim_load *load, int32_t key)
         event.value = sim_ledger_value_at(ledger, log, offset, &fate);
         if (event.value >= 0) {
             event.outcome = outcomes[fate];
+            event.sent_us = sim_ledger_sent_us(ledger, event.value);
             queue_history_add(history, &event);
         }
         int64_t removed_us = sim_check_removed_us(sim_ledger_partition(ledger, log), offset);

@@ -5,7 +5,7 @@
 
 #include "jepsen/queue/history.h"
 
-enum { LIMIT = 3, LOCK = 100, EVENTS_MAX = 10, VALUE = 7 };
+enum { LIMIT = 3, LOCK = 100, EVENTS_MAX = 12, VALUE = 7 };
 
 /* Sessions: who has it, at which broker, and in which leader epoch. */
 #define A .member = 1, .broker = 1, .epoch = 5, .term = 1
@@ -38,6 +38,22 @@ enum { LIMIT = 3, LOCK = 100, EVENTS_MAX = 10, VALUE = 7 };
     { \
         .kind = QUEUE_LOST_FETCH \
     }
+#define LOST_AT(time) \
+    { \
+        .kind = QUEUE_LOST_FETCH, .sent_us = US(time) \
+    }
+#define STARTS(start, time) \
+    { \
+        .kind = QUEUE_STARTS, .offset = (start), .answered_us = US(time) \
+    }
+#define ACQUIRED(n, time) \
+    { \
+        .kind = QUEUE_ACQUIRED, .count = (n), .sent_us = US(time) \
+    }
+#define TWICE RECORD, GETS(1, 0, A), GETS(2, 200, A)
+#define NEXT_TWICE(time) \
+    SENT(.offset = 1, .sent_us = US(time)), GETS(1, 600, A, .offset = 1), \
+        GETS(2, 800, A, .offset = 1)
 #define REMOVED \
     { \
         .kind = QUEUE_REMOVED \
@@ -62,6 +78,10 @@ enum { LIMIT = 3, LOCK = 100, EVENTS_MAX = 10, VALUE = 7 };
 #define LETTERS \
     { \
         .letters = true, .copies = true \
+    }
+#define SIMULATED \
+    { \
+        .has_acquisitions = true \
     }
 #define BACKOFF \
     { \
@@ -96,6 +116,52 @@ static const struct example {
     {"undelivered",
      {.latest = true},
      {RECORD, SENT(.offset = 1), GETS(1, 0, A), ACK(ACCEPTED, 5, A)}},
+
+    /* X-SHARE-UNSEEN: a lost fetch counts once, and only while the record is unfinished. */
+    {"", PLAIN, {TWICE, STARTS(1, 400), LOST_AT(400)}},
+    {"undelivered", PLAIN, {TWICE, STARTS(1, 400), LOST_AT(401)}},
+    {"", PLAIN, {TWICE, STARTS(0, 400), LOST_AT(401)}},
+    {"undelivered", PLAIN, {RECORD, LOST, GETS(2, 0, A)}},
+    {"", PLAIN, {RECORD, LOST, LOST, GETS(2, 0, A)}},
+    {"", PLAIN, {TWICE, STARTS(1, 400), NEXT_TWICE(400), LOST}},
+    {"undelivered", PLAIN, {TWICE, STARTS(1, 400), NEXT_TWICE(401), LOST}},
+    {"", PLAIN, {TWICE, STARTS(1, 400), NEXT_TWICE(401), LOST, LOST}},
+    {"",
+     LETTERS,
+     {SENT(UNKNOWN), GETS(1, 0, A), LETTER(VALUE), STARTS(1, 400), LOST, LOST_AT(400)}},
+    {"needless-letter",
+     LETTERS,
+     {SENT(UNKNOWN), GETS(1, 0, A), LETTER(VALUE), STARTS(1, 400), LOST, LOST_AT(401)}},
+    {"wrong-count",
+     PLAIN,
+     {SENT(UNKNOWN), LOST, GETS(2, 10, A), SENT(UNKNOWN, .offset = 1, .sent_us = US(12)),
+      GETS(2, 20, A, .offset = 1)}},
+    {"",
+     PLAIN,
+     {SENT(UNKNOWN), LOST, GETS(2, 10, A), SENT(UNKNOWN, .offset = 1, .sent_us = US(11)),
+      GETS(2, 20, A, .offset = 1)}},
+
+    /* In a simulation it counts only if it has acquired the record. */
+    {"", SIMULATED, {TWICE, LOST, ACQUIRED(1, 0), ACQUIRED(2, 200), ACQUIRED(3, 400)}},
+    {"undelivered", SIMULATED, {TWICE, LOST, ACQUIRED(1, 0), ACQUIRED(2, 200)}},
+    {"undelivered", SIMULATED, {TWICE, LOST, ACQUIRED(1, 0), ACQUIRED(2, 200), ACQUIRED(2, 400)}},
+    {"undelivered", SIMULATED, {TWICE, ACQUIRED(1, 0), ACQUIRED(2, 200), ACQUIRED(3, 400)}},
+    {"wrong-count", SIMULATED, {SENT(UNKNOWN), LOST, ACQUIRED(2, 10), GETS(2, 10, A)}},
+    {"",
+     SIMULATED,
+     {RECORD,
+      REMOVED_AT(20),
+      NEXT_IS_ACCEPTED(10),
+      {.kind = QUEUE_ACQUIRED, .offset = 1, .count = 1},
+      LOST,
+      ACQUIRED(1, 5)}},
+    {"skipped",
+     SIMULATED,
+     {RECORD,
+      REMOVED_AT(20),
+      NEXT_IS_ACCEPTED(10),
+      {.kind = QUEUE_ACQUIRED, .offset = 1, .count = 1},
+      LOST}},
 
     /* What is delivered. */
     {"G1a", PLAIN, {SENT(REFUSED), GETS(1, 0, A)}},
