@@ -98,6 +98,14 @@ MISTAKES = {
         "--workload append --nemesis rot --rate 100 --time-limit 20",
     "jepsen/09-follower-changes-a-timestamp":
         "--workload append --nemesis= --with tiered --rate 100 --time-limit 20",
+    "jepsen/10-follower-changes-a-value":
+        "--workload append --nemesis= --with tiered --rate 40 --time-limit 15",
+    "jepsen/11-coordinator-keeps-an-older-offset": "controller-paused",
+}
+# Those that count as found only by this anomaly.
+ANOMALIES = {
+    "jepsen/10-follower-changes-a-value": "wrong-record",
+    "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {
@@ -191,7 +199,7 @@ def hunt(name: str, tries: int) -> tuple[float, str] | None:
     started = time.monotonic()
     for seed in range(1, tries + 1):
         status, found = run_test(programs, MISTAKES[name], seed, os.path.join(OUT, name, "result"))
-        if status == INVALID:
+        if status == INVALID and ANOMALIES.get(name, "") in found:
             took = time.monotonic() - started
             print(f"ok   {name}: {took:.0f} s: {found}", flush=True)
             return took, found

@@ -22,7 +22,7 @@ from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, troub
 from network import Network
 from verdict import Floors, Verdict
 from watcher import Watcher
-from workloads import NOT_IDEMPOTENT, WORKLOADS
+from workloads import GROUP, NOT_IDEMPOTENT, WORKLOADS
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
 SETTLE_S = 10
@@ -254,6 +254,9 @@ class Trial:
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
 
+    def leader_flags(self, watcher: Watcher) -> list[str]:
+        return judge.leader_flags(watcher, GROUP)
+
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
@@ -268,8 +271,9 @@ class Trial:
         self.check_disks()
         for name, brokers in (self.assigned or {}).items():
             watcher.note_replicas(name, brokers)
-        counts = judge.check_history(self.verdict, self.workload, history,
-                                     judge.clock_flags(nemesis.past, self.driver, watcher.holders))
+        counts = judge.check_history(self.verdict, self.workload, history, [
+            *judge.clock_flags(nemesis.past, self.driver, watcher.holders),
+            *self.leader_flags(watcher)])
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)

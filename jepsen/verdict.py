@@ -12,7 +12,8 @@ from drivers.driver import Death, Driver, Node
 from nemesis import MILD, preload
 from nemesis.fault import Fault
 from paths import PROGRAMS
-from workloads import Workload, key_of
+from watcher import Watcher
+from workloads import OFFSETS_TOPIC, Workload, key_of, partition_of_group
 
 CHECKER = os.path.join(PROGRAMS, "jepsen-check")
 VALID, INVALID, UNKNOWN = 0, 1, 2  # exit statuses, the checker's and ours
@@ -22,6 +23,7 @@ PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} 
                   "transactional-id": "transactional id {} took no transaction",
                   "fenced": "a fenced producer of {} was told that it had committed"}
 DAMAGED = re.compile(r":damaged \[(\d+) (-?\d+|nil) (-?\d+)\].* :time (\d+)")
+GROUP_KEY = -1  # for --one-leader
 IN_FLIGHT_S = 5  # for a response; the clients give up a request sooner
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
 # Injected delay on a main loop: in one iteration, and as a share of the test's time.
@@ -101,11 +103,24 @@ def clock_flags(faults: list[Fault], driver: Driver, holders: dict[str, set[int]
     return flags
 
 
+def leader_flags(watcher: Watcher, group: str) -> list[str]:
+    """Tells jepsen-check when no deposed leader can have served a partition, or the group."""
+    keys = {name: key_of(name) for name in watcher.epochs}
+    if partitions := sum(name.startswith(OFFSETS_TOPIC + "-") for name in keys):
+        keys[partition_of_group(group, partitions)] = GROUP_KEY
+    gone = {node.id for node in watcher.driver.nodes if not node.member}
+    return [f"--one-leader={key},{math.ceil(from_s * 1000)},{math.floor(to_s * 1000)}"
+            for name, key in keys.items() if key is not None
+            for from_s, to_s in watcher.epochs[name].with_one_leader(watcher.holders[name],
+                                                                     watcher.holders[name] - gone)]
+
+
 def check_history(verdict: Verdict, workload: Workload, history: str,
-                  clocks: list[str]) -> dict[str, int]:
-    """Runs the checkers of a workload; returns what they counted. clocks: of clock_flags()."""
+                  seen: list[str]) -> dict[str, int]:
+    """Runs the checkers of a workload; returns what they counted. seen: flags that tell what
+    the harness saw."""
     counts: dict[str, int] = {}
-    flags = [*workload.removal_flags(), *clocks]
+    flags = [*workload.removal_flags(), *seen]
     for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
         run = subprocess.run([CHECKER, *words.split(), *flags, "--json", path, history],

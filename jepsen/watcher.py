@@ -7,6 +7,7 @@ import time
 from dataclasses import dataclass, field
 
 from drivers.driver import Driver, Node, Refused
+from epochs import Epochs
 
 FIRST_PARTITION_S = 5
 PERIOD_S = 0.5
@@ -31,8 +32,12 @@ class Watcher:
         self.topic_ids: dict[str, str] = {}
         self.past: dict[str, list[Leader]] = {}
         self.holders: dict[str, set[int]] = {}  # the brokers that had a replica at some time
+        self.epochs: dict[str, Epochs] = {}
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
+
+    def now_s(self) -> float:
+        return (time.monotonic_ns() - self.start_ns) / 1e9
 
     def start(self) -> None:
         self.thread.start()
@@ -51,6 +56,7 @@ class Watcher:
         turn = 0
         while not self.stopping.wait(PERIOD_S):
             turn += 1
+            self.note_down()
             for nodes, look in ((self.driver.brokers, self.look_at_topics),
                                 (self.driver.controllers, self.look_at_quorum)):
                 up = [node for node in nodes if node.process is not None and node.member]
@@ -60,13 +66,23 @@ class Watcher:
                     except (Refused, ValueError):
                         pass  # it is paused, starting or ending: another one is asked next
 
+    def note_down(self) -> None:
+        for broker in (node for node in self.driver.brokers if node.process is None):
+            for epochs in self.epochs.values():
+                epochs.note_down(broker.id, self.now_s())
+
     def look_at_topics(self, broker: Node) -> None:
-        for topic in self.driver.topics(broker):
+        asked_s = self.now_s()
+        topics = self.driver.topics(broker)
+        during = asked_s, self.now_s()
+        for topic in topics:
             for row in topic["partitions"]:
                 name = f"{topic['name']}-{row['partition']}"
                 if self.topic_ids.get(name) != topic["topicId"]:
                     self.topic_ids[name] = topic["topicId"]
                     self.now.pop(name, None)
+                    self.epochs[name] = Epochs()
+                self.epochs[name].note(broker.id, row["leaderEpoch"], row["leader"], during)
                 self.note(name, row["leader"], row["leaderEpoch"], row["isr"])
                 self.note_replicas(name, row["replicas"])
 
@@ -85,8 +101,7 @@ class Watcher:
         if known and (epoch, node) == (known.epoch, known.node):
             known.isr = isr
             return
-        since_s = (time.monotonic_ns() - self.start_ns) / 1e9
-        self.now[name] = Leader(node, epoch, since_s, isr)
+        self.now[name] = Leader(node, epoch, self.now_s(), isr)
         self.past.setdefault(name, []).append(self.now[name])
 
     def leader_of_some(self, choose: float) -> Node | None:

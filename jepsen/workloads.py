@@ -2,6 +2,8 @@
 import re
 from dataclasses import dataclass, field
 
+GROUP = "jepsen-group"  # of the consumers, behind the prefix
+OFFSETS_TOPIC = "__consumer_offsets"
 RETENTION_MS = 15000
 DELETE_RETENTION_MS = 8000
 KAFKA = (("kafka", "kafka"), ("kafka-ww", "kafka --ww-deps"))
@@ -17,6 +19,14 @@ def key_of(partition: str) -> int | None:
     """The key in histories of "TOPIC-PARTITION"; None: it is no partition of the workload."""
     found = re.fullmatch(r"t(\d+)-([01])", partition)
     return 2 * int(found[1]) + int(found[2]) if found else None
+
+
+def partition_of_group(group: str, partitions: int) -> str:
+    """By Java's String.hashCode(), for a name in ASCII."""
+    code = 0
+    for letter in group:
+        code = (31 * code + ord(letter)) % 2**32
+    return f"{OFFSETS_TOPIC}-{min(code, 2**32 - code) % 2**31 % partitions}"
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,15 @@ struct wrong_clock {
     int64_t offset_ms;
 };
 
+/* Between these times of the history no former leader of the key was unaware of its successor. */
+struct one_leader {
+    int64_t key; /* or ONE_LEADER_GROUP */
+    int64_t from_ms;
+    int64_t to_ms;
+};
+
+enum { ONE_LEADER_GROUP = -1 }; /* the group's partition of __consumer_offsets */
+
 /* What the command line said. */
 struct check_options {
     const char *const *paths; /* ends with NULL */
@@ -23,12 +32,15 @@ struct check_options {
     bool no_transactions; /* a send with an offset is acknowledged, however its operation ended */
     bool no_idempotent;   /* a record may be stored twice (X-WEAK-ACKS) */
     bool in_sync;         /* every replica was in its ISR when the brokers stopped */
+    bool unknown_faults;  /* the history does not have the faults */
     bool deletes;         /* the clients' topics have `retention_ms` */
     bool compacts;        /* they are compacted, with `delete_retention_ms` */
     int64_t retention_ms;
     int64_t delete_retention_ms;
     struct wrong_clock *clocks;
     uint32_t clock_count;
+    struct one_leader *one_leaders;
+    uint32_t one_leader_count;
     const char *compacted[16]; /* topics */
     uint32_t compacted_count;
     int64_t min_acks; /* -1: no floor */

@@ -40,6 +40,8 @@ enum {
     OPTION_RETENTION,
     OPTION_DELETE_RETENTION,
     OPTION_CLOCK,
+    OPTION_ONE_LEADER,
+    OPTION_UNKNOWN_FAULTS,
     OPTION_ACKS,
     OPTION_POLLS,
     OPTION_OPERATIONS
@@ -57,6 +59,8 @@ static const struct option long_options[] = {
     {"retention-ms", required_argument, NULL, OPTION_RETENTION},
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
     {"clock", required_argument, NULL, OPTION_CLOCK},
+    {"one-leader", required_argument, NULL, OPTION_ONE_LEADER},
+    {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
     {"min-polls", required_argument, NULL, OPTION_POLLS},
     {"min-operations", required_argument, NULL, OPTION_OPERATIONS},
@@ -83,6 +87,9 @@ static void usage(FILE *out)
           "                      likewise: they are compacted, with this delete.retention.ms\n"
           "  --clock KEY,FROM,TO,OFFSET\n"
           "                      retained: then a replica of the key had a wrong clock; in ms\n"
+          "  --one-leader KEY,FROM,TO\n"
+          "                      retained: then no deposed leader served the key (-1: the group)\n"
+          "  --unknown-faults    retained: there may have been faults that the history lacks\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -106,21 +113,36 @@ static int64_t number_of(const char *text)
     return number;
 }
 
-static void add_clock(struct check_options *options, const char *text)
+static void read_numbers(const char *text, int64_t *numbers, size_t count, const char *refusal)
 {
-    int64_t numbers[4];
     const char *at = text;
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+    for (size_t i = 0; i < count; i++) {
         char *end;
         numbers[i] = strtoll(at, &end, 10);
-        if (end == at || *end != (i + 1 < ARRAY_LEN(numbers) ? ',' : 0)) {
-            refuse("--clock takes KEY,FROM,TO,OFFSET, not ", text);
+        if (end == at || *end != (i + 1 < count ? ',' : 0)) {
+            refuse(refusal, text);
         }
         at = end + 1;
     }
+}
+
+static void add_clock(struct check_options *options, const char *text)
+{
+    int64_t numbers[4];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--clock takes KEY,FROM,TO,OFFSET, not ");
     options->clocks = array_room(options->clocks, options->clock_count, sizeof *options->clocks);
     options->clocks[options->clock_count++] =
         (struct wrong_clock){numbers[0], numbers[1], numbers[2], numbers[3]};
+}
+
+static void add_one_leader(struct check_options *options, const char *text)
+{
+    int64_t numbers[3];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--one-leader takes KEY,FROM,TO, not ");
+    options->one_leaders =
+        array_room(options->one_leaders, options->one_leader_count, sizeof *options->one_leaders);
+    options->one_leaders[options->one_leader_count++] =
+        (struct one_leader){numbers[0], numbers[1], numbers[2]};
 }
 
 static void take_option(struct check_options *options, int option)
@@ -167,6 +189,12 @@ static void take_option(struct check_options *options, int option)
     case OPTION_CLOCK:
         add_clock(options, optarg);
         break;
+    case OPTION_ONE_LEADER:
+        add_one_leader(options, optarg);
+        break;
+    case OPTION_UNKNOWN_FAULTS:
+        options->unknown_faults = true;
+        break;
     case OPTION_ACKS:
         options->min_acks = number_of(optarg);
         break;
@@ -202,6 +230,7 @@ int main(int argc, char **argv)
             options.paths = (const char *const *)argv + optind;
             enum verdict verdict = command->run(&options);
             mem_free(options.clocks);
+            mem_free(options.one_leaders);
             return (int)verdict;
         }
     }

@@ -25,7 +25,9 @@ from network import Network
 from sites import contain
 from sites.site import Site, Unusable
 from trial import Options, Trial, wait_until_well
-from verdict import INVALID, UNKNOWN, VALID, Verdict
+from verdict import INVALID, UNKNOWN, VALID, Verdict, leader_flags
+from watcher import Watcher
+from workloads import GROUP, OFFSETS_TOPIC
 
 ASK_S = 10
 LIST_EVERY_S = 5  # the list of all topics may be long
@@ -54,7 +56,8 @@ class NotOurs:
 
 
 class UsersCluster(Driver):
-    """Only answers queries, and only about the test's own topics."""
+    """Only answers queries, and only about the test's own topics and the leaders of the groups'
+    offsets."""
 
     def __init__(self, servers: str, access: tuple[str, ...], prefix: str) -> None:
         super().__init__([], NoNetwork(), [], {})
@@ -96,10 +99,12 @@ class UsersCluster(Driver):
         except Refused as error:
             raise Unusable(f"{error} (--prefix chooses other names)") from None
 
-    def own(self, kind: str, column: str, servers: str, timeout_s: int) -> list[str]:
-        """The test's topics or groups."""
+    def own(self, kind: str, column: str, servers: str, timeout_s: int,
+            also: str | None = None) -> list[str]:
+        """The test's topics or groups; and `also`, if the user may see it."""
         return [row[column] for row in self.ask(kind, "list", "-b", servers, timeout_s=timeout_s)
-                if row[column].startswith((self.prefix, LETTERS + self.prefix))]
+                if row[column].startswith((self.prefix, LETTERS + self.prefix))
+                or row[column] == also]
 
     def describe(self, names: list[str], servers: str) -> list[Any]:
         found = self.ask("topic", "describe", *names, "-b", servers) if names else []
@@ -107,7 +112,7 @@ class UsersCluster(Driver):
 
     def topics(self, broker: Node) -> Any:
         if not self.listed or time.monotonic() > self.listed_s + LIST_EVERY_S:
-            self.listed = self.own("topic", "name", broker.address, 2)
+            self.listed = self.own("topic", "name", broker.address, 2, also=OFFSETS_TOPIC)
             self.listed_s = time.monotonic()
         try:
             return self.describe(self.listed, broker.address)
@@ -185,6 +190,9 @@ class RunningTrial(Trial):
     def check_disks(self) -> None:
         self.verdict.add("scope", VALID, "only what clients saw is checked: the processes, disks "
                          "and faults are the user's")
+
+    def leader_flags(self, watcher: Watcher) -> list[str]:
+        return ["--unknown-faults", *leader_flags(watcher, self.cluster.prefix + GROUP)]
 
     def keep_disks(self) -> None:
         pass

@@ -25,10 +25,11 @@ import soak  # noqa: E402
 import verdict as judge  # noqa: E402
 from drivers import driver as drivers  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
+from epochs import Epochs  # noqa: E402
 from nemesis import FAMILIES, disk, membership, partition, preload, rot  # noqa: E402
 from nemesis.fault import Family, Fault, Scene  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
-from workloads import WORKLOADS  # noqa: E402
+from workloads import WORKLOADS, partition_of_group  # noqa: E402
 
 judge.CHECKER = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen/jepsen-check")
 CLEAN, CRASH, IGNORE, DEFAULT = "exit 0", "kill -SEGV $$", "", "-"  # what a node does at SIGTERM
@@ -414,6 +415,35 @@ def only_the_clock_of_a_replica_excuses_a_removal() -> None:
         judge.check_history(verdict, WORKLOADS["retention"], history,
                             judge.clock_flags([fault], Shells(), holders))
         assert verdict.status == status, verdict.text()
+
+
+@case
+def a_leader_is_out_of_date_only_until_it_reports_a_newer_epoch() -> None:
+    """X-OLD-COORDINATOR, X-STALE-METADATA. Broker 1 leads in epoch 0."""
+    def periods(*reports: tuple[int, int, int | None, int]) -> list[tuple[float, float]]:
+        """Each report: who, the epoch, its leader (None: the broker is down), when."""
+        epochs = Epochs()
+        for broker, epoch, leader, at_s in ((1, 0, 1, 9), (2, 0, 1, 10), (3, 0, 1, 5), *reports):
+            if leader is None:
+                epochs.note_down(broker, at_s)
+            else:
+                epochs.note(broker, epoch, leader, (at_s, at_s + 1))
+        return epochs.with_one_leader({1, 2, 3}, {1, 2, 3})
+
+    def all_report(epoch: int, leader: int) -> list[tuple[int, int, int, int]]:
+        return [(broker, epoch, leader, 50) for broker in (1, 2, 3)]
+    assert periods() == [(0, 5)]
+    assert periods(*all_report(0, 1)) == periods(*all_report(1, 1)) == [(0, 50)]
+    moved = (2, 1, 2, 12), (3, 1, 2, 13)
+    assert periods(*moved, (1, 0, 1, 20), (1, 1, 2, 30), *all_report(1, 2)) == [(0, 10), (31, 50)]
+    assert periods(*moved, (1, 0, None, 14), *all_report(1, 2)) == [(0, 10), (14, 50)]
+    assert periods(*moved, (2, 1, 2, 50), (3, 1, 2, 50)) == [(0, 9)]
+    # Anybody may have led in epoch 1.
+    assert periods((1, 2, 1, 12), (2, 2, 1, 13), (3, 2, 1, 30), *all_report(2, 1)) == \
+        [(0, 5), (31, 50)]
+    # The hash codes are 99162322, -1396355227 and -2**31.
+    assert [partition_of_group(name, 50) for name in ("hello", "banana", "polygenelubricants")] == \
+        [f"__consumer_offsets-{number}" for number in (22, 27, 0)]
 
 
 @case

@@ -70,6 +70,9 @@ void model_take_commit(const struct model *model, struct model_log *log, const s
 /* Since when the brokers that the consumer asked may have been out of date; MODEL_NEVER: not. */
 static int64_t stale_since(const struct model *model, const struct model_resume *resume)
 {
+    if (model->options->unknown_faults) {
+        return 0;
+    }
     for (uint32_t i = 0; i < model->stale_count; i++) {
         const struct model_period *period = &model->stale[i];
         if (period->from_ns <= resume->time_ns && period->to_ns >= resume->assigned_ns) {
@@ -77,6 +80,23 @@ static int64_t stale_since(const struct model *model, const struct model_resume 
         }
     }
     return MODEL_NEVER;
+}
+
+/* Since when the broker that the consumer asked about the key may have had a successor without
+ * knowing it; MODEL_NEVER: it had none. */
+static int64_t deposed_since(const struct model *model, int64_t key,
+                             const struct model_resume *resume)
+{
+    const struct check_options *options = model->options;
+    int64_t since_ns = stale_since(model, resume);
+    for (uint32_t i = 0; since_ns != MODEL_NEVER && i < options->one_leader_count; i++) {
+        const struct one_leader *period = &options->one_leaders[i];
+        if (period->key == key && period->from_ms * NS_PER_MS <= resume->assigned_ns) {
+            int64_t to_ns = period->to_ms * NS_PER_MS;
+            since_ns = to_ns >= resume->time_ns ? MODEL_NEVER : max_i64(since_ns, to_ns);
+        }
+    }
+    return since_ns;
 }
 
 /* Was a later commit acknowledged before that time? X-LATE-COMMIT: it has to be of a later
@@ -98,12 +118,13 @@ static bool is_replaced(const struct model_log *log, const struct model_commit *
 bool model_may_resume(const struct model *model, const struct model_log *log,
                       const struct model_resume *resume, int64_t above)
 {
-    int64_t stale_ns = stale_since(model, resume);
-    int64_t known_ns = min_i64(resume->assigned_ns, stale_ns); /* X-OLD-COORDINATOR */
+    /* X-OLD-COORDINATOR */
+    int64_t known_ns = min_i64(resume->assigned_ns, deposed_since(model, ONE_LEADER_GROUP, resume));
     /* A consumer starts at the beginning if nothing is committed, or if a former leader reports the
      * offset as out of range (X-STALE-METADATA). */
     const struct model_commit none = {.ended_ns = INT64_MIN};
-    if (above < 0 && (stale_ns != MODEL_NEVER || !is_replaced(log, &none, known_ns))) {
+    if (above < 0 && (deposed_since(model, log->name, resume) != MODEL_NEVER ||
+                      !is_replaced(log, &none, known_ns))) {
         return true;
     }
     for (uint32_t i = 0; i < log->commit_count; i++) {

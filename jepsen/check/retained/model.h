@@ -12,6 +12,8 @@
 #define MODEL_NONE UINT32_MAX
 #define MODEL_NEVER INT64_MAX
 
+enum { NS_PER_MS = 1000000 };
+
 /* A value that was sent to a log, or polled from it. */
 struct model_record {
     int64_t value;

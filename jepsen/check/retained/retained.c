@@ -9,8 +9,6 @@
 #include "base/mem.h"
 #include "jepsen/check/retained/model.h"
 
-enum { NS_PER_MS = 1000000 };
-
 static const char *const missing[] = {
     "not-retained", "a record that was acknowledged or read is not in the last reads"};
 static const char *const skipped[] = {"poll-skip",

@@ -161,6 +161,41 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
 }
 END_TEST
 
+/* X-OLD-COORDINATOR and X-STALE-METADATA. The second commit is at 21 s, and the consumer resumes
+ * between 30 s and 31 s. */
+START_TEST(only_a_deposed_leader_is_out_of_date)
+{
+#define PAUSED ONE FAULT("pause", 6, 20) COMMITS(1, 21, "[1 21]")
+#define UNSEEN ONE COMMITS(1, 21, "[1 21]")
+    static const struct {
+        struct one_leader period;
+        const char *found_if_older;
+        const char *found_if_first;
+    } cases[] = {
+        {{ONE_LEADER_GROUP, 0, 31000}, "wrong-resume", NULL},
+        {{ONE_LEADER_GROUP, 0, 21001}, "wrong-resume", NULL},
+        {{ONE_LEADER_GROUP, 0, 21000}, NULL, NULL},
+        {{ONE_LEADER_GROUP, 30000, 31000}, "wrong-resume", NULL},
+        {{ONE_LEADER_GROUP, 30001, 40000}, NULL, NULL},
+        {{0, 30000, 31000}, NULL, "wrong-resume"},
+        {{0, 30000, 30999}, NULL, NULL},
+        {{0, 30001, 31000}, NULL, NULL},
+        {{1, 0, 40000}, NULL, NULL},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct one_leader periods[] = {cases[i].period, {ONE_LEADER_GROUP, 0, 5001}};
+        struct check_options options = {.one_leaders = periods, .one_leader_count = 2};
+        const struct history paused[] = {{PAUSED RESUMES("[1 21]"), cases[i].found_if_older},
+                                         {PAUSED RESUMES("[0 11]"), cases[i].found_if_first}};
+        const struct history unseen[] = {{UNSEEN RESUMES("[1 21]"), cases[i].found_if_older},
+                                         {UNSEEN RESUMES("[0 11]"), cases[i].found_if_first}};
+        expect(options, paused, ARRAY_LEN(paused));
+        options.unknown_faults = true;
+        expect(options, unseen, ARRAY_LEN(unseen));
+    }
+}
+END_TEST
+
 /* X-DELETED */
 START_TEST(retention_removes_only_what_is_old)
 {
@@ -236,7 +271,7 @@ END_TEST
 
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
-          a_consumer_continues_at_the_committed_offset,
+          a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time)
