@@ -525,6 +525,17 @@ bool broker_server_may_wait(const struct broker_server *server)
     return server->broker.waits != NULL;
 }
 
+bool broker_server_has_unconfirmed_failure(const struct broker_server *server)
+{
+    const struct broker_dirs *dirs = server->broker.dirs;
+    for (size_t i = 0; i < dirs->count; i++) {
+        if (!dirs->items[i]->online && !dirs->items[i]->told) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int broker_server_port(const struct broker_server *server)
 {
     return broker_listening_port(&server->broker);

@@ -101,6 +101,9 @@ const struct metadata_image *broker_server_image(const struct broker_server *ser
 /* Is the main loop in one of the few calls that may wait for a disk? */
 bool broker_server_may_wait(const struct broker_server *server);
 
+/* Has a log directory failed, and no controller confirmed that yet? */
+bool broker_server_has_unconfirmed_failure(const struct broker_server *server);
+
 /* The broker epoch; −1: not registered yet. */
 int64_t broker_server_epoch(const struct broker_server *server);
 

@@ -114,8 +114,7 @@ static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *an
 
 static bool is_being_added(const struct replica *r)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && metadata_ids_contain(metadata_adding_replicas(p), r->broker->id);
 }
 

@@ -22,8 +22,7 @@ static bool has_no_log(const struct replica *r)
 /* A replica without a log has no state of its own. */
 static bool is_leaderless_in_image(const struct replica *r, int32_t leader_epoch)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && p->leader == METADATA_NO_LEADER && p->leader_epoch == leader_epoch;
 }
 

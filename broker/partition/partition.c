@@ -37,7 +37,7 @@ bool partition_in_isr(const struct partition *p, int32_t id)
     return partition_ids_contain(p->state.isr, p->state.isr_count, id);
 }
 
-struct partition_remote *partition_remote_find(struct partition *p, int32_t id)
+const struct partition_remote *partition_follower(const struct partition *p, int32_t id)
 {
     for (int i = 0; i < p->remotes_count; i++) {
         if (p->remotes[i].id == id) {
@@ -45,6 +45,12 @@ struct partition_remote *partition_remote_find(struct partition *p, int32_t id)
         }
     }
     return NULL;
+}
+
+struct partition_remote *partition_remote_find(struct partition *p, int32_t id)
+{
+    const struct partition_remote *found = partition_follower(p, id);
+    return found == NULL ? NULL : &p->remotes[found - p->remotes];
 }
 
 /* A follower about which nothing is known yet. It gets a full lag time to show up: were its last

@@ -172,6 +172,9 @@ struct partition_fetch {
     int64_t pointer_version;
 };
 
+/* What a leader knows of that follower; NULL: it is none. */
+const struct partition_remote *partition_follower(const struct partition *p, int32_t id);
+
 /* Members of the committed ISR and of a proposal in flight: a proposed expansion counts at once, a
  * proposed shrink does not count yet. */
 bool partition_in_maximal_isr(const struct partition *p, int32_t id);

@@ -30,12 +30,17 @@ struct replica *broker_replicas_next(const struct broker *broker, size_t *at)
 
 /* ---- its state ---- */
 
+const struct metadata_partition *replica_in_image(const struct replica *r)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    return topic == NULL ? NULL : metadata_partition(topic, r->index);
+}
+
 struct uuid replica_dir_of(const struct replica *r, int32_t broker_id)
 {
-    const struct metadata_image *image = r->broker->image;
-    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
-    return p == NULL ? METADATA_DIR_UNASSIGNED : metadata_directory_of(image, p, broker_id);
+    const struct metadata_partition *p = replica_in_image(r);
+    return p == NULL ? METADATA_DIR_UNASSIGNED
+                     : metadata_directory_of(r->broker->image, p, broker_id);
 }
 
 bool replica_is_online(const struct replica *r)

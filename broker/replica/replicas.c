@@ -297,8 +297,7 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
 /* What the newest image says of the replica. NULL: it is not hosted here. */
 static const struct metadata_partition *newest_state(const struct replica *r)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && metadata_ids_contain(metadata_replicas(p), r->broker->id) ? p : NULL;
 }
 

@@ -64,8 +64,7 @@ static bool is_to_copy(const struct replica *r)
     if (r->remote == NULL || !r->remote->config.copies) {
         return false;
     }
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && p->leader == r->broker->id;
 }
 

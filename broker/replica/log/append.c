@@ -47,8 +47,7 @@ static bool is_deposed(const struct replica *r)
     if (!replica_op_is_queued(&r->change.op)) {
         return false;
     }
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p == NULL || p->leader != r->broker->id;
 }
 

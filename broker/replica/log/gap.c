@@ -5,8 +5,7 @@
 
 static bool counts(const struct replica *r, int32_t id)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return partition_in_maximal_isr(&r->part, id) ||
            (p != NULL && metadata_ids_contain(metadata_elr(p), id));
 }
@@ -20,13 +19,9 @@ static bool is_above_both_tiers(const struct replica *r, int64_t local_start)
 
 bool replica_follower_may_have_gap(const struct replica *r, int32_t id)
 {
-    for (int i = 0; replica_pointer_version(r) > 0 && i < r->part.remotes_count; i++) {
-        const struct partition_remote *follower = &r->part.remotes[i];
-        if (follower->id == id) {
-            return is_above_both_tiers(r, follower->log_start_offset) && !counts(r, id);
-        }
-    }
-    return false;
+    const struct partition_remote *follower = partition_follower(&r->part, id);
+    return replica_pointer_version(r) > 0 && follower != NULL &&
+           is_above_both_tiers(r, follower->log_start_offset) && !counts(r, id);
 }
 
 /* During a commit the follower may know a newer pointer than its leader. */

@@ -283,17 +283,14 @@ static bool counts(const struct metadata_partition *p, int32_t id)
 
 static bool counts_here(const struct replica *r)
 {
-    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && counts(p, r->broker->id);
 }
 
 static bool is_migrating(const struct replica *r)
 {
-    const struct metadata_image *image = r->broker->image;
-    const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
-    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
-    return p != NULL && metadata_replica_is_migrating(image, p, r->broker->id);
+    const struct metadata_partition *p = replica_in_image(r);
+    return p != NULL && metadata_replica_is_migrating(r->broker->image, p, r->broker->id);
 }
 
 /* Is a directory of the partition's name certainly of its topic, and not of an older one? It is if
