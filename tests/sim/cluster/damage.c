@@ -137,7 +137,8 @@ static bool may_damage_fail_metadata_dir(const struct sim_machine *m)
     return may;
 }
 
-/* A failed fetch is no reason: a log that cannot be read can still be changed. */
+/* Only the broker's log tells a change that damage has prevented from a read that it has failed,
+ * which is no reason: a log that cannot be read can still be changed. */
 void sim_note_complaint(struct sim_machine *m, const char *log_line)
 {
     for (int i = 0; i < m->damaged_count && strstr(log_line, "log is damaged") == NULL; i++) {
@@ -185,24 +186,28 @@ void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *c
     }
 }
 
+void sim_note_read_rot(struct sim_machine *m, const char *path)
+{
+    m->metadata_dir_failed |= strstr(path, "/__cluster_metadata-0/") != NULL;
+}
+
 /* X-DISK-FAILED: the controller has not confirmed the failure of a directory in time. */
 static bool has_waited_for_controller(const struct sim_machine *m, struct slice why)
 {
     static const char setting[] = "log.dir.failure.timeout.ms";
-    return m->other_dir_failed_us != INT64_MAX &&
+    return m->other_dir_failed_us != INT64_MAX && m->broker != NULL &&
+           broker_server_has_unconfirmed_failure(m->broker) &&
            memmem(why.data, why.len, setting, strlen(setting)) != NULL &&
-           sim_age_ms(m->world, sim_clock_of(m), m->other_dir_failed_us) >=
+           sim_readings_since(m->world, sim_clock_of(m), m->other_dir_failed_us).age_ms >=
                settings_long(m->settings, setting);
 }
 
 bool sim_disk_excuses_exit(const struct sim_machine *m, struct slice why)
 {
-    if (m->kind == SIM_BROKER && m->has_served) {
-        /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. */
-        return m->metadata_dir_failed || sim_is_metadata_damaged(m) ||
-               (m->has_met_damage && may_damage_fail_metadata_dir(m)) ||
-               has_waited_for_controller(m, why);
+    if (!m->has_started) { /* X-DAMAGE, X-STARTING */
+        return m->unsound || sim_disk_struck(m->disk) > m->disk_errors_at_start;
     }
-    /* X-STARTING, X-DAMAGE. A controller has only the directory of its metadata log. */
-    return m->unsound || sim_disk_struck(m->disk) > m->disk_errors_at_start;
+    /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. */
+    return m->metadata_dir_failed || (m->has_met_damage && may_damage_fail_metadata_dir(m)) ||
+           has_waited_for_controller(m, why);
 }

@@ -251,8 +251,10 @@ void sim_machine_note_roles(struct sim_machine *m)
     if (m->roles != NULL) {
         m->broker = combined_server_broker(m->roles);
         m->controller = combined_server_controller(m->roles);
-        m->has_served |= m->broker != NULL && broker_server_is_serving(m->broker);
     }
+    m->has_started |= m->kind == SIM_CONTROLLER
+                          ? m->controller != NULL
+                          : m->broker != NULL && broker_server_is_serving(m->broker);
 }
 
 static void start_server(struct sim_machine *m)
@@ -348,7 +350,7 @@ void sim_machine_start(struct sim_machine *m)
     bool had_reserve = sim_machine_has_reserve(m);
     m->life++;
     sim_note_start(m);
-    m->has_served = false;
+    m->has_started = false;
     m->end = SIM_END_NOT;
     m->held = false;
     sim_checks_begin(m->world->checks, m);
@@ -379,11 +381,20 @@ void sim_machine_start(struct sim_machine *m)
     buf_fini(&why);
 }
 
+void sim_machine_cut_power(struct sim_machine *m)
+{
+    sim_disk_crash(m->disk, SIM_DISK_POWER);
+    if (!m->world->flushed) {
+        sim_note_loss(m);
+    }
+}
+
 static void after_crash(struct sim_machine *m, enum sim_crash how)
 {
-    sim_disk_crash(m->disk, how == SIM_CRASH_POWER ? SIM_DISK_POWER : SIM_DISK_KILL);
-    if (how == SIM_CRASH_POWER && !m->world->flushed) {
-        sim_note_loss(m);
+    if (how == SIM_CRASH_POWER) {
+        sim_machine_cut_power(m);
+    } else {
+        sim_disk_crash(m->disk, SIM_DISK_KILL);
     }
     m->doomed = false;
     m->paused = false;

@@ -75,6 +75,8 @@ static void blackout(struct sim_world *world, const struct sim_order *order)
             sim_struck(m, "power cut");
             sim_machine_crash(m, SIM_CRASH_POWER);
             sim_machine_restart_later(m);
+        } else if (m->kind == SIM_BROKER && !m->left) { /* a killed one has left unsynced pages */
+            sim_machine_cut_power(m);
         }
     }
     sim_check_blackout(world->checks);
@@ -169,11 +171,9 @@ static void clock_order(struct sim_world *world, const struct sim_order *order)
     }
     if (strcmp(order->argv[2], "jump") == 0) {
         sim_struck(m, "clock jump");
-        m->jumps_ms += llabs(value);
-        sim_host_jump_wall(m->host, value);
+        sim_clock_jump(m, value);
     } else {
-        m->drift_ppm = max_i64(m->drift_ppm, llabs(value));
-        sim_host_set_drift(m->host, (int32_t)value);
+        sim_clock_drift(m, (int32_t)value);
     }
 }
 
@@ -231,7 +231,7 @@ void sim_heal(struct sim_world *world)
         *sim_bucket_faults(m) =
             (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};
         m->doomed = false;
-        sim_host_set_drift(m->host, 0);
+        sim_clock_drift(m, 0);
         sim_host_set_turn(m->host, 0);
         m->nameless = false;
         sim_host_set_dns_down(m->host, false);

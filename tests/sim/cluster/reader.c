@@ -128,7 +128,7 @@ static void skip_to(struct sim_reader *r, int32_t partition, int64_t offset)
     struct sim_reader_partition *p = &r->partitions[partition];
     const struct check_partition *known = sim_ledger_partition(r->client->world->ledger, p->log);
     for (; p->position < offset; p->position++) {
-        if (sim_check_need(known, p->position) == CHECK_NEEDED) {
+        if (!sim_check_may_be_compacted(r->client->world, known, p->position)) {
             bad(r, "PollSkip: offsets are missing", partition, p->position);
             return;
         }
@@ -209,13 +209,23 @@ static void read_records(struct sim_reader *r, int32_t leader,
     arena_fini(&arena);
 }
 
+static bool can_serve(const struct sim_reader *r, int32_t broker, int32_t partition)
+{
+    struct sim_world *world = r->client->world;
+    const struct sim_reader_partition *p = &r->partitions[partition];
+    return sim_check_can_serve(sim_machine_of_node(world, broker),
+                               sim_ledger_partition(world->ledger, p->log), p->position);
+}
+
 /* X-STALE-METADATA: a leader that does not know of its successor lacks what that has written.
  * A follower may lack it too (KIP-392); the reader then returns to the leader. */
-static bool is_deposed(const struct sim_reader *r, int32_t partition)
+static bool may_lack_position(const struct sim_reader *r, int32_t broker, int32_t partition)
 {
     const struct metadata_topic *topic = sim_client_topic_committed(r->client, r->topic);
-    return r->partitions[partition].leader_epoch <
-           metadata_partition(topic, partition)->leader_epoch;
+    const struct sim_reader_partition *p = &r->partitions[partition];
+    bool is_deposed = p->leader_epoch < metadata_partition(topic, partition)->leader_epoch;
+    return (is_deposed || p->follower_until_ms > 0) &&
+           !(p->was_there && can_serve(r, broker, partition));
 }
 
 static void take_partition(struct sim_reader *r, int32_t leader,
@@ -230,7 +240,7 @@ static void take_partition(struct sim_reader *r, int32_t leader,
         p->wanted = false;
     } else if (e == ERR_OFFSET_OUT_OF_RANGE && p->position < trimmed) {
         p->position = trimmed; /* X-DELETED: the log begins there, or a little before */
-    } else if (e == ERR_OFFSET_OUT_OF_RANGE && !from_follower && !is_deposed(r, i)) {
+    } else if (e == ERR_OFFSET_OUT_OF_RANGE && !may_lack_position(r, leader, i)) {
         bad(r, "LostWrite: an offset that was there is out of range", i, p->position);
     } else if (e != ERR_NONE) {
         sim_client_refresh(r->client);
@@ -363,6 +373,7 @@ static void fetch_from(struct sim_reader *r, const struct sim_leader *leader)
         wanted[f->count].fetch_offset = p->position;
         wanted[f->count].partition_max_bytes = BYTES_MAX;
         p->leader_epoch = its.epoch;
+        p->was_there = can_serve(r, leader->id, i);
         p->busy = true;
         f->partitions[f->count++] = i;
     }

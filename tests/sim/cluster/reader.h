@@ -19,6 +19,7 @@ struct sim_reader_partition {
     int64_t high_watermark; /* as last told; −1: never */
     int64_t pause_until_ms;
     int32_t leader_epoch; /* in the last fetch */
+    bool was_there;       /* its broker had the position when it was sent */
     int32_t follower;     /* to read from, until then: */
     int64_t follower_until_ms;
 };

@@ -76,14 +76,23 @@ static void spend(void *arg, int64_t us, bool syncs)
     }
 }
 
+static struct sim_machine *owner_of(struct sim_world *world, const struct sim_disk *disk)
+{
+    struct sim_machine *m = world->machines;
+    while (m->disk != disk) {
+        m++;
+    }
+    return m;
+}
+
 static void on_failed_call(void *arg, const struct sim_failed_call *call)
 {
-    struct sim_world *world = arg;
-    for (int i = 0; i < world->count; i++) {
-        if (world->machines[i].disk == call->disk) {
-            sim_note_failed_call(&world->machines[i], call);
-        }
-    }
+    sim_note_failed_call(owner_of(arg, call->disk), call);
+}
+
+static void on_read_rot(void *arg, const struct sim_disk *disk, const char *path)
+{
+    sim_note_read_rot(owner_of(arg, disk), path);
 }
 
 static enum err read_file(void *arg, const struct sim_read *read, size_t *got)
@@ -122,9 +131,13 @@ static void init_world(struct sim_world *world)
         .trace = world->options->trace == NULL ? NULL : trace_line,
         .trace_arg = world,
     });
-    world->fs = sim_fs_new(&(struct sim_fs_options){
-        .wall_ms = wall_ms, .spend = spend, .failed = on_failed_call, .arg = world});
+    world->fs = sim_fs_new(&(struct sim_fs_options){.wall_ms = wall_ms,
+                                                    .spend = spend,
+                                                    .failed = on_failed_call,
+                                                    .read_rot = on_read_rot,
+                                                    .arg = world});
     world->prng = sim_net_prng(world->net, "cluster");
+    sim_clocks_init(world);
     world->bucket = sim_bucket_new(world);
     world->ledger = sim_ledger_new(world);
     world->commits = sim_commits_new(world);

@@ -68,15 +68,23 @@ static const char *text_of(bool value)
     return value ? "true" : "false";
 }
 
+/* G-TIER-COPY: the lag holds a record back for longer if it is stamped in its leader's future. */
+static bool may_be_stamped_ahead(const struct sim_world *world)
+{
+    enum { AHEAD_MAX_MS = 5000 }; /* so much fits in the time that a run has to converge */
+    uint32_t brokers = sim_clocks_of(world, SIM_BROKER);
+    uint32_t stampers = brokers | sim_clocks_of(world, SIM_CLIENT);
+    return sim_readings_since(world, stampers, 0).latest_ms >
+           sim_readings_since(world, brokers, sim_now_us(world)).earliest_ms + AHEAD_MAX_MS;
+}
+
 static void tick(void *arg)
 {
     struct tierer *t = arg;
     const struct sim_load *load = t->worker.load;
     const struct mode *mode = t->mode;
     const struct sim_world *world = t->worker.client->world;
-    uint32_t clocks = sim_clocks_of(world, SIM_BROKER) | sim_clocks_of(world, SIM_CLIENT);
-    /* A leader whose clock was set back holds records back for that much longer. */
-    t->lifts = world->quiet && sim_jumps_ms(world, clocks) > 0 && has_lag(t);
+    t->lifts = world->quiet && has_lag(t) && may_be_stamped_ahead(world);
     const char *const pairs[][2] = {
         {"remote.copy.lag.ms", t->lifts ? "0" : sim_load_str(load, "lag", "0")},
         {"remote.storage.enable", text_of(mode->enable)},

@@ -95,13 +95,16 @@ static bool may_be_fenced(const struct txn_client *t)
 {
     const struct sim_world *world = txn_world(t);
     uint32_t coordinators = sim_check_txn_clocks(world->checks, t->id);
-    uint32_t writers = coordinators | sim_check_topic_clocks(world->checks, t->topic) |
-                       sim_check_topic_clocks(world->checks, "__consumer_offsets") |
-                       sim_clock_of(t->worker.client->machine);
+    struct sim_interval idle = {.stampers = coordinators | sim_clock_of(t->worker.client->machine),
+                                .readers =
+                                    sim_check_topic_clocks(world->checks, t->topic) |
+                                    sim_check_topic_clocks(world->checks, "__consumer_offsets"),
+                                .from_us = t->begun_us,
+                                .to_us = INT64_MAX};
     return may_have_successor(t) ||
            (t->step > TXN_REST &&
-            (sim_age_ms(world, coordinators, t->begun_us) >= TXN_TIMEOUT_MS ||
-             sim_age_ms(world, writers, t->begun_us) >= world->producer_expiration_ms));
+            (sim_readings_since(world, coordinators, t->begun_us).age_ms >= TXN_TIMEOUT_MS ||
+             sim_readings_in(world, idle).age_ms >= world->producer_expiration_ms));
 }
 
 bool txn_is_good(struct txn_client *t, enum err e)

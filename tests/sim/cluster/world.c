@@ -11,45 +11,6 @@ int64_t sim_now_us(const struct sim_world *world)
     return sim_net_now_us(world->net);
 }
 
-uint32_t sim_clocks_of(const struct sim_world *world, enum sim_kind role)
-{
-    uint32_t clocks = 0;
-    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
-        clocks |= m->kind == role || (role == SIM_CONTROLLER && m->votes) ? sim_clock_of(m) : 0;
-    }
-    return clocks;
-}
-
-int64_t sim_jumps_ms(const struct sim_world *world, uint32_t clocks)
-{
-    int64_t sum_ms = 0;
-    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
-        sum_ms += (clocks & sim_clock_of(m)) != 0 ? m->jumps_ms : 0;
-    }
-    return sum_ms;
-}
-
-int64_t sim_drift_ppm(const struct sim_world *world, uint32_t clocks)
-{
-    int64_t ppm = 0;
-    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
-        ppm = max_i64(ppm, (clocks & sim_clock_of(m)) != 0 ? m->drift_ppm : 0);
-    }
-    return ppm;
-}
-
-int64_t sim_age_ms(const struct sim_world *world, uint32_t clocks, int64_t since_us)
-{
-    int64_t ahead_us = 0;
-    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
-        ahead_us =
-            max_i64(ahead_us, (clocks & sim_clock_of(m)) != 0 ? sim_host_ahead_us(m->host) : 0);
-    }
-    int64_t now_us = sim_now_us(world) + ahead_us;
-    int64_t drift_us = now_us / SIM_MS * sim_drift_ppm(world, clocks) / SIM_MS;
-    return (now_us - since_us + drift_us) / SIM_MS + 1 + sim_jumps_ms(world, clocks);
-}
-
 void sim_fail(struct sim_world *world, const char *invariant, const char *fmt, ...)
 {
     char text[SIM_FAILURE_MAX / 2];

@@ -2,8 +2,9 @@
  *
  * Private to tests/sim/cluster/; the manual is cluster.h. scenario.c says what happens; draw*.c
  * draw that from a seed; run.c runs it; machine.c starts and ends processes; damage.c says what a
- * bad disk excuses; orders*.c carry out the lines of a scenario; bucket.h is the object store;
- * client.c and load.h are the clients; check/ has the invariants; converge.c waits for recovery. */
+ * bad disk excuses, clocks.c what clocks do; orders*.c carry out the lines of a scenario; bucket.h
+ * is the object store; client.c and load.h are the clients; check/ has the invariants; converge.c
+ * waits for recovery. */
 #ifndef TESTS_SIM_CLUSTER_WORLD_H
 #define TESTS_SIM_CLUSTER_WORLD_H
 
@@ -21,6 +22,7 @@
 struct sim_bucket;
 struct sim_client;
 struct sim_checks;
+struct sim_clock_period;
 struct sim_commits;
 struct sim_ledger;
 
@@ -72,8 +74,6 @@ struct sim_machine {
     enum sim_end end;
     enum sim_crash halt_how; /* what a halt within a change of the disk will be */
     bool nameless;           /* no name resolves there, not even that of its listener */
-    int64_t jumps_ms;        /* of its clock, forth or back */
-    int64_t drift_ppm;       /* the largest that it has had */
     bool paused;
     int64_t resumed_us;
     bool stopping;
@@ -105,8 +105,8 @@ struct sim_machine {
     int damaged_count;
 
     /* Of its process. */
-    bool has_served; /* as a broker */
-    bool metadata_dir_failed;
+    bool has_started; /* a controller that has opened its log, or a broker that has served */
+    bool metadata_dir_failed;    /* or it has read damage in the metadata log */
     bool has_met_damage;         /* it has said that it cannot go on with a damaged log */
     int64_t other_dir_failed_us; /* INT64_MAX: none has */
 };
@@ -127,6 +127,8 @@ struct sim_world {
     int load_count;
     bool flushed; /* every append is synced: power cuts of all machines are survived */
     int64_t producer_expiration_ms;
+    struct sim_clock_period *periods;
+    int period_count;
     struct arena arena; /* for what lives as long as the world */
 
     struct sim_ledger *ledger;
@@ -149,22 +151,6 @@ void sim_fail(struct sim_world *world, const char *invariant, const char *fmt, .
     PRINTF_LIKE(3, 4);
 
 int64_t sim_now_us(const struct sim_world *world);
-
-/* Sets of clocks: bit i is that of machines[i]. */
-static inline uint32_t sim_clock_of(const struct sim_machine *m)
-{
-    return 1U << m->index;
-}
-
-/* Of all machines with that role. */
-uint32_t sim_clocks_of(const struct sim_world *world, enum sim_kind role);
-
-int64_t sim_jumps_ms(const struct sim_world *world, uint32_t clocks);
-int64_t sim_drift_ppm(const struct sim_world *world, uint32_t clocks);
-
-/* The most that can have passed since then, if one of these clocks took the time and one reads it.
- */
-int64_t sim_age_ms(const struct sim_world *world, uint32_t clocks, int64_t since_us);
 
 /* Is it the log of a coordinator? */
 bool sim_is_internal(const struct metadata_topic *topic);
@@ -205,6 +191,9 @@ bool sim_machine_has_reserve(const struct sim_machine *m);
 /* Ends the process now, between events. */
 void sim_machine_crash(struct sim_machine *m, enum sim_crash how);
 
+/* Of a machine without a process. */
+void sim_machine_cut_power(struct sim_machine *m);
+
 /* Asks it to leave in order. */
 void sim_machine_stop(struct sim_machine *m);
 
@@ -216,6 +205,44 @@ void sim_machine_note_roles(struct sim_machine *m);
 
 /* After an event of its: a process that has to go goes. */
 void sim_machine_settle(struct sim_machine *m);
+
+/* ---- clocks: clocks.c ---- */
+
+void sim_clocks_init(struct sim_world *world);
+void sim_clock_jump(struct sim_machine *m, int64_t by_ms);
+void sim_clock_drift(struct sim_machine *m, int32_t ppm);
+
+/* Sets of clocks: bit i is that of machines[i]. */
+static inline uint32_t sim_clock_of(const struct sim_machine *m)
+{
+    return 1U << m->index;
+}
+
+/* Of all machines with that role. */
+uint32_t sim_clocks_of(const struct sim_world *world, enum sim_kind role);
+
+/* The largest that one of them has had, in either direction. */
+int64_t sim_drift_ppm(const struct sim_world *world, uint32_t clocks);
+
+/* What a time limit measures: one clock takes a stamp, and later one is read for a decision. */
+struct sim_interval {
+    uint32_t stampers; /* besides the readers */
+    uint32_t readers;
+    int64_t from_us;
+    int64_t to_us; /* INT64_MAX: now */
+};
+
+/* Bounds of what the clocks have shown within an interval. */
+struct sim_readings {
+    int64_t earliest_ms; /* of any of them */
+    int64_t latest_ms;   /* of a reader */
+    int64_t age_ms;      /* the most that a reader can have seen pass since a stamp */
+    bool agree;          /* all have shown the same time, and none has jumped or drifted */
+};
+
+struct sim_readings sim_readings_in(const struct sim_world *world, struct sim_interval in);
+struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t clocks,
+                                       int64_t since_us);
 
 /* ---- what a bad disk excuses: damage.c ---- */
 
@@ -230,6 +257,7 @@ uint64_t sim_disk_faults(const struct sim_machine *m);
 
 void sim_note_damage(struct sim_machine *m, const char *path);
 void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *call);
+void sim_note_read_rot(struct sim_machine *m, const char *path);
 void sim_note_complaint(struct sim_machine *m, const char *log_line);
 
 /* X-DAMAGE: was a file of the replica hit, or one that it shared with the others in its directory?

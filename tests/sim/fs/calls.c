@@ -158,6 +158,10 @@ enum err sim_fs_read(struct sim_fs *fs, int fd, struct store_room into, uint64_t
         sim_disk_report(disk, SIM_OP_READ, slot->path, e);
         return sim_disk_error(e);
     }
+    if (fs->options.read_rot != NULL && !disk->observed &&
+        sim_file_has_rot(slot->inode, offset, *got)) {
+        fs->options.read_rot(fs->options.arg, disk, slot->path);
+    }
     return ERR_NONE;
 }
 

@@ -77,6 +77,8 @@ void sim_inode_unref(struct sim_inode *inode);
 enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct store_room into,
                        size_t *got);
 
+bool sim_file_has_rot(const struct sim_inode *file, uint64_t offset, size_t len);
+
 /* How many bytes of `data` fit on the disk; fewer than it has when the disk is full. */
 size_t sim_file_write(struct sim_inode *file, uint64_t offset, struct slice data);
 void sim_file_truncate(struct sim_inode *file, uint64_t size);

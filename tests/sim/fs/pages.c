@@ -160,6 +160,16 @@ enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct sto
     return ERR_NONE;
 }
 
+bool sim_file_has_rot(const struct sim_inode *file, uint64_t offset, size_t len)
+{
+    for (uint32_t i = 0; i < file->flip_count; i++) {
+        if (file->flips[i].byte >= offset && file->flips[i].byte < offset + len) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A page written whole is a good one again. */
 static bool write_page(struct sim_inode *file, uint64_t at, const uint8_t *data, size_t len)
 {

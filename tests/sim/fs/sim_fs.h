@@ -85,6 +85,8 @@ struct sim_fs_options {
     void (*spend)(void *arg, int64_t us, bool syncs);
     /* A call has failed by a rule, or at a page that cannot be read. */
     void (*failed)(void *arg, const struct sim_failed_call *call);
+    /* A read has returned a bit that has rotted. */
+    void (*read_rot)(void *arg, const struct sim_disk *disk, const char *path);
     void *arg;
 };
 

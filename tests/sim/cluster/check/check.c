@@ -46,8 +46,8 @@ void sim_check_event(struct sim_checks *checks, struct sim_machine *m)
     if (m->end == SIM_END_NOT || m->end == SIM_END_STOPPED) {
         checks->world->report->checks++;
         check_raft_event(checks, m);
-    } else if (!check_raft_dying(checks, m)) {
-        return;
+    } else {
+        check_raft_dying(checks, m);
     }
     if (m->broker != NULL) {
         check_partition_event(checks, m);

@@ -116,8 +116,8 @@ int64_t sim_check_loses_until_us(const struct check_partition *p);
 /* The client whose code runs stamps a record for it. */
 void sim_check_note_writer(const struct sim_world *world, struct check_partition *p);
 
-/* The clocks that have stamped its records or may apply its limits. */
-uint32_t sim_check_clocks(const struct check_partition *p);
+/* The clocks that stamp its records and those that expire its producers, from then until now. */
+struct sim_interval sim_check_idle_since(const struct check_partition *p, int64_t since_us);
 
 /* Those of all brokers that have had a replica of the topic. */
 uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name);
@@ -125,6 +125,10 @@ uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name);
 /* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
 bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,
                              int32_t epoch, int64_t offset);
+
+/* Is the offset between the start and the high watermark of the machine's replica? */
+bool sim_check_can_serve(const struct sim_machine *m, const struct check_partition *p,
+                         int64_t offset);
 
 /* A client was told that its record is at this offset. */
 void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset);
@@ -149,6 +153,16 @@ enum check_need {
 };
 
 enum check_need sim_check_need(const struct check_partition *p, int64_t offset);
+
+/* May it be gone by now? A tombstone or marker has to stay for delete.retention.ms. */
+bool sim_check_may_be_compacted(const struct sim_world *world, const struct check_partition *p,
+                                int64_t offset);
+
+/* The record was not deleted before this time; INT64_MAX: it never was. */
+int64_t sim_check_deleted_us(const struct check_partition *p, int64_t offset);
+
+/* The record was stored by this time; INT64_MAX: that is not known. */
+int64_t sim_check_stored_us(const struct check_partition *p, int64_t offset);
 
 /* The record was neither deleted nor compacted away before this time; INT64_MAX: it never was. */
 int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset);

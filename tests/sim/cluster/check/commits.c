@@ -95,6 +95,7 @@ static void fail(const struct sim_commits *commits, const char *invariant,
 
 /* ---- owners ---- */
 
+/* X-LATE-COMMIT: with KIP-848 a new epoch alone ends nothing (KIP-1251). */
 static bool is_superseded(const struct sim_owner *old, const struct sim_owner *by)
 {
     bool other = strcmp(old->member, by->member) != 0;
@@ -131,6 +132,7 @@ void sim_commits_assigned(struct sim_commits *commits, const struct sim_owner *o
     }
     if (owner->generation >= known->generation) {
         claim->owner = keep(commits, claim, owner);
+        close_commits(commits, at);
     }
 }
 

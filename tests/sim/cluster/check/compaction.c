@@ -7,7 +7,7 @@
 static bool is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
                                      int64_t seen_us)
 {
-    return sim_age_ms(world, p->replica_clocks, seen_us) >= p->delete_retention_ms;
+    return sim_readings_since(world, p->replica_clocks, seen_us).age_ms >= p->delete_retention_ms;
 }
 
 struct marker_search {
@@ -129,6 +129,25 @@ static int64_t expiry_base_ms(const struct broker_server_partition *view, const 
     return is_before_gap ? min_i64(p->last_used_ms, p->timestamp_ms) : p->last_used_ms;
 }
 
+static struct sim_readings readings_since_sent(const struct sim_world *world,
+                                               const struct check_partition *p, int64_t offset)
+{
+    int64_t sent_us = p->model->entries[offset].record.sent_us;
+    return sim_readings_in(world, sim_check_idle_since(p, sent_us));
+}
+
+/* X-FORGOTTEN-PRODUCER: clocks disagree, so that this replica may have found the old batch too
+ * young to expire when it began to lead, or does so now. */
+static bool may_seem_active(const struct sim_machine *m, const struct check_partition *p,
+                            const struct producer *known, int64_t known_offset)
+{
+    const struct sim_world *world = m->world;
+    struct sim_readings own =
+        sim_readings_since(world, sim_clock_of(m), p->replicas[m->index].followed_us);
+    return !readings_since_sent(world, p, known_offset).agree &&
+           own.earliest_ms - known->timestamp_ms <= world->producer_expiration_ms;
+}
+
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
  * follower that has copied such a batch forgets the producer, by its age, before it leads. That
  * takes clocks that agree, and a batch that is not of a stale copy (X-STALE-COPY). */
@@ -146,12 +165,12 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
             continue;
         }
         int64_t known_offset = known->batches[known->batches_count - 1].last_offset;
-        int64_t idle_ms = sim_age_ms(world, sim_check_clocks(p),
-                                     p->model->entries[last->last_offset].record.sent_us);
-        bool is_excused =
-            idle_ms >= world->producer_expiration_ms &&
-            (known_offset < stale_below(m, p) || sim_jumps_ms(world, sim_check_clocks(p)) > 0);
-        if (known_offset < last->last_offset && !is_excused) {
+        if (known_offset >= last->last_offset) {
+            continue;
+        }
+        if (readings_since_sent(world, p, last->last_offset).age_ms <
+                world->producer_expiration_ms ||
+            (known_offset >= stale_below(m, p) && !may_seem_active(m, p, known, known_offset))) {
             sim_fail(world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
                      view->topic, view->index, last->producer_id, last->last_offset);
@@ -165,6 +184,7 @@ struct scan {
     const struct check_model *model;
     struct arena arena;
     struct buf bytes;
+    int64_t to;         /* batches from there on are not read */
     int64_t local_from; /* below it the replica serves the remote part */
     bool *present;      /* by offset */
     int64_t wrong;      /* the offset of a batch that the model does not have so; −1: none */
@@ -197,6 +217,9 @@ static bool each_batch(void *arg, const struct store_batch *batch)
 {
     struct scan *s = arg;
     struct wire_batch whole;
+    if (batch->last_offset >= s->to) {
+        return false;
+    }
     if (check_read_batch(batch, &s->bytes, &whole) != ERR_NONE ||
         note_present(s, &whole) != ERR_NONE) {
         s->wrong = batch->base_offset;
@@ -212,35 +235,78 @@ static void each_remote_batch(void *arg, const struct wire_batch *batch)
     }
 }
 
+/* X-COMPACTED: a marker or the newest record of a key goes only if it is a tombstone or marker that
+ * has had its time. */
+static const char *judge_absent(const struct sim_world *world, const struct check_partition *p,
+                                int64_t offset)
+{
+    const struct entry *e = &p->model->entries[offset];
+    if (e->kind == KIND_MARKER) {
+        return is_past_delete_retention(world, p, e->seen_us)
+                   ? NULL
+                   : "CompactionKeeps: a marker is gone before its time";
+    }
+    if (e->kind == KIND_OPEN) {
+        return "CompactionKeeps: a record of an open transaction is gone";
+    }
+    bool may_go = e->kind == KIND_ABORTED || offset != p->model->newest[e->record.key] ||
+                  (e->record.tombstone && is_past_delete_retention(world, p, e->seen_us));
+    return may_go ? NULL : "CompactionKeeps: the newest record of a key is gone";
+}
+
+bool sim_check_may_be_compacted(const struct sim_world *world, const struct check_partition *p,
+                                int64_t offset)
+{
+    return p->model != NULL && offset < p->model->count && judge_absent(world, p, offset) == NULL;
+}
+
 /* The invariant that the replica breaks at this offset, or NULL. */
 static const char *judge(const struct sim_machine *m, const struct check_partition *p,
                          const bool *present, int64_t offset)
 {
     const struct entry *e = &p->model->entries[offset];
-    if (e->kind == KIND_MARKER) {
-        return NULL;
+    if (!present[offset]) {
+        return judge_absent(m->world, p, offset);
     }
-    if (present[offset] && e->marker > 0 && !present[e->marker]) {
+    if (e->marker > 0 && !present[e->marker]) {
         return "CompactionForgets: a record has outlived the marker of its transaction";
     }
-    int64_t newest = p->model->newest[e->record.key];
-    if (e->kind != KIND_COMMITTED || present[newest]) {
+    if (e->kind != KIND_COMMITTED || offset < stale_below(m, p)) {
         return NULL;
     }
-    if (present[offset] && p->model->entries[newest].record.tombstone) {
-        return offset < stale_below(m, p) ? NULL : "CompactionForgets: a deleted key is back";
+    int64_t newest = p->model->newest[e->record.key];
+    bool is_back = !present[newest] && p->model->entries[newest].record.tombstone;
+    return is_back ? "CompactionForgets: a deleted key is back" : NULL;
+}
+
+void check_model_cleaned(struct sim_machine *m, const struct check_partition *p,
+                         const struct broker_server_partition *view)
+{
+    struct scan s = {.model = p->model,
+                     .to = min_i64(view->state->high_watermark, p->model->count),
+                     .wrong = -1};
+    int64_t from = max_i64(store_log_start_offset(view->log), p->pointer.remote.cleaned_offset);
+    s.present = ARENA_ARRAY(&s.arena, (size_t)p->model->count + 1, bool);
+    check_look(m);
+    enum err e = store_log_scan(view->log, from, each_batch, &s);
+    check_look_done(m);
+    /* A log that cannot be read is judged by check_log(). */
+    for (int64_t i = from; e == ERR_NONE && s.wrong < 0 && i < s.to; i++) {
+        const char *broken = s.present[i] ? NULL : judge_absent(m->world, p, i);
+        if (broken != NULL) {
+            sim_fail(m->world, broken, "%s %s-%d at offset %" PRId64, m->name, view->topic,
+                     view->index, i);
+            break;
+        }
     }
-    /* X-COMPACTED: the last record of a key goes only if it is a tombstone that has had its time.
-     */
-    bool may_go = e->record.tombstone && is_past_delete_retention(m->world, p, e->seen_us);
-    return offset != newest || may_go ? NULL
-                                      : "CompactionKeeps: the newest record of a key is gone";
+    buf_fini(&s.bytes);
+    arena_fini(&s.arena);
 }
 
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view)
 {
-    struct scan s = {.model = p->model, .wrong = -1};
+    struct scan s = {.model = p->model, .to = INT64_MAX, .wrong = -1};
     s.present = ARENA_ARRAY(&s.arena, (size_t)p->model->count + 1, bool);
     s.local_from = store_log_start_offset(view->log);
     if (check_remote_end(p) > 0) {

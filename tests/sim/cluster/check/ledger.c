@@ -147,18 +147,30 @@ void sim_ledger_retried(struct sim_ledger *ledger, int64_t value)
     ledger->values[value].retried = true;
 }
 
-/* Was the producer idle for long enough, if it wrote nothing after this value? */
-static bool may_have_expired(const struct sim_ledger *ledger, const struct value *v)
+/* Was the value deleted by then, or its producer idle for long enough if it wrote nothing after it?
+ */
+static bool may_be_forgotten_by(const struct sim_ledger *ledger, const struct value *v,
+                                int64_t by_us)
 {
-    uint32_t clocks = sim_check_clocks(ledger->logs[v->log].partition);
-    return sim_age_ms(ledger->world, clocks, v->sent_us) >= ledger->world->producer_expiration_ms;
+    const struct check_partition *p = ledger->logs[v->log].partition;
+    int64_t deleted_us = sim_check_deleted_us(p, v->offset >= 0 ? v->offset : v->not_before);
+    struct sim_interval idle = sim_check_idle_since(p, v->sent_us);
+    idle.to_us = by_us;
+    return (deleted_us != INT64_MAX && deleted_us <= by_us) ||
+           sim_readings_in(ledger->world, idle).age_ms >= ledger->world->producer_expiration_ms;
 }
 
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value)
 {
-    const struct value *v = &ledger->values[value];
-    int64_t lowest = v->offset >= 0 ? v->offset : v->not_before;
-    return lowest < sim_ledger_trimmed(ledger, v->log) || may_have_expired(ledger, v);
+    return may_be_forgotten_by(ledger, &ledger->values[value], INT64_MAX);
+}
+
+/* X-FORGOTTEN-PRODUCER: the same, when the partition stored what is at that later offset. */
+static bool may_be_forgotten_at(const struct sim_ledger *ledger, const struct value *v,
+                                int64_t offset)
+{
+    return may_be_forgotten_by(ledger, v,
+                               sim_check_stored_us(ledger->logs[v->log].partition, offset));
 }
 
 /* Somebody says that the value is at that offset. */
@@ -177,7 +189,7 @@ static void note_place(struct sim_ledger *ledger, int64_t id, int64_t offset)
     if (v->offset >= 0 && v->offset != offset && !v->repeated) {
         int64_t last = max_i64(v->offset, offset);
         v->offset = min_i64(v->offset, offset);
-        v->repeated = v->retried && sim_ledger_may_be_forgotten(ledger, id);
+        v->repeated = v->retried && may_be_forgotten_at(ledger, v, last);
         if (!v->repeated) {
             fail(ledger, "Duplicate: a value is at two offsets", v->log, last, id);
         }
@@ -274,7 +286,7 @@ static void check_order(struct sim_ledger *ledger, int64_t id)
     const struct value *v = &ledger->values[id];
     const struct value *before = v->after < 0 ? NULL : &ledger->values[v->after];
     if (before != NULL && v->offset >= 0 && before->offset > v->offset &&
-        !(before->retried && sim_ledger_may_be_forgotten(ledger, id))) {
+        !(before->retried && may_be_forgotten_at(ledger, v, before->offset))) {
         fail(ledger, "Order: a value is in front of one that was sent before it", v->log, v->offset,
              id);
     }

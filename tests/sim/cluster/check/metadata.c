@@ -136,7 +136,8 @@ static void on_topic(void *arg, const struct metadata_topic *before,
         struct check_partition *p = check_partition_find(c->checks, before->id, i);
         p->standing = CHECK_ABANDONED;
         p->is_deleted = true;
-        p->deleted_us = (c->timestamp_ms - SIM_WALL_MS) * SIM_MS;
+        p->deleted_us = sim_now_us(c->checks->world);
+        p->deleted_wall_ms = c->timestamp_ms;
     }
 }
 

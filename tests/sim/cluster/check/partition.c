@@ -177,6 +177,10 @@ static void check_ends(struct reading *r)
         r->replica->had_gap = false;
         r->replica->checked_to = r->view->state->log_end_offset;
     }
+    if (r->partition->model != NULL && !r->is_damaged /* X-DAMAGE */ &&
+        (int64_t)store_log_size(r->view->log) < r->replica->size) {
+        check_model_cleaned(r->m, r->partition, r->view);
+    }
     check_log_start(r->checks, r->m, r->partition, r->view);
     r->replica->life = r->m->life;
     r->replica->held = max_i64(r->replica->held, store_log_end_offset(r->view->log));
@@ -243,6 +247,12 @@ bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check
     const struct check_batch *batch = check_log_find(&p->log, offset);
     return (state != NULL && state->leader_epoch == epoch) ||
            (batch != NULL && batch->epoch == epoch);
+}
+
+int64_t sim_check_stored_us(const struct check_partition *p, int64_t offset)
+{
+    const struct check_batch *batch = check_log_find(&p->log, offset);
+    return batch == NULL ? INT64_MAX : batch->seen_us;
 }
 
 /* Is the broker counted by this leader: in its ISR, or in the one that it has asked for? */
@@ -338,6 +348,8 @@ static void check_replica(struct reading *r)
     check_dir(r);
     if (state->role == PARTITION_ROLE_LEADER) {
         check_leader(r);
+    } else {
+        replica->followed_us = sim_now_us(r->checks->world);
     }
     if (r->is_damaged) {
         return; /* X-DAMAGE */
@@ -523,12 +535,13 @@ void check_partition_end(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
-        if (p->standing == CHECK_LOST && p->compacted) {
-            check_remains(checks, p);
-        } else if (p->standing != CHECK_ABANDONED) {
+        if (p->standing == CHECK_ABANDONED) {
+            continue;
+        }
+        if (p->standing == CHECK_KEPT || !p->compacted) {
             check_whole(checks, p);
         }
-        if (p->standing == CHECK_KEPT && p->compacted && p->model == NULL) {
+        if (p->compacted && (p->standing == CHECK_LOST || p->model == NULL)) {
             check_remains(checks, p);
         }
     }

@@ -1,4 +1,5 @@
 /* Invariants of the metadata quorum. */
+#include "base/grow.h"
 #include "base/mem.h"
 #include "tests/sim/cluster/check/state.h"
 
@@ -15,8 +16,17 @@ void check_raft_begin(struct sim_checks *checks, struct sim_machine *m)
 
 /* ---- roles and epochs ---- */
 
-/* The votes that are in the quorum-state of voters. One that has gone on to another epoch may have
- * voted before, and so may one with a new disk (X-VOTERS-LOSSY). */
+static bool has_voted(const struct check_node *n, int32_t epoch, int32_t candidate)
+{
+    for (int i = 0; i < n->vote_count; i++) {
+        if (n->votes[i].epoch == epoch && n->votes[i].candidate == candidate) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A vote counts once it was in quorum-state, even if that disk is gone since (X-VOTERS-LOSSY). */
 static void check_elected(struct sim_checks *checks, const struct sim_machine *m, int32_t epoch)
 {
     const struct node_voter *voters;
@@ -24,9 +34,7 @@ static void check_elected(struct sim_checks *checks, const struct sim_machine *m
     int votes = 0;
     for (int i = 0; i < count; i++) {
         const struct sim_machine *voter = sim_machine_of_node(checks->world, voters[i].id);
-        const struct check_node *n = voter == NULL ? NULL : &checks->nodes[voter->index];
-        votes += n != NULL && (n->saved_epoch > epoch || voter->renewed ||
-                               (n->saved_epoch == epoch && n->saved_vote == m->node_id));
+        votes += voter != NULL && has_voted(&checks->nodes[voter->index], epoch, m->node_id);
     }
     if (votes < count / 2 + 1) {
         sim_fail(checks->world, "ElectedByMajority", "%s leads epoch %d with %d votes of %d",
@@ -96,6 +104,8 @@ static void check_vote_once(struct sim_checks *checks, const struct sim_machine 
     n->directory_id = glance->directory_id;
     n->saved_epoch = glance->saved_epoch;
     n->saved_vote = glance->saved_vote;
+    n->votes = GROW(&checks->world->arena, n->votes, n->vote_count);
+    n->votes[n->vote_count++] = (struct check_vote){n->saved_epoch, n->saved_vote};
 }
 
 /* What it said to be synced is there after a crash, except on a lossy voter (X-VOTERS-LOSSY). */
@@ -110,6 +120,7 @@ static void check_first_look(struct sim_checks *checks, const struct sim_machine
                  " after a restart",
                  m->name, n->flushed, glance->log_end_offset);
     }
+    n->lost_flushed = m->renewed ? max_i64(n->lost_flushed, n->flushed) : n->lost_flushed;
     n->flushed = glance->flushed_offset;
 }
 
@@ -122,9 +133,9 @@ static void check_majority(struct sim_checks *checks, struct sim_machine *m,
     int have = 0;
     for (int i = 0; i < count; i++) {
         const struct sim_machine *voter = sim_machine_of_node(checks->world, voters[i].id);
+        const struct check_node *n = voter == NULL ? NULL : &checks->nodes[voter->index];
         /* X-VOTERS-LOSSY: what was on a disk before it was lost has counted. */
-        have += voter != NULL &&
-                (voter->renewed || checks->nodes[voter->index].flushed >= glance->high_watermark);
+        have += n != NULL && max_i64(n->flushed, n->lost_flushed) >= glance->high_watermark;
     }
     if (have < count / 2 + 1) {
         sim_fail(checks->world, "LeaderHasAllAckedValues: committed without a majority of disks",
@@ -180,6 +191,59 @@ static bool each_batch(void *arg, const struct store_batch *batch)
     return !checks->world->failed;
 }
 
+static void commit_from_segment(struct sim_checks *checks, struct slice bytes, int64_t to)
+{
+    struct wire_batches it = wire_batches_of(bytes);
+    struct wire_batch batch;
+    bool got;
+    while (checks->log.end < to && wire_batch_next(&it, &batch, &got) == ERR_NONE && got) {
+        if (batch.base_offset == checks->log.end && wire_batch_check_crc(&batch) == ERR_NONE) {
+            check_log_add(&checks->log,
+                          &(struct check_batch){.base_offset = batch.base_offset,
+                                                .last_offset = wire_batch_last_offset(&batch),
+                                                .epoch = batch.leader_epoch,
+                                                .crc = batch.crc});
+            check_metadata_commit(checks, &batch);
+        }
+    }
+}
+
+/* What a broker has applied it may have acted on, so the checks must know it too. If its log is
+ * offline or has a damaged index, they read the files. */
+static void commit_applied(struct sim_checks *checks, struct sim_machine *m, const char *dir)
+{
+    const struct metadata_image *image = m->broker == NULL ? NULL : broker_server_image(m->broker);
+    int64_t to = image == NULL ? 0 : metadata_image_offset(image) + 1;
+    if (to <= checks->log.end) {
+        return;
+    }
+    const struct store_fs *fs = sim_disk_store(m->disk);
+    struct arena arena = {0};
+    struct store_names names = {0};
+    check_look(m);
+    enum err e = store_fs_names(fs, dir, &names);
+    check_look_done(m);
+    for (size_t i = 0; e == ERR_NONE && i < names.count; i++) {
+        const char *suffix = strchr(names.at[i], '.');
+        if (suffix != NULL && strcmp(suffix, ".log") == 0) {
+            struct buf bytes = {0};
+            check_look(m);
+            e = store_fs_read_file(fs, arena_printf(&arena, "%s/%s", dir, names.at[i]), INT32_MAX,
+                                   &bytes);
+            check_look_done(m);
+            commit_from_segment(checks, buf_slice(&bytes), to);
+            buf_fini(&bytes);
+        }
+    }
+    store_names_fini(&names);
+    arena_fini(&arena);
+    sim_tally(checks->world->report, "metadata read from the files of a failed log", 1);
+    if (checks->log.end < to) {
+        sim_fail(checks->world, "LogMatching: a broker has applied what its log does not have",
+                 "%s from offset %" PRId64, m->name, checks->log.end);
+    }
+}
+
 static void check_committed(struct sim_checks *checks, struct sim_machine *m,
                             const struct node_glance *glance)
 {
@@ -199,6 +263,7 @@ static void check_committed(struct sim_checks *checks, struct sim_machine *m,
         sim_fail(checks->world, "LogMatching: committed records cannot be read",
                  "%s from offset %" PRId64 ": %s", m->name, n->checked_to, err_name(e));
     }
+    commit_applied(checks, m, store_log_dir(glance->log));
 }
 
 /* ---- after an event ---- */
@@ -289,7 +354,7 @@ void check_raft_event(struct sim_checks *checks, struct sim_machine *m)
     check_snapshot(checks, m, n, &glance);
 }
 
-bool check_raft_dying(struct sim_checks *checks, struct sim_machine *m)
+void check_raft_dying(struct sim_checks *checks, struct sim_machine *m)
 {
     struct check_node *n = &checks->nodes[m->index];
     struct node_glance glance;
@@ -298,7 +363,6 @@ bool check_raft_dying(struct sim_checks *checks, struct sim_machine *m)
         min_i64(glance.flushed_offset, glance.wanted_end); /* its last turn may tell more */
     check_vote_once(checks, m, n, &glance); /* the vote may have gone out before that */
     check_committed(checks, m, &glance);    /* it may have acted on that */
-    return glance.high_watermark <= checks->log.end;
 }
 
 /* Every log, from its beginning. */

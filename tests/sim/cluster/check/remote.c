@@ -80,6 +80,7 @@ static void check_batches(struct sim_checks *checks, struct check_partition *p,
         }
         if (batch.base_offset >= p->copied.end) {
             struct check_batch copied = check_batch_of(&batch);
+            copied.seen_us = sim_now_us(checks->world);
             if (copied.max_timestamp < 0 &&
                 check_read_sent_us(&whole, &copied.sent_us) != ERR_NONE) {
                 bad(checks, p, "RemoteIsTheLog: a copied batch is of no client", next);
@@ -222,8 +223,10 @@ void check_topic_forgotten(struct sim_checks *checks, struct uuid topic_id)
     int64_t grace_ms =
         sim_scenario_number(world->scenario, "craft.remote.deleted.topic.grace.ms", INT64_MAX);
     sim_tally(world->report, "remote topics purged", 1);
-    if (sim_age_ms(world, sim_clocks_of(world, SIM_CONTROLLER),
-                   check_partition_find(checks, topic_id, 0)->deleted_us) < grace_ms) {
+    const struct check_partition *p = check_partition_find(checks, topic_id, 0);
+    struct sim_readings since =
+        sim_readings_since(world, sim_clocks_of(world, SIM_CONTROLLER), p->deleted_us);
+    if (since.latest_ms - p->deleted_wall_ms < grace_ms) {
         sim_fail(world, "GraceIsKept: a deleted topic is forgotten early", "%s",
                  uuid_text(topic_id).text);
     }

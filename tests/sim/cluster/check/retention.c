@@ -39,6 +39,19 @@ static const struct check_batch *newest_deleted(const struct check_partition *p,
     return newest;
 }
 
+/* Can one of these clocks have found the batch older than retention.ms? One without a timestamp
+ * ages by the clocks of the replicas. */
+static bool has_aged(const struct sim_world *world, const struct check_partition *p,
+                     const struct check_batch *b, uint32_t clocks)
+{
+    if (b->max_timestamp < 0) {
+        struct sim_interval age = {p->replica_clocks, clocks, b->sent_us, INT64_MAX};
+        return sim_readings_in(world, age).age_ms > p->retention_ms;
+    }
+    return sim_readings_since(world, clocks, b->seen_us).latest_ms - b->max_timestamp >
+           p->retention_ms;
+}
+
 static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
                        bool is_new)
 {
@@ -46,12 +59,12 @@ static bool is_too_old(struct sim_machine *m, const struct check_partition *p, i
     if (p->retention_ms < 0 || newest == NULL) {
         return false;
     }
-    if (newest->max_timestamp < 0) {
-        return sim_age_ms(m->world, sim_check_clocks(p), newest->sent_us) > p->retention_ms;
+    /* The process before may have had a clock that has jumped back since. */
+    if (newest->max_timestamp < 0 || is_new) {
+        return has_aged(m->world, p, newest, sim_clock_of(m));
     }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
-    /* The process before may have had a clock that has jumped back since. */
-    return now_ms + (is_new ? m->jumps_ms : 0) - newest->max_timestamp > p->retention_ms;
+    return now_ms - newest->max_timestamp > p->retention_ms;
 }
 
 /* A new process may have lost the end of the log: then the size counts that the log had, less what
@@ -159,15 +172,8 @@ static bool may_retention_delete(const struct sim_world *world, const struct che
                                  const struct check_log *log, int64_t start)
 {
     const struct check_batch *newest = newest_deleted(p, log, start);
-    if (exceeds_size(p, log, start)) {
-        return true;
-    }
-    if (p->retention_ms < 0 || newest == NULL) {
-        return false;
-    }
-    int64_t since_us = newest->max_timestamp < 0 ? newest->sent_us
-                                                 : (newest->max_timestamp - SIM_WALL_MS) * SIM_MS;
-    return sim_age_ms(world, sim_check_clocks(p), since_us) > p->retention_ms;
+    return exceeds_size(p, log, start) ||
+           (p->retention_ms >= 0 && newest != NULL && has_aged(world, p, newest, p->leader_clocks));
 }
 
 void check_remote_start(struct sim_checks *checks, struct check_partition *p,
@@ -200,18 +206,23 @@ void sim_check_may_delete(struct sim_world *world, struct check_partition *p, in
     }
 }
 
-int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset)
+int64_t sim_check_deleted_us(const struct check_partition *p, int64_t offset)
 {
-    if (sim_check_need(p, offset) == CHECK_OBSOLETE) {
-        const struct check_batch *batch = check_log_find(&p->log, offset);
-        return batch == NULL ? 0 : batch->seen_us;
-    }
     for (int i = 0; i < p->deletion_count; i++) {
         if (offset < p->deletions[i].offset) {
             return p->deletions[i].since_us;
         }
     }
     return INT64_MAX;
+}
+
+int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset)
+{
+    if (sim_check_need(p, offset) == CHECK_OBSOLETE) {
+        const struct check_batch *batch = check_log_find(&p->log, offset);
+        return batch == NULL ? 0 : batch->seen_us;
+    }
+    return sim_check_deleted_us(p, offset);
 }
 
 int64_t sim_check_deleted_to(const struct check_partition *p)

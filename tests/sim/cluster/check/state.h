@@ -36,13 +36,19 @@ struct check_log {
     int64_t bytes_reached; /* the highest position at which a replica's log has ended */
 };
 
+struct check_vote {
+    int32_t epoch;
+    int32_t candidate; /* −1: none */
+};
+
 /* A member of the quorum, voter or observer. */
 struct check_node {
     bool fresh; /* nothing was seen of this life yet */
     int32_t epoch;
     int64_t high_watermark;
-    int64_t flushed;    /* as last seen, in this life or the one before */
-    int64_t checked_to; /* committed records that were compared */
+    int64_t flushed;      /* as last seen, in this life or the one before */
+    int64_t lost_flushed; /* the same, on a disk that was replaced */
+    int64_t checked_to;   /* committed records that were compared */
     int64_t log_start;
     int64_t image_us;          /* when its image was compared last */
     int64_t snapshot;          /* the newest that was looked at */
@@ -50,7 +56,9 @@ struct check_node {
     /* Its newest quorum-state, of all its lives with this directory. */
     struct uuid directory_id;
     int32_t saved_epoch;
-    int32_t saved_vote; /* −1: none */
+    int32_t saved_vote;       /* −1: none */
+    struct check_vote *votes; /* all that it has saved, on any disk */
+    int vote_count;
 };
 
 struct check_leader {
@@ -77,6 +85,7 @@ struct check_replica {
     bool established; /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
+    int64_t followed_us; /* when it was last seen not to lead */
 };
 
 /* Records below the offset may be gone since then. */
@@ -125,7 +134,8 @@ struct check_partition {
     struct check_key *keys;                /* of a compacted one without a model */
     int key_count;
     bool is_deleted;
-    int64_t deleted_us; /* its topic: not before this time */
+    int64_t deleted_us;      /* its topic */
+    int64_t deleted_wall_ms; /* by the controller's clock */
     struct check_tiering tiering;
     struct metadata_pointer pointer; /* version 0: there is none */
     struct check_log copied;         /* the batches of the remote part, as they were first copied */
@@ -335,6 +345,10 @@ void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
                            const struct broker_server_partition *view);
 
+/* Of a replica whose log has just become smaller: is anything gone that has to stay for now? */
+void check_model_cleaned(struct sim_machine *m, const struct check_partition *p,
+                         const struct broker_server_partition *view);
+
 /* Of a replica that has everything: its records. */
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view);
@@ -352,9 +366,8 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p);
 void check_raft_begin(struct sim_checks *checks, struct sim_machine *m);
 void check_raft_event(struct sim_checks *checks, struct sim_machine *m);
 
-/* After an event in whose middle its disk halted. What it has committed by then counts. False: its
- * log has gone offline, so the checks have yet to learn that from another node or its next life. */
-bool check_raft_dying(struct sim_checks *checks, struct sim_machine *m);
+/* After an event in whose middle its disk halted. What it has committed by then counts. */
+void check_raft_dying(struct sim_checks *checks, struct sim_machine *m);
 void check_raft_end(struct sim_checks *checks);
 
 /* ---- metadata.c ---- */

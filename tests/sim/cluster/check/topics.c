@@ -108,9 +108,9 @@ void sim_check_note_writer(const struct sim_world *world, struct check_partition
     }
 }
 
-uint32_t sim_check_clocks(const struct check_partition *p)
+struct sim_interval sim_check_idle_since(const struct check_partition *p, int64_t since_us)
 {
-    return p->replica_clocks | p->writer_clocks;
+    return (struct sim_interval){p->writer_clocks, p->replica_clocks, since_us, INT64_MAX};
 }
 
 uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name)
@@ -165,7 +165,9 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to)
 {
     const struct metadata_partition *state = check_state_of(checks, p);
-    if (state == NULL || p->standing != CHECK_KEPT) {
+    /* X-UNCLEAN, X-ALL-LOSSY: once the cluster has recovered, the losses are over. */
+    bool has_recovered = p->standing == CHECK_LOST && checks->world->phase != SIM_PHASE_RECOVER;
+    if (state == NULL || (p->standing != CHECK_KEPT && !has_recovered)) {
         return NULL;
     }
     for (size_t i = 0; i < check_candidate_count(state); i++) {
@@ -178,6 +180,16 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
         }
     }
     return NULL;
+}
+
+bool sim_check_can_serve(const struct sim_machine *m, const struct check_partition *p,
+                         int64_t offset)
+{
+    struct broker_server_partition view;
+    return m != NULL && m->broker != NULL &&
+           broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+           view.log != NULL && store_log_start_offset(view.log) <= offset &&
+           offset <= view.state->high_watermark;
 }
 
 /* ---- what is given up ---- */
