@@ -101,11 +101,15 @@ MISTAKES = {
     "jepsen/10-follower-changes-a-value":
         "--workload append --nemesis= --with tiered --rate 40 --time-limit 15",
     "jepsen/11-coordinator-keeps-an-older-offset": "controller-paused",
+    "jepsen/12-followers-retain-for-less":
+        "--workload retention --nemesis= --rate 40 --time-limit 20 "
+        "--set log.initial.task.delay.ms=1000",
 }
 # Those that count as found only by this anomaly.
 ANOMALIES = {
     "jepsen/10-follower-changes-a-value": "wrong-record",
     "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
+    "jepsen/12-followers-retain-for-less": "removed-early",
 }
 # Those that only the simulators find, and why.
 HIDDEN = {

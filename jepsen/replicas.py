@@ -1,5 +1,7 @@
 """What the nodes have on their disks at the end: the same logs, and the same metadata."""
+import glob
 import json
+import math
 import os
 import re
 import subprocess
@@ -7,6 +9,7 @@ import subprocess
 import verdict as judge
 from drivers.driver import CRAFT, Node
 from verdict import INVALID, UNKNOWN, VALID, Verdict, summary
+from workloads import key_of
 
 HEADER = re.compile(r"craft-metadata 1 .*?offset=(\d+) epoch=(\d+)")
 
@@ -15,6 +18,19 @@ def absent(brokers: list[Node], assigned: dict[str, list[int]]) -> list[str]:
     return [f"{node.name} has no {name}" for name, ids in assigned.items()
             for node in brokers if node.id in ids
             if not any(os.path.isdir(f"{root}/{name}") for root in node.log_dirs)]
+
+
+def start_flags(brokers: list[Node], stopped_s: float) -> list[str]:
+    """Tells jepsen-check where the first segment of each replica begins. Replicas are compared from
+    where both begin, so this shows whether retention allowed that (X-DELETED)."""
+    flags = []
+    for directory in (path for node in brokers for root in node.log_dirs
+                      for path in glob.glob(f"{glob.escape(root)}/t*")):
+        key = key_of(os.path.basename(directory))
+        if key is not None and (segments := glob.glob(f"{glob.escape(directory)}/*.log")):
+            offset = int(os.path.basename(min(segments)).removesuffix(".log"))
+            flags.append(f"--replica-start={key},{offset},{math.ceil(stopped_s * 1000)}")
+    return flags
 
 
 def check_logs(verdict: Verdict, brokers: list[Node], directory: str,

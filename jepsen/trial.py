@@ -239,7 +239,7 @@ class Trial:
                           {node.name: node.log for node in self.driver.nodes})
         watched = [node for node in self.driver.nodes
                    if preload.is_loaded(node) and self.driver.is_craft(node)]
-        judge.check_disk_use(self.verdict, watched, self.options.load.time_limit_s)
+        judge.check_disk_use(self.verdict, watched, nemesis.past, self.options.load.time_limit_s)
 
     def check_disks(self) -> None:
         members = [node for node in self.driver.nodes if node.member]
@@ -257,6 +257,12 @@ class Trial:
     def leader_flags(self, watcher: Watcher) -> list[str]:
         return judge.leader_flags(watcher, GROUP)
 
+    def start_flags(self, stopped_s: float) -> list[str]:
+        """A tiered replica may begin anywhere in what is copied (G-TIER-LOCAL)."""
+        if not self.workload.deletes or "tiered" in self.options.features:
+            return []
+        return replicas.start_flags([one for one in self.driver.brokers if one.member], stopped_s)
+
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
@@ -266,6 +272,7 @@ class Trial:
     def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
         options = self.options
         self.check_nodes(nemesis)
+        stopped_s = watcher.now_s()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
         self.check_disks()
@@ -273,7 +280,7 @@ class Trial:
             watcher.note_replicas(name, brokers)
         counts = judge.check_history(self.verdict, self.workload, history, [
             *judge.clock_flags(nemesis.past, self.driver, watcher.holders),
-            *self.leader_flags(watcher)])
+            *self.leader_flags(watcher), *self.start_flags(stopped_s)])
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)

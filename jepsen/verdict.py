@@ -203,7 +203,7 @@ def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> 
                 "; ".join(wrong) or "none ended by itself, and all stopped when told to")
 
 
-def check_disk_use(verdict: Verdict, nodes: list[Node], time_s: float) -> None:
+def check_disk_use(verdict: Verdict, nodes: list[Node], faults: list[Fault], time_s: float) -> None:
     """What the shim saw in these nodes (G-NO-STALL, G-SYNC-ONCE)."""
     if not nodes:
         return
@@ -213,6 +213,8 @@ def check_disk_use(verdict: Verdict, nodes: list[Node], time_s: float) -> None:
     shares = {node.name: preload.read(node, "all_stalls_ms") / 1000 / time_s for node in nodes}
     wrong += [f"the main loop of {name} waited for its disk {share:.0%} of the time"
               for name, share in shares.items() if share >= STALLS_SHARE_MAX]
+    wrong += [f"the main loop of {', '.join(fault.value['nodes'])} waited for {count} syncs"
+              for fault in faults if (count := fault.value.get("main_syncs"))]
     wrong += [f"{node.name} synced a segment again after its sync had failed"
               for node in nodes if preload.read(node, "syncs_retried")]
     verdict.add("disks", INVALID if wrong else VALID, "; ".join(wrong) or

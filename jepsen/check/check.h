@@ -22,6 +22,13 @@ struct one_leader {
 
 enum { ONE_LEADER_GROUP = -1 }; /* the group's partition of __consumer_offsets */
 
+/* By that time of the history a replica of the key had removed what is below the offset. */
+struct replica_start {
+    int64_t key;
+    int64_t offset;
+    int64_t time_ms;
+};
+
 /* What the command line said. */
 struct check_options {
     const char *const *paths; /* ends with NULL */
@@ -41,6 +48,8 @@ struct check_options {
     uint32_t clock_count;
     struct one_leader *one_leaders;
     uint32_t one_leader_count;
+    struct replica_start *starts;
+    uint32_t start_count;
     const char *compacted[16]; /* topics */
     uint32_t compacted_count;
     int64_t min_acks; /* -1: no floor */

@@ -42,6 +42,7 @@ enum {
     OPTION_CLOCK,
     OPTION_ONE_LEADER,
     OPTION_UNKNOWN_FAULTS,
+    OPTION_REPLICA_START,
     OPTION_ACKS,
     OPTION_POLLS,
     OPTION_OPERATIONS
@@ -61,6 +62,7 @@ static const struct option long_options[] = {
     {"clock", required_argument, NULL, OPTION_CLOCK},
     {"one-leader", required_argument, NULL, OPTION_ONE_LEADER},
     {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
+    {"replica-start", required_argument, NULL, OPTION_REPLICA_START},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
     {"min-polls", required_argument, NULL, OPTION_POLLS},
     {"min-operations", required_argument, NULL, OPTION_OPERATIONS},
@@ -90,6 +92,8 @@ static void usage(FILE *out)
           "  --one-leader KEY,FROM,TO\n"
           "                      retained: then no deposed leader served the key (-1: the group)\n"
           "  --unknown-faults    retained: there may have been faults that the history lacks\n"
+          "  --replica-start KEY,OFFSET,TIME\n"
+          "                      retained: by then a replica of the key began at this offset\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -145,6 +149,15 @@ static void add_one_leader(struct check_options *options, const char *text)
         (struct one_leader){numbers[0], numbers[1], numbers[2]};
 }
 
+static void add_start(struct check_options *options, const char *text)
+{
+    int64_t numbers[3];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--replica-start takes KEY,OFFSET,TIME, not ");
+    options->starts = array_room(options->starts, options->start_count, sizeof *options->starts);
+    options->starts[options->start_count++] =
+        (struct replica_start){numbers[0], numbers[1], numbers[2]};
+}
+
 static void take_option(struct check_options *options, int option)
 {
     switch (option) {
@@ -195,6 +208,9 @@ static void take_option(struct check_options *options, int option)
     case OPTION_UNKNOWN_FAULTS:
         options->unknown_faults = true;
         break;
+    case OPTION_REPLICA_START:
+        add_start(options, optarg);
+        break;
     case OPTION_ACKS:
         options->min_acks = number_of(optarg);
         break;
@@ -230,6 +246,7 @@ int main(int argc, char **argv)
             options.paths = (const char *const *)argv + optind;
             enum verdict verdict = command->run(&options);
             mem_free(options.clocks);
+            mem_free(options.starts);
             mem_free(options.one_leaders);
             return (int)verdict;
         }

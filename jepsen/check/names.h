@@ -32,6 +32,7 @@
     X(WRITE, "write") \
     X(NEMESIS, "nemesis") \
     X(CAS, "cas") \
+    X(PROTOCOL_2, "protocol-2?") \
     X(SEEK_TO_BEGINNING, "seek-to-beginning?")
 
 enum name {

@@ -83,6 +83,7 @@ final class Worker extends Thread {
             : " :rebalance-log [" + String.join(" ", session.rebalances) + "]";
         session.rebalances.clear();
         more += operation.error == null ? "" : " :error \"" + operation.error + "\"";
+        more += program.hasProtocol2 && operation.type.equals("fail") ? " :protocol-2? true" : "";
         program.write(number, operation.type, name, operation.value() + more + session.damage);
         if (operation.fenced) {
             probe("fenced", session.transactionalId, !operation.fencedAndCommitted);

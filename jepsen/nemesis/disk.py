@@ -25,6 +25,7 @@ FAULTS: dict[str, dict[str, int]] = {  # what the node is told of it
 FAILURE_TIMEOUT = "log.dir.failure.timeout.ms"
 FAILURE_TIMEOUT_MS = 30000  # its default
 CONFIRMED = b"the controller knows of the failure"
+SERVING: dict[str, float] = {}  # by node with a slow disk: when its process started
 
 
 def of_kind(kind: str) -> Callable[[Scene, Random], Value | None]:
@@ -77,10 +78,26 @@ def has_struck(node: Node, what: str) -> bool:
     return not any(preload.read(node, name) for name in FAULTS[what] if name != "sync_delay_ms")
 
 
+def serves(node: Node) -> bool:
+    return node.process is not None and not node.ending and node.has_served
+
+
+def count_main_syncs(scene: Scene, value: Value, node: Node) -> None:
+    """Of a process that has served for as long as its disk was slow (G-NO-STALL)."""
+    syncs = preload.read(node, "main_syncs")
+    if SERVING.pop(node.name, None) == node.started_s and serves(node) and \
+            scene.driver.is_craft(node):
+        value["main_syncs"] = value.get("main_syncs", 0) + syncs
+
+
 def begin(scene: Scene, value: Value) -> None:
     hold(scene, value)
+    value.pop("main_syncs", None)  # of the run that is replayed
     for node in scene.nodes(value):
         excuse(scene, value, node)
+        if value["what"] == "slow" and serves(node):
+            SERVING[node.name] = node.started_s
+            tell(node, main_syncs=0)
         if value["what"] == "full":
             node.disk.fill()
         elif value["what"] == "dead":
@@ -95,6 +112,7 @@ def end(scene: Scene, value: Value) -> None:
     for node in scene.nodes(value):
         if not has_struck(node, value["what"]):
             scene.miss(value)
+        count_main_syncs(scene, value, node)
         tell(node, sync_delay_ms=0, sync_failures=0, torn_writes=0)
         if value["what"] == "dead":
             scene.driver.kill(node)

@@ -59,6 +59,9 @@ static int sync_by(long call, int file)
         strcmp(path, failed_path) == 0) {
         __atomic_add_fetch(&faults->syncs_retried, 1, __ATOMIC_RELAXED);
     }
+    if (gettid() == getpid()) {
+        faults->main_syncs++;
+    }
     faults_delay_us(__atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED) * 1000L);
     if (take_one(&faults->sync_failures)) {
         __atomic_store_n(&has_failed, segment_path(file, failed_path), __ATOMIC_RELEASE);

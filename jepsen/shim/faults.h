@@ -19,7 +19,8 @@ struct faults {
     int32_t all_stalls_ms;
     int32_t syncs_retried; /* of a segment whose sync had failed */
     int32_t syncs_failed;
-    char failed_sync[468]; /* the path of the file whose sync failed last, or its beginning */
+    int32_t main_syncs;    /* by its main thread */
+    char failed_sync[464]; /* the path of the file whose sync failed last, or its beginning */
 };
 
 /* Sleeps, and counts that for `longest_stall_ms` in the main thread. The count is of injected

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import product
 from random import Random
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 from unittest.mock import patch
 
 from lib import BIN, DIR, ROOT, case, main
@@ -287,6 +287,33 @@ def a_slow_disk_spares_the_metadata_log_and_not_its_snapshots() -> None:
             preload.tell(node, read_delay_ms=20)
             subprocess.run([sys.executable, "-c", loop, path], env=node.environment, check=True)
             assert preload.read(node, "longest_stall_ms") == stall_ms, name
+
+
+@case
+def a_serving_main_loop_may_not_sync_once() -> None:
+    """G-NO-STALL. While the disk is slow, a process with the shim syncs in one of its threads."""
+    sync = "os.fsync(os.open(sys.argv[1], 0))"
+    for code, logs, status in (
+            (sync, drivers.READY, judge.INVALID), (sync, b"", judge.VALID),
+            (f"threading.Thread(target=lambda: {sync}).start()", drivers.READY, judge.VALID)):
+        shells = Shells()
+        node = shells.up("broker-1")
+        node.disk = cast(Any, SimpleNamespace(empty=lambda: None))
+        with open(node.log, "ab") as log:
+            log.write(logs)
+        fault = Fault("disk", "slow", {"what": "slow", "nodes": [node.name]}, 0, 1)
+        verdict = judge.Verdict()
+        with patch.multiple(preload, scratch=lambda name: os.path.join(DIR, name),
+                            LIBRARY=os.path.join(os.path.dirname(judge.CHECKER), "faults.so")):
+            preload.load_into(node)
+            disk.begin(shells.scene, fault.value)
+            preload.tell(node, sync_delay_ms=0)
+            subprocess.run([sys.executable, "-c", f"import os, sys, threading; {code}", node.log],
+                           env=node.environment, check=True)
+            disk.end(shells.scene, fault.value)
+            judge.check_disk_use(verdict, [node], [fault], 60)
+        shells.kill(node)
+        assert verdict.status == status, verdict.text()
 
 
 @case

@@ -41,10 +41,10 @@ void model_take_fault(struct model *model, const struct op *op)
     }
 }
 
-static bool has_error(const struct edn *edn)
+static bool has_field(const struct edn *edn, enum name name)
 {
     for (uint32_t at = 1; at < edn->token_count; at = edn_after(edn, at + 1)) {
-        if (edn->tokens[at].kind == EDN_KEYWORD && edn->tokens[at].name == NAME_ERROR) {
+        if (edn->tokens[at].kind == EDN_KEYWORD && edn->tokens[at].name == name) {
             return true;
         }
     }
@@ -52,15 +52,16 @@ static bool has_error(const struct edn *edn)
 }
 
 /* A poll whose commit failed is :ok with an :error. The offsets of an aborted transaction count
- * only if their request may have arrived in the next one (X-UNKNOWN). */
+ * only if their request may have arrived in the next one (X-UNKNOWN), which transaction
+ * protocol 2 excludes. */
 void model_take_commit(const struct model *model, struct model_log *log, const struct op *op,
                        struct model_commit commit)
 {
     bool is_slow = commit.ended_ns - commit.invoked_ns >= slow_ns;
-    if (op->type == OP_FAIL && !is_slow) {
+    if (op->type == OP_FAIL && (!is_slow || has_field(&model->edn, NAME_PROTOCOL_2))) {
         return;
     }
-    bool succeeded = op->type == OP_OK && !has_error(&model->edn);
+    bool succeeded = op->type == OP_OK && !has_field(&model->edn, NAME_ERROR);
     commit.is_acked = succeeded && !commit.has_moved;
     commit.may_be_late = is_slow || !succeeded;
     log->commits = array_room(log->commits, log->commit_count, sizeof *log->commits);

@@ -13,6 +13,8 @@ static const char *const missing[] = {
     "not-retained", "a record that was acknowledged or read is not in the last reads"};
 static const char *const skipped[] = {"poll-skip",
                                       "a consumer passed over a record that had to be there"};
+static const char *const removed[] = {"removed-early",
+                                      "a replica has removed a record that had to be there"};
 static const char *const misplaced[] = {
     "wrong-resume", "after a rebalance a consumer did not continue at the committed offset"};
 static const char *const undeleted[] = {
@@ -140,14 +142,15 @@ static uint32_t first_after(const struct model_log *log, int64_t offset)
     return low;
 }
 
-static void check_gap(struct model *model, struct model_log *log, const struct model_gap *gap)
+static void check_gap(struct model *model, struct model_log *log, const struct model_gap *gap,
+                      const char *const anomaly[2])
 {
     for (uint32_t i = first_after(log, gap->from);
          i < log->record_count && log->records[i].offset < gap->to; i++) {
         struct model_record *record = &log->records[i];
         if (record->committed && !record->reported &&
             !may_be_gone(model, log, record, gap->time_ns, record->replaced_ns <= gap->time_ns)) {
-            model_report(model, log, record, skipped, gap->line);
+            model_report(model, log, record, anomaly, gap->line);
             record->reported = true;
         }
     }
@@ -188,7 +191,14 @@ static void check_log(struct model *model, struct model_log *log)
         check_tombstones(model, log);
     }
     for (uint32_t i = 0; i < log->gap_count; i++) {
-        check_gap(model, log, &log->gaps[i]);
+        check_gap(model, log, &log->gaps[i], skipped);
+    }
+    for (uint32_t i = 0; i < options->start_count; i++) {
+        const struct replica_start *start = &options->starts[i];
+        if (start->key == log->name) {
+            struct model_gap gap = {-1, start->offset, start->time_ms * NS_PER_MS, MODEL_NONE};
+            check_gap(model, log, &gap, removed);
+        }
     }
     for (uint32_t i = 0; i < log->resume_count; i++) {
         check_resume(model, log, &log->resumes[i]);

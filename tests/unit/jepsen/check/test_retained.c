@@ -145,6 +145,9 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
         {ONE POLL_OF(1, "ok", 6, 6, "[1 21] [0 11]", MOVED(0)) LAST(40, ALL), "wrong-resume"},
         /* Transactions: aborted, and without an outcome (X-UNKNOWN). */
         {ONE POLL_OF(1, "fail", 6, 6, "[1 21]", "") RESUMES("[2 31]"), "wrong-resume"},
+        {ONE POLL_OF(1, "fail", 6, 7, "[1 21]", "") RESUMES("[2 31]"), NULL},
+        {ONE POLL_OF(1, "fail", 6, 7, "[1 21]", " :protocol-2? true") RESUMES("[2 31]"),
+         "wrong-resume"},
         {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[2 31]"), NULL},
         {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[1 21]"), NULL},
         /* X-LATE-COMMIT ends with the generation. */
@@ -212,6 +215,28 @@ START_TEST(retention_removes_only_what_is_old)
 }
 END_TEST
 
+/* X-DELETED. 21 is sent at 2 s. */
+START_TEST(a_replica_begins_only_behind_old_records)
+{
+    static const struct {
+        struct replica_start start;
+        const char *found;
+    } cases[] = {
+        {{0, 2, 12000}, NULL},
+        {{0, 2, 11999}, "removed-early"},
+        {{0, 1, 11999}, NULL},
+        {{1, 2, 11999}, NULL},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct replica_start start = cases[i].start;
+        expect(
+            (struct check_options){
+                .deletes = true, .retention_ms = 10000, .starts = &start, .start_count = 1},
+            &(struct history){THREE LAST(5, ALL), cases[i].found}, 1);
+    }
+}
+END_TEST
+
 /* X-COMPACTED. 11 and 1000011 are values of record key 1, and 2000010 is its tombstone. */
 START_TEST(compaction_keeps_the_last_record_of_each_key)
 {
@@ -273,5 +298,5 @@ UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
           a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
-          compaction_keeps_the_last_record_of_each_key,
+          a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time)
