@@ -344,7 +344,8 @@ static void add_records(const struct sim_load *load, int32_t key)
             event.sent_us = sim_ledger_sent_us(ledger, event.value);
             queue_history_add(history, &event);
         }
-        int64_t removed_us = sim_check_removed_us(sim_ledger_partition(ledger, log), offset);
+        int64_t removed_us =
+            sim_check_removed_us(world_of(load), sim_ledger_partition(ledger, log), offset);
         if (removed_us != INT64_MAX) {
             event = (struct queue_event){
                 .kind = QUEUE_REMOVED, .key = key, .offset = offset, .sent_us = removed_us};

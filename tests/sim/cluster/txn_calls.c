@@ -94,13 +94,13 @@ static bool may_have_successor(const struct txn_client *t)
 static bool may_be_fenced(const struct txn_client *t)
 {
     const struct sim_world *world = txn_world(t);
-    uint32_t coordinators = sim_check_txn_clocks(world->checks, t->id);
-    struct sim_interval idle = {.stampers = coordinators | sim_clock_of(t->worker.client->machine),
-                                .readers =
-                                    sim_check_topic_clocks(world->checks, t->topic) |
-                                    sim_check_topic_clocks(world->checks, "__consumer_offsets"),
-                                .from_us = t->begun_us,
-                                .to_us = INT64_MAX};
+    uint32_t coordinators = sim_check_txn_clocks(world->checks, t->id, t->begun_us);
+    struct sim_interval idle = {
+        .stampers = coordinators | sim_clock_of(t->worker.client->machine),
+        .readers = sim_check_topic_clocks(world->checks, t->topic, t->begun_us) |
+                   sim_check_topic_clocks(world->checks, "__consumer_offsets", t->begun_us),
+        .from_us = t->begun_us,
+        .to_us = INT64_MAX};
     return may_have_successor(t) ||
            (t->step > TXN_REST &&
             (sim_readings_since(world, coordinators, t->begun_us).age_ms >= TXN_TIMEOUT_MS ||

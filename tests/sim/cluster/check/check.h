@@ -113,14 +113,14 @@ bool sim_check_is_deleted(const struct check_partition *p);
  * time has not come. */
 int64_t sim_check_loses_until_us(const struct check_partition *p);
 
-/* The client whose code runs stamps a record for it. */
-void sim_check_note_writer(const struct sim_world *world, struct check_partition *p);
+/* The client whose code runs stamps a record for it. Returns its clock. */
+uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p);
 
 /* The clocks that stamp its records and those that expire its producers, from then until now. */
 struct sim_interval sim_check_idle_since(const struct check_partition *p, int64_t since_us);
 
-/* Those of all brokers that have had a replica of the topic. */
-uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name);
+/* Those of all brokers that have had a replica of the topic since then. */
+uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name, int64_t since_us);
 
 /* Is the leader of that epoch still the leader, or did it write what is committed at the offset? */
 bool sim_check_epoch_reaches(const struct sim_checks *checks, const struct check_partition *p,
@@ -165,7 +165,8 @@ int64_t sim_check_deleted_us(const struct check_partition *p, int64_t offset);
 int64_t sim_check_stored_us(const struct check_partition *p, int64_t offset);
 
 /* The record was neither deleted nor compacted away before this time; INT64_MAX: it never was. */
-int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset);
+int64_t sim_check_removed_us(const struct sim_world *world, const struct check_partition *p,
+                             int64_t offset);
 
 /* ---- coordinators ---- */
 
@@ -177,8 +178,8 @@ enum check_standing sim_check_share_standing(struct sim_checks *checks, const ch
 /* Is the partition that has the transactional id given up? */
 bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id);
 
-/* The clocks of the brokers that have been its coordinator. */
-uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id);
+/* The clocks of the brokers that have been its coordinator since then. */
+uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id, int64_t since_us);
 
 /* The transactional id was given that producer id. */
 void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id);

@@ -7,7 +7,8 @@
 static bool is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
                                      int64_t seen_us)
 {
-    return sim_readings_since(world, p->replica_clocks, seen_us).age_ms >= p->delete_retention_ms;
+    uint32_t clocks = check_clocks(p, CHECK_REPLICA, seen_us);
+    return sim_readings_since(world, clocks, seen_us).age_ms >= p->delete_retention_ms;
 }
 
 struct marker_search {
@@ -260,6 +261,28 @@ bool sim_check_may_be_compacted(const struct sim_world *world, const struct chec
     return p->model != NULL && offset < p->model->count && judge_absent(world, p, offset) == NULL;
 }
 
+/* A record may go once the next one of its key is committed. */
+static int64_t compacted_us(const struct check_model *model, int64_t offset)
+{
+    const struct entry *e = &model->entries[offset];
+    for (int64_t i = offset + 1; !e->record.tombstone && i < model->count; i++) {
+        if (model->entries[i].kind == KIND_COMMITTED &&
+            model->entries[i].record.key == e->record.key) {
+            return model->entries[i].seen_us;
+        }
+    }
+    return e->seen_us;
+}
+
+int64_t sim_check_removed_us(const struct sim_world *world, const struct check_partition *p,
+                             int64_t offset)
+{
+    bool is_compacted =
+        sim_check_need(p, offset) == CHECK_OBSOLETE && sim_check_may_be_compacted(world, p, offset);
+    return min_i64(is_compacted ? compacted_us(p->model, offset) : INT64_MAX,
+                   sim_check_deleted_us(p, offset));
+}
+
 /* The invariant that the replica breaks at this offset, or NULL. */
 static const char *judge(const struct sim_machine *m, const struct check_partition *p,
                          const bool *present, int64_t offset)
@@ -279,35 +302,55 @@ static const char *judge(const struct sim_machine *m, const struct check_partiti
     return is_back ? "CompactionForgets: a deleted key is back" : NULL;
 }
 
+/* Ends the scan. A log that cannot be read is judged by the checks that compare it. */
+static void judge_cleaned(struct sim_world *world, const struct check_partition *p, struct scan *s,
+                          int64_t from, const char *where)
+{
+    for (int64_t i = from; s->wrong < 0 && i < s->to && !world->failed; i++) {
+        const char *broken = s->present[i] ? NULL : judge_absent(world, p, i);
+        if (broken != NULL) {
+            sim_fail(world, broken, "%s, partition %d of topic %s at offset %" PRId64, where,
+                     p->index, uuid_text(p->topic_id).text, i);
+        }
+    }
+    buf_fini(&s->bytes);
+    arena_fini(&s->arena);
+}
+
+static void scan_init(struct scan *s, const struct check_model *model, int64_t to)
+{
+    *s = (struct scan){.model = model, .to = to, .wrong = -1};
+    s->present = ARENA_ARRAY(&s->arena, (size_t)model->count + 1, bool);
+}
+
 void check_model_cleaned(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view)
 {
-    struct scan s = {.model = p->model,
-                     .to = min_i64(view->state->high_watermark, p->model->count),
-                     .wrong = -1};
+    struct scan s;
+    scan_init(&s, p->model, min_i64(view->state->high_watermark, p->model->count));
     int64_t from = max_i64(store_log_start_offset(view->log), p->pointer.remote.cleaned_offset);
-    s.present = ARENA_ARRAY(&s.arena, (size_t)p->model->count + 1, bool);
     check_look(m);
-    enum err e = store_log_scan(view->log, from, each_batch, &s);
-    check_look_done(m);
-    /* A log that cannot be read is judged by check_log(). */
-    for (int64_t i = from; e == ERR_NONE && s.wrong < 0 && i < s.to; i++) {
-        const char *broken = s.present[i] ? NULL : judge_absent(m->world, p, i);
-        if (broken != NULL) {
-            sim_fail(m->world, broken, "%s %s-%d at offset %" PRId64, m->name, view->topic,
-                     view->index, i);
-            break;
-        }
+    if (store_log_scan(view->log, from, each_batch, &s) != ERR_NONE) {
+        s.wrong = from;
     }
-    buf_fini(&s.bytes);
-    arena_fini(&s.arena);
+    check_look_done(m);
+    judge_cleaned(m->world, p, &s, from, m->name);
+}
+
+void check_model_remote_cleaned(const struct sim_checks *checks, const struct check_partition *p)
+{
+    struct scan s;
+    scan_init(&s, p->model, min_i64(check_remote_end(p), p->model->count));
+    s.local_from = s.to;
+    check_remote_scan(checks, p, each_remote_batch, &s);
+    judge_cleaned(checks->world, p, &s, p->pointer.remote.start_offset, "the remote part");
 }
 
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view)
 {
-    struct scan s = {.model = p->model, .to = INT64_MAX, .wrong = -1};
-    s.present = ARENA_ARRAY(&s.arena, (size_t)p->model->count + 1, bool);
+    struct scan s;
+    scan_init(&s, p->model, INT64_MAX);
     s.local_from = store_log_start_offset(view->log);
     if (check_remote_end(p) > 0) {
         s.local_from = max_i64(s.local_from, p->pointer.remote.cleaned_offset);

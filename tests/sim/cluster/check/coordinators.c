@@ -45,10 +45,10 @@ bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id)
     return standing_of(checks, "__transaction_state", slice_str(id)) != CHECK_KEPT;
 }
 
-uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id)
+uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id, int64_t since_us)
 {
     const struct check_partition *p = partition_of(checks, "__transaction_state", slice_str(id));
-    return p == NULL ? 0 : p->leader_clocks;
+    return p == NULL ? 0 : check_clocks(p, CHECK_LEADER, since_us);
 }
 
 void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id)

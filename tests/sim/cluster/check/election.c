@@ -191,24 +191,14 @@ static bool awaits_damaged_leader(const struct check_partition *p,
 
 /* ---- events ---- */
 
-static void note_clocks(const struct sim_checks *checks, struct check_partition *p,
-                        struct metadata_ids replicas)
-{
-    for (size_t i = 0; i < replicas.count; i++) {
-        const struct sim_machine *m = sim_machine_of_node(checks->world, replicas.items[i]);
-        p->replica_clocks |= m == NULL ? 0 : sim_clock_of(m);
-    }
-}
-
 void check_election(struct sim_checks *checks, const struct metadata_image *before,
                     const struct metadata_partition_diff *d)
 {
     struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
     note_joiners(checks, p, d);
-    note_clocks(checks, p, metadata_replicas(d->after));
+    check_note_roles(checks, p);
     if (d->after->leader >= 0) {
         p->last_leader = sim_machine_of_node(checks->world, d->after->leader);
-        p->leader_clocks |= p->last_leader == NULL ? 0 : sim_clock_of(p->last_leader);
     }
     if (d->before == NULL) {
         return;

@@ -11,6 +11,7 @@ struct value {
     int64_t leader_offset; /* acknowledged there with acks=1 … */
     int32_t leader_epoch;  /* … by the leader of this epoch; −1: it was not */
     int32_t log;
+    uint32_t clock;     /* of its producer */
     const char *txn_id; /* NULL: it is of no transaction */
     enum sim_fate fate;
     bool retried;
@@ -107,7 +108,7 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
 {
     struct sim_record record = {
         .value = ledger->value_count, .key = SIM_NO_KEY, .sent_us = sim_now_us(ledger->world)};
-    sim_check_note_writer(ledger->world, ledger->logs[log].partition);
+    uint32_t clock = sim_check_note_writer(ledger->world, ledger->logs[log].partition);
     if (sim_check_is_compacted(ledger->logs[log].partition)) {
         sim_record_draw_key(&record, &ledger->prng);
     }
@@ -117,7 +118,8 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
                                                            .after = after,
                                                            .leader_epoch = -1,
                                                            .sent_us = record.sent_us,
-                                                           .log = log};
+                                                           .log = log,
+                                                           .clock = clock};
     return record;
 }
 
@@ -155,6 +157,7 @@ static bool may_be_forgotten_by(const struct sim_ledger *ledger, const struct va
     const struct check_partition *p = ledger->logs[v->log].partition;
     int64_t deleted_us = sim_check_deleted_us(p, v->offset >= 0 ? v->offset : v->not_before);
     struct sim_interval idle = sim_check_idle_since(p, v->sent_us);
+    idle.stampers = v->clock;
     idle.to_us = by_us;
     return (deleted_us != INT64_MAX && deleted_us <= by_us) ||
            sim_readings_in(ledger->world, idle).age_ms >= ledger->world->producer_expiration_ms;

@@ -435,6 +435,7 @@ void check_partition_sweep(struct sim_checks *checks)
     }
     for (int i = 0; i < checks->partition_count; i++) {
         check_note_recovery(checks, checks->partitions[i]);
+        check_note_roles(checks, checks->partitions[i]);
     }
 }
 

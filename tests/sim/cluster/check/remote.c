@@ -208,6 +208,10 @@ void check_pointer(struct sim_checks *checks, const struct metadata_image *befor
     } else {
         bad(checks, p, "PointerIsWhole: a manifest or page is missing or damaged", old.end_offset);
     }
+    if (p->model != NULL && p->standing == CHECK_KEPT && !checks->world->failed &&
+        check_remote_end(p) == old.end_offset) {
+        check_model_remote_cleaned(checks, p);
+    }
     if (listing.manifest.page_count > 0) {
         sim_tally(checks->world->report, "remote pointers with pages", 1);
     }

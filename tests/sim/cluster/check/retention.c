@@ -45,7 +45,8 @@ static bool has_aged(const struct sim_world *world, const struct check_partition
                      const struct check_batch *b, uint32_t clocks)
 {
     if (b->max_timestamp < 0) {
-        struct sim_interval age = {p->replica_clocks, clocks, b->sent_us, INT64_MAX};
+        struct sim_interval age = {check_clocks(p, CHECK_REPLICA, b->sent_us), clocks, b->sent_us,
+                                   INT64_MAX};
         return sim_readings_in(world, age).age_ms > p->retention_ms;
     }
     return sim_readings_since(world, clocks, b->seen_us).latest_ms - b->max_timestamp >
@@ -173,7 +174,8 @@ static bool may_retention_delete(const struct sim_world *world, const struct che
 {
     const struct check_batch *newest = newest_deleted(p, log, start);
     return exceeds_size(p, log, start) ||
-           (p->retention_ms >= 0 && newest != NULL && has_aged(world, p, newest, p->leader_clocks));
+           (p->retention_ms >= 0 && newest != NULL &&
+            has_aged(world, p, newest, check_clocks(p, CHECK_LEADER, newest->seen_us)));
 }
 
 void check_remote_start(struct sim_checks *checks, struct check_partition *p,
@@ -214,15 +216,6 @@ int64_t sim_check_deleted_us(const struct check_partition *p, int64_t offset)
         }
     }
     return INT64_MAX;
-}
-
-int64_t sim_check_removed_us(const struct check_partition *p, int64_t offset)
-{
-    if (sim_check_need(p, offset) == CHECK_OBSOLETE) {
-        const struct check_batch *batch = check_log_find(&p->log, offset);
-        return batch == NULL ? 0 : batch->seen_us;
-    }
-    return sim_check_deleted_us(p, offset);
 }
 
 int64_t sim_check_deleted_to(const struct check_partition *p)

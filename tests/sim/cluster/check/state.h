@@ -66,6 +66,9 @@ struct check_leader {
     uint32_t life;
 };
 
+/* A broker has a role from when the metadata give it, until it has given it up itself. */
+enum check_role { CHECK_REPLICA, CHECK_LEADER, CHECK_ROLES };
+
 /* What was last seen of a replica. */
 struct check_replica {
     uint32_t life;     /* of the process that had it open */
@@ -85,7 +88,8 @@ struct check_replica {
     bool established; /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
-    int64_t followed_us; /* when it was last seen not to lead */
+    int64_t role_until_us[CHECK_ROLES]; /* 0: it never had it; INT64_MAX: it has it now */
+    int64_t followed_us;                /* when it was last seen not to lead */
 };
 
 /* Records below the offset may be gone since then. */
@@ -117,14 +121,12 @@ struct check_partition {
     int64_t deleted_to;               /* what clients asked to delete, or retention has */
     struct check_deletion *deletions; /* the values that it has had */
     int deletion_count;
-    int64_t goal;            /* see sim_check_note_log_goals() */
-    uint32_t replica_clocks; /* of all brokers that were ever assigned */
-    uint32_t leader_clocks;  /* of those that have led */
-    uint32_t writer_clocks;  /* of all clients that have sent it a record */
-    bool flushes;            /* it has always had flush.messages=1 */
-    int64_t loses_until_us;  /* see sim_check_loses_until_us() */
-    int64_t hangs_from;      /* see sim_check_hangs_from() */
-    int64_t retention_ms;    /* the topic's; −1: no limit */
+    int64_t goal;           /* see sim_check_note_log_goals() */
+    uint32_t writer_clocks; /* of all clients that have sent it a record */
+    bool flushes;           /* it has always had flush.messages=1 */
+    int64_t loses_until_us; /* see sim_check_loses_until_us() */
+    int64_t hangs_from;     /* see sim_check_hangs_from() */
+    int64_t retention_ms;   /* the topic's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;  /* by its cleanup.policy */
     bool compacted; /* the batches of its replicas differ */
@@ -237,6 +239,12 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
 const struct metadata_partition *check_state_of(const struct sim_checks *checks,
                                                 const struct check_partition *p);
 
+/* After each change of the partition, and in each sweep. */
+void check_note_roles(const struct sim_checks *checks, struct check_partition *p);
+
+/* The clocks of the brokers that have had the role at some time since then. */
+uint32_t check_clocks(const struct check_partition *p, enum check_role role, int64_t since_us);
+
 /* The replicas that may lead next: the ISR, then the eligible ones. */
 size_t check_candidate_count(const struct metadata_partition *state);
 int32_t check_candidate(const struct metadata_partition *state, size_t i);
@@ -348,6 +356,9 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
 /* Of a replica whose log has just become smaller: is anything gone that has to stay for now? */
 void check_model_cleaned(struct sim_machine *m, const struct check_partition *p,
                          const struct broker_server_partition *view);
+
+/* The same of the remote part, when it has changed other than by a copy. */
+void check_model_remote_cleaned(const struct sim_checks *checks, const struct check_partition *p);
 
 /* Of a replica that has everything: its records. */
 void check_model_compare(struct sim_machine *m, const struct check_partition *p,

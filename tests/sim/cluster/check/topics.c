@@ -101,24 +101,61 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
 
 /* ---- clocks ---- */
 
-void sim_check_note_writer(const struct sim_world *world, struct check_partition *p)
+static void note_role(int64_t *until_us, bool has_role, int64_t now_us)
 {
-    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
-        p->writer_clocks |= m->host == sim_host_current() ? sim_clock_of(m) : 0;
+    *until_us = has_role ? INT64_MAX : min_i64(*until_us, now_us);
+}
+
+void check_note_roles(const struct sim_checks *checks, struct check_partition *p)
+{
+    const struct sim_world *world = checks->world;
+    const struct metadata_partition *state = check_state_of(checks, p);
+    for (int i = 0; state != NULL && i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        struct broker_server_partition view;
+        int64_t *until_us = p->replicas[i].role_until_us;
+        bool is_open = m->broker != NULL &&
+                       broker_server_partition_find(m->broker, p->topic_id, p->index, &view);
+        bool is_assigned = metadata_ids_contain(metadata_replicas(state), m->node_id);
+        bool leads = (is_assigned && state->leader == m->node_id) ||
+                     (is_open && view.state->role == PARTITION_ROLE_LEADER);
+        note_role(&until_us[CHECK_REPLICA], is_assigned || is_open, sim_now_us(world));
+        note_role(&until_us[CHECK_LEADER], leads, sim_now_us(world));
     }
+}
+
+uint32_t check_clocks(const struct check_partition *p, enum check_role role, int64_t since_us)
+{
+    uint32_t clocks = 0;
+    for (int i = 0; i < SIM_MACHINES_MAX; i++) {
+        int64_t until_us = p->replicas[i].role_until_us[role];
+        clocks |= until_us > 0 && until_us >= since_us ? 1U << i : 0;
+    }
+    return clocks;
+}
+
+uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p)
+{
+    uint32_t clock = 0;
+    for (const struct sim_machine *m = world->machines; m < world->machines + world->count; m++) {
+        clock |= m->host == sim_host_current() ? sim_clock_of(m) : 0;
+    }
+    p->writer_clocks |= clock;
+    return clock;
 }
 
 struct sim_interval sim_check_idle_since(const struct check_partition *p, int64_t since_us)
 {
-    return (struct sim_interval){p->writer_clocks, p->replica_clocks, since_us, INT64_MAX};
+    return (struct sim_interval){p->writer_clocks, check_clocks(p, CHECK_REPLICA, since_us),
+                                 since_us, INT64_MAX};
 }
 
-uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name)
+uint32_t sim_check_topic_clocks(struct sim_checks *checks, const char *name, int64_t since_us)
 {
     const struct metadata_topic *topic = metadata_topic_by_name(checks->image, slice_str(name));
     uint32_t clocks = 0;
     for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
-        clocks |= check_partition_find(checks, topic->id, i)->replica_clocks;
+        clocks |= check_clocks(check_partition_find(checks, topic->id, i), CHECK_REPLICA, since_us);
     }
     return clocks;
 }
