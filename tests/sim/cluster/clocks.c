@@ -108,6 +108,16 @@ static void sample(struct extremes *x, const struct sim_interval *in,
     }
 }
 
+/* How far the fastest of the clocks goes in that time. */
+static int64_t fastest_us(const struct sim_clock_period *period, uint32_t clocks, int64_t us)
+{
+    int64_t ppm = -MILLION;
+    for (int i = 0; i < SIM_MACHINES_MAX; i++) {
+        ppm = has_clock(clocks, i) ? max_i64(ppm, period->drift_ppm[i]) : ppm;
+    }
+    return us + us * ppm / MILLION;
+}
+
 /* A machine that waits for its disk has read its clock for a time that is yet to come. */
 static int64_t ahead_us(const struct sim_world *world, uint32_t clocks)
 {
@@ -130,6 +140,8 @@ struct sim_readings sim_readings_in(const struct sim_world *world, struct sim_in
         int64_t to_us = at + 1 < world->period_count ? min_i64(end_us, period[1].from_us) : end_us;
         if (from_us <= to_us) {
             sample(&x, &in, period, from_us);
+            /* A limit that runs on a monotonic clock is not set back by a jump. */
+            x.age_max += fastest_us(period, in.readers, to_us - from_us);
             sample(&x, &in, period, to_us);
         }
     }
