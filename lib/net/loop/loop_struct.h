@@ -71,6 +71,12 @@ static inline void loop_entered(struct net_loop *loop)
     }
 }
 
+/* The clock has been read elsewhere, perhaps later than by this loop. */
+static inline void loop_saw_time(struct net_loop *loop, int64_t us)
+{
+    loop->now_ms = max_i64(loop->now_ms, us / 1000);
+}
+
 /* net_now_ms() */
 static inline int64_t loop_now_ms(struct net_loop *loop)
 {

@@ -485,6 +485,7 @@ static void take_request(void *arg)
     struct net_conn *conn = req->conn;
     struct net_server *server = conn->server;
     struct net_door *door = server->options.door;
+    loop_saw_time(conn->main_loop, req->since_us); /* no timeout begins before its request */
     conn_register(conn);
     list_add_tail(&conn->open, &slot->open_link);
     if (conn->closed || conn->takes_no_more || conn->branch->listener->fd < 0) {

@@ -121,6 +121,75 @@ START_TEST(a_server_outlives_its_search_for_a_connection_to_close)
 }
 END_TEST
 
+struct late_request {
+    struct net_door door;
+    struct fix fix;
+    int fd;
+    int64_t sent_ms;
+    int64_t handled_ms;
+};
+
+static void note_time(struct net_door *door, const struct net_api *api, void *arg,
+                      struct net_request *req)
+{
+    struct late_request *late = container_of(door, struct late_request, door);
+    late->handled_ms = net_now_ms(late->fix.loop);
+    api->handle(arg, req);
+}
+
+static void ignore_response(struct net_door *door, const struct net_request *req, size_t bytes)
+{
+    (void)door;
+    (void)req;
+    (void)bytes;
+}
+
+static bool has_client_task(struct mailbox *box)
+{
+    pthread_mutex_lock(&box->lock);
+    bool has = box->line.len > 0;
+    pthread_mutex_unlock(&box->lock);
+    return has;
+}
+
+/* Keeps the main loop busy until its time is out of date and a network thread has a request. */
+static void send_while_busy(void *arg)
+{
+    struct late_request *late = arg;
+    struct net_loop *loop = late->fix.loop;
+    int64_t began_ms = net_now_ms(loop);
+    while (late->sent_ms <= began_ms) {
+        late->sent_ms = net_now_us(loop) / 1000;
+    }
+    struct buf request = {0};
+    fix_put_find(&request, 2, "k");
+    ck_assert_int_eq(write(late->fd, request.data, request.len), (ssize_t)request.len);
+    buf_fini(&request);
+    while (!has_client_task(&loop->mailbox)) {
+        ck_assert_int_lt(net_now_us(loop) / 1000, began_ms + FIX_DEADLINE_MS);
+    }
+}
+
+/* Otherwise a lock or a session that the request renews would end early. */
+START_TEST(a_handler_sees_no_time_before_its_request)
+{
+    static struct late_request late = {.door = {.enter = note_time, .leave = ignore_response}};
+    setenv("CRAFT_LOOPS", "yes", 1);
+    fix_init(&late.fix, &(struct net_server_options){.door = &late.door}, NULL);
+    late.fd = fix_connect(&late.fix);
+    struct buf request = {0};
+    fix_put_find(&request, 1, "k");
+    fix_send(&late.fix, late.fd, buf_slice(&request));
+    ck_assert_int_eq(fix_recv_id(&late.fix, late.fd), 1);
+    net_post(late.fix.loop, send_while_busy, &late);
+    ck_assert_int_eq(fix_recv_id(&late.fix, late.fd), 2);
+    ck_assert_int_ge(late.handled_ms, late.sent_ms);
+    buf_fini(&request);
+    os_close(late.fd);
+    fix_fini(&late.fix);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("threads");
@@ -131,6 +200,7 @@ int main(void)
     tcase_add_test(tc, cold_reads_share_their_threads);
     tcase_add_test(tc, one_frame_of_all_loops_may_exceed_the_memory_pool);
     tcase_add_test(tc, a_server_outlives_its_search_for_a_connection_to_close);
+    tcase_add_test(tc, a_handler_sees_no_time_before_its_request);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }
