@@ -27,7 +27,11 @@ struct member {
     /* Another member got a partition that this one had not released. So this one must have been
      * removed (G-ONE-OWNER), and a heartbeat that is sent from then on must fail. */
     bool overtaken;
-    bool must_fail; /* the heartbeat under way */
+    bool must_fail;   /* the heartbeat under way */
+    int32_t asked_in; /* sim_commits_coordinator_epoch(), when the last request was sent */
+    /* It was told in that epoch that it is unknown. A new coordinator may know it all the same. */
+    int32_t unknown_in;
+    int32_t unknown_with; /* the epoch that it had itself; 0: it has joined since */
 };
 
 static int log_of(const struct sim_member *m, int32_t partition)
@@ -47,6 +51,11 @@ static void drop_all(struct member *m)
 static void after_error(struct member *m, enum err e)
 {
     bool is_gone = e == ERR_GROUP_ID_NOT_FOUND && sim_member_standing(&m->common) != CHECK_KEPT;
+    /* FENCED_MEMBER_EPOCH removes nobody: the member keeps its partitions if it joins again. */
+    if (e == ERR_UNKNOWN_MEMBER_ID && m->common.epoch > 0) {
+        m->unknown_in = m->asked_in;
+        m->unknown_with = m->common.epoch;
+    }
     if (is_gone || e == ERR_UNKNOWN_MEMBER_ID || e == ERR_FENCED_MEMBER_EPOCH ||
         e == ERR_FENCED_INSTANCE_ID) {
         drop_all(m);
@@ -57,6 +66,12 @@ static void after_error(struct member *m, enum err e)
     sim_member_go_on(&m->common, here ? STEP_HEARTBEAT : STEP_FIND, SIM_MEMBER_PAUSE_MS);
 }
 
+static int32_t coordinator_epoch(const struct member *m)
+{
+    return sim_commits_coordinator_epoch(m->common.worker.client->world->commits, m->common.group,
+                                         m->common.coordinator);
+}
+
 static void ask(struct member *m, const struct sim_ask *ask)
 {
     struct net_client *to = sim_member_coordinator(&m->common);
@@ -64,6 +79,7 @@ static void ask(struct member *m, const struct sim_ask *ask)
         sim_member_go_on(&m->common, STEP_FIND, SIM_MEMBER_PAUSE_MS);
         return;
     }
+    m->asked_in = coordinator_epoch(m);
     m->common.worker.call = sim_client_ask(to, ask);
 }
 
@@ -85,6 +101,16 @@ static void note_overtaken(struct member *m)
     for (int32_t i = 0; i < SIM_READER_PARTITIONS; i++) {
         m->overtaken |= m->owned[i] && sim_member_is_overtaken(&m->common, i);
     }
+}
+
+/* A removal is certain once the coordinator that told of it has committed the next join. */
+static void note_rejoined(struct member *m)
+{
+    if (m->unknown_with > 0 && m->unknown_in >= 0 && m->unknown_in == coordinator_epoch(m)) {
+        sim_tally(m->common.worker.client->world->report, "load KIP-848 removed members back", 1);
+        m->common.removed_in = m->unknown_with;
+    }
+    m->unknown_with = 0;
 }
 
 static void own(struct member *m, int32_t partition)
@@ -148,6 +174,7 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
                  "group %s member %s", m->common.group, m->common.id);
     }
     note_overtaken(m);
+    note_rejoined(m);
     m->common.epoch = r->member_epoch;
     if (r->assignment != NULL) {
         take_assignment(m, r->assignment);

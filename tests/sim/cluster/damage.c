@@ -107,6 +107,24 @@ static size_t partition_name_len(const char *name)
     return len + strcspn(name + len, "./");
 }
 
+static bool holds_records_of(const void *partition, const char *path)
+{
+    const char *log = strchr(path + 1, '/');
+    if (log == NULL) {
+        return true; /* a whole log directory */
+    }
+    const char *file = strchr(++log, '/');
+    return slice_eq_str(slice_of(log, partition_name_len(log)), partition) &&
+           (file == NULL || strstr(file, ".log") != NULL);
+}
+
+bool sim_is_log_unsynced(const struct sim_machine *m, struct slice topic, int32_t index)
+{
+    char name[PATH_BYTES];
+    snprintf(name, sizeof name, "%.*s-%d", SLICE_ARG(topic), index);
+    return sim_disk_any_unsynced(m->disk, holds_records_of, name);
+}
+
 /* Is it a file of a log that is in the metadata log's directory now? A move takes the damage of a
  * segment along. */
 static bool is_of_log_in(const struct store_names *names, const char *path)

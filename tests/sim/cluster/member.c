@@ -118,6 +118,7 @@ static struct sim_owner owner_of(const struct sim_member *m, int32_t partition)
     return (struct sim_owner){.group = m->group,
                               .log = m->log_of(m, partition),
                               .generation = m->epoch,
+                              .removed_in = m->removed_in,
                               .member = m->id,
                               .instance = m->instance,
                               .classic = m->classic};
@@ -163,7 +164,8 @@ void sim_member_fetched(struct sim_member *m, int32_t partition, int64_t committ
 static bool succeeds(const struct sim_member *m, const struct committer *before,
                      const int32_t *partitions, int32_t count)
 {
-    bool other = strcmp(before->id, m->id) != 0 || (m->classic && before->epoch < m->epoch);
+    bool is_over = m->classic || before->epoch <= m->removed_in;
+    bool other = strcmp(before->id, m->id) != 0 || (is_over && before->epoch < m->epoch);
     for (int32_t i = 0; i < count; i++) {
         if (partitions[i] == before->partition) {
             return before->id[0] != '\0' && other;

@@ -23,7 +23,8 @@ struct sim_member {
     const char *instance; /* NULL: it is not static */
     bool classic;
     char id[SIM_MEMBER_ID_MAX];
-    int32_t epoch; /* the group's generation, or the member's epoch */
+    int32_t epoch;      /* the group's generation, or the member's epoch */
+    int32_t removed_in; /* see struct sim_owner */
     int step;
     int32_t coordinator;
     /* By broker id. Its own, as a JoinGroup that waits holds up the requests behind it. */

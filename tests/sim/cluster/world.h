@@ -246,8 +246,11 @@ struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t c
 
 /* ---- what a bad disk excuses: damage.c ---- */
 
-/* A broker may have lost records: all its replicas are lossy. */
+/* A broker may have lost records: its replicas are lossy, except those that a power cut spares. */
 void sim_note_loss(struct sim_machine *m);
+
+/* Is a segment of that log not synced, or its name, or the name of its directory? */
+bool sim_is_log_unsynced(const struct sim_machine *m, struct slice topic, int32_t index);
 
 /* Before a process starts. */
 void sim_note_start(struct sim_machine *m);

@@ -1,4 +1,5 @@
 /* Disks: their life, their damage and their crashes. */
+#include <limits.h>
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -268,6 +269,43 @@ static void write_back(struct sim_inode *inode, void *arg)
 void sim_disk_write_back(struct sim_disk *disk)
 {
     each_dirty(disk, write_back, &disk->prng);
+}
+
+struct search {
+    bool (*matches)(const void *arg, const char *path);
+    const void *arg;
+};
+
+static bool name_matches(const struct search *s, const char *dir, const char *name)
+{
+    char path[PATH_MAX];
+    return name != NULL && snprintf(path, sizeof path, "%s/%s", dir, name) > 0 &&
+           s->matches(s->arg, path);
+}
+
+static bool any_unsynced(const struct search *s, const struct sim_inode *inode, const char *path)
+{
+    if (!inode->is_dir) {
+        return !list_empty(&inode->dirty_link) && s->matches(s->arg, path);
+    }
+    bool found = false;
+    for (uint32_t i = 0; !found && i < inode->naming_count; i++) {
+        found = name_matches(s, path, inode->namings[i].removed) ||
+                name_matches(s, path, inode->namings[i].added);
+    }
+    size_t at = 0;
+    for (const struct sim_entry *entry; !found && (entry = map_next(&inode->names, &at)) != NULL;) {
+        char below[PATH_MAX];
+        snprintf(below, sizeof below, "%s/%s", path, entry->name);
+        found = any_unsynced(s, entry->inode, below);
+    }
+    return found;
+}
+
+bool sim_disk_any_unsynced(const struct sim_disk *disk,
+                           bool (*matches)(const void *arg, const char *path), const void *arg)
+{
+    return any_unsynced(&(struct search){matches, arg}, disk->root, "");
 }
 
 static void cut_power(struct sim_inode *inode, void *arg)

@@ -206,6 +206,10 @@ enum sim_disk_crash {
     SIM_DISK_POWER, /* the power: of the rest, whatever the disk got to */
 };
 
+/* Could a power cut change a file, or take back a change of a name, whose path `matches`? */
+bool sim_disk_any_unsynced(const struct sim_disk *disk,
+                           bool (*matches)(const void *arg, const char *path), const void *arg);
+
 /* What is left of the disk, for the next server. Descriptors and locks are gone: a use of an old
  * descriptor fails with ERR_IO. Rules and halts are gone too. */
 void sim_disk_crash(struct sim_disk *disk, enum sim_disk_crash how);

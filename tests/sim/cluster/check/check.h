@@ -61,6 +61,9 @@ void sim_check_loop_syncs(const struct sim_machine *m, int64_t us);
 
 void sim_check_sweep(struct sim_checks *checks);
 
+/* The machine is about to lose its power, which will be the next of its `losses`. */
+void sim_check_power_cut(struct sim_checks *checks, const struct sim_machine *m);
+
 /* All brokers have just lost their power. */
 void sim_check_blackout(struct sim_checks *checks);
 
@@ -112,6 +115,12 @@ bool sim_check_is_deleted(const struct check_partition *p);
 /* Of a partition that is given up: what was written after this time is kept again. INT64_MAX: that
  * time has not come. */
 int64_t sim_check_loses_until_us(const struct check_partition *p);
+
+/* At the end, of a partition that is CHECK_LOST and that clients have written to: the records of
+ * its remote part and of its leader, in order. Those of aborted transactions too. */
+struct wire_record;
+void sim_check_each_remaining(struct sim_checks *checks, const struct check_partition *p,
+                              void (*each)(void *arg, const struct wire_record *record), void *arg);
 
 /* The client whose code runs stamps a record for it. Returns its clock. */
 uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p);

@@ -95,12 +95,13 @@ static void fail(const struct sim_commits *commits, const char *invariant,
 
 /* ---- owners ---- */
 
-/* X-LATE-COMMIT: with KIP-848 a new epoch alone ends nothing (KIP-1251). */
+/* X-LATE-COMMIT: with KIP-848 a new epoch alone ends nothing (KIP-1251), but a removal does,
+ * although the member joins again with the same id. */
 static bool is_superseded(const struct sim_owner *old, const struct sim_owner *by)
 {
     bool other = strcmp(old->member, by->member) != 0;
-    return other ? by->generation >= old->generation
-                 : old->classic && by->generation > old->generation;
+    bool is_over = old->classic || (by->removed_in > 0 && old->generation <= by->removed_in);
+    return other ? by->generation >= old->generation : is_over && by->generation > old->generation;
 }
 
 /* Ends the open commits of the claim that can no longer arrive, or be accepted. */
@@ -238,6 +239,16 @@ bool sim_commits_is_outdated(const struct sim_commits *commits, const char *grou
                              int32_t coordinator)
 {
     return outdated_epoch(commits, group, coordinator) != INT32_MAX;
+}
+
+int32_t sim_commits_coordinator_epoch(const struct sim_commits *commits, const char *group,
+                                      int32_t coordinator)
+{
+    int32_t index;
+    const struct metadata_topic *topic = find_offsets(commits, group, &index);
+    return topic == NULL || sim_commits_is_outdated(commits, group, coordinator)
+               ? -1
+               : metadata_partition(topic, index)->leader_epoch;
 }
 
 /* X-OLD-COORDINATOR: it has what had taken effect by the end of its leader epoch. */

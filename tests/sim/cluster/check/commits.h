@@ -21,6 +21,7 @@ struct sim_owner {
     const char *group;
     int log;            /* in the ledger */
     int32_t generation; /* or the member's epoch */
+    int32_t removed_in; /* KIP-848: the epoch that it had when it was last removed; 0: never */
     const char *member;
     const char *instance; /* of a static member, or NULL */
     bool classic;         /* a new generation supersedes all commits of the old one */
@@ -55,6 +56,10 @@ int64_t sim_commits_floor(struct sim_commits *commits, const struct sim_owner *o
  * controller has committed? */
 bool sim_commits_is_outdated(const struct sim_commits *commits, const char *group,
                              int32_t coordinator);
+
+/* The committed leader epoch of the group's partition; −1: that broker is outdated. */
+int32_t sim_commits_coordinator_epoch(const struct sim_commits *commits, const char *group,
+                                      int32_t coordinator);
 
 struct sim_fetched {
     int64_t floor;

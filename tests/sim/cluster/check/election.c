@@ -14,10 +14,34 @@ bool check_is_recovering(const struct check_partition *p, const struct sim_machi
     return m->tainted && p->replicas[m->index].recovered_from != m->losses;
 }
 
-/* G-SYNCED: with flush.messages=1 only a bad disk loses records. */
+/* What is synced is lost only with a bad disk. With flush.messages=1 that is all (G-SYNCED). */
 bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m)
 {
-    return check_is_recovering(p, m) && (!p->flushes || has_bad_disk(p, m));
+    bool is_synced = p->flushes || p->replicas[m->index].spared_at == m->losses;
+    return check_is_recovering(p, m) && (!is_synced || has_bad_disk(p, m));
+}
+
+static size_t count_lossy_candidates(const struct sim_checks *checks,
+                                     const struct check_partition *p,
+                                     const struct metadata_partition *state)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < check_candidate_count(state); i++) {
+        count += check_is_lossy(p, sim_machine_of_node(checks->world, check_candidate(state, i)));
+    }
+    return count;
+}
+
+/* X-ALL-LOSSY. The controller cannot tell which replicas a blackout has spared, and drops them too
+ * as their brokers register again. */
+static void note_all_lossy(struct sim_checks *checks, struct check_partition *p,
+                           const struct metadata_partition *state)
+{
+    if (p->blacked_out &&
+        count_lossy_candidates(checks, p, state) == check_candidate_count(state)) {
+        p->blacked_out = false;
+        check_give_up(checks, p, CHECK_LOST, "X-ALL-LOSSY");
+    }
 }
 
 /* False also if there is none. */
@@ -218,6 +242,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     } else {
         check_eligible(checks, before, d);
     }
+    note_all_lossy(checks, p, d->after);
     /* X-OPERATOR: nobody but an operator may take such a partition further. */
     if (all_candidates(checks, p, has_bad_disk)) {
         check_give_up(checks, p, CHECK_ABANDONED, "X-ALL-LOSSY");
@@ -230,6 +255,11 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
  */
 void check_note_recovery(const struct sim_checks *checks, struct check_partition *p)
 {
+    bool any_lossy = false;
+    for (int i = 0; p->blacked_out && i < checks->world->count; i++) {
+        any_lossy = any_lossy || check_is_lossy(p, &checks->world->machines[i]);
+    }
+    p->blacked_out = any_lossy;
     if (p->standing != CHECK_LOST || p->loses_until_us != INT64_MAX) {
         return;
     }
@@ -246,11 +276,26 @@ void check_note_recovery(const struct sim_checks *checks, struct check_partition
     p->loses_until_us = is_whole ? sim_now_us(checks->world) : INT64_MAX;
 }
 
+void sim_check_power_cut(struct sim_checks *checks, const struct sim_machine *m)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        struct check_partition *p = checks->partitions[i];
+        const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
+        if (topic != NULL && !check_is_lossy(p, m) &&
+            !sim_is_log_unsynced(m, topic->name, p->index)) {
+            p->replicas[m->index].spared_at = m->losses + 1;
+        }
+    }
+}
+
 void sim_check_blackout(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
-        if (all_candidates(checks, checks->partitions[i], check_is_lossy)) {
-            check_give_up(checks, checks->partitions[i], CHECK_LOST, "X-ALL-LOSSY");
+        struct check_partition *p = checks->partitions[i];
+        const struct metadata_partition *state = check_state_of(checks, p);
+        if (all_candidates(checks, p, check_is_recovering)) {
+            p->blacked_out = p->blacked_out || count_lossy_candidates(checks, p, state) > 0;
+            note_all_lossy(checks, p, state);
         }
     }
 }

@@ -7,6 +7,9 @@ struct value {
     int64_t offset;     /* acknowledged there, or seen there; −1: not known */
     int64_t not_before; /* the end of its log when it was sent */
     int64_t after;
+    int64_t first;      /* of the values that `after` leads back to */
+    int64_t remains_at; /* its offset in the final log of a partition that is given up, or −1 */
+    int64_t newest; /* of a `first`: the last value behind it that was met in that log, or −1 */
     int64_t sent_us;
     int64_t leader_offset; /* acknowledged there with acks=1 … */
     int32_t leader_epoch;  /* … by the leader of this epoch; −1: it was not */
@@ -112,10 +115,14 @@ struct sim_record sim_ledger_send(struct sim_ledger *ledger, int log, int64_t af
     if (sim_check_is_compacted(ledger->logs[log].partition)) {
         sim_record_draw_key(&record, &ledger->prng);
     }
+    int64_t first = after < 0 ? record.value : ledger->values[after].first;
     ledger->values = GROW(&ledger->world->arena, ledger->values, ledger->value_count);
     ledger->values[ledger->value_count++] = (struct value){.offset = -1,
                                                            .not_before = ledger->logs[log].end,
                                                            .after = after,
+                                                           .first = first,
+                                                           .remains_at = -1,
+                                                           .newest = -1,
                                                            .leader_epoch = -1,
                                                            .sent_us = record.sent_us,
                                                            .log = log,
@@ -312,8 +319,60 @@ static void settle_weak_ack(struct sim_ledger *ledger, int64_t id)
     }
 }
 
+struct remains {
+    struct sim_ledger *ledger;
+    int log;
+};
+
+/* X-FORGOTTEN-PRODUCER. A loss may have changed its offset. */
+static bool may_be_forgotten_where_it_remains(const struct sim_ledger *ledger, struct value v)
+{
+    v.offset = v.remains_at;
+    return may_be_forgotten_by(ledger, &v, INT64_MAX);
+}
+
+/* X-UNCLEAN and X-ALL-LOSSY allow gaps, and other offsets than were acknowledged. Nothing else. */
+static const char *judge_remaining(const struct remains *r, const struct wire_record *record,
+                                   int64_t id)
+{
+    struct sim_ledger *ledger = r->ledger;
+    if (id < 0 || id >= ledger->value_count || ledger->values[id].log != r->log) {
+        return "Garbage: a loss has left a value that nobody sent there";
+    }
+    struct value *v = &ledger->values[id];
+    int64_t *newest = &ledger->values[v->first].newest;
+    if (v->remains_at >= 0 &&
+        !((v->retried || v->txn_id != NULL) && may_be_forgotten_where_it_remains(ledger, *v))) {
+        return "Duplicate: a loss has left a value at two offsets";
+    }
+    if (v->remains_at < 0 && *newest > id &&
+        !may_be_forgotten_where_it_remains(ledger, ledger->values[*newest])) {
+        return "Order: a loss has left a value behind one that was sent after it";
+    }
+    v->remains_at = v->remains_at < 0 ? record->offset : v->remains_at;
+    *newest = id;
+    return NULL;
+}
+
+static void check_remaining(void *arg, const struct wire_record *record)
+{
+    const struct remains *r = arg;
+    struct sim_record found;
+    int64_t id = sim_record_decode(record, &found) == ERR_NONE ? found.value : -1;
+    const char *wrong = judge_remaining(r, record, id);
+    sim_tally(r->ledger->world->report, "records checked after a loss", 1);
+    if (wrong != NULL) {
+        sim_fail(r->ledger->world, wrong, "%s offset %" PRId64 " value %" PRId64,
+                 r->ledger->logs[r->log].name, record->offset, id);
+    }
+}
+
 void sim_ledger_check_end(struct sim_ledger *ledger)
 {
+    for (int i = 0; i < ledger->log_count; i++) {
+        sim_check_each_remaining(ledger->world->checks, ledger->logs[i].partition, check_remaining,
+                                 &(struct remains){ledger, i});
+    }
     for (int64_t i = 0; i < ledger->value_count && !ledger->world->failed; i++) {
         const struct value *v = &ledger->values[i];
         settle_weak_ack(ledger, i);

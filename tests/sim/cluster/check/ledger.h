@@ -6,7 +6,8 @@
  * an offset with two values (G-OFFSET), a value that nobody sent there or that was refused
  * (G-READ), or one of a transaction that is not committed (G-ISOLATED). At the end it fails for a
  * value that was acknowledged or read and is not in the last reads (G-DURABLE), and for values of a
- * producer that are out of order (G-ORDER).
+ * producer that are out of order (G-ORDER). Of a partition that is given up only the final log is
+ * checked: it has values that were sent to it, each once and in its producer's order.
  *
  * Private to tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_LEDGER_H
@@ -28,7 +29,7 @@ int sim_ledger_log(struct sim_ledger *ledger, struct uuid topic_id, const char *
 const char *sim_ledger_name(const struct sim_ledger *ledger, int log);
 struct check_partition *sim_ledger_partition(const struct sim_ledger *ledger, int log);
 
-/* Is it deleted or given up? Then nothing is expected of its records. */
+/* Is it deleted or given up? Then any of its records may be gone. */
 bool sim_ledger_is_lost(const struct sim_ledger *ledger, int log);
 
 /* Records below it may be gone. */
