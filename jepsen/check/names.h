@@ -33,6 +33,7 @@
     X(NEMESIS, "nemesis") \
     X(CAS, "cas") \
     X(PROTOCOL_2, "protocol-2?") \
+    X(START_OFFSETS, "start-offsets") \
     X(SEEK_TO_BEGINNING, "seek-to-beginning?")
 
 enum name {

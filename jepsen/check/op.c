@@ -80,6 +80,12 @@ static void take(const struct edn *edn, struct op *op, uint32_t key, uint32_t se
     case NAME_REBALANCE_LOG:
         op->rebalance = edn->tokens[at].kind == EDN_NIL ? 0 : at;
         break;
+    case NAME_START_OFFSETS:
+        if (edn->tokens[at].kind != EDN_MAP) {
+            edn_refuse(edn, at, ":start-offsets is a map");
+        }
+        op->starts = at;
+        break;
     case NAME_SEEK_TO_BEGINNING:
         op->rewinds = edn->tokens[at].kind == EDN_BOOL && edn->tokens[at].number != 0;
         break;

@@ -24,6 +24,7 @@ struct op {
     uint32_t f;         /* a name */
     uint32_t value;     /* tokens; 0: it has none */
     uint32_t rebalance; /* :rebalance-log */
+    uint32_t starts;    /* :start-offsets {key offset …}, of the keys that are newly assigned */
     bool rewinds;       /* :seek-to-beginning? true */
     uint32_t keys;      /* how many keys the map has */
 };

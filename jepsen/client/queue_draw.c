@@ -1,6 +1,8 @@
 /* Draws operations on logs, and does them. */
 #include "jepsen/client/queue_draw.h"
 
+#include <inttypes.h>
+
 #include "jepsen/client/admin.h"
 #include "jepsen/client/payload.h"
 
@@ -67,6 +69,21 @@ static void put_keys(struct buf *out, const int *keys, int count)
     buf_put_str(out, "]");
 }
 
+/* Of the keys that the consumer does not have yet. */
+static void put_starts(struct buf *out, const struct consumer *consumer, const struct start *starts,
+                       int count)
+{
+    const char *separator = "";
+    buf_put_str(out, " :start-offsets {");
+    for (int i = 0; i < count; i++) {
+        if (consumer->parts[starts[i].key] == NULL) {
+            buf_printf(out, "%s%d %" PRId64, separator, starts[i].key, starts[i].offset);
+            separator = " ";
+        }
+    }
+    buf_put_str(out, "}");
+}
+
 /* A new subscription keeps the whole group from reading for a while: those go by time. */
 static bool is_due(struct process *process)
 {
@@ -104,6 +121,7 @@ bool queue_draw_assignment(struct process *process)
     if (subscribe) {
         done = consumer_subscribe(&queue->consumer, keys, count);
     } else {
+        put_starts(&process->more, &queue->consumer, starts, count);
         consumer_assign(&queue->consumer, starts, count);
     }
     put_keys(&process->value, keys, count);

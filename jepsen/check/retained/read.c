@@ -180,22 +180,24 @@ static void take_polled(struct model *model, const struct op *op, const struct p
         return;
     }
     bool is_first = log->polled_line != line;
+    struct model_position *position = position_of(model, process, part->key);
+    if (is_first && position->line == MODEL_NONE && part->offset <= position->offset) {
+        position->offset = AT_START; /* its start offset was out of range (X-STALE-METADATA) */
+    }
+    int64_t previous = is_first ? position->offset : log->polled_offset;
     log->polled_line = line;
     log->polled_offset = part->offset;
-    struct model_position *position = position_of(model, process, part->key);
     bool moved = has_moved(model, op, part->key);
     if (moved || (is_first && position->assigned_ns != MODEL_NEVER)) {
         log->resumes = array_room(log->resumes, log->resume_count, sizeof *log->resumes);
         log->resumes[log->resume_count++] = (struct model_resume){
             position->offset, part->offset, min_i64(position->assigned_ns, process->invoked_ns),
             op->time, line};
-    } else if (op->type == OP_OK && part->offset <= position->offset) {
+    } else if (op->type == OP_OK && part->offset <= previous) {
         model_report(model, log, record, went_back, line);
-    } else if (op->type == OP_OK && position->offset != ANYWHERE &&
-               part->offset > position->offset + 1) {
+    } else if (previous != ANYWHERE && part->offset > previous + 1) {
         log->gaps = array_room(log->gaps, log->gap_count, sizeof *log->gaps);
-        log->gaps[log->gap_count++] =
-            (struct model_gap){position->offset, part->offset, op->time, line};
+        log->gaps[log->gap_count++] = (struct model_gap){previous, part->offset, op->time, line};
     }
     /* After an operation that did not succeed, a consumer goes back to where it was. */
     if (moved || op->type == OP_OK) {
@@ -238,6 +240,20 @@ static void take_commits(struct model *model, const struct op *op)
     }
 }
 
+static void take_starts(struct model *model, struct model_process *process, const struct op *op)
+{
+    const struct edn *edn = &model->edn;
+    uint32_t end = op->starts == 0 ? 0 : edn_after(edn, op->starts);
+    for (uint32_t at = op->starts + 1; at < end; at += 2) {
+        int64_t key = op_scalar(edn, at);
+        const struct edn_token *offset = &edn->tokens[at + 1];
+        if (offset->kind != EDN_INT || offset->number < 0) {
+            edn_refuse(edn, at + 1, "a start offset is an integer, 0 or more");
+        }
+        position_of(model, process, key)->offset = offset->number - 1;
+    }
+}
+
 /* Keys that a consumer is assigned again keep their positions. */
 static void take_assignment(struct model *model, const struct op *op)
 {
@@ -252,6 +268,7 @@ static void take_assignment(struct model *model, const struct op *op)
     }
     numbers_fini(&process->positions);
     process->positions = kept;
+    take_starts(model, process, op);
     if (op->rewinds) {
         process->is_last_reader = true;
         process->rewound_ns = process->invoked_ns;

@@ -117,6 +117,50 @@ START_TEST(a_consumer_jumps_only_where_its_partition_moved)
 }
 END_TEST
 
+START_TEST(a_failed_operation_skips_nothing)
+{
+#define FAILS(records) POLL_WITH("fail", 4, records, "")
+    static const struct history histories[] = {
+        {THREE POLL(4, "[0 11]") FAILS("[1 21] [2 31]") FAILS("[1 21]") LAST(5, ALL), NULL},
+        {THREE POLL(4, "[0 11]") FAILS("[2 31]") LAST(5, ALL), "poll-skip"},
+        {THREE POLL(4, "[0 11]") POLL_WITH("info", 4, "[2 31]", "") LAST(5, ALL), "poll-skip"},
+        {THREE POLL(4, "[0 11]") FAILS("[1 21]") FAILS("[2 31]") LAST(5, ALL), "poll-skip"},
+        {THREE FAILS("[1 21] [2 31]") LAST(5, ALL), NULL},
+        {THREE FAILS("[0 11] [2 31]") LAST(5, ALL), "poll-skip"},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    static const struct history aged[] = {
+        {THREE POLL_WITH("fail", 11, "[1 21]", "") LAST(20, ""), NULL}, /* X-DELETED */
+        {THREE POLL_WITH("fail", 10, "[1 21]", "") LAST(20, ""), "poll-skip"},
+    };
+    expect((struct check_options){.deletes = true, .retention_ms = 10000}, aged, ARRAY_LEN(aged));
+}
+END_TEST
+
+START_TEST(an_assigned_consumer_begins_at_its_start_offset)
+{
+#define ASSIGN(keys, starts) OP(1, "ok", "assign", 4, "[" keys "] :start-offsets {" starts "}")
+    static const struct history histories[] = {
+        {THREE ASSIGN("0", "0 0") POLL(4, "[0 11]") LAST(5, ALL), NULL},
+        {THREE ASSIGN("0", "0 0") POLL(4, "[1 21]") LAST(5, ALL), "poll-skip"},
+        {THREE ASSIGN("1 0", "1 0 0 1") POLL(4, "[1 21]") LAST(5, ALL), NULL},
+        {THREE ASSIGN("1 0", "1 0 0 1") POLL(4, "[2 31]") LAST(5, ALL), "poll-skip"},
+        {THREE ASSIGN("0", "0 1") FAILS("[2 31]") LAST(5, ALL), "poll-skip"},
+        {THREE OP(1, "ok", "assign", 4, "[0]") POLL(4, "[2 31]") LAST(5, ALL), NULL},
+        /* The key is kept, or given up and assigned again. */
+        {THREE ASSIGN("0", "0 1") ASSIGN("0 1", "1 0") POLL(4, "[2 31]") LAST(5, ALL), "poll-skip"},
+        {THREE ASSIGN("0", "0 1") ASSIGN("1", "1 0") ASSIGN("0", "0 2") POLL(4, "[2 31]")
+             LAST(5, ALL),
+         NULL},
+        /* X-STALE-METADATA leads to the beginning of the log, and nowhere else. */
+        {THREE ASSIGN("0", "0 2") POLL(4, "[0 11]") LAST(5, ALL), NULL},
+        {THREE ASSIGN("0", "0 2") FAILS("[0 11]") POLL(4, "[0 11]") LAST(5, ALL), NULL},
+        {THREE ASSIGN("0", "0 2") POLL(4, "[1 21]") LAST(5, ALL), "poll-skip"},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
 /* X-REBALANCE */
 START_TEST(a_consumer_continues_at_the_committed_offset)
 {
@@ -299,4 +343,5 @@ UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
-          a_wrong_clock_excuses_only_the_records_of_its_time)
+          a_wrong_clock_excuses_only_the_records_of_its_time, a_failed_operation_skips_nothing,
+          an_assigned_consumer_begins_at_its_start_offset)
