@@ -104,12 +104,38 @@ static bool is_lost(const struct sim_load *load, int32_t key)
             sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT);
 }
 
-/* X-LOST-COORDINATOR: with read_committed the lag stays behind a hanging transaction. */
-static bool hangs(const struct sim_load *load, int32_t key)
+/* X-LOST-COORDINATOR: with read_committed nothing is delivered from the first offset of a hanging
+ * transaction on. INT64_MAX: there is none. */
+static int64_t readable_end(const struct sim_load *load, int32_t key)
 {
     int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-    return log >= 0 && sim_load_int(load, "committed", 0) != 0 &&
-           sim_check_hangs_from(sim_ledger_partition(world_of(load)->ledger, log)) != INT64_MAX;
+    return log >= 0 && sim_load_int(load, "committed", 0) != 0
+               ? sim_check_hangs_from(sim_ledger_partition(world_of(load)->ledger, log))
+               : INT64_MAX;
+}
+
+static bool hangs(const struct sim_load *load, int32_t key)
+{
+    return readable_end(load, key) != INT64_MAX;
+}
+
+/* Behind the last acknowledged record below a hanging transaction. The group's start offset need
+ * not reach the transaction itself, as compaction may have left a gap before it. */
+static int64_t drain_end(const struct sim_load *load, int32_t key)
+{
+    if (!hangs(load, key)) {
+        return INT64_MAX;
+    }
+    const struct sim_ledger *ledger = world_of(load)->ledger;
+    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
+    int64_t end = min_i64(readable_end(load, key), sim_ledger_end(ledger, log));
+    for (; end > 0; end--) {
+        enum sim_fate fate;
+        if (sim_ledger_value_at(ledger, log, end - 1, &fate) >= 0 && fate == SIM_FATE_ACKED) {
+            break;
+        }
+    }
+    return end;
 }
 
 /* Bit k: it holds for partition k. */
@@ -257,7 +283,10 @@ static void look(void *arg)
         queue_consumer_hurry(q->consumers[i]);
     }
     if (world->phase == SIM_PHASE_READ && first_load(q->worker.load) == q->worker.load) {
-        uint32_t ignored = keys_where(q->worker.load, is_lost) | keys_where(q->worker.load, hangs);
+        for (int32_t key = 0; key < sim_load_int(q->worker.load, "partitions", 1); key++) {
+            queue_consumer_limit_drain(q->consumers[0], key, drain_end(q->worker.load, key));
+        }
+        uint32_t ignored = keys_where(q->worker.load, is_lost);
         q->is_drained =
             is_stalled(q->worker.load) || queue_consumer_drain(q->consumers[0], ignored);
     }
@@ -371,7 +400,7 @@ static void fail(void *arg, const struct queue_anomaly *anomaly)
     char name[SIM_FAILURE_MAX / 4];
     bool lacks_letter = strcmp(anomaly->type, "letter-dropped") == 0;
     bool is_unfinished = lacks_letter || strcmp(anomaly->type, "undelivered") == 0;
-    if ((is_unfinished && (is_stalled(load) || hangs(load, (int32_t)e->key))) ||
+    if ((is_unfinished && (is_stalled(load) || e->offset >= readable_end(load, (int32_t)e->key))) ||
         (lacks_letter && may_letter_be_lost(load, e))) {
         return;
     }
