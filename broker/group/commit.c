@@ -71,17 +71,18 @@ static void maintain_session(struct step *s, const struct group_committer *c)
     }
 }
 
+/* KIP-1251: a member whose epoch is behind may commit only partitions that it has kept. */
+static enum err check_kept(struct step *s, const struct group_committer *who, struct slice topic,
+                           int32_t partition)
+{
+    const struct group_type *type = group_type_of(group_find(s->shard, who->group_id));
+    return type->may_commit(who, topic, partition) ? ERR_NONE : who->late_error;
+}
+
 /* Adds the record, or says why not. */
 static enum err commit_one(struct step *s, struct group_pending_append *p,
-                           const struct group_committer *who, const struct group_key *key,
-                           struct group_offset_value value)
+                           const struct group_key *key, struct group_offset_value value)
 {
-    if (who->late != NULL) {
-        const struct group_type *type = group_type_of(group_find(s->shard, who->group_id));
-        if (!type->may_commit(who, key->topic, key->partition)) {
-            return who->late_error;
-        }
-    }
     if (value.metadata.len > (size_t)s->shard->config.offset_metadata_max_bytes) {
         return ERR_OFFSET_METADATA_TOO_LARGE;
     }
@@ -127,8 +128,21 @@ static void commit_topic(struct step *s, struct group_pending_append *p,
         struct wire_offset_commit_response_topics_partitions *answer =
             &to->partitions[to->partitions_count++];
         answer->partition_index = one->partition_index;
-        answer->error_code = err_wire(commit_one(s, p, who, &key, value));
+        answer->error_code = err_wire(commit_one(s, p, &key, value));
     }
+}
+
+static enum err validate_commit(struct step *s, struct group_committer *who,
+                                const struct wire_offset_commit_request *body)
+{
+    TRY(validate(s, who));
+    for (int32_t t = 0; who->late != NULL && t < body->topics_count; t++) {
+        const struct wire_offset_commit_request_topics *topic = &body->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            TRY(check_kept(s, who, topic->name, topic->partitions[i].partition_index));
+        }
+    }
+    return ERR_NONE;
 }
 
 void group_offset_commit_handle(struct step *s, const struct group_request *rq)
@@ -140,7 +154,7 @@ void group_offset_commit_handle(struct step *s, const struct group_request *rq)
                                   .generation = body->generation_id_or_member_epoch,
                                   .version = rq->version,
                                   .expire_ms = expiry_ms(s, body->retention_time_ms)};
-    enum err error = validate(s, &who);
+    enum err error = validate_commit(s, &who, body);
     if (error != ERR_NONE) {
         group_reply_now(s, rq, group_refusal_body(rq, error, &s->out->arena));
         return;
@@ -184,8 +198,21 @@ static void txn_commit_topic(struct step *s, struct group_pending_append *p,
         struct wire_txn_offset_commit_response_topics_partitions *answer =
             &to->partitions[to->partitions_count++];
         answer->partition_index = one->partition_index;
-        answer->error_code = err_wire(commit_one(s, p, who, &key, value));
+        answer->error_code = err_wire(commit_one(s, p, &key, value));
     }
+}
+
+static enum err validate_txn_commit(struct step *s, struct group_committer *who,
+                                    const struct wire_txn_offset_commit_request *body)
+{
+    TRY(validate(s, who));
+    for (int32_t t = 0; who->late != NULL && t < body->topics_count; t++) {
+        const struct wire_txn_offset_commit_request_topics *topic = &body->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            TRY(check_kept(s, who, topic->name, topic->partitions[i].partition_index));
+        }
+    }
+    return ERR_NONE;
 }
 
 void group_txn_offset_commit_handle(struct step *s, const struct group_request *rq)
@@ -204,7 +231,7 @@ void group_txn_offset_commit_handle(struct step *s, const struct group_request *
     } else if (body->producer_id < 0) {
         error = ERR_INVALID_PRODUCER_ID_MAPPING;
     } else {
-        error = validate(s, &who);
+        error = validate_txn_commit(s, &who, body);
     }
     if (error != ERR_NONE) {
         group_reply_now(s, rq, group_refusal_body(rq, error, &s->out->arena));

@@ -21,7 +21,7 @@ struct group_committer {
     bool transactional;
     int64_t expire_ms; /* of its offsets; -1: as the group's retention has it */
     /* Set by check_commit to the type's member if its epoch is behind: then each partition needs
-     * may_commit, and is otherwise refused with `late_error`. */
+     * may_commit, or the whole request gets `late_error`. */
     const void *late;
     enum err late_error;
 };

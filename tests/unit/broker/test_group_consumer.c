@@ -470,6 +470,12 @@ START_TEST(who_is_behind_commits_what_it_has_kept)
         commit.who = (struct fix_who){.member = "b", .generation = 1};
         ck_assert_msg(fix_commit(f, commit) == ERR_STALE_MEMBER_EPOCH, "it came later");
     }
+    int32_t kept = (int32_t)(c[0].owned[0] % 1000);
+    int32_t lost = (int32_t)(c[1].owned[0] % 1000);
+    struct fix_commit mixed = {
+        .who = {.member = "a", .generation = 1}, .partition = kept, .offset = 8, .also = &lost};
+    ck_assert_msg(fix_commit(f, mixed) == ERR_STALE_MEMBER_EPOCH, "all or nothing");
+    ck_assert_int_eq(fix_fetch(f, "g", "t", kept, false), 7);
     fix_free(f);
 }
 END_TEST

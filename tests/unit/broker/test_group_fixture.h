@@ -449,6 +449,7 @@ struct fix_commit {
     const char *metadata;
     int64_t retention_ms; /* 0: none */
     int version;          /* 9 */
+    const int32_t *also;  /* a second partition, or NULL */
 };
 
 static inline size_t fix_commit_send(struct fix *f, struct fix_commit c)
@@ -471,8 +472,10 @@ static inline size_t fix_commit_send(struct fix *f, struct fix_commit c)
     struct wire_offset_commit_request_topics t;
     wire_init(&wire_msg_offset_commit_request_topics, &t);
     t.name = slice_str(c.topic == NULL ? "t" : c.topic);
-    t.partitions = &p;
-    t.partitions_count = 1;
+    struct wire_offset_commit_request_topics_partitions both[] = {p, p};
+    both[1].partition_index = c.also == NULL ? 0 : *c.also;
+    t.partitions = both;
+    t.partitions_count = c.also == NULL ? 1 : 2;
     body.topics = &t;
     body.topics_count = 1;
     return fix_send(f, WIRE_API_OFFSET_COMMIT, (int16_t)version, &body);
