@@ -598,7 +598,7 @@ static void step(void *arg)
     }
     enum err e = follow_log(move);
     if (e != ERR_NONE) {
-        failed(move, e, false);
+        failed(move, e, e == ERR_KAFKA_STORAGE_ERROR); /* of move_first_offset() */
         return;
     }
     if (replica_queue_first(r) == &move->swap) {
