@@ -2,8 +2,9 @@
 waited for when the last one of it has crashed."""
 import glob
 import os
+import shutil
 import struct
-from typing import Any
+from typing import Any, Callable
 
 from lib import Cluster, case, main, new_topic, produce_all, read_all, wait_for
 
@@ -93,6 +94,50 @@ def after_a_power_cut_the_longest_log_leads(cluster: Cluster) -> None:
     assert [len(records) for records in read_all(cluster, topic).values()] == [10, 10, 10]
     logs = "".join(cluster.log_text(node) for node in cluster.controllers)
     assert logs.count(f"unclean election topic={topic} ") == 3, logs
+
+
+def flip_last_offset(directory: str) -> None:
+    """Of the last batch; all have the same size."""
+    with open(f"{directory}/{0:020}.log", "r+b") as segment:
+        size = 12 + struct.unpack(">qi", segment.read(12))[1]
+        segment.seek(26 - size, os.SEEK_END)
+        segment.write(b"\x04")
+
+
+def lose_last_batches(directory: str) -> None:
+    keep_batches(f"{directory}/{0:020}.log", 4)
+
+
+def damage_an_eligible_replica(cluster: Cluster, damage: Callable[[str], None]) -> None:
+    """Brokers 2 and 1 stop last, so both are eligible. Broker 2 returns first, without records."""
+    topic = new_topic(cluster, "damaged", min_insync_replicas=2)
+    produce_all(cluster, topic, [{"value": b"x"}] * 10, **{"batch.num.messages": 1})
+    for node in reversed(cluster.brokers):
+        cluster.stop(node)
+    damage(*glob.glob(f"{cluster.dir}/broker-2*/**/{topic}-0", recursive=True))
+    cluster.script("start", "broker-2", *cluster.options)
+    wait_for(lambda: not cluster.runs("broker-2"), 30, "broker 2 to refuse its directory")
+    assert any(topic in line and "at the clean stop it ended at 10" in line
+               for line in cluster.log_text("broker-2").splitlines())
+    for node in ("broker-2", "broker-3", "broker-1"):
+        cluster.start(node)
+    cluster.wait_until_whole()
+    assert len(read_all(cluster, topic)[0]) == 10
+
+
+@case
+def a_replica_with_a_damaged_end_is_not_eligible(cluster: Cluster) -> None:
+    damage_an_eligible_replica(cluster, flip_last_offset)
+
+
+@case
+def a_shortened_replica_is_not_eligible(cluster: Cluster) -> None:
+    damage_an_eligible_replica(cluster, lose_last_batches)
+
+
+@case
+def a_removed_replica_is_not_eligible(cluster: Cluster) -> None:
+    damage_an_eligible_replica(cluster, shutil.rmtree)
 
 
 main(needs_nodes=True, overrides=["min.insync.replicas=2"])

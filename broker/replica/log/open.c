@@ -32,6 +32,7 @@ struct opening {
     bool mended;        /* it says so again; what the checkpoints say may be of another log */
     bool awaits_replay; /* of the directory's journal */
     bool lacks_space;   /* no new log is made: many would use up the disk reserve */
+    int64_t clean_end;  /* the controller relies on the log to reach this offset */
     struct store_error why;
 };
 
@@ -140,6 +141,20 @@ static enum err make_dir(const struct store_fs *fs, const char *path, struct uui
     return e == ERR_NONE ? e : store_fail_errno(why, e, "make the partition directory", path);
 }
 
+/* The broker has registered as stopped cleanly, with every record (KIP-966). If that is untrue, its
+ * peers must not follow it. The directory fails, so the next start is an unclean one. */
+static enum err check_clean_end(struct opening *o, int64_t end)
+{
+    if (end >= o->clean_end) {
+        return ERR_NONE;
+    }
+    return store_fail(&o->why, ERR_CORRUPT,
+                      "the log ends at offset %" PRId64
+                      ", but at the clean stop it ended at %" PRId64
+                      ". Start the broker again: it then defers to the other replicas",
+                      end, o->clean_end);
+}
+
 static enum err open_log(struct opening *o)
 {
     const struct store_fs *fs = o->job.broker->fs;
@@ -147,6 +162,9 @@ static enum err open_log(struct opening *o)
         return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the journal is not replayed yet");
     }
     TRY(check_topic_id(o));
+    if (o->is_new) {
+        TRY(check_clean_end(o, 0));
+    }
     if (o->is_new && o->lacks_space && !store_fs_exists(fs, o->path)) {
         return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the disk is full");
     }
@@ -164,6 +182,7 @@ static enum err open_log(struct opening *o)
     }
     TRY(store_log_open(&o->options, &o->job.log, &o->why));
     TRY(store_log_prepare_writes(o->job.log));
+    TRY(check_clean_end(o, store_log_end_offset(o->job.log)));
     /* One that is new to us may have records: of a release without topic ids, or after a crash. */
     return o->is_new && store_log_end_offset(o->job.log) == 0
                ? ERR_NONE
@@ -287,6 +306,19 @@ static bool counts_here(const struct replica *r)
     return p != NULL && counts(p, r->broker->id);
 }
 
+/* Where the log ended at a clean stop, if the controller may elect it instead of another replica;
+ * otherwise 0. At the start the checkpoints still name a log whose directory is gone. */
+static int64_t clean_end(const struct replica *r, const struct broker_dir *dir)
+{
+    if (!dir->clean || r->broker->replicas->all_open || !counts_here(r) ||
+        metadata_replicas(replica_in_image(r)).count == 1) {
+        return 0;
+    }
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    const struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
+    return c == NULL ? 0 : c->recovery_point;
+}
+
 static bool is_migrating(const struct replica *r)
 {
     const struct metadata_partition *p = replica_in_image(r);
@@ -333,6 +365,7 @@ void replica_open(struct replica *r)
     o->is_ours = is_ours(r, dir);
     o->counts = counts_here(r);
     o->migrating = is_migrating(r);
+    o->clean_end = clean_end(r, dir);
     replicas_make(r->broker, &o->making);
     replica_job_start(r, &o->job);
 }
