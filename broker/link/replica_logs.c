@@ -6,6 +6,8 @@
 #include "broker/replica/replica_place.h"
 #include "proto/kafka/wire.h"
 
+enum { EPOCHS_MAX = 16 };
+
 /* It could not be created for lack of space, which may last. */
 static bool has_no_log(const struct replica *r)
 {
@@ -60,6 +62,19 @@ void broker_wanted_logs_take(struct broker_wanted_logs *wanted, struct broker *b
     }
 }
 
+static void tell_epochs(const struct store_log *from, struct arena *arena,
+                        struct wire_broker_heartbeat_request_replica_logs *log)
+{
+    uint32_t total = store_log_epoch_count(from);
+    log->epochs_count = (int32_t)min_i64(total, EPOCHS_MAX);
+    log->epochs = wire_new_array(&wire_msg_broker_heartbeat_request_replica_logs_epochs, arena,
+                                 log->epochs_count);
+    for (int32_t i = 0; i < log->epochs_count; i++) {
+        store_log_epoch_get(from, total - (uint32_t)(log->epochs_count - i), &log->epochs[i].epoch,
+                            &log->epochs[i].start_offset);
+    }
+}
+
 void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *broker,
                              struct arena *arena, struct wire_broker_heartbeat_request *request)
 {
@@ -80,6 +95,9 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         log->last_epoch = has_log ? store_log_latest_epoch(r->log) : -1;
         log->log_end_offset = has_log ? r->part.log_end_offset : -1;
         log->high_watermark = has_log ? r->part.high_watermark : -1;
+        if (has_log) {
+            tell_epochs(r->log, arena, log);
+        }
     }
     broker_wanted_logs_fini(wanted);
 }

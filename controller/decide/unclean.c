@@ -246,6 +246,37 @@ static bool has_more(const struct decide_unclean_log *a, const struct decide_unc
                                           : a->end_offset > b->end_offset;
 }
 
+/* Of the record at that offset, which is below the log's end. -1: not known. */
+static int32_t epoch_at(const struct decide_unclean_log *log, int64_t offset)
+{
+    for (int i = log->epoch_count - 1; i >= 0; i--) {
+        if (log->epochs[i].start_offset <= offset) {
+            return log->epochs[i].epoch;
+        }
+    }
+    return -1;
+}
+
+/* Has the log a newer epoch than the last leader's, without containing that? */
+static bool has_diverged(const struct decide_unclean_log *log,
+                         const struct decide_unclean_log *leader)
+{
+    if (leader->last_epoch < 0 || log->last_epoch <= leader->last_epoch) {
+        return false;
+    }
+    int32_t epoch = epoch_at(log, leader->end_offset - 1);
+    return log->end_offset < leader->end_offset || (epoch >= 0 && epoch != leader->last_epoch);
+}
+
+/* A power cut may have brought back what the last leader had truncated. A log shows that by a
+ * record which the leader wrote or which is committed. */
+static bool refutes(const struct decide_unclean_log *log, const struct decide_unclean_log *leader,
+                    int32_t led_epoch)
+{
+    return log->last_epoch == led_epoch || log->high_watermark >= leader->end_offset ||
+           epoch_at(log, log->high_watermark - 1) > leader->last_epoch;
+}
+
 /* The partition as asked of one of its replicas. */
 static struct decide_unclean_wanted of_replica(const struct decide_input *in,
                                                const struct decide_unclean_wanted *partition,
@@ -271,6 +302,19 @@ static int64_t least_end(const struct decide_input *in,
         }
     }
     return end;
+}
+
+static bool is_superseded(const struct decide_input *in,
+                          const struct decide_unclean_wanted *partition, int32_t last_leader,
+                          const struct decide_unclean_log *log)
+{
+    if (last_leader == METADATA_NO_LEADER) {
+        return false;
+    }
+    struct decide_unclean_wanted wanted = of_replica(in, partition, last_leader);
+    const struct asked *leader = find_asked(in->unclean, &wanted);
+    return leader != NULL && leader->answered && has_diverged(log, &leader->log) &&
+           !refutes(log, &leader->log, partition->leader_epoch - 1);
 }
 
 static bool waits_for_fenced(const struct decide_unclean *u,
@@ -304,6 +348,7 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
         if (asked != NULL && asked->answered) {
             /* One that a full disk had no space for ends at -1. */
             if (asked->log.end_offset >= least &&
+                !is_superseded(in, partition, among->last_leader, &asked->log) &&
                 (best.log == NULL || has_more(&asked->log, best.log))) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }

@@ -101,6 +101,20 @@ void controller_survivors_obey(struct survivors *s, const struct decision *decis
     }
 }
 
+static struct decide_unclean_log
+log_of(const struct wire_broker_heartbeat_request_replica_logs *told)
+{
+    struct decide_unclean_log log = {.last_epoch = told->last_epoch,
+                                     .end_offset = told->log_end_offset,
+                                     .high_watermark = told->high_watermark};
+    int32_t first = (int32_t)max_i64(told->epochs_count - DECIDE_UNCLEAN_EPOCHS_MAX, 0);
+    for (int32_t i = first; i < told->epochs_count; i++, log.epoch_count++) {
+        log.epochs[log.epoch_count].epoch = told->epochs[i].epoch;
+        log.epochs[log.epoch_count].start_offset = told->epochs[i].start_offset;
+    }
+    return log;
+}
+
 void controller_survivors_hear(struct survivors *s,
                                const struct wire_broker_heartbeat_request *request)
 {
@@ -109,6 +123,7 @@ void controller_survivors_hear(struct survivors *s,
                          request->replica_logs_count >= 0);
     for (int32_t i = 0; i < request->replica_logs_count; i++) {
         const struct wire_broker_heartbeat_request_replica_logs *log = &request->replica_logs[i];
+        struct decide_unclean_log told = log_of(log);
         some |= decide_unclean_told(
             &s->unclean,
             &(struct decide_unclean_wanted){.topic_id = log->topic_id,
@@ -116,8 +131,7 @@ void controller_survivors_hear(struct survivors *s,
                                             .leader_epoch = log->leader_epoch,
                                             .broker_id = request->broker_id,
                                             .broker_epoch = request->broker_epoch},
-            &(struct decide_unclean_log){log->last_epoch, log->log_end_offset,
-                                         log->high_watermark});
+            &told);
     }
     if (some) {
         controller_survivors_look(s);

@@ -17,6 +17,9 @@ request 0-2 flexible 0+
         LastEpoch int32 default -1          # of the last record; -1: there is none
         LogEndOffset int64
         HighWatermark int64
+        Epochs []struct 0+ tag 0 ignorable  # the newest that have records, the oldest first
+            Epoch int32
+            StartOffset int64
     # craft's own: log directories that take no records for lack of space.
     FullLogDirs []uuid 0+ tag 101 ignorable
     # craft's own, in the heartbeat after WantsUsage: the online log directories, and the local

@@ -67,7 +67,8 @@ static bool told_by(struct asking *a, int32_t id, int64_t broker_epoch,
 static bool told(struct asking *a, int32_t id, int32_t last_epoch, int64_t end, int64_t hw)
 {
     return told_by(a, id, metadata_broker(a->w.image, id)->epoch,
-                   (struct decide_unclean_log){last_epoch, end, hw});
+                   (struct decide_unclean_log){
+                       .last_epoch = last_epoch, .end_offset = end, .high_watermark = hw});
 }
 
 /* Looks at partitions without a leader again. */
@@ -209,10 +210,11 @@ START_TEST(old_answers_do_not_count)
     world_broker(&a.w, 2, NULL); /* another process, which may have lost the end of its log */
     ck_assert_uint_eq(ask(&a), 1);
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
-    ck_assert(!told_by(&a, 2, before, (struct decide_unclean_log){0, 100, 5}));
+    ck_assert(!told_by(&a, 2, before, (struct decide_unclean_log){.end_offset = 100}));
     struct decide_unclean_wanted other = {a.t,  0, 0, 2, metadata_broker(a.w.image, 2)->epoch,
                                           false};
-    ck_assert(!decide_unclean_told(&a.unclean, &other, &(struct decide_unclean_log){0, 100, 5}));
+    ck_assert(
+        !decide_unclean_told(&a.unclean, &other, &(struct decide_unclean_log){.end_offset = 100}));
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
     ck_assert(told(&a, 2, 0, 3, 3));
     ck_assert_str_eq(elect_again(&a), "2/2/3 isr=2 recovering");
@@ -444,6 +446,38 @@ START_TEST(after_a_power_cut_the_longest_log_leads)
 }
 END_TEST
 
+/* Broker 3 led last, in epoch 2; its log has 100 records of epoch 0. */
+START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
+{
+    static const struct {
+        struct decide_unclean_log of_2;
+        int32_t leader;
+    } cases[] = {
+        {{1, 98, 90, {{0, 0}, {1, 96}}, 2}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 99}}, 2}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 100}}, 2}, 2}, /* it contains the leader's */
+        {{1, 98, 96, {{0, 0}, {1, 96}}, 2}, 3},
+        {{1, 98, 97, {{0, 0}, {1, 96}}, 2}, 2}, /* a record of epoch 1 is committed */
+        {{2, 98, 90, {{0, 0}, {2, 96}}, 2}, 2}, /* broker 3 has lost what it wrote */
+        {{1, 98, 90, {{0, 0}}, 0}, 3},          /* an older release reports no epochs */
+        {{1, 200, 90, {{0, 0}}, 0}, 2},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct asking a;
+        cut_power(&a);
+        for (int32_t id = 1; id <= 2; id++) {
+            restart_crashed(&a, id);
+            unfence(&a, id);
+        }
+        ck_assert(told(&a, 1, 0, 95, 90));
+        ck_assert(told_by(&a, 2, metadata_broker(a.w.image, 2)->epoch, cases[i].of_2));
+        ck_assert(told(&a, 3, 0, 100, 90));
+        ck_assert_msg(leader_now(&a) == cases[i].leader, "case %zu", i);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 START_TEST(a_recovery_waits_a_limited_time_for_fenced_replicas)
 {
     struct asking a;
@@ -531,6 +565,7 @@ END_TEST
 UNIT_MAIN("unclean", a_reassignment_does_not_end_a_recovery,
           a_recovery_waits_for_a_replica_in_controlled_shutdown,
           a_replica_without_a_log_does_not_win, after_a_power_cut_the_longest_log_leads,
+          a_log_that_has_diverged_from_the_last_leaders_does_not_win,
           a_recovery_waits_a_limited_time_for_fenced_replicas,
           a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
           a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,

@@ -127,6 +127,7 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
 struct log_end {
     int32_t epoch;
     int64_t offset;
+    const struct store_log *log;
 };
 
 /* Is the broker live, as the controller knows it, and has it a log that can be read? */
@@ -142,7 +143,7 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
         view.log == NULL || store_log_is_offline(view.log)) {
         return false;
     }
-    *out = (struct log_end){store_log_latest_epoch(view.log), view.state->log_end_offset};
+    *out = (struct log_end){store_log_latest_epoch(view.log), view.state->log_end_offset, view.log};
     return true;
 }
 
@@ -178,6 +179,20 @@ static bool is_unclean(const struct sim_checks *checks, const struct check_parti
            d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d);
 }
 
+/* G-LONGEST: has the log a newer epoch than the last leader's, without containing that? */
+static bool has_diverged(const struct sim_checks *checks, const struct metadata_partition_diff *d,
+                         struct log_end end)
+{
+    struct log_end last;
+    struct metadata_ids known = metadata_last_known_elr(d->before);
+    if (known.count != 1 || !find_end(checks, known.items[0], d, &last) || last.epoch < 0 ||
+        end.epoch <= last.epoch) {
+        return false;
+    }
+    int32_t epoch = store_log_epoch_at(end.log, last.offset - 1);
+    return end.offset < last.offset || (epoch >= 0 && epoch != last.epoch);
+}
+
 static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
 {
     struct log_end leader;
@@ -194,7 +209,8 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
         }
     }
     for (size_t i = 0; i < replicas.count; i++) {
-        if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least)) {
+        if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least) &&
+            !has_diverged(checks, d, other)) {
             sim_fail(checks->world, "UncleanLeaderHasMost",
                      "%.*s-%d: broker %d (epoch %d, offset %" PRId64
                      ") leads, broker %d has more (epoch %d, offset %" PRId64 ")",
