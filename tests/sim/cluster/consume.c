@@ -48,8 +48,10 @@ static void start(struct sim_worker *w)
 /* X-LOST-COORDINATOR: nobody reads past a hanging transaction. */
 static int64_t readable_end(const struct sim_worker *w, const struct sim_reader_partition *p)
 {
-    const struct check_partition *known = sim_ledger_partition(w->client->world->ledger, p->log);
-    return min_i64(p->high_watermark, sim_check_hangs_from(known));
+    const struct sim_ledger *ledger = w->client->world->ledger;
+    int64_t hangs_from = sim_check_hangs_from(sim_ledger_partition(ledger, p->log));
+    return hangs_from < p->high_watermark ? sim_ledger_acked_end(ledger, p->log, hangs_from)
+                                          : p->high_watermark;
 }
 
 /* Everything that there is was read. */

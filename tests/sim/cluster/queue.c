@@ -119,23 +119,13 @@ static bool hangs(const struct sim_load *load, int32_t key)
     return readable_end(load, key) != INT64_MAX;
 }
 
-/* Behind the last acknowledged record below a hanging transaction. The group's start offset need
- * not reach the transaction itself, as compaction may have left a gap before it. */
+/* How far the group's start offset must get before a hanging transaction. */
 static int64_t drain_end(const struct sim_load *load, int32_t key)
 {
-    if (!hangs(load, key)) {
-        return INT64_MAX;
-    }
-    const struct sim_ledger *ledger = world_of(load)->ledger;
     int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-    int64_t end = min_i64(readable_end(load, key), sim_ledger_end(ledger, log));
-    for (; end > 0; end--) {
-        enum sim_fate fate;
-        if (sim_ledger_value_at(ledger, log, end - 1, &fate) >= 0 && fate == SIM_FATE_ACKED) {
-            break;
-        }
-    }
-    return end;
+    return hangs(load, key)
+               ? sim_ledger_acked_end(world_of(load)->ledger, log, readable_end(load, key))
+               : INT64_MAX;
 }
 
 /* Bit k: it holds for partition k. */

@@ -244,6 +244,18 @@ int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t of
     return value;
 }
 
+int64_t sim_ledger_acked_end(const struct sim_ledger *ledger, int log, int64_t below)
+{
+    int64_t end = min_i64(below, sim_ledger_end(ledger, log));
+    for (; end > 0; end--) {
+        enum sim_fate fate;
+        if (sim_ledger_value_at(ledger, log, end - 1, &fate) >= 0 && fate == SIM_FATE_ACKED) {
+            break;
+        }
+    }
+    return end;
+}
+
 void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_record *record)
 {
     struct sim_record found;
