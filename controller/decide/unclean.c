@@ -257,19 +257,19 @@ static int32_t epoch_at(const struct decide_unclean_log *log, int64_t offset)
     return -1;
 }
 
-/* Has the log a newer epoch than the last leader's, without containing that? */
+/* Has the log a newer epoch than the last leader's, without showing that it contains that? */
 static bool has_diverged(const struct decide_unclean_log *log,
                          const struct decide_unclean_log *leader)
 {
     if (leader->last_epoch < 0 || log->last_epoch <= leader->last_epoch) {
         return false;
     }
-    int32_t epoch = epoch_at(log, leader->end_offset - 1);
-    return log->end_offset < leader->end_offset || (epoch >= 0 && epoch != leader->last_epoch);
+    return log->end_offset < leader->end_offset ||
+           (log->epoch_count > 0 && epoch_at(log, leader->end_offset - 1) != leader->last_epoch);
 }
 
-/* A power cut may have brought back what the last leader had truncated. A log shows that by a
- * record which the leader wrote or which is committed. */
+/* Has the log a record that the last leader has lost: one that it wrote in its final epoch, or a
+ * committed one? */
 static bool refutes(const struct decide_unclean_log *log, const struct decide_unclean_log *leader,
                     int32_t led_epoch)
 {

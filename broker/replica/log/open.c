@@ -148,11 +148,12 @@ static enum err check_clean_end(struct opening *o, int64_t end)
     if (end >= o->clean_end) {
         return ERR_NONE;
     }
-    return store_fail(&o->why, ERR_CORRUPT,
-                      "the log ends at offset %" PRId64
-                      ", but at the clean stop it ended at %" PRId64
-                      ". Start the broker again: it then defers to the other replicas",
-                      end, o->clean_end);
+    return store_fail(
+        &o->why, ERR_CORRUPT,
+        "the log ends at offset %" PRId64 ", but at the clean stop it ended at %" PRId64
+        ". Copy the directory from an intact replica, or start the broker again: "
+        "it may then lead with this log, unless another replica is eligible (KIP-966)",
+        end, o->clean_end);
 }
 
 static enum err open_log(struct opening *o)

@@ -459,7 +459,9 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         {{1, 98, 96, {{0, 0}, {1, 96}}, 2}, 3},
         {{1, 98, 97, {{0, 0}, {1, 96}}, 2}, 2}, /* a record of epoch 1 is committed */
         {{2, 98, 90, {{0, 0}, {2, 96}}, 2}, 2}, /* broker 3 has lost what it wrote */
-        {{1, 98, 90, {{0, 0}}, 0}, 3},          /* an older release reports no epochs */
+        {{1, 200, 90, {{1, 150}}, 1}, 3},       /* its epochs do not reach back so far */
+        {{1, 200, 150, {{1, 150}}, 1}, 2},
+        {{1, 98, 90, {{0, 0}}, 0}, 3}, /* an older release reports no epochs */
         {{1, 200, 90, {{0, 0}}, 0}, 2},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -189,8 +189,7 @@ static bool has_diverged(const struct sim_checks *checks, const struct metadata_
         end.epoch <= last.epoch) {
         return false;
     }
-    int32_t epoch = store_log_epoch_at(end.log, last.offset - 1);
-    return end.offset < last.offset || (epoch >= 0 && epoch != last.epoch);
+    return end.offset < last.offset || store_log_epoch_at(end.log, last.offset - 1) != last.epoch;
 }
 
 static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
