@@ -71,7 +71,9 @@ def uncopied(driver: Driver, broker: Node) -> list[str]:
     """The partitions that have records which the store lacks."""
     names = partitions(driver, broker)
     copied, ends = offsets(driver, "latest-tiered"), offsets(driver, "latest")
-    return [name for name in names if ends.get(name) != copied.get(name, -1) + 1]
+    starts = offsets(driver, "earliest")  # X-DELETED
+    return [name for name in names
+            if ends.get(name) != max(copied.get(name, -1) + 1, starts.get(name, 0))]
 
 
 def wait_until_copied(driver: Driver) -> list[str]:

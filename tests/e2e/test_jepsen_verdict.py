@@ -26,7 +26,7 @@ import verdict as judge  # noqa: E402
 from drivers import driver as drivers  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
 from epochs import Epochs  # noqa: E402
-from nemesis import FAMILIES, disk, membership, partition, preload, rot  # noqa: E402
+from nemesis import FAMILIES, disk, membership, partition, preload, rot, store  # noqa: E402
 from nemesis.fault import Family, Fault, Scene  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
 from workloads import WORKLOADS, partition_of_group  # noqa: E402
@@ -603,6 +603,15 @@ def a_bucket_has_exactly_what_its_manifests_list() -> None:
     assert flaw() == f"nothing refers to {orphan}"
     put(6, ".manifest", (2,), 4, 5)
     assert "2 manifests" in flaw()
+
+
+@case
+def a_partition_that_retention_has_emptied_has_nothing_to_copy() -> None:
+    known = {"latest": {"t0:0": 9, "t0:1": 9, "t0:2": 9}, "latest-tiered": {"t0:0": 8},
+             "earliest": {"t0:0": 0, "t0:1": 9, "t0:2": 8}}
+    with patch.object(store, "partitions", lambda *_: ["t0:0", "t0:1", "t0:2", "t0:3"]), \
+            patch.object(store, "offsets", lambda _, name: known[name]):
+        assert store.uncopied(cast(Driver, None), cast(Node, None)) == ["t0:2", "t0:3"]
 
 
 if __name__ == "__main__":
