@@ -151,6 +151,12 @@ struct replica {
         bool moved;       /* a move has begun while the metadata named its source or target */
     } assign;
 
+    /* The lowest offset that the log was truncated to, until that is known to be durable. */
+    struct {
+        bool unsynced;
+        int64_t offset;
+    } truncation;
+
     /* As last written to the directory's checkpoint files, or read from them. */
     struct {
         int64_t recovery_point;

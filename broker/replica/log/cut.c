@@ -32,8 +32,6 @@ static enum err cut_log(struct cut *cut)
         return cut->syncs ? store_fs_sync_dir(job->broker->fs, store_log_dir(job->log)) : ERR_NONE;
     }
     TRY(store_log_truncate_to(job->log, cut->offset));
-    /* After a power cut the log must be a prefix of what the follower has reported since. */
-    TRY(store_log_sync_truncation(job->log));
     TRY(store_log_prepare_writes(job->log));
     if (!cut->read && producers_cut(&job->producers, store_log_end_offset(job->log))) {
         return ERR_NONE;
@@ -66,6 +64,11 @@ static void done(struct replica_job *job)
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
     replica_note_local_start(r, store_log_start_offset(job->log));
+    if (!container_of(job, struct cut, job)->anew) {
+        int64_t end = store_log_end_offset(job->log);
+        r->truncation.offset = r->truncation.unsynced ? min_i64(r->truncation.offset, end) : end;
+        r->truncation.unsynced = true;
+    }
     replica_compact_cut(r, job->log);
     replica_tell(r, BROKER_NEWS_TRUNCATED);
     replica_job_finish(job);
