@@ -151,17 +151,21 @@ static enum err find_end(struct store_log *log)
     uint32_t from = 0;
     struct walk walk;
     struct store_batch batch;
+    struct store_batch last = {0}; /* the one that gives the end */
     bool got = false;
     TRY(segment_position_floor(log, seg, INT64_MAX, &from));
     TRY(walk_begin(&walk, seg->file, from, seg->size));
     enum err e;
     while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
-        /* If offsets and records differ in number, the batch is compacted or its header damaged. */
-        bool is_dense = batch.last_offset - batch.base_offset + 1 == batch.record_count;
-        if (!is_dense && (e = batch_verify(&batch, false)) != ERR_NONE) {
-            break;
+        if (batch.last_offset >= log->end) {
+            log->end = batch.last_offset + 1;
+            last = batch;
         }
-        log->end = max_i64(log->end, batch.last_offset + 1);
+    }
+    /* If offsets and records differ in number, the batch is compacted or its header damaged. */
+    bool is_dense = last.last_offset - last.base_offset + 1 == last.record_count;
+    if (e == ERR_NONE && last.size > 0 && !is_dense) {
+        e = batch_verify(&last, false);
     }
     walk_end(&walk);
     return e;
