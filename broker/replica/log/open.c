@@ -209,12 +209,19 @@ static void forgotten(struct replicas_checkpoint_wait *wait)
     replica_job_again(job);
 }
 
+/* What the directory's checkpoints said of a log of that name, or NULL. It may be gone. */
+static struct replicas_checkpoint *checkpoint_named(const struct replica *r,
+                                                    const struct broker_dir *dir)
+{
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    return replicas_checkpoint_find(dir, name.text);
+}
+
 /* What the directory's checkpoints said of the partition's log that is there, or NULL. */
 static struct replicas_checkpoint *checkpoint_in(const struct replica *r,
                                                  const struct broker_dir *dir)
 {
-    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
+    struct replicas_checkpoint *c = checkpoint_named(r, dir);
     return c == NULL || c->used ? NULL : c;
 }
 
@@ -315,8 +322,7 @@ static int64_t clean_end(const struct replica *r, const struct broker_dir *dir)
         metadata_replicas(replica_in_image(r)).count == 1) {
         return 0;
     }
-    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    const struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
+    const struct replicas_checkpoint *c = checkpoint_named(r, dir);
     return c == NULL ? 0 : c->recovery_point;
 }
 
