@@ -208,7 +208,6 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     struct decide_unclean_wanted partition =
         in_epoch(change, unled ? change->partition->leader_epoch : -1);
     found.among.last_leader = last;
-    found.among.otherwise = last == METADATA_NO_LEADER ? found.among.alive.items[0] : last;
     struct decide_unclean_choice choice = decide_unclean_choose(in, &partition, &found.among);
     found.leader = choice.leader;
     found.log = choice.log;

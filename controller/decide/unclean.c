@@ -277,6 +277,13 @@ static bool refutes(const struct decide_unclean_log *log, const struct decide_un
            epoch_at(log, log->high_watermark - 1) > leader->last_epoch;
 }
 
+/* `leader` is the last leader's log, or NULL if that has not answered. */
+static bool is_superseded(const struct decide_unclean_log *log,
+                          const struct decide_unclean_log *leader, int32_t led_epoch)
+{
+    return leader != NULL && has_diverged(log, leader) && !refutes(log, leader, led_epoch);
+}
+
 /* The partition as asked of one of its replicas. */
 static struct decide_unclean_wanted of_replica(const struct decide_input *in,
                                                const struct decide_unclean_wanted *partition,
@@ -288,6 +295,16 @@ static struct decide_unclean_wanted of_replica(const struct decide_input *in,
     return wanted;
 }
 
+/* NULL: that replica has not answered. */
+static const struct decide_unclean_log *answer_of(const struct decide_input *in,
+                                                  const struct decide_unclean_wanted *partition,
+                                                  int32_t broker_id)
+{
+    struct decide_unclean_wanted wanted = of_replica(in, partition, broker_id);
+    const struct asked *asked = find_asked(in->unclean, &wanted);
+    return asked != NULL && asked->answered ? &asked->log : NULL;
+}
+
 /* A log that retention has emptied has no leader epoch, but everything below its end was committed:
  * a replica that ends earlier is behind it, whatever its epoch. */
 static int64_t least_end(const struct decide_input *in,
@@ -295,26 +312,12 @@ static int64_t least_end(const struct decide_input *in,
 {
     int64_t end = 0;
     for (size_t i = 0; i < alive.count; i++) {
-        struct decide_unclean_wanted wanted = of_replica(in, partition, alive.items[i]);
-        const struct asked *asked = find_asked(in->unclean, &wanted);
-        if (asked != NULL && asked->answered && asked->log.last_epoch < 0) {
-            end = max_i64(end, asked->log.end_offset);
+        const struct decide_unclean_log *log = answer_of(in, partition, alive.items[i]);
+        if (log != NULL && log->last_epoch < 0) {
+            end = max_i64(end, log->end_offset);
         }
     }
     return end;
-}
-
-static bool is_superseded(const struct decide_input *in,
-                          const struct decide_unclean_wanted *partition, int32_t last_leader,
-                          const struct decide_unclean_log *log)
-{
-    if (last_leader == METADATA_NO_LEADER) {
-        return false;
-    }
-    struct decide_unclean_wanted wanted = of_replica(in, partition, last_leader);
-    const struct asked *leader = find_asked(in->unclean, &wanted);
-    return leader != NULL && leader->answered && has_diverged(log, &leader->log) &&
-           !refutes(log, &leader->log, partition->leader_epoch - 1);
 }
 
 static bool waits_for_fenced(const struct decide_unclean *u,
@@ -330,25 +333,28 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
                                                    const struct decide_unclean_candidates *among)
 {
     const struct decide_unclean_choice not_yet = {METADATA_NO_LEADER, NULL};
-    struct decide_unclean_choice best = {among->otherwise, NULL};
+    int32_t last = among->last_leader;
+    bool has_last = last != METADATA_NO_LEADER;
+    struct decide_unclean_choice best = {has_last ? last : among->alive.items[0], NULL};
     if (in->unclean == NULL) {
         return best;
     }
-    int64_t otherwise_epoch = metadata_broker(in->image, among->otherwise)->epoch;
-    if (among->recovery && !may_answer(in->unclean, among->otherwise, otherwise_epoch)) {
+    if (among->recovery &&
+        !may_answer(in->unclean, last, metadata_broker(in->image, last)->epoch)) {
         return best;
     }
     if (among->fenced.count > 0 && waits_for_fenced(in->unclean, partition)) {
         return not_yet;
     }
     int64_t least = least_end(in, partition, among->alive);
+    const struct decide_unclean_log *last_log = has_last ? answer_of(in, partition, last) : NULL;
     for (size_t i = 0; i < among->alive.count; i++) {
         struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         const struct asked *asked = find_asked(in->unclean, &wanted);
         if (asked != NULL && asked->answered) {
             /* One that a full disk had no space for ends at -1. */
             if (asked->log.end_offset >= least &&
-                !is_superseded(in, partition, among->last_leader, &asked->log) &&
+                !is_superseded(&asked->log, last_log, partition->leader_epoch - 1) &&
                 (best.log == NULL || has_more(&asked->log, best.log))) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }

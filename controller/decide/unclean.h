@@ -14,8 +14,8 @@
  *   the first in the order of the replicas. What a former leader has counts like everybody's.
  *   A log that ends before one without an epoch, which retention has emptied, does not count.
  * - A leader commits records of older epochs without writing one of its own. So the newest record
- *   may be a deposed leader's, in a log that lacks committed ones (figure 8 of the Raft paper). A
- * log that has diverged from the last leader's counts only if it shows that one to be incomplete.
+ *   may be a deposed leader's, in a log that lacks committed ones (figure 8 of the Raft paper).
+ *   A log that has diverged from the last leader's counts only if it shows that to be incomplete.
  * - Every live replica is waited for, each for `wait_ms` from when it was first asked. One that
  * dies is not live any more; one that comes back meanwhile is asked, too. The last that is missing
  *   holds the election up, whatever the others said.
@@ -129,8 +129,7 @@ struct decide_unclean_choice {
 struct decide_unclean_candidates {
     struct metadata_ids alive;  /* the replicas that could lead, in their order */
     struct metadata_ids fenced; /* in a recovery: those that could once they are unfenced */
-    int32_t otherwise;          /* leads if nobody answers; in a recovery the last leader */
-    int32_t last_leader;        /* METADATA_NO_LEADER: not known, or not alive */
+    int32_t last_leader; /* METADATA_NO_LEADER: not known, or not alive; a recovery has one */
     bool recovery;
 };
 
