@@ -66,7 +66,7 @@ struct model_period {
 };
 
 struct model_position {
-    int64_t offset;      /* that a process polled last from a log */
+    int64_t offset;      /* a process continues behind it in a log */
     int64_t assigned_ns; /* MODEL_NEVER: it has polled a record since the last rebalance */
     uint32_t line;       /* of `offset`; MODEL_NONE: it is not from a poll */
 };

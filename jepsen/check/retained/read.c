@@ -193,15 +193,16 @@ static void take_polled(struct model *model, const struct op *op, const struct p
         log->resumes[log->resume_count++] = (struct model_resume){
             position->offset, part->offset, min_i64(position->assigned_ns, process->invoked_ns),
             op->time, line};
-    } else if (op->type == OP_OK && part->offset <= previous) {
+    } else if (part->offset <= previous) {
         model_report(model, log, record, went_back, line);
     } else if (previous != ANYWHERE && part->offset > previous + 1) {
         log->gaps = array_room(log->gaps, log->gap_count, sizeof *log->gaps);
         log->gaps[log->gap_count++] = (struct model_gap){previous, part->offset, op->time, line};
     }
-    /* After an operation that did not succeed, a consumer goes back to where it was. */
-    if (moved || op->type == OP_OK) {
-        position->offset = part->offset;
+    /* After an operation that did not succeed, a consumer seeks to the first record of it. */
+    bool seeks = !moved && op->type != OP_OK;
+    if (is_first || !seeks) {
+        position->offset = seeks ? part->offset - 1 : part->offset;
         position->assigned_ns = moved ? position->assigned_ns : MODEL_NEVER;
         position->line = line;
     }

@@ -137,6 +137,28 @@ START_TEST(a_failed_operation_skips_nothing)
 }
 END_TEST
 
+/* G-READ. A consumer repeats the records of a failed operation, and no others. */
+START_TEST(a_failed_operation_repeats_nothing)
+{
+    static const struct history histories[] = {
+        {THREE POLL(4, "[0 11]") FAILS("[1 21]") FAILS("[1 21]") LAST(5, ALL), NULL},
+        {THREE POLL(4, "[0 11]") FAILS("[0 11]") LAST(5, ALL), "nonmonotonic-poll"},
+        {THREE POLL(4, "[0 11]") POLL_WITH("info", 4, "[0 11]", "") LAST(5, ALL),
+         "nonmonotonic-poll"},
+        {THREE FAILS("[0 11] [1 21] [1 21]") LAST(5, ALL), "nonmonotonic-poll"},
+        /* Its first record fixes a position that was unknown. */
+        {THREE FAILS("[1 21] [2 31]") POLL(4, "[1 21]") LAST(5, ALL), NULL},
+        {THREE FAILS("[1 21] [2 31]") POLL(4, "[0 11]") LAST(5, ALL), "nonmonotonic-poll"},
+        {THREE FAILS("[1 21]") POLL(4, "[2 31]") LAST(5, ALL), "poll-skip"},
+        /* X-REBALANCE */
+        {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[0 11]", MOVED(0)) LAST(5, ALL), NULL},
+        {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[0 11]", MOVED(1)) LAST(5, ALL),
+         "nonmonotonic-poll"},
+    };
+    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
 START_TEST(an_assigned_consumer_begins_at_its_start_offset)
 {
 #define ASSIGN(keys, starts) OP(1, "ok", "assign", 4, "[" keys "] :start-offsets {" starts "}")
@@ -155,6 +177,8 @@ START_TEST(an_assigned_consumer_begins_at_its_start_offset)
         /* X-STALE-METADATA leads to the beginning of the log, and nowhere else. */
         {THREE ASSIGN("0", "0 2") POLL(4, "[0 11]") LAST(5, ALL), NULL},
         {THREE ASSIGN("0", "0 2") FAILS("[0 11]") POLL(4, "[0 11]") LAST(5, ALL), NULL},
+        {THREE ASSIGN("0", "0 2") FAILS("[2 31]") POLL(4, "[0 11]") LAST(5, ALL),
+         "nonmonotonic-poll"},
         {THREE ASSIGN("0", "0 2") POLL(4, "[1 21]") LAST(5, ALL), "poll-skip"},
     };
     expect((struct check_options){0}, histories, ARRAY_LEN(histories));
@@ -194,6 +218,13 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
          "wrong-resume"},
         {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[2 31]"), NULL},
         {ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") RESUMES("[1 21]"), NULL},
+    /* One rebalance allows one jump, though the operation that shows it fails. */
+#define MAY_BE_AT_1_OR_2 ONE POLL_OF(1, "info", 6, 6, "[1 21]", "") JOINS(3, 30)
+#define ABORTS(records) POLL_OF(3, "fail", 31, 31, records, "")
+        {MAY_BE_AT_1_OR_2 ABORTS("[1 21]") COMMITS(3, 32, "[1 21]") LAST(40, ALL), NULL},
+        {MAY_BE_AT_1_OR_2 ABORTS("[1 21]") COMMITS(3, 32, "[2 31]") LAST(40, ALL), "poll-skip"},
+        {MAY_BE_AT_1_OR_2 ABORTS("[2 31]") COMMITS(3, 32, "[1 21]") LAST(40, ALL),
+         "nonmonotonic-poll"},
         /* X-LATE-COMMIT ends with the generation. */
         {UNANSWERED COMMITS(1, 6, "[1 21]") RESUMES("[1 21]"), NULL},
         {UNANSWERED JOINS(2, 6) COMMITS(2, 7, "[1 21]") RESUMES("[1 21]"), "wrong-resume"},
@@ -344,4 +375,4 @@ UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time, a_failed_operation_skips_nothing,
-          an_assigned_consumer_begins_at_its_start_offset)
+          a_failed_operation_repeats_nothing, an_assigned_consumer_begins_at_its_start_offset)
