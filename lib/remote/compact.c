@@ -67,6 +67,7 @@ struct remote_compaction *remote_compaction_new(const struct remote_compaction_o
         qsort(o->take_producers, o->producers_count, sizeof *o->take_producers, by_id);
     }
     c->filter = (struct clean_filter){.map = &c->map,
+                                      .dirty_from = o->range.from,
                                       .map_end = o->range.from,
                                       .txns = &c->txns,
                                       .producers = o->take_producers,

@@ -47,6 +47,7 @@ static enum err begin(struct store_cleaning *c)
                                                .load_max = o->map_load,
                                                .secret = o->secret});
     c->filter = (struct clean_filter){.map = &c->map,
+                                      .dirty_from = o->range.from,
                                       .txns = &c->txns,
                                       .producers = o->take_producers,
                                       .producers_count = o->producers_count,

@@ -241,13 +241,17 @@ enum err clean_filter_batch(const struct clean_filter *filter, const struct wire
                             struct arena *arena, struct buf *out, struct clean_kept *kept)
 {
     struct wire_records records;
-    struct verdict v = {.horizon_ms = has_horizon(batch) ? batch->base_timestamp : -1};
-    int64_t horizon_ms = v.horizon_ms;
+    int64_t horizon_ms = has_horizon(batch) ? batch->base_timestamp : -1;
+    struct verdict v = {.horizon_ms = horizon_ms};
     *kept = (struct clean_kept){SLICE_NULL, NULL};
     arena_reset(arena);
     TRY(wire_records_open(&records, batch, UNFOLDED_BYTES_MAX, arena));
     if ((size_t)batch->record_count > reader_left(&records.r) / WIRE_RECORD_MIN) {
         return ERR_INVALID_RECORD;
+    }
+    if (wire_batch_last_offset(batch) >= filter->dirty_from) {
+        records.batch.attributes &= (int16_t)~WIRE_BATCH_DELETE_HORIZON;
+        v.horizon_ms = -1;
     }
     v.keeps = arena_array(arena, (size_t)batch->record_count + 1, 1);
     TRY(judge(filter, records, &v, kept));

@@ -4,7 +4,9 @@
  * none left. A deleted key's marker (a record without value) and a transaction's marker stay for
  * delete.retention.ms after the first round that finds nothing older that they are needed for: the
  * time when they may go, the *horizon*, is written into their batch then, once (KIP-534). So who
- * reads the log from its start within that time misses no deletion. Pure. */
+ * reads the log from its start within that time misses no deletion. A horizon in the dirty part was
+ * copied from another replica and says nothing about this one's older records: it is set anew.
+ * Pure. */
 #ifndef STORE_CLEAN_FILTER_H
 #define STORE_CLEAN_FILTER_H
 
@@ -21,7 +23,8 @@ struct clean_producer {
 
 struct clean_filter {
     struct clean_map *map;
-    int64_t map_end; /* the map knows everything that is compacted below */
+    int64_t dirty_from; /* earlier rounds have compacted everything below */
+    int64_t map_end;    /* the map knows everything that is compacted below */
     struct clean_txns *txns;
     const struct clean_producer *producers; /* by id */
     size_t producers_count;

@@ -47,7 +47,7 @@ struct world {
 
 /* ---- writing the log ---- */
 
-static void put_batch(struct world *w, struct buf *out, int64_t producer)
+static void put_batch(struct world *w, struct buf *out, int64_t producer, bool may_delete)
 {
     struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
     struct wire_builder builder;
@@ -65,7 +65,7 @@ static void put_batch(struct world *w, struct buf *out, int64_t producer)
     for (uint64_t n = 1 + prng_below(&w->random, 5); n > 0; n--) {
         struct written *record = &w->log[w->log_end];
         *record = (struct written){.key = (int)prng_below(&w->random, KEYS),
-                                   .deletes = prng_below(&w->random, 3) == 0};
+                                   .deletes = may_delete && prng_below(&w->random, 3) == 0};
         struct slice value = slice_of(&w->log_end, sizeof w->log_end);
         wire_builder_add(&builder,
                          &(struct wire_record){.timestamp = w->log_end,
@@ -137,13 +137,16 @@ static struct world *world_new(uint64_t seed)
             if (producer >= 0 && w->open_since[producer] >= 0 && prng_below(&w->random, 2) == 0) {
                 put_marker(w, &s->object, producer);
             } else {
-                put_batch(w, &s->object, max_i64(producer, -1));
+                put_batch(w, &s->object, max_i64(producer, -1), true);
             }
         }
         for (int64_t p = 0; w->log_end >= OFFSETS_MAX / 2 && p < PRODUCERS; p++) {
             if (w->open_since[p] >= 0) {
                 put_marker(w, &s->object, p);
             }
+        }
+        if (w->log_end >= OFFSETS_MAX / 2) {
+            put_batch(w, &s->object, -1, false); /* stays dirty: see run_round() */
         }
         s->segment.end_offset = w->log_end;
     }
@@ -329,13 +332,13 @@ struct round {
     int64_t segment_bytes;
     int64_t period_ms;
     uint64_t outputs; /* then it is given up */
-    bool from_start;  /* though nothing is dirty */
 };
 
+/* A round needs a dirty record: the last one always counts as that. */
 static void run_round(struct world *w, struct round round)
 {
     struct remote_compaction_options options = {
-        .clean = {.range = {.from = round.from_start ? 0 : w->cleaned, .to = remote_end(w)},
+        .clean = {.range = {.from = min_i64(w->cleaned, remote_end(w) - 1), .to = remote_end(w)},
                   .now_ms = w->now_ms,
                   .delete_retention_ms = RETENTION_MS,
                   .map_load = round.map_load,
@@ -375,7 +378,7 @@ static void run_round(struct world *w, struct round round)
     remote_compaction_free(c);
 }
 
-static const struct round whole = {0.9, 1 << 20, -1, UINT64_MAX, true};
+static const struct round whole = {0.9, 1 << 20, -1, UINT64_MAX};
 
 static void run_history(uint64_t seed)
 {

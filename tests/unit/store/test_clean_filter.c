@@ -127,6 +127,7 @@ static int64_t clean(struct world *w, int64_t from, int64_t to)
     int64_t end = fill(w, &map, from, to);
     struct clean_txns txns = walk(w);
     struct clean_filter filter = {.map = &map,
+                                  .dirty_from = from,
                                   .map_end = end,
                                   .txns = &txns,
                                   .producers = w->producers,
@@ -501,6 +502,28 @@ START_TEST(a_deletion_counts_from_when_what_it_deletes_is_gone)
 }
 END_TEST
 
+/* A follower has two records, and copies the rest after the leader has compacted those away. A
+ * consumer that has just read them there must still find the tombstone and the marker. */
+START_TEST(a_copied_horizon_is_set_anew)
+{
+    struct world leader = {.now_ms = WRITTEN_MS, .high_watermark = 99};
+    put(&leader, (struct batch){2, 0, 0, 0, "a= b=2"});
+    put_marker(&leader, 4, WIRE_CONTROL_COMMIT);
+    clean(&leader, 0, 5);
+    expect(&leader, "2-3 2:a=null 3:b=2 until 6000\n4-4 4:marker until 6000\n");
+    struct world w = {.now_ms = WRITTEN_MS + RETENTION_MS, .high_watermark = 99};
+    put(&w, (struct batch){0, PRODUCER, WIRE_BATCH_TRANSACTIONAL, 0, "a=1 b=1"});
+    buf_put_slice(&w.log, buf_slice(&leader.log));
+    clean(&w, 0, 5);
+    expect(&w, "2-3 2:a=null 3:b=2 until 12000\n4-4 4:marker\n");
+    w.now_ms += RETENTION_MS;
+    clean(&w, 5, 5);
+    expect(&w, "2-3 3:b=2 until 12000\n4-4 4:marker until 18000\n");
+    finish(&leader);
+    finish(&w);
+}
+END_TEST
+
 /* Bytes from a disk are no reason to end. */
 START_TEST(records_that_are_none_are_an_error)
 {
@@ -543,4 +566,5 @@ UNIT_MAIN("clean_filter", the_example_of_apache_kafka, the_bytes_of_apache_kafka
           the_marker_with_a_producers_epoch_stays, the_end_of_what_is_replicated_stays,
           one_producer_aborts_and_commits, a_markers_key_is_no_key,
           a_round_ends_where_the_map_is_full, a_deletion_counts_from_when_what_it_deletes_is_gone,
-          records_that_are_none_are_an_error, the_longest_retention_keeps_tombstones_and_markers)
+          a_copied_horizon_is_set_anew, records_that_are_none_are_an_error,
+          the_longest_retention_keeps_tombstones_and_markers)
