@@ -169,7 +169,8 @@ class Trial:
         nemesis = Nemesis(scene, self.possible)
         plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
             Swizzled(options.seed) if options.profile == "swizzle" else \
-            Drawn(PROFILES[options.profile], self.families, options.seed)
+            Drawn(PROFILES[options.profile], self.families, options.seed,
+                  lambda: watcher.changes() < options.floors.given(nemesis.struck()).leader_changes)
         self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:

@@ -129,7 +129,7 @@ class Watcher:
     def changes(self) -> int:
         """How often something got another leader."""
         count = 0
-        for leaders in self.past.values():
+        for leaders in list(self.past.values()):  # the thread may add one
             nodes = [leader.node for leader in leaders if leader.node >= 0]
             count += sum(a != b for a, b in zip(nodes, nodes[1:]))
         return count

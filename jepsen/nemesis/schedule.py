@@ -2,12 +2,12 @@
 import json
 import time
 from collections import Counter
-from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Iterator
+from dataclasses import asdict, dataclass, replace
 from random import Random
 
 from drivers.driver import Death
-from nemesis import FAMILIES
+from nemesis import FAMILIES, MILD
 from nemesis.fault import Family, Fault, Scene
 from nemesis.partition import cut, members
 from network import both_ways
@@ -29,6 +29,8 @@ PATIENCE_S = 10  # for a fault that cannot be had as long as replicas are out of
 WELL_DEADLINE_S = 60  # then the next one comes nevertheless
 OPENING_AT_ONCE = 3  # faults, while each family is given its first turn
 RETRY_S = 0.5  # for a fault that is not possible now
+OVERDUE_S = 120  # for so long after the opening, faults that a verdict lacks displace all others
+OVERDUE_LASTS_S = 15  # longer than a broker's session
 
 
 PROFILES = {
@@ -98,8 +100,10 @@ class Nemesis:
 class Drawn:
     """Faults by a profile and a seed."""
 
-    def __init__(self, profile: Profile, families: list[Family], seed: int) -> None:
+    def __init__(self, profile: Profile, families: list[Family], seed: int,
+                 lacks_leader_changes: Callable[[], bool] = lambda: False) -> None:
         self.profile = profile
+        self.lacks_leader_changes = lacks_leader_changes
         self.families = families
         self.seed = seed
         self.rng = Random(seed)
@@ -114,6 +118,7 @@ class Drawn:
         self.decks: dict[str, list[str]] = {}  # by family: the kinds that are still to come
         self.opening = Random(seed).sample(families, len(families))  # those that have not struck
         self.opening_until_s = len(families) * (profile.lasts_s + PATIENCE_S)
+        self.overdue_s = 0.0  # nothing begins before
 
     def around(self, mean_s: float) -> float:
         return mean_s * self.rng.uniform(0.5, 1.5)
@@ -153,6 +158,23 @@ class Drawn:
                 self.opening.append(family)  # if it misses, the others come first
                 return
 
+    def overdue(self, nemesis: Nemesis, now_s: float) -> list[Family]:
+        """Those without which the verdict would be unknown: they have missed or never found the
+        cluster healthy, or their faults were too short to move a leader."""
+        if not self.opening_until_s <= now_s < self.opening_until_s + OVERDUE_S:
+            return []
+        struck = {fault.family for fault in nemesis.struck()}
+        lacks_changes = self.lacks_leader_changes()
+        return [family for family in self.families
+                if family.name not in struck or lacks_changes and family.name not in MILD]
+
+    def begin_overdue(self, nemesis: Nemesis, family: Family, now_s: float) -> None:
+        """It comes alone, so that the cluster gets healthy first."""
+        family = replace(family, lasts_min_s=max(family.lasts_min_s, OVERDUE_LASTS_S))
+        self.overdue_s = now_s + RETRY_S
+        if not nemesis.active:
+            self.overdue_s += self.begin(nemesis, family, self.next_kind(family), now_s)
+
     def draw_mix(self, now_s: float) -> None:
         """One mix in three is a single family: a broker loses data only while all else is well.
         Those that have been in the fewest mixes come first, and no quiet one follows another."""
@@ -170,6 +192,11 @@ class Drawn:
 
     def due(self, nemesis: Nemesis, now_s: float) -> None:
         """Begins what is due."""
+        if now_s < self.overdue_s:
+            return
+        if overdue := self.overdue(nemesis, now_s):
+            self.begin_overdue(nemesis, self.rng.choice(overdue), now_s)
+            return
         if self.profile.in_turn:
             self.take_turn(nemesis, now_s)
             return

@@ -56,7 +56,7 @@ def a_cluster_is_well_when_all_its_brokers_serve() -> None:
 def no_faults_are_a_test_too() -> None:
     """--nemesis "": the clients alone."""
     plan = Drawn(PROFILES["jepsen"], [], seed=1)
-    nemesis: Any = SimpleNamespace(heal=lambda: None, active=[])
+    nemesis: Any = SimpleNamespace(heal=lambda: None, active=[], struck=list)
     for now_s in range(0, 100, 10):
         plan.due(nemesis, now_s)
     assert plan.mix == []

@@ -368,6 +368,57 @@ def a_slow_fault_does_not_use_up_the_turn_of_the_next() -> None:
     assert [fault.family for fault in nemesis.past] == ["slow", "late"]
 
 
+def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene], bool]],
+                     changes_after_s: float = 0, time_s: int = 180) -> list[Fault]:
+    """draws: by family, whether it is possible now. A pause that long moves a leader."""
+    def family(name: str) -> Family:
+        return Family(name, {"any": lambda scene, rng: {} if draws[name](scene) else None},
+                      lambda *_: None, lambda *_: None)
+    shells = Shells()
+    nemesis = Nemesis(shells.scene, {name: family(name) for name in draws})
+    plan = Drawn(PROFILES[profile], list(nemesis.families.values()), seed,
+                 lambda: changes_after_s > 0 and not any(
+                     one.family == "pause" and one.to_s - one.from_s > changes_after_s
+                     for one in nemesis.past))
+    while shells.now_s < time_s:
+        shells.now_s += 0.25
+        nemesis.end_due(shells.now_s)
+        plan.due(nemesis, shells.now_s)
+        assert len({fault.family for fault in nemesis.active}) == len(nemesis.active)
+    return nemesis.past
+
+
+@case
+def short_faults_get_longer_until_a_leader_has_moved() -> None:
+    draws: dict[str, Callable[[Scene], bool]] = \
+        dict.fromkeys(("delay", "loss", "pause", "clock"), lambda scene: True)
+    for profile, seed, after_s in product(("storm", "brief"), range(5), (0, 9)):
+        faults = faults_of_a_test(profile, seed, draws, after_s)
+        long = [fault.family for fault in faults if fault.to_s - fault.from_s > 9]
+        assert long == ["pause"] * bool(after_s) and faults[-1].from_s > 150, (profile, seed)
+
+
+@case
+def a_family_is_drawn_again_until_it_has_struck_but_not_for_ever() -> None:
+    began_s = 0.0
+
+    def is_healthy(scene: Scene) -> bool:
+        """Not before 100 s, and only 20 s after the last fault."""
+        now_s = scene.history.now_s()
+        return now_s > max(100, began_s + 20) and not scene.active
+
+    def begins(scene: Scene) -> bool:
+        nonlocal began_s
+        began_s = scene.history.now_s()
+        return True
+    for profile, seed in product(("jepsen", "storm", "brief"), range(5)):
+        began_s = 0.0
+        faults = faults_of_a_test(profile, seed, {"a": begins, "b": begins, "c": is_healthy})
+        assert {fault.family for fault in faults} == set("abc"), (profile, seed)
+        faults = faults_of_a_test(profile, seed, {"a": begins, "never": lambda _: False}, 0, 400)
+        assert faults[-1].from_s > 200, (profile, seed)
+
+
 @case
 def a_ring_and_a_bridge_cut_within_each_role() -> None:
     for draw in partition.ring, partition.bridge:
