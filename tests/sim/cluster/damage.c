@@ -3,7 +3,7 @@
 
 #include "base/grow.h"
 #include "store/store.h"
-#include "tests/sim/cluster/world.h"
+#include "tests/sim/cluster/check/check.h"
 
 enum { PATH_BYTES = 300 };
 
@@ -17,6 +17,14 @@ void sim_note_loss(struct sim_machine *m)
 {
     m->tainted = m->kind == SIM_BROKER;
     m->losses++;
+}
+
+void sim_note_unsynced_loss(struct sim_machine *m, const char *dir)
+{
+    if (!m->world->flushed) {
+        sim_check_unsynced_loss(m->world->checks, m, dir);
+        sim_note_loss(m);
+    }
 }
 
 uint64_t sim_disk_faults(const struct sim_machine *m)
@@ -107,22 +115,32 @@ static size_t partition_name_len(const char *name)
     return len + strcspn(name + len, "./");
 }
 
-static bool holds_records_of(const void *partition, const char *path)
+struct log_name {
+    const char *dir;
+    char partition[PATH_BYTES];
+};
+
+static bool holds_records_of(const void *arg, const char *path)
 {
+    const struct log_name *name = arg;
     const char *log = strchr(path + 1, '/');
+    if (strncmp(path, name->dir, strlen(name->dir)) != 0) {
+        return false;
+    }
     if (log == NULL) {
         return true; /* a whole log directory */
     }
     const char *file = strchr(++log, '/');
-    return slice_eq_str(slice_of(log, partition_name_len(log)), partition) &&
+    return slice_eq_str(slice_of(log, partition_name_len(log)), name->partition) &&
            (file == NULL || strstr(file, ".log") != NULL);
 }
 
-bool sim_is_log_unsynced(const struct sim_machine *m, struct slice topic, int32_t index)
+bool sim_is_log_unsynced(const struct sim_machine *m, const char *dir, struct slice topic,
+                         int32_t index)
 {
-    char name[PATH_BYTES];
-    snprintf(name, sizeof name, "%.*s-%d", SLICE_ARG(topic), index);
-    return sim_disk_any_unsynced(m->disk, holds_records_of, name);
+    struct log_name name = {.dir = dir};
+    snprintf(name.partition, sizeof name.partition, "%.*s-%d", SLICE_ARG(topic), index);
+    return sim_disk_any_unsynced(m->disk, holds_records_of, &name);
 }
 
 /* Is it a file of a log that is in the metadata log's directory now? A move takes the damage of a
@@ -196,7 +214,11 @@ void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *c
 {
     /* A lack of space or of descriptors is no failure of a log directory, except in a sync. */
     bool fails_dir = call->error == ERR_IO || (call->op & (SIM_OP_SYNC | SIM_OP_SYNC_DIR)) != 0;
-    m->losses += (call->op & SIM_OP_SYNC) != 0 ? 1 : 0;
+    if ((call->op & SIM_OP_SYNC) != 0) {
+        char dir[PATH_BYTES];
+        snprintf(dir, sizeof dir, "/%.*s/", (int)strcspn(call->path + 1, "/"), call->path + 1);
+        sim_note_unsynced_loss(m, dir);
+    }
     if (is_in_metadata_dir(call->path)) {
         m->metadata_dir_failed |= fails_dir || strstr(call->path, "/__cluster_metadata-") != NULL;
     } else if (fails_dir) {

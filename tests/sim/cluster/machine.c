@@ -383,10 +383,7 @@ void sim_machine_start(struct sim_machine *m)
 
 void sim_machine_cut_power(struct sim_machine *m)
 {
-    if (!m->world->flushed) {
-        sim_check_power_cut(m->world->checks, m);
-        sim_note_loss(m);
-    }
+    sim_note_unsynced_loss(m, "/");
     sim_disk_crash(m->disk, SIM_DISK_POWER);
 }
 

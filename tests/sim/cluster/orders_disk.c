@@ -59,8 +59,6 @@ static void fail(struct sim_world *world, struct sim_machine *m, const struct si
         sim_net_trace(world->net, "%s keeps its syncs: another one has lost something", m->name);
         return;
     }
-    /* This keeps faults from other brokers. Its replicas are lossy only once a sync has failed. */
-    m->tainted = m->tainted || (loses && !world->flushed);
     (void)sim_disk_fail(m->disk, &rule);
 }
 

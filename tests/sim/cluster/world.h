@@ -246,11 +246,16 @@ struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t c
 
 /* ---- what a bad disk excuses: damage.c ---- */
 
-/* A broker may have lost records: its replicas are lossy, except those that a power cut spares. */
+/* A broker may have lost records: its replicas are lossy. */
 void sim_note_loss(struct sim_machine *m);
 
-/* Is a segment of that log not synced, or its name, or the name of its directory? */
-bool sim_is_log_unsynced(const struct sim_machine *m, struct slice topic, int32_t index);
+/* A power cut or a failed sync: only those with unsynced records below `dir` are, which ends in a
+ * slash. */
+void sim_note_unsynced_loss(struct sim_machine *m, const char *dir);
+
+/* Is a segment of that log below `dir` not synced, or its name, or the name of its directory? */
+bool sim_is_log_unsynced(const struct sim_machine *m, const char *dir, struct slice topic,
+                         int32_t index);
 
 /* Before a process starts. */
 void sim_note_start(struct sim_machine *m);

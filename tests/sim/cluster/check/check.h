@@ -61,8 +61,9 @@ void sim_check_loop_syncs(const struct sim_machine *m, int64_t us);
 
 void sim_check_sweep(struct sim_checks *checks);
 
-/* The machine is about to lose its power, which will be the next of its `losses`. */
-void sim_check_power_cut(struct sim_checks *checks, const struct sim_machine *m);
+/* The machine is about to lose what is not synced below `dir`, as the next of its `losses`. */
+void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine *m,
+                             const char *dir);
 
 /* All brokers have just lost their power. */
 void sim_check_blackout(struct sim_checks *checks);

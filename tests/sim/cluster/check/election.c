@@ -291,14 +291,18 @@ void check_note_recovery(const struct sim_checks *checks, struct check_partition
     p->loses_until_us = is_whole ? sim_now_us(checks->world) : INT64_MAX;
 }
 
-void sim_check_power_cut(struct sim_checks *checks, const struct sim_machine *m)
+void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine *m,
+                             const char *dir)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
         const struct metadata_topic *topic = metadata_topic_by_id(checks->image, p->topic_id);
-        if (topic != NULL && !check_is_lossy(p, m) &&
-            !sim_is_log_unsynced(m, topic->name, p->index)) {
-            p->replicas[m->index].spared_at = m->losses + 1;
+        struct check_replica *replica = &p->replicas[m->index];
+        if (topic != NULL && !replica->is_journaled &&
+            sim_is_log_unsynced(m, dir, topic->name, p->index)) {
+            replica->lossy_life = m->life;
+        } else if (!check_is_lossy(p, m)) {
+            replica->spared_at = m->losses + 1;
         }
     }
 }

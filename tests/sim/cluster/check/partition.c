@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "store/journal.h"
 #include "tests/sim/cluster/check/state.h"
 
 /* ---- what is known of a partition ---- */
@@ -197,6 +198,10 @@ void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
             continue;
         }
         check_note_size(p, view.log);
+        /* The store's own claim: if it is false, records are missing without an excuse. */
+        p->replicas[m->index].is_journaled =
+            store_log_is_journaled(view.log) &&
+            store_log_durable_offset(view.log) >= store_log_end_offset(view.log);
         if (p->standing != CHECK_KEPT) {
             continue;
         }
@@ -397,7 +402,8 @@ static bool is_serving(const struct sim_checks *checks, const struct sim_machine
     return broker != NULL && !broker->fenced && broker->epoch == broker_server_epoch(m->broker);
 }
 
-/* A replica of a serving broker is no longer lossy once it is in the ISR. True: all are. */
+/* A replica of a serving broker is no longer lossy once it is in the ISR, and after a failed sync
+ * not before a restart (X-DISK-FAILED). True: all are. */
 static bool note_recovered(struct sim_checks *checks, const struct sim_machine *m)
 {
     bool is_whole = true;
@@ -407,7 +413,8 @@ static bool note_recovered(struct sim_checks *checks, const struct sim_machine *
     while ((state = metadata_partition_set_next(&it)) != NULL) {
         struct check_partition *p = check_partition_find(checks, it.topic->id, it.index);
         struct broker_server_partition view;
-        if (!metadata_ids_contain(metadata_isr(state), m->node_id)) {
+        if (!metadata_ids_contain(metadata_isr(state), m->node_id) ||
+            p->replicas[m->index].lossy_life == m->life) {
             is_whole = is_whole && p->standing == CHECK_ABANDONED;
         } else if (broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
                    view.log != NULL && !store_log_is_offline(view.log)) {

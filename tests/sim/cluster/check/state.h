@@ -77,7 +77,9 @@ struct check_replica {
     int64_t size;
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
     uint32_t recovered_from; /* the broker's `losses`, when it was last seen in the ISR */
-    uint32_t spared_at;      /* the same, after the last power cut that found it whole and synced */
+    uint32_t spared_at;      /* the same, after the last loss that found it whole and synced */
+    uint32_t lossy_life;     /* of the last process that may have lost unsynced records of it */
+    bool is_journaled;       /* the journal has every record that its segments have not synced */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
     int64_t stale_below;     /* X-STALE-COPY: records below it may have outlived their tombstones */
@@ -125,7 +127,8 @@ struct check_partition {
     int64_t goal;           /* see sim_check_note_log_goals() */
     uint32_t writer_clocks; /* of all clients that have sent it a record */
     bool flushes;           /* it has always had flush.messages=1 */
-    bool blacked_out;       /* a blackout has left a candidate lossy, and some replica still is */
+    bool may_journal; /* it has had flush.ms or flush.messages, but does not sync every append */
+    bool blacked_out; /* a blackout has left a candidate lossy, and some replica still is */
     int64_t loses_until_us; /* see sim_check_loses_until_us() */
     int64_t hangs_from;     /* see sim_check_hangs_from() */
     int64_t retention_ms;   /* the topic's; −1: no limit */

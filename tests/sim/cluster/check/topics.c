@@ -82,6 +82,8 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
             check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
         p->flushes = (p->flushes || p->log.end == 0) &&
                      check_topic_number(checks, topic, "flush.messages", -1) == 1;
+        p->may_journal |= check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
+                          check_topic_number(checks, topic, "flush.messages", -1) > 1;
         p->compacts = compacts;
         p->compacted = compacts && (rolls || !sim_is_internal(topic));
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
@@ -92,7 +94,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         }
         learn_tiering(checks, topic, &p->tiering);
         list_remove(&p->watched_link);
-        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts ||
+        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts || p->may_journal ||
             p->share_state != NULL || p->tiering.is_on || p->pointer.remote.version > 0) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
