@@ -29,13 +29,14 @@ struct batch {
     int64_t first_value;
     int32_t count;
     int32_t sequence;
-    int64_t number;   /* of the batch, in its partition */
-    struct buf bytes; /* the same each time that it is sent */
-    bool failed;      /* an attempt has */
-    bool followed;    /* a later batch was sent before this one was acknowledged */
-    int32_t sent_to;  /* the broker of the last attempt */
-    bool overtaken;   /* a later batch was acknowledged while this one was in flight */
-    bool overtakes;   /* that attempt was made while an earlier batch was in flight to another */
+    int64_t number;       /* of the batch, in its partition */
+    struct buf bytes;     /* the same each time that it is sent */
+    bool failed;          /* an attempt has */
+    bool followed;        /* a later batch was sent before this one was acknowledged */
+    int32_t sent_to;      /* the broker of the last attempt */
+    int32_t leader_epoch; /* of that broker, as the client knew it */
+    bool overtaken;       /* a later batch was acknowledged while this one was in flight */
+    bool overtakes; /* that attempt was made while an earlier batch was in flight to another */
 };
 
 struct partition {
@@ -99,14 +100,22 @@ static struct sim_ledger *ledger_of(const struct partition *p)
     return p->producer->worker.client->world->ledger;
 }
 
-/* A partition that has lost records takes only the last write (G-WRITABLE), and one that waits for
- * an operator none (X-OPERATOR). */
-static bool is_left_alone(const struct partition *p)
+static enum check_standing standing_of(const struct partition *p)
 {
     const struct producer *producer = p->producer;
-    enum check_standing standing =
-        sim_check_standing(producer->worker.client->world->checks, producer->topic_id, p->index);
-    return standing == CHECK_ABANDONED || (standing == CHECK_LOST && !producer->last);
+    return sim_check_standing(producer->worker.client->world->checks, producer->topic_id, p->index);
+}
+
+/* X-OPERATOR, X-DELETED */
+static bool is_left_alone(const struct partition *p)
+{
+    return standing_of(p) == CHECK_ABANDONED;
+}
+
+/* A partition that has lost records gets only retries, and the last write (G-WRITABLE). */
+static bool takes_new_batches(const struct partition *p)
+{
+    return standing_of(p) == CHECK_KEPT || (standing_of(p) == CHECK_LOST && p->producer->last);
 }
 
 /* Nobody will know what became of them (X-UNKNOWN). */
@@ -265,6 +274,9 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 {
     struct partition *p = b->partition;
     p->written = true;
+    if (b->failed && standing_of(p) == CHECK_LOST) {
+        sim_tally(p->producer->worker.client->world->report, "load retries after a loss", 1);
+    }
     p->rewound =
         b->failed && (p->rewound || sim_ledger_may_be_forgotten(ledger_of(p), b->first_value));
     if (b->overtakes && !is_first(b)) {
@@ -292,6 +304,15 @@ static bool may_be_out_of_order(const struct batch *b)
     return p->rewound || (((b->failed && b->followed) || b->overtaken || late_copy) && unknown);
 }
 
+static bool may_follow_lost_batch(const struct batch *b)
+{
+    const struct partition *p = b->partition;
+    return sim_check_may_lack_predecessor(
+        sim_machine_of_node(p->producer->worker.client->world, b->sent_to),
+        sim_ledger_partition(ledger_of(p), p->log),
+        &(struct sim_next_batch){p->producer->producer_id, p->epoch, b->sequence, b->leader_epoch});
+}
+
 /* As clients do after an error in the sequence (KIP-360). */
 static void bump_epoch(struct partition *p)
 {
@@ -314,7 +335,7 @@ static void batch_refused(struct batch *b, enum err e)
         for (int32_t i = 0; i < b->count; i++) {
             sim_ledger_retried(ledger_of(p), b->first_value + i);
         }
-    } else if (out_of_order && may_be_out_of_order(b)) {
+    } else if (out_of_order && (may_be_out_of_order(b) || may_follow_lost_batch(b))) {
         bump_epoch(p);
     } else if (!is_left_alone(p)) {
         sim_fail(p->producer->worker.client->world,
@@ -383,6 +404,7 @@ static void send_batch(struct partition *p, struct batch *b, const struct sim_le
     const struct batch *before = is_first(b) ? NULL : LIST_ENTRY(b->link.prev, struct batch, link);
     b->overtakes = before != NULL && (before->sent_to != leader->id || before->overtakes);
     b->sent_to = leader->id;
+    b->leader_epoch = leader->epoch;
     p->in_flight++;
     log_debug(&producer->worker.client->machine->log, "produce", "sent",
               "partition=%s-%d sequence=%d count=%d to=%d", producer->topic, p->index, b->sequence,
@@ -424,7 +446,7 @@ static void send_more(struct partition *p)
 
 static void produce(struct partition *p)
 {
-    if (p->queued < QUEUE_MAX && !is_left_alone(p)) {
+    if (p->queued < QUEUE_MAX && takes_new_batches(p)) {
         add_batch(p);
         send_more(p);
     }

@@ -127,9 +127,10 @@ bool txn_is_good(struct txn_client *t, enum err e)
         txn_go_on(t, t->step, TXN_PAUSE_MS);
         return false;
     }
-    /* X-UNCLEAN, X-ALL-LOSSY: a partition that was given up may have forgotten the transaction.
+    /* X-UNCLEAN, X-ALL-LOSSY: a write may be refused if the one before it is lost.
      * X-UNKNOWN: each InitProducerId without a response may fence its own producer once. */
-    t->history->unexplained += !may_be_fenced(t) && !txn_writes_to_lost(t);
+    t->history->unexplained +=
+        !may_be_fenced(t) && !(t->step == TXN_WRITE && txn_writes_to_lost(t));
     if (t->history->unexplained > t->history->inits_unanswered) {
         sim_fail(world, "TxnError: a transaction fails for no reason", "%s: %s in step %d", t->id,
                  err_name(e), t->step);

@@ -28,6 +28,8 @@
  * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and
  * CompactionKeeps of those of coordinators.
  *
+ * loss.c (G-ISOLATED): MarkersDecide, in a partition that may have lost records.
+ *
  * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
  * RemoteIsTheLog, OneLineage, GraceIsKept. retention.c (G-TIER-LOCAL): LocalCopyStays.
  *
@@ -44,6 +46,7 @@
 #ifndef TESTS_SIM_CLUSTER_CHECK_CHECK_H
 #define TESTS_SIM_CLUSTER_CHECK_CHECK_H
 
+#include "proto/kafka/batch.h"
 #include "raft/node/node.h"
 #include "tests/sim/cluster/world.h"
 
@@ -84,7 +87,6 @@ const struct metadata_image *sim_checks_image(const struct sim_checks *checks);
 /* ---- the object store ---- */
 
 struct sim_object;
-struct wire_batch;
 
 /* It is about to be deleted. */
 void sim_check_deletion(struct sim_checks *checks, const struct sim_object *object);
@@ -117,11 +119,33 @@ bool sim_check_is_deleted(const struct check_partition *p);
  * time has not come. */
 int64_t sim_check_loses_until_us(const struct check_partition *p);
 
+enum sim_outcome { SIM_OUTCOME_NONE, SIM_OUTCOME_COMMITTED, SIM_OUTCOME_ABORTED };
+
+/* A record that a loss has left. */
+struct sim_remaining {
+    struct wire_record record;
+    int64_t stored_us;        /* it was stored by then; INT64_MAX: that is not known */
+    enum sim_outcome outcome; /* by the next marker of its producer */
+    bool ended_before_loss;   /* so that marker is of its own transaction */
+};
+
 /* At the end, of a partition that is CHECK_LOST and that clients have written to: the records of
  * its remote part and of its leader, in order. Those of aborted transactions too. */
-struct wire_record;
 void sim_check_each_remaining(struct sim_checks *checks, const struct check_partition *p,
-                              void (*each)(void *arg, const struct wire_record *record), void *arg);
+                              void (*each)(void *arg, const struct sim_remaining *found),
+                              void *arg);
+
+/* A batch that was sent to the leader of that epoch. */
+struct sim_next_batch {
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t sequence;
+    int32_t leader_epoch;
+};
+
+/* X-UNCLEAN, X-ALL-LOSSY: may that leader's log have lost the producer's batch before it? */
+bool sim_check_may_lack_predecessor(struct sim_machine *m, const struct check_partition *p,
+                                    const struct sim_next_batch *next);
 
 /* The client whose code runs stamps a record for it. Returns its clock. */
 uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p);

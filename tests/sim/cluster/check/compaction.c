@@ -4,8 +4,8 @@
 
 /* ---- stale copies ---- */
 
-static bool is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
-                                     int64_t seen_us)
+bool check_is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
+                                    int64_t seen_us)
 {
     uint32_t clocks = check_clocks(p, CHECK_REPLICA, seen_us);
     return sim_readings_since(world, clocks, seen_us).age_ms >= p->delete_retention_ms;
@@ -48,7 +48,7 @@ static bool skips_marker(struct sim_machine *m, struct check_partition *p, struc
     for (int64_t i = 0; from < end && i < min_i64(replica->kept_to, p->model->count); i++) {
         int64_t marker = entries[i].marker;
         if (marker >= max_i64(from, replica->kept_to) && marker < end &&
-            is_past_delete_retention(m->world, p, entries[marker].seen_us) &&
+            check_is_past_delete_retention(m->world, p, entries[marker].seen_us) &&
             !has_marker(m, log, marker)) {
             return true;
         }
@@ -85,7 +85,7 @@ static bool starts_stale(const struct sim_machine *m, const struct check_partiti
         return false;
     }
     const struct check_batch *next = check_log_find(&p->log, end);
-    return next != NULL && is_past_delete_retention(m->world, p, next->seen_us);
+    return next != NULL && check_is_past_delete_retention(m->world, p, next->seen_us);
 }
 
 void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
@@ -243,7 +243,7 @@ static const char *judge_absent(const struct sim_world *world, const struct chec
 {
     const struct entry *e = &p->model->entries[offset];
     if (e->kind == KIND_MARKER) {
-        return is_past_delete_retention(world, p, e->seen_us)
+        return check_is_past_delete_retention(world, p, e->seen_us)
                    ? NULL
                    : "CompactionKeeps: a marker is gone before its time";
     }
@@ -251,7 +251,7 @@ static const char *judge_absent(const struct sim_world *world, const struct chec
         return "CompactionKeeps: a record of an open transaction is gone";
     }
     bool may_go = e->kind == KIND_ABORTED || offset != p->model->newest[e->record.key] ||
-                  (e->record.tombstone && is_past_delete_retention(world, p, e->seen_us));
+                  (e->record.tombstone && check_is_past_delete_retention(world, p, e->seen_us));
     return may_go ? NULL : "CompactionKeeps: the newest record of a key is gone";
 }
 

@@ -9,6 +9,7 @@ struct value {
     int64_t after;
     int64_t first;      /* of the values that `after` leads back to */
     int64_t remains_at; /* its offset in the final log of a partition that is given up, or −1 */
+    enum sim_outcome outcome; /* of its transaction there, if no loss can have changed that */
     int64_t newest; /* of a `first`: the last value behind it that was met in that log, or −1 */
     int64_t sent_us;
     int64_t leader_offset; /* acknowledged there with acks=1 … */
@@ -291,6 +292,9 @@ enum sim_presence sim_ledger_presence(const struct sim_ledger *ledger, int64_t v
 {
     const struct value *v = &ledger->values[value];
     const struct check_partition *p = ledger->logs[v->log].partition;
+    if (v->outcome != SIM_OUTCOME_NONE) {
+        return v->outcome == SIM_OUTCOME_COMMITTED ? SIM_PRESENT : SIM_ABSENT;
+    }
     if (v->seen_last) {
         return SIM_PRESENT;
     }
@@ -337,14 +341,43 @@ struct remains {
 };
 
 /* X-FORGOTTEN-PRODUCER. A loss may have changed its offset. */
-static bool may_be_forgotten_where_it_remains(const struct sim_ledger *ledger, struct value v)
+static bool may_be_forgotten_before(const struct sim_ledger *ledger, struct value v,
+                                    const struct sim_remaining *later)
 {
     v.offset = v.remains_at;
-    return may_be_forgotten_by(ledger, &v, INT64_MAX);
+    return may_be_forgotten_by(ledger, &v, later->stored_us);
 }
 
-/* X-UNCLEAN and X-ALL-LOSSY allow gaps, and other offsets than were acknowledged. Nothing else. */
-static const char *judge_remaining(const struct remains *r, const struct wire_record *record,
+/* Was a later transaction with its id meant to write to its partition? */
+static bool has_next_transaction(const struct sim_ledger *ledger, const struct value *v)
+{
+    for (const struct value *next = v; next < ledger->values + ledger->value_count; next++) {
+        if (next->log == v->log && next->sent_us > v->sent_us && next->txn_id != NULL &&
+            strcmp(next->txn_id, v->txn_id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* X-UNCLEAN, X-ALL-LOSSY: if its marker is lost, a transaction hangs, or the marker of the
+ * producer's next one ends it. */
+static const char *judge_outcome(struct sim_ledger *ledger, struct value *v,
+                                 const struct sim_remaining *found)
+{
+    if (found->outcome == SIM_OUTCOME_NONE || has_lost_outcome(ledger, v) ||
+        (!found->ended_before_loss && has_next_transaction(ledger, v))) {
+        return NULL;
+    }
+    sim_tally(ledger->world->report, "outcomes checked after a loss", 1);
+    v->outcome = found->outcome;
+    bool is_wrong = v->outcome == SIM_OUTCOME_COMMITTED ? v->fate == SIM_FATE_REFUSED
+                                                        : v->fate == SIM_FATE_ACKED || v->seen;
+    return is_wrong ? "Atomicity: a loss has left a transaction with the other outcome" : NULL;
+}
+
+/* X-UNCLEAN and X-ALL-LOSSY allow gaps, and other offsets than were acknowledged. */
+static const char *judge_remaining(const struct remains *r, const struct sim_remaining *found,
                                    int64_t id)
 {
     struct sim_ledger *ledger = r->ledger;
@@ -353,29 +386,28 @@ static const char *judge_remaining(const struct remains *r, const struct wire_re
     }
     struct value *v = &ledger->values[id];
     int64_t *newest = &ledger->values[v->first].newest;
-    if (v->remains_at >= 0 &&
-        !((v->retried || v->txn_id != NULL) && may_be_forgotten_where_it_remains(ledger, *v))) {
+    if (v->remains_at >= 0 && !(v->retried && may_be_forgotten_before(ledger, *v, found))) {
         return "Duplicate: a loss has left a value at two offsets";
     }
     if (v->remains_at < 0 && *newest > id &&
-        !may_be_forgotten_where_it_remains(ledger, ledger->values[*newest])) {
+        !may_be_forgotten_before(ledger, ledger->values[*newest], found)) {
         return "Order: a loss has left a value behind one that was sent after it";
     }
-    v->remains_at = v->remains_at < 0 ? record->offset : v->remains_at;
+    v->remains_at = v->remains_at < 0 ? found->record.offset : v->remains_at;
     *newest = id;
-    return NULL;
+    return v->txn_id == NULL ? NULL : judge_outcome(ledger, v, found);
 }
 
-static void check_remaining(void *arg, const struct wire_record *record)
+static void check_remaining(void *arg, const struct sim_remaining *found)
 {
     const struct remains *r = arg;
-    struct sim_record found;
-    int64_t id = sim_record_decode(record, &found) == ERR_NONE ? found.value : -1;
-    const char *wrong = judge_remaining(r, record, id);
+    struct sim_record record;
+    int64_t id = sim_record_decode(&found->record, &record) == ERR_NONE ? record.value : -1;
+    const char *wrong = judge_remaining(r, found, id);
     sim_tally(r->ledger->world->report, "records checked after a loss", 1);
     if (wrong != NULL) {
         sim_fail(r->ledger->world, wrong, "%s offset %" PRId64 " value %" PRId64,
-                 r->ledger->logs[r->log].name, record->offset, id);
+                 r->ledger->logs[r->log].name, found->record.offset, id);
     }
 }
 

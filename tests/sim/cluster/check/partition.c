@@ -387,6 +387,9 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
         if (view.log != NULL && p->standing == CHECK_KEPT) {
             check_replica(&r);
         }
+        if (view.log != NULL && p->standing == CHECK_LOST && p->writer_clocks != 0) {
+            check_note_log_end(checks->world, p, view.log);
+        }
         if (view.log != NULL) {
             check_lineage(checks, m, p, &view);
         }

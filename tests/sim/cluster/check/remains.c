@@ -1,5 +1,5 @@
-/* Reads what is left of a partition that may have lost records. Compares the replicas of such a
- * partition if it is compacted, and those of a coordinator's (G-RECOVER).
+/* Compares the replicas of a compacted partition that may have lost records, and those of a
+ * coordinator's (G-RECOVER).
  *
  * No model says what is left, and each replica has compacted at its own time (X-COMPACTED). Where
  * two have a batch or a record at an offset, it must be the same. Unless records may be lost, each
@@ -165,72 +165,4 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
     }
     buf_fini(&c.bytes);
     arena_fini(&c.arena);
-}
-
-/* ---- the records that a loss has left ---- */
-
-struct walk {
-    void (*each)(void *arg, const struct wire_record *record);
-    void *arg;
-    struct buf bytes;
-    enum err error;
-};
-
-static void walk_batch(void *arg, const struct wire_batch *batch)
-{
-    struct walk *w = arg;
-    struct arena arena = {0};
-    struct wire_records records;
-    if (w->error != ERR_NONE || wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
-        return;
-    }
-    w->error = wire_records_open(&records, batch, SIM_BATCH_BYTES_MAX, &arena);
-    for (int32_t i = 0; w->error == ERR_NONE && i < batch->record_count; i++) {
-        struct wire_record record;
-        bool got;
-        w->error = wire_record_next(&records, &record, &got);
-        if (w->error == ERR_NONE) {
-            w->each(w->arg, &record);
-        }
-    }
-    arena_fini(&arena);
-}
-
-static bool walk_stored(void *arg, const struct store_batch *batch)
-{
-    struct walk *w = arg;
-    struct wire_batch whole;
-    w->error = w->error == ERR_NONE ? check_read_batch(batch, &w->bytes, &whole) : w->error;
-    walk_batch(w, &whole);
-    return w->error == ERR_NONE;
-}
-
-void sim_check_each_remaining(struct sim_checks *checks, const struct check_partition *p,
-                              void (*each)(void *arg, const struct wire_record *record), void *arg)
-{
-    struct broker_server_partition view;
-    const struct metadata_partition *state = check_state_of(checks, p);
-    struct sim_machine *m =
-        state == NULL ? NULL : sim_machine_of_node(checks->world, state->leader);
-    if (p->standing != CHECK_LOST || p->writer_clocks == 0 || m == NULL || m->broker == NULL ||
-        !broker_server_partition_find(m->broker, p->topic_id, p->index, &view) ||
-        view.log == NULL ||
-        sim_is_log_damaged(m, slice_str(view.topic), view.index) /* X-DAMAGE */) {
-        return;
-    }
-    struct walk w = {.each = each, .arg = arg};
-    if (check_remote_end(p) > 0) {
-        check_remote_scan(checks, p, walk_batch, &w);
-    }
-    int64_t from = max_i64(check_remote_end(p), store_log_start_offset(view.log));
-    check_look(m);
-    enum err e = from < store_log_end_offset(view.log)
-                     ? store_log_scan(view.log, from, walk_stored, &w)
-                     : ERR_NONE;
-    check_look_done(m);
-    buf_fini(&w.bytes);
-    if (e != ERR_NONE || w.error != ERR_NONE) {
-        sim_fail(checks->world, "LogMatching: committed records cannot be read", "%s %s-%d",
-                 m->name, view.topic, view.index);
-    }
 }

@@ -101,6 +101,13 @@ struct check_deletion {
     int64_t since_us;
 };
 
+/* A replica's log had reached the offset in that leader epoch by then. */
+struct check_log_end {
+    int32_t epoch;
+    int64_t offset;
+    int64_t seen_us;
+};
+
 /* What the topic's settings say about the remote part. */
 struct check_tiering {
     bool is_on;
@@ -118,8 +125,10 @@ struct check_partition {
     int32_t index;
     enum check_standing standing;
     const struct sim_machine *last_leader; /* NULL: it never had one */
-    int64_t elected_with; /* the log end of the winner of the last unclean election */
-    struct check_log log; /* it lacks batches that were deleted before a check saw them */
+    int64_t elected_with;       /* the log end of the winner of the last unclean election */
+    struct check_log log;       /* it lacks batches that were deleted before a check saw them */
+    struct check_log_end *ends; /* since it was given up, when `log` stopped growing */
+    int end_count;
     struct check_replica replicas[SIM_MACHINES_MAX];
     int64_t deleted_to;               /* what clients asked to delete, or retention has */
     struct check_deletion *deletions; /* the values that it has had */
@@ -350,6 +359,10 @@ struct check_model *check_model_new(struct sim_world *world);
 enum err check_model_add(struct sim_world *world, struct check_model *model,
                          const struct wire_batch *batch) MUST_USE;
 
+/* May a replica have seen delete.retention.ms pass since then? */
+bool check_is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
+                                    int64_t seen_us);
+
 /* X-STALE-COPY. Before the replica's `life` is noted. */
 void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
                            const struct broker_server_partition *view);
@@ -377,6 +390,12 @@ enum err check_keys_add(struct sim_world *world, struct check_partition *p,
 
 /* At the end, of a compacted partition that is CHECK_LOST or has no model. */
 void check_remains(struct sim_checks *checks, const struct check_partition *p);
+
+/* ---- loss.c ---- */
+
+/* In each sweep, with each replica of a partition that is CHECK_LOST and has writers. */
+void check_note_log_end(struct sim_world *world, struct check_partition *p,
+                        const struct store_log *log);
 
 /* ---- raft.c ---- */
 void check_raft_begin(struct sim_checks *checks, struct sim_machine *m);
