@@ -32,7 +32,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, NoReturn
 
-from confluent_kafka import Consumer, Message, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from ports import free_port_base as free_port_base
@@ -437,7 +437,7 @@ def read_all(cluster: Cluster, topic: str, **config: Any) -> dict[int, list[Mess
     wait_until_agreed(cluster, topic)
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": unique("reader"),
                          "enable.auto.commit": False, "auto.offset.reset": "error",
-                         **cluster.login, **config})
+                         "enable.partition.eof": True, **cluster.login, **config})
     try:
         found: dict[int, list[Message]] = {}
         left = {}
@@ -453,11 +453,17 @@ def read_all(cluster: Cluster, topic: str, **config: Any) -> dict[int, list[Mess
         while left:
             assert time.monotonic() < deadline, f"{topic}: not read to the end: {left}"
             message = consumer.poll(1)
-            if message is None or message.error():
+            if message is None:
                 continue
             p = message.partition()
-            found[p].append(message)
-            if p in left and message.offset() >= left[p][1] - 1:
+            if not message.error():
+                found[p].append(message)
+                position = message.offset() + 1
+            elif message.error().code() == KafkaError._PARTITION_EOF:
+                position = message.offset()  # the log may end with a transaction's marker
+            else:
+                continue
+            if p in left and position >= left[p][1]:
                 del left[p]
         return found
     finally:
