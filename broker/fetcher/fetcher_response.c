@@ -92,19 +92,16 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
 /* DeleteRecords may have moved the leader's log start into a batch, which comes whole: an empty log
  * that waits for that offset begins with the batch. follow_log_start() goes back to the offset. One
  * that has nothing but what is deleted there becomes empty first, which takes a while. */
-static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *answer)
+static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *answer,
+                                 const struct wire_batch *first)
 {
-    struct wire_batches it = wire_batches_of(answer->records);
-    struct wire_batch first;
-    bool got;
-    TRY(next_header(&it, &first, &got));
     int64_t end = r->part.log_end_offset;
-    if (!got || first.base_offset >= end || wire_batch_last_offset(&first) < end) {
+    if (first->base_offset >= end || wire_batch_last_offset(first) < end) {
         return ERR_NONE;
     }
     bool is_empty = replica_local_start(r) == end;
     if (is_empty && !store_log_is_journaled(r->log)) {
-        return replica_begin_at(r, first.base_offset);
+        return replica_begin_at(r, first->base_offset);
     }
     if (is_empty || answer->log_start_offset == end) {
         replica_begin_anew(r, end);
@@ -265,7 +262,15 @@ static enum err admit(struct fetch_partition *p, const RESPONSE_PARTITION *answe
         return ERR_NONE;
     }
     TRY(crcs_good ? ERR_NONE : check_crcs(answer->records));
-    TRY(begin_with_batch(p->replica, answer));
+    struct wire_batches it = wire_batches_of(answer->records);
+    struct wire_batch first;
+    bool got;
+    TRY(next_header(&it, &first, &got));
+    if (!got) {
+        return ERR_NONE;
+    }
+    replica_sync_cut_before(p->replica, first.leader_epoch);
+    TRY(p->halted ? ERR_NONE : begin_with_batch(p->replica, answer, &first));
     return p->halted ? ERR_NONE : check_batches(p->replica, answer->records, &batches->len);
 }
 

@@ -151,10 +151,11 @@ struct replica {
         bool moved;       /* a move has begun while the metadata named its source or target */
     } assign;
 
-    /* The lowest offset that the log was truncated to, until that is known to be durable. */
+    /* What a power cut may bring back. */
     struct {
-        bool unsynced;
-        int64_t offset;
+        bool unsynced;  /* a truncation is not known to be durable */
+        int64_t offset; /* then: the lowest that the log was truncated to */
+        int32_t epoch;  /* no truncated record has a newer one */
     } truncation;
 
     /* As last written to the directory's checkpoint files, or read from them. */

@@ -17,6 +17,7 @@ struct election {
 struct target {
     struct decide_change change;
     struct metadata_ids elr;
+    struct metadata_ids former_elr;
     struct election winner;
 };
 
@@ -208,6 +209,7 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     struct decide_unclean_wanted partition =
         in_epoch(change, unled ? change->partition->leader_epoch : -1);
     found.among.last_leader = last;
+    found.among.former_elr = t->former_elr;
     struct decide_unclean_choice choice = decide_unclean_choose(in, &partition, &found.among);
     found.leader = choice.leader;
     found.log = choice.log;
@@ -314,12 +316,13 @@ static void complete_reassignment(const struct decide_input *in, struct decide_c
 
 static void update_elr(const struct decide_input *in, struct target *t)
 {
-    t->elr =
-        decide_elr_after(in->arena, &(struct decide_elr_change){.partition = t->change.partition,
-                                                                .isr = t->change.isr,
-                                                                .replicas = t->change.replicas,
-                                                                .lost = t->change.lost,
-                                                                .min_isr = t->change.min_isr});
+    struct decide_elr_change change = {.partition = t->change.partition,
+                                       .isr = t->change.isr,
+                                       .replicas = t->change.replicas,
+                                       .lost = t->change.lost,
+                                       .min_isr = t->change.min_isr};
+    t->elr = decide_elr_after(in->arena, &change);
+    t->former_elr = decide_former_elr_after(in->arena, &change);
 }
 
 static void apply_election(const struct decide_input *in, struct target *t,
@@ -347,6 +350,7 @@ static void apply_election(const struct decide_input *in, struct target *t,
     if (winner.unclean) {
         change->recovery = METADATA_RECOVERING;
         t->elr = (struct metadata_ids){NULL, 0};
+        t->former_elr = t->elr;
     }
 }
 
@@ -427,6 +431,7 @@ static void write_isr(const struct target *t, struct metadata_partition_change *
         record->has_elr = true;
         record->elr = t->elr;
     }
+    record->former_elr = t->former_elr;
 }
 
 /* Who led last, for as long as nobody leads. */

@@ -20,14 +20,28 @@ int32_t decide_min_isr(const struct decide_input *in, struct slice topic)
 
 /* ---- who is eligible ---- */
 
+/* Does the ISR stay too small to commit anything? */
+static bool commits_nothing(const struct decide_elr_change *change)
+{
+    int64_t min_isr = min_i64(change->min_isr, (int64_t)change->replicas.count);
+    bool acknowledges = change->isr.count > 0 && (int64_t)change->isr.count >= min_isr;
+    /* Switched off, an ISR keeps its last member, but one that is empty already needs its ELR. */
+    return !acknowledges && (change->min_isr > 0 || change->partition->isr_count == 0);
+}
+
+/* Does the replica stay, but outside the ISR? */
+static bool stays_outside(const struct decide_elr_change *change, int32_t id)
+{
+    return metadata_ids_contain(change->replicas, id) && !metadata_ids_contain(change->isr, id);
+}
+
 /* Adds those of `from` that have everything. */
 static void add_eligible(const struct decide_elr_change *change, struct metadata_ids from,
                          int32_t *items, size_t *count)
 {
     for (size_t i = 0; i < from.count; i++) {
         int32_t id = from.items[i];
-        if (id != change->lost && metadata_ids_contain(change->replicas, id) &&
-            !metadata_ids_contain(change->isr, id) &&
+        if (id != change->lost && stays_outside(change, id) &&
             !metadata_ids_contain((struct metadata_ids){items, *count}, id)) {
             items[(*count)++] = id;
         }
@@ -37,17 +51,34 @@ static void add_eligible(const struct decide_elr_change *change, struct metadata
 struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_elr_change *change)
 {
     const struct metadata_partition *p = change->partition;
-    struct metadata_ids none = {NULL, 0};
-    int64_t min_isr = min_i64(change->min_isr, (int64_t)change->replicas.count);
-    bool acknowledges = change->isr.count > 0 && (int64_t)change->isr.count >= min_isr;
-    /* Switched off, an ISR keeps its last member, but one that is empty already needs its ELR. */
-    if (acknowledges || (change->min_isr == 0 && p->isr_count > 0)) {
-        return none;
+    if (!commits_nothing(change)) {
+        return (struct metadata_ids){NULL, 0};
     }
     int32_t *items = ARENA_ARRAY(arena, (size_t)p->elr_count + p->isr_count, int32_t);
     size_t count = 0;
     add_eligible(change, metadata_elr(p), items, &count);
     add_eligible(change, metadata_isr(p), items, &count);
+    return (struct metadata_ids){items, count};
+}
+
+struct metadata_ids decide_former_elr_after(struct arena *arena,
+                                            const struct decide_elr_change *change)
+{
+    const struct metadata_partition *p = change->partition;
+    if (!commits_nothing(change)) {
+        return (struct metadata_ids){NULL, 0};
+    }
+    int32_t *items = ARENA_ARRAY(arena, change->replicas.count, int32_t);
+    size_t count = 0;
+    for (size_t i = 0; i < change->replicas.count; i++) {
+        int32_t id = change->replicas.items[i];
+        bool had_all =
+            metadata_ids_contain(metadata_isr(p), id) || metadata_ids_contain(metadata_elr(p), id);
+        if (stays_outside(change, id) &&
+            (metadata_ids_contain(metadata_former_elr(p), id) || (had_all && id == change->lost))) {
+            items[count++] = id;
+        }
+    }
     return (struct metadata_ids){items, count};
 }
 
@@ -106,7 +137,20 @@ static void keep_eligible(const struct decide_input *in, struct slice topic, str
             change.elr = metadata_elr(p);
             change.has_last_known_elr = true;
             change.last_known_elr = metadata_last_known_elr(p);
+            change.former_elr = metadata_former_elr(p);
             decision_add(out, METADATA_RECORD_PARTITION_CHANGE)->partition_change = change;
+        }
+    }
+}
+
+/* ClearElrRecord skips a partition that has only a former ELR, as Kafka's nodes know none. */
+static void clear_former(const struct metadata_topic *topic, struct decision *out)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct metadata_partition *p = metadata_partition(topic, i);
+        if (p->former_elr_count > 0 && p->elr_count == 0 && p->isr_count > 0) {
+            decision_add(out, METADATA_RECORD_PARTITION_CHANGE)->partition_change =
+                METADATA_PARTITION_CHANGE(topic->id, i);
         }
     }
 }
@@ -116,6 +160,12 @@ void decide_elr_clear(const struct decide_input *in, struct slice topic, struct 
     if (metadata_topic_count(in->image) > 0) {
         decision_add(out, METADATA_RECORD_CLEAR_ELR)->clear_elr.topic_name = topic;
         keep_eligible(in, topic, out);
+    }
+    struct metadata_iter it = metadata_topics_from(in->image, topic);
+    const struct metadata_topic *each;
+    while ((each = metadata_topic_next(&it)) != NULL &&
+           (topic.len == 0 || slice_eq(each->name, topic))) {
+        clear_former(each, out);
     }
 }
 

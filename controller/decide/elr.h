@@ -28,6 +28,10 @@ struct decide_elr_change {
 
 struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_elr_change *change);
 
+/* The same for metadata_former_elr(): `lost` joins it if it would otherwise be eligible. */
+struct metadata_ids decide_former_elr_after(struct arena *arena,
+                                            const struct decide_elr_change *change);
+
 /* ---- the number that all mean ---- */
 
 /* May `value` (null: none) be written for that broker, or for all ("")? Errors: INVALID_CONFIG. */

@@ -257,31 +257,30 @@ static int32_t epoch_at(const struct decide_unclean_log *log, int64_t offset)
     return -1;
 }
 
-/* Has the log a newer epoch than the last leader's, without showing that it contains that? */
+/* Has the log a newer epoch than `trusted`, without showing that it contains that? */
 static bool has_diverged(const struct decide_unclean_log *log,
-                         const struct decide_unclean_log *leader)
+                         const struct decide_unclean_log *trusted)
 {
-    if (leader->last_epoch < 0 || log->last_epoch <= leader->last_epoch) {
+    if (trusted->last_epoch < 0 || log->last_epoch <= trusted->last_epoch) {
         return false;
     }
-    return log->end_offset < leader->end_offset ||
-           (log->epoch_count > 0 && epoch_at(log, leader->end_offset - 1) != leader->last_epoch);
+    return log->end_offset < trusted->end_offset ||
+           (log->epoch_count > 0 && epoch_at(log, trusted->end_offset - 1) != trusted->last_epoch);
 }
 
-/* Has the log a record that the last leader has lost: one that it wrote in its final epoch, or a
- * committed one? */
-static bool refutes(const struct decide_unclean_log *log, const struct decide_unclean_log *leader,
+/* Has the log a record that `trusted` has lost: one of the last epoch that was led, or a committed
+ * one? */
+static bool refutes(const struct decide_unclean_log *log, const struct decide_unclean_log *trusted,
                     int32_t led_epoch)
 {
-    return log->last_epoch == led_epoch || log->high_watermark >= leader->end_offset ||
-           epoch_at(log, log->high_watermark - 1) > leader->last_epoch;
+    return log->last_epoch == led_epoch || log->high_watermark >= trusted->end_offset ||
+           epoch_at(log, log->high_watermark - 1) > trusted->last_epoch;
 }
 
-/* `leader` is the last leader's log, or NULL if that has not answered. */
 static bool is_superseded(const struct decide_unclean_log *log,
-                          const struct decide_unclean_log *leader, int32_t led_epoch)
+                          const struct decide_unclean_log *trusted, int32_t led_epoch)
 {
-    return leader != NULL && has_diverged(log, leader) && !refutes(log, leader, led_epoch);
+    return trusted != NULL && has_diverged(log, trusted) && !refutes(log, trusted, led_epoch);
 }
 
 /* The partition as asked of one of its replicas. */
@@ -320,6 +319,25 @@ static int64_t least_end(const struct decide_input *in,
     return end;
 }
 
+/* The best log of the replicas that once had all committed records. NULL: none has answered. */
+static const struct decide_unclean_log *trusted_log(const struct decide_input *in,
+                                                    const struct decide_unclean_wanted *partition,
+                                                    const struct decide_unclean_candidates *among,
+                                                    int64_t least)
+{
+    const struct decide_unclean_log *best = NULL;
+    for (size_t i = 0; i < among->alive.count; i++) {
+        int32_t id = among->alive.items[i];
+        const struct decide_unclean_log *log = answer_of(in, partition, id);
+        bool had_all = id == among->last_leader || metadata_ids_contain(among->former_elr, id);
+        if (had_all && log != NULL && log->end_offset >= least &&
+            (best == NULL || has_more(log, best))) {
+            best = log;
+        }
+    }
+    return best;
+}
+
 static bool waits_for_fenced(const struct decide_unclean *u,
                              const struct decide_unclean_wanted *partition)
 {
@@ -347,14 +365,14 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
         return not_yet;
     }
     int64_t least = least_end(in, partition, among->alive);
-    const struct decide_unclean_log *last_log = has_last ? answer_of(in, partition, last) : NULL;
+    const struct decide_unclean_log *trusted = trusted_log(in, partition, among, least);
     for (size_t i = 0; i < among->alive.count; i++) {
         struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
         const struct asked *asked = find_asked(in->unclean, &wanted);
         if (asked != NULL && asked->answered) {
             /* One that a full disk had no space for ends at -1. */
             if (asked->log.end_offset >= least &&
-                !is_superseded(&asked->log, last_log, partition->leader_epoch - 1) &&
+                !is_superseded(&asked->log, trusted, partition->leader_epoch - 1) &&
                 (best.log == NULL || has_more(&asked->log, best.log))) {
                 best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
             }

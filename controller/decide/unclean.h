@@ -15,7 +15,10 @@
  *   A log that ends before one without an epoch, which retention has emptied, does not count.
  * - A leader commits records of older epochs without writing one of its own. So the newest record
  *   may be a deposed leader's, in a log that lacks committed ones (figure 8 of the Raft paper).
- *   A log that has diverged from the last leader's counts only if it shows that to be incomplete.
+ *   The last leader and the former ELR had all committed records, and the best of their logs has
+ *   them still unless all have lost some. A log that has diverged from that one counts only if it
+ *   shows that to be incomplete. This relies on brokers: a power cut never brings back a truncated
+ *   record in place of one of an older epoch (broker/replica/log/cut.h).
  * - Every live replica is waited for, each for `wait_ms` from when it was first asked. One that
  * dies is not live any more; one that comes back meanwhile is asked, too. The last that is missing
  *   holds the election up, whatever the others said.
@@ -129,6 +132,7 @@ struct decide_unclean_choice {
 struct decide_unclean_candidates {
     struct metadata_ids alive;  /* the replicas that could lead, in their order */
     struct metadata_ids fenced; /* in a recovery: those that could once they are unfenced */
+    struct metadata_ids former_elr;
     int32_t last_leader; /* METADATA_NO_LEADER: not known, or not alive; a recovery has one */
     bool recovery;
 };

@@ -209,6 +209,9 @@ enum err store_log_roll(struct store_log *log, int64_t now_ms) MUST_USE;
  * descriptors; nothing else may be done with the log before the same was asked for again. */
 enum err store_log_truncate_to(struct store_log *log, int64_t offset) MUST_USE;
 
+/* No power cut brings back what was truncated. The recovery point stays. */
+enum err store_log_sync_truncation(struct store_log *log) MUST_USE;
+
 /* Removes everything; the log is empty and begins at `offset`. */
 enum err store_log_truncate_fully(struct store_log *log, int64_t offset) MUST_USE;
 

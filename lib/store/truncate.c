@@ -169,6 +169,20 @@ enum err store_log_truncate_to(struct store_log *log, int64_t offset)
     return over(log, truncate_inside(log, offset));
 }
 
+static enum err sync_end(struct store_log *log)
+{
+    struct store_file *file = log_active(log)->file;
+    TRY(store_file_pin(file, STORE_OPEN_WRITE));
+    enum err e = store_fs_sync(log->fs, store_file_fd(file));
+    store_file_unpin(file);
+    return e == ERR_NONE ? store_fs_sync_dir(log->fs, log->dir) : e;
+}
+
+enum err store_log_sync_truncation(struct store_log *log)
+{
+    return log->offline ? ERR_IO : over(log, sync_end(log));
+}
+
 static enum err drop_all(struct store_log *log)
 {
     while (log->empties_in_order && log->segment_count > 0) {

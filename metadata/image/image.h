@@ -113,15 +113,16 @@ struct metadata_partition {
     int32_t leader; /* METADATA_NO_LEADER: none */
     int32_t leader_epoch;
     int32_t partition_epoch;
-    uint8_t recovering; /* enum metadata_recovery: 0 or 1 */
     uint8_t replica_count;
     uint8_t isr_count;
     uint8_t removing_count;
     uint8_t adding_count;
     uint8_t elr_count;
     uint8_t last_known_elr_count;
-    uint8_t flags;  /* private */
-    int32_t data[]; /* private: replicas, directories, ISR, removing, adding, ELR, last known ELR */
+    uint8_t former_elr_count;
+    unsigned recovering : 1; /* enum metadata_recovery */
+    unsigned flags : 7;      /* private */
+    int32_t data[]; /* private: replicas, directories, then the other lists in that order */
 };
 
 /* NULL: there is none. */
@@ -138,6 +139,10 @@ struct metadata_ids metadata_removing_replicas(const struct metadata_partition *
 struct metadata_ids metadata_adding_replicas(const struct metadata_partition *p);
 struct metadata_ids metadata_elr(const struct metadata_partition *p);
 struct metadata_ids metadata_last_known_elr(const struct metadata_partition *p);
+
+/* The replicas that were in sync or eligible, and ceased to be so only because they may have lost
+ * records, while the ISR was too small to commit any. If they have lost none, they have all. */
+struct metadata_ids metadata_former_elr(const struct metadata_partition *p);
 
 /* The directory of the replica at that place of metadata_replicas(). */
 struct uuid metadata_directory(const struct metadata_image *image,

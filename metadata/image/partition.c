@@ -13,6 +13,7 @@ enum {
 enum { DIR_MIGRATING = 0, DIR_UNASSIGNED = 1, DIR_LOST = 2, DIR_FIRST = 3 };
 
 _Static_assert(_Alignof(struct metadata_partition) == _Alignof(int32_t), "packed as words");
+_Static_assert(sizeof(struct metadata_partition) == 5 * sizeof(int32_t), "without padding");
 
 /* ---- reading ---- */
 
@@ -93,6 +94,13 @@ struct metadata_ids metadata_last_known_elr(const struct metadata_partition *p)
     struct metadata_ids before = metadata_elr(p);
     return (struct metadata_ids){.items = before.items + before.count,
                                  .count = p->last_known_elr_count};
+}
+
+struct metadata_ids metadata_former_elr(const struct metadata_partition *p)
+{
+    struct metadata_ids before = metadata_last_known_elr(p);
+    return (struct metadata_ids){.items = before.items + before.count,
+                                 .count = p->former_elr_count};
 }
 
 static struct uuid dir_uuid(const struct metadata_image *image, int32_t number)
@@ -181,7 +189,8 @@ size_t metadata_partition_pack(const struct metadata_partition_state *state, int
         .adding_count = (uint8_t)state->adding.count,
         .elr_count = (uint8_t)state->elr.count,
         .last_known_elr_count = (uint8_t)state->last_known_elr.count,
-        .flags = (uint8_t)((same ? ISR_IS_REPLICAS : 0) | (dirs ? HAS_DIRS : 0)),
+        .former_elr_count = (uint8_t)state->former_elr.count,
+        .flags = (same ? ISR_IS_REPLICAS : 0) | (dirs ? HAS_DIRS : 0),
     };
     int32_t *at = put_ids(p->data, state->replicas);
     at = dirs ? put_ids(at, state->dirs) : at;
@@ -190,6 +199,7 @@ size_t metadata_partition_pack(const struct metadata_partition_state *state, int
     at = put_ids(at, state->adding);
     at = put_ids(at, state->elr);
     at = put_ids(at, state->last_known_elr);
+    at = put_ids(at, state->former_elr);
     return (size_t)(at - words);
 }
 
@@ -207,6 +217,7 @@ struct metadata_partition_state metadata_partition_unpack(const struct metadata_
         .adding = metadata_adding_replicas(p),
         .elr = metadata_elr(p),
         .last_known_elr = metadata_last_known_elr(p),
+        .former_elr = metadata_former_elr(p),
     };
 }
 
@@ -349,5 +360,6 @@ bool metadata_partition_equal(const struct metadata_image *image_a,
            metadata_ids_equal(metadata_adding_replicas(a), metadata_adding_replicas(b)) &&
            metadata_ids_equal(metadata_elr(a), metadata_elr(b)) &&
            metadata_ids_equal(metadata_last_known_elr(a), metadata_last_known_elr(b)) &&
+           metadata_ids_equal(metadata_former_elr(a), metadata_former_elr(b)) &&
            dirs_equal(image_a, a, image_b, b);
 }

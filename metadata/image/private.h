@@ -161,12 +161,13 @@ struct metadata_partition_state {
     struct metadata_ids adding;
     struct metadata_ids elr;
     struct metadata_ids last_known_elr;
+    struct metadata_ids former_elr;
 };
 
 /* Words of the largest partition. */
 enum {
     METADATA_PARTITION_WORDS_MAX =
-        sizeof(struct metadata_partition) / sizeof(int32_t) + 7 * METADATA_REPLICAS_MAX
+        sizeof(struct metadata_partition) / sizeof(int32_t) + 8 * METADATA_REPLICAS_MAX
 };
 
 _Static_assert(METADATA_CHUNK_PARTITIONS *METADATA_PARTITION_WORDS_MAX <= UINT16_MAX,

@@ -125,7 +125,7 @@ static enum err check_state(struct metadata_delta *d, const struct place *at,
         !ids_within(s->removing, s->replicas)) {
         return fail_at(d, at, "its adding or removing replicas are no set of its replicas");
     }
-    if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr)) {
+    if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr) || !ids_valid(s->former_elr)) {
         return fail_at(d, at, "its eligible leader replicas are too many, negative or doubled");
     }
     if (s->leader != METADATA_NO_LEADER && !metadata_ids_contain(s->isr, s->leader)) {
@@ -242,6 +242,7 @@ enum err metadata_replay_partition(struct metadata_delta *d,
         .adding = r->adding_replicas,
         .elr = r->elr,
         .last_known_elr = r->last_known_elr,
+        .former_elr = r->former_elr,
     };
     TRY(read_dirs(d, &at, &r->directories, &state, numbers));
     return store(d, &at, &state);
@@ -286,6 +287,7 @@ static void apply_lists(const struct metadata_partition_change *r,
             *lists[i].to = lists[i].from;
         }
     }
+    s->former_elr = r->former_elr;
 }
 
 enum err metadata_replay_partition_change(struct metadata_delta *d,

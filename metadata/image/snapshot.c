@@ -114,6 +114,7 @@ struct metadata_record metadata_record_of_partition(const struct metadata_image 
         .directories = {.items = dirs, .count = state.dirs.count},
         .elr = state.elr,
         .last_known_elr = state.last_known_elr,
+        .former_elr = state.former_elr,
     };
     return record;
 }

@@ -132,6 +132,7 @@ static bool read_partition(const void *message, struct arena *arena, struct meta
         .directories = dirs_of(m->directories, m->directories_count),
         .elr = ids_of(m->eligible_leader_replicas, m->eligible_leader_replicas_count),
         .last_known_elr = ids_of(m->last_known_elr, m->last_known_elr_count),
+        .former_elr = ids_of(m->former_elr, m->former_elr_count),
     };
     return m->leader_recovery_state == METADATA_RECOVERED ||
            m->leader_recovery_state == METADATA_RECOVERING;
@@ -161,6 +162,7 @@ static bool read_partition_change(const void *message, struct arena *arena,
         .directories = dirs_of(m->directories, m->directories_count),
         .elr = ids_of(m->eligible_leader_replicas, m->eligible_leader_replicas_count),
         .last_known_elr = ids_of(m->last_known_elr, m->last_known_elr_count),
+        .former_elr = ids_of(m->former_elr, m->former_elr_count),
     };
     return m->leader >= METADATA_LEADER_UNCHANGED &&
            m->leader_recovery_state >= METADATA_RECOVERY_UNCHANGED &&

@@ -106,6 +106,7 @@ static void write_partition(const struct metadata_record *record, struct arena *
     SET_LIST(m, directories, true, from->directories);
     SET_LIST(m, eligible_leader_replicas, from->elr.count > 0, from->elr);
     SET_LIST(m, last_known_elr, from->last_known_elr.count > 0, from->last_known_elr);
+    SET_LIST(m, former_elr, from->former_elr.count > 0, from->former_elr);
 }
 
 static void write_partition_change(const struct metadata_record *record, struct arena *arena,
@@ -125,6 +126,7 @@ static void write_partition_change(const struct metadata_record *record, struct 
     SET_LIST(m, directories, from->has_directories, from->directories);
     SET_LIST(m, eligible_leader_replicas, from->has_elr, from->elr);
     SET_LIST(m, last_known_elr, from->has_last_known_elr, from->last_known_elr);
+    SET_LIST(m, former_elr, from->former_elr.count > 0, from->former_elr);
 }
 
 static void write_remove_topic(const struct metadata_record *record, struct arena *arena,

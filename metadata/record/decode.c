@@ -190,6 +190,7 @@ static void read_partition(struct decoder *d, const Craft__PartitionRecord *m,
         .directories = dirs_from(d, m->directories),
         .elr = ids_from(m->eligible_leader_replicas, m->n_eligible_leader_replicas),
         .last_known_elr = ids_from(m->last_known_elr, m->n_last_known_elr),
+        .former_elr = ids_from(m->former_elr, m->n_former_elr),
     };
 }
 
@@ -222,6 +223,7 @@ static void read_partition_change(struct decoder *d, const Craft__PartitionChang
     read_ids(m->adding_replicas, &c->has_adding_replicas, &c->adding_replicas);
     read_ids(m->eligible_leader_replicas, &c->has_elr, &c->elr);
     read_ids(m->last_known_elr, &c->has_last_known_elr, &c->last_known_elr);
+    c->former_elr = ids_from(m->former_elr, m->n_former_elr);
 }
 
 static void read_config(struct decoder *d, const Craft__ConfigRecord *m,

@@ -167,6 +167,7 @@ static void fill_partition(const struct metadata_partition_record *from, Craft__
     m->directories = dirs_of(from->directories, arena);
     SET_IDS(m, eligible_leader_replicas, from->elr);
     SET_IDS(m, last_known_elr, from->last_known_elr);
+    SET_IDS(m, former_elr, from->former_elr);
 }
 
 static void fill_partition_change(const struct metadata_partition_change *from,
@@ -194,6 +195,7 @@ static void fill_partition_change(const struct metadata_partition_change *from,
     m->adding_replicas = ids_of(from->has_adding_replicas, from->adding_replicas, arena);
     m->eligible_leader_replicas = ids_of(from->has_elr, from->elr, arena);
     m->last_known_elr = ids_of(from->has_last_known_elr, from->last_known_elr, arena);
+    SET_IDS(m, former_elr, from->former_elr);
 }
 
 static void fill_remove_topic(const struct metadata_remove_topic *from, Craft__MetadataRecord *out,

@@ -23,6 +23,7 @@ enum {
     KEY_DIRECTORIES = KEY(11, WIRE_BYTES),
     KEY_ELR = KEY(12, WIRE_BYTES),
     KEY_LAST_KNOWN_ELR = KEY(13, WIRE_BYTES),
+    KEY_FORMER_ELR = KEY(14, WIRE_BYTES),
 };
 
 /* What is left; `bad` when something is not as expected. */
@@ -161,6 +162,9 @@ static void read_field(struct cursor *c, struct arena *arena, struct metadata_pa
         break;
     case KEY_LAST_KNOWN_ELR:
         read_ids(c, arena, &out->last_known_elr);
+        break;
+    case KEY_FORMER_ELR:
+        read_ids(c, arena, &out->former_elr);
         break;
     default:
         c->bad = true;

@@ -199,6 +199,7 @@ struct metadata_partition_record {
     struct metadata_dirs directories; /* one per replica, or none: all unassigned */
     struct metadata_ids elr;          /* eligible leader replicas */
     struct metadata_ids last_known_elr;
+    struct metadata_ids former_elr; /* see metadata_former_elr() */
 };
 
 /* Begin with METADATA_PARTITION_CHANGE(topic id, partition), which changes nothing. Each change
@@ -223,6 +224,8 @@ struct metadata_partition_change {
     struct metadata_dirs directories;
     struct metadata_ids elr;
     struct metadata_ids last_known_elr;
+    /* Every change replaces it, so a controller that does not know the list leaves no stale one. */
+    struct metadata_ids former_elr;
 };
 
 #define METADATA_PARTITION_CHANGE(topic, partition) \

@@ -50,16 +50,26 @@ static void retry(void *arg)
     replica_job_again(arg);
 }
 
-static void done(struct replica_job *job)
+/* If not, the job is tried again or has ended. */
+static bool has_succeeded(struct replica_job *job)
 {
     struct replica *r = job->replica;
     if (job->result == ERR_BUSY) {
         net_timer_set(&container_of(job, struct cut, job)->retry, RETRY_MS);
-        return;
+        return false;
     }
     if (job->result != ERR_NONE) {
         replica_job_give_back(job);
         replica_offline(r, "a log cannot be cut");
+        return false;
+    }
+    return true;
+}
+
+static void done(struct replica_job *job)
+{
+    struct replica *r = job->replica;
+    if (!has_succeeded(job)) {
         return;
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
@@ -81,6 +91,13 @@ static void cut_free(struct replica_job *job)
     mem_free(cut);
 }
 
+static void submit(struct replica *r, struct cut *cut)
+{
+    net_timer_init(&cut->retry, r->broker->loop, retry, &cut->job);
+    replica_tell(r, BROKER_NEWS_BUSY);
+    replica_job_start(r, &cut->job);
+}
+
 static void start(struct replica *r, int64_t offset, bool anew)
 {
     struct cut *cut = MEM_NEW(struct cut);
@@ -88,9 +105,8 @@ static void start(struct replica *r, int64_t offset, bool anew)
     cut->offset = offset;
     cut->anew = anew;
     cut->syncs = anew && replica_has_flush_messages(r);
-    net_timer_init(&cut->retry, r->broker->loop, retry, &cut->job);
-    replica_tell(r, BROKER_NEWS_BUSY);
-    replica_job_start(r, &cut->job);
+    r->truncation.epoch = (int32_t)max_i64(r->truncation.epoch, store_log_latest_epoch(r->log));
+    submit(r, cut);
 }
 
 bool replica_cut(struct replica *r, int64_t offset)
@@ -104,6 +120,35 @@ bool replica_cut(struct replica *r, int64_t offset)
     }
     start(r, offset, false);
     return true;
+}
+
+static void sync_work(struct replica_job *job)
+{
+    job->result = store_log_sync_truncation(job->log);
+}
+
+static void sync_done(struct replica_job *job)
+{
+    if (has_succeeded(job)) {
+        job->replica->truncation.epoch = 0;
+        replica_job_finish(job);
+    }
+}
+
+void replica_sync_cut_before(struct replica *r, int32_t epoch)
+{
+    if (max_i64(epoch, 0) < r->truncation.epoch) {
+        struct cut *cut = MEM_NEW(struct cut);
+        cut->job = (struct replica_job){.work = sync_work, .done = sync_done, .free = cut_free};
+        submit(r, cut);
+    }
+}
+
+/* What a leader has a follower truncate is of an epoch before its own. */
+void replica_assume_cut(struct replica *r)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    r->truncation.epoch = p == NULL ? 0 : p->leader_epoch - 1;
 }
 
 static void log_restart(const struct replica *r, int64_t offset)

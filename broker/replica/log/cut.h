@@ -8,6 +8,15 @@
  * replica is busy and out of its fetcher until it is done. */
 bool replica_cut(struct replica *r, int64_t offset);
 
+/* Before a follower appends a batch of that leader epoch. A truncation waits for no sync, so a
+ * power cut may undo it. Elections trust the newer epoch, which is harmless unless truncated
+ * records were replaced by ones of an older epoch. Only then does this sync the truncation; the
+ * replica is busy until that is done. */
+void replica_sync_cut_before(struct replica *r, int32_t epoch);
+
+/* The log was opened after an unclean shutdown, which may have left a truncation unsynced. */
+void replica_assume_cut(struct replica *r);
+
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
+#include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -271,6 +272,8 @@ static void done(struct replica_job *job)
     r->never_opened = false;
     if (o->is_new) {
         replica_flush_names_soon(r);
+    } else if (!o->options.clean) {
+        replica_assume_cut(r);
     }
     replica_job_finish(job);
 }

@@ -1,5 +1,6 @@
 # Records of __cluster_metadata as Apache Kafka writes them, behind frame version, type and version of the
-# record. What we write ourselves is in proto/ (metadata/record/record.h).
+# record. What we write ourselves is in proto/ (metadata/record/record.h). Tag 100 is
+# ours; Kafka skips it.
 
 records metadata
 
@@ -45,6 +46,7 @@ message PartitionRecord 0-2 flexible 0+ type 3
     Directories []uuid 1+
     EligibleLeaderReplicas []int32 2+ nullable tag 1 default null
     LastKnownElr []int32 2+ nullable tag 2 default null
+    FormerElr []int32 2+ nullable tag 100 default null
 
 message ConfigRecord 0 flexible 0+ type 4
     ResourceType int8
@@ -64,6 +66,7 @@ message PartitionChangeRecord 0-2 flexible 0+ type 5
     Directories []uuid 1+ nullable tag 8 default null
     EligibleLeaderReplicas []int32 2+ nullable tag 6 default null
     LastKnownElr []int32 2+ nullable tag 7 default null
+    FormerElr []int32 2+ nullable tag 100 default null
 
 message FenceBrokerRecord 0 flexible 0+ type 7
     Id int32

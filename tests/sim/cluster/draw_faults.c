@@ -451,7 +451,12 @@ void draw_blackouts(struct draw *d)
     for (d->now_ms = WARM_UP_MS; d->now_ms < d->end_ms; d->now_ms += between(d, 5000, 20000)) {
         struct name name = broker(d);
         AT(d, 0, "disk %s writeback", name.text);
-        AT(d, some(d, 1, 1000), "blackout");
+        if (chance(d, 50)) {
+            AT(d, some(d, 1, 1000), "blackout");
+        } else {
+            name = broker(d);
+            AT(d, some(d, 1, 1000), "blackout %s", name.text);
+        }
     }
 }
 

@@ -68,15 +68,16 @@ static void crash(struct sim_world *world, const struct sim_order *order)
 
 static void blackout(struct sim_world *world, const struct sim_order *order)
 {
-    (void)order;
+    const struct sim_machine *killed =
+        order->argc > 1 ? sim_word_machine(world, order->argv[1]) : NULL;
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         if (m->kind == SIM_BROKER && sim_machine_is_up(m)) {
-            sim_struck(m, "power cut");
-            sim_machine_crash(m, SIM_CRASH_POWER);
+            sim_struck(m, m == killed ? "kill" : "power cut");
+            sim_machine_crash(m, m == killed ? SIM_CRASH_KILL : SIM_CRASH_POWER);
             sim_machine_restart_later(m);
-        } else if (m->kind == SIM_BROKER && !m->left) { /* a killed one has left unsynced pages */
-            sim_machine_cut_power(m);
+        } else if (m->kind == SIM_BROKER && !m->left && m != killed) {
+            sim_machine_cut_power(m); /* one that is down may have left unsynced pages */
         }
     }
     sim_check_blackout(world->checks);
@@ -247,7 +248,7 @@ void sim_heal(struct sim_world *world)
 
 static const struct sim_order_kind kinds[] = {
     {"crash", 3, 5, crash},
-    {"blackout", 1, 1, blackout},
+    {"blackout", 1, 2, blackout},
     {"hold", 2, 2, hold},
     {"start", 2, 2, start},
     {"stop", 2, 2, stop},

@@ -3,7 +3,8 @@
  *     crash M kill|power [within N]     now, or in the N-th change of its disk from now; a
  *                                       supervisor starts it again. hold M: not before `start`
  *     crash M kill|power in-sync N      in its N-th sync from now
- *     blackout                          all brokers lose their power, whatever that costs
+ *     blackout [M]                      all brokers lose their power, whatever that costs; M is
+ *                                       only killed
  *     hold M · start M · stop M         stop leaves in order
  *     pause M · resume M                SIGSTOP
  *     cut MM -> MM · cut MM - MM        nothing arrives; mend … as before

@@ -74,6 +74,7 @@ static enum err slow_sync_dir(void *state, const char *path)
 
 struct fixture {
     char dir[64];
+    int32_t leader_epoch;
     int32_t leader;
     struct disk disk;
     struct settings *settings;
@@ -93,7 +94,7 @@ static bool may_wait(void *arg)
 }
 
 /* Brokers 1, which is ours, and 2 have all partitions. */
-static const struct metadata_image *make_image(int32_t leader)
+static const struct metadata_image *make_image(int32_t leader, int32_t leader_epoch)
 {
     static const int32_t both[] = {1, 2};
     const struct uuid dirs[] = {dir_id, dir_id};
@@ -109,6 +110,7 @@ static const struct metadata_image *make_image(int32_t leader)
                                                           .replicas = {both, 2},
                                                           .isr = {both, 2},
                                                           .leader = leader,
+                                                          .leader_epoch = leader_epoch,
                                                           .directories = {dirs, 2}}};
         ck_assert_int_eq(metadata_delta_replay(delta, i + 1, &partition), ERR_NONE);
     }
@@ -150,7 +152,7 @@ static void start(struct fixture *f)
                          .failed = on_failed,
                          .tell = broker_news};
     struct metadata_image *before = metadata_image_new(slice_str("cluster"));
-    b->image = make_image(f->leader);
+    b->image = make_image(f->leader, f->leader_epoch);
     broker_dirs_add(b, f->dir, dir_id);
     broker_fetchers_start(b);
     broker_isr_start(b);
@@ -249,6 +251,37 @@ START_TEST(logs_are_made_and_cut_while_no_sync_ends)
         ck_assert_int_eq(store_log_end_offset(partition(&f, i)->log), 1);
         ck_assert_int_eq(partition(&f, i)->part.log_end_offset, 1);
     }
+    stop(&f);
+    tear_down(&f);
+}
+END_TEST
+
+static void expect_sync_before(struct fixture *f, int32_t epoch, bool expected)
+{
+    int syncs = syncs_of(&f->disk);
+    replica_sync_cut_before(partition(f, 0), epoch);
+    ck_assert_int_eq(replica_is_busy(partition(f, 0)), expected);
+    wait_for_logs(f);
+    ck_assert(!expected || syncs_of(&f->disk) > syncs);
+}
+
+/* The process before may have truncated records of any epoch but the leader's. */
+START_TEST(after_a_crash_only_records_of_old_epochs_wait_for_a_sync)
+{
+    struct fixture f;
+    set_up(&f, 2);
+    start(&f);
+    follow(partition(&f, 0));
+    stop(&f);
+    char path[128];
+    snprintf(path, sizeof path, "%s/.kafka_cleanshutdown", f.dir);
+    ck_assert_int_eq(remove(path), 0);
+    f.leader_epoch = 3;
+    start(&f);
+    expect_sync_before(&f, 2, false);
+    expect_sync_before(&f, 1, true);
+    expect_sync_before(&f, 1, false);
+    expect_sync_before(&f, -1, false);
     stop(&f);
     tear_down(&f);
 }
@@ -359,6 +392,7 @@ int main(void)
     TCase *tc = tcase_create("slow disk");
     tcase_set_timeout(tc, 120);
     tcase_add_test(tc, logs_are_made_and_cut_while_no_sync_ends);
+    tcase_add_test(tc, after_a_crash_only_records_of_old_epochs_wait_for_a_sync);
     tcase_add_test(tc, what_was_durable_is_taken_back_before_the_log_goes_on);
     tcase_add_test(tc, with_flush_messages_records_count_when_they_are_durable);
     suite_add_tcase(suite, tc);

@@ -99,6 +99,55 @@ START_TEST(with_nobody_eligible_the_last_leader_leads)
 }
 END_TEST
 
+static void expect_former(struct world *w, struct uuid t, const char *ids)
+{
+    struct buf text = {0};
+    world_put_ids(&text, metadata_former_elr(partition_of(w->image, t, 0)));
+    ck_assert_str_eq(arena_str(&w->arena, buf_slice(&text)), ids);
+    buf_fini(&text);
+}
+
+/* 1 leads alone. 3 has crashed while the ISR was large enough, 2 afterwards. */
+static struct uuid crash_followers(struct world *w)
+{
+    set_up(w);
+    struct uuid t = topic_of_three(w);
+    for (int32_t id = 3; id >= 2; id--) {
+        world_fence(w, id);
+        come_back(w, id, false);
+        unfence(w, id);
+    }
+    ck_assert_str_eq(world_show(w, t, 0), "1/0/3 isr=1");
+    expect_former(w, t, "2");
+    return t;
+}
+
+START_TEST(the_former_elr_lasts_until_records_can_be_committed)
+{
+    struct world w;
+    struct uuid t = crash_followers(&w);
+    ck_assert_int_eq(world_alter_isr(&w, t, 0, "1,3"), 0);
+    expect_former(&w, t, "");
+    world_fini(&w);
+
+    t = crash_followers(&w);
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_TOPIC, "t", SET, "1"), 0);
+    expect_former(&w, t, "");
+    world_fini(&w);
+
+    t = crash_followers(&w);
+    world_fence(&w, 1);
+    come_back(&w, 1, false);
+    expect_former(&w, t, "1,2");
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "1"), 0);
+    expect_former(&w, t, "1,2");
+    unfence(&w, 1);
+    ck_assert_int_eq(partition_of(w.image, t, 0)->leader, 1);
+    expect_former(&w, t, "");
+    world_fini(&w);
+}
+END_TEST
+
 /* KAFKA-19522 */
 START_TEST(a_fenced_last_leader_does_not_lead)
 {
@@ -650,12 +699,13 @@ START_TEST(who_leads_has_everything)
 END_TEST
 
 UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last_leader_leads,
-          a_fenced_last_leader_does_not_lead, a_single_replica_survives_its_crash,
-          a_restart_is_clean_or_not, enough_members_need_nobody_else,
-          who_is_unregistered_is_not_eligible, another_number_ends_eligibility,
-          without_an_isr_they_stay_eligible, the_number_is_that_of_the_cluster,
-          switching_on_makes_one_number_of_many, a_partition_of_before_survives_a_crash,
-          switching_off, a_partition_without_an_isr_moves, who_has_everything_is_not_let_go,
-          a_leader_is_not_given_up_for_a_dead_replica, a_last_leader_without_its_disk_does_not_lead,
+          the_former_elr_lasts_until_records_can_be_committed, a_fenced_last_leader_does_not_lead,
+          a_single_replica_survives_its_crash, a_restart_is_clean_or_not,
+          enough_members_need_nobody_else, who_is_unregistered_is_not_eligible,
+          another_number_ends_eligibility, without_an_isr_they_stay_eligible,
+          the_number_is_that_of_the_cluster, switching_on_makes_one_number_of_many,
+          a_partition_of_before_survives_a_crash, switching_off, a_partition_without_an_isr_moves,
+          who_has_everything_is_not_let_go, a_leader_is_not_given_up_for_a_dead_replica,
+          a_last_leader_without_its_disk_does_not_lead,
           a_number_that_comes_with_a_broker_leaves_who_is_eligible,
           the_first_broker_says_which_number, who_leads_has_everything)

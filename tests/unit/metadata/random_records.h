@@ -154,6 +154,8 @@ static UNUSED struct metadata_record random_partition(struct prng *rng, struct a
                                           : (struct metadata_ids){0},
             .last_known_elr = prng_chance(rng, 1, 9) ? random_subset(rng, a, replicas, 0)
                                                      : (struct metadata_ids){0},
+            .former_elr = prng_chance(rng, 1, 9) ? random_subset(rng, a, replicas, 0)
+                                                 : (struct metadata_ids){0},
         }};
 }
 
@@ -183,6 +185,7 @@ static UNUSED struct metadata_record random_change(struct prng *rng, struct aren
         c->elr = random_subset(rng, a, replicas, 0);
         c->has_last_known_elr = prng_chance(rng, 1, 2);
         c->last_known_elr = random_subset(rng, a, replicas, 0);
+        c->former_elr = random_subset(rng, a, replicas, 0);
     }
     if (prng_chance(rng, 1, 4)) {
         c->has_directories = true;

@@ -45,6 +45,7 @@ static void check_same(const struct metadata_partition_record *r, struct slice m
     ck_assert(same_ids(r->adding_replicas, p->adding_replicas, p->n_adding_replicas));
     ck_assert(same_ids(r->elr, p->eligible_leader_replicas, p->n_eligible_leader_replicas));
     ck_assert(same_ids(r->last_known_elr, p->last_known_elr, p->n_last_known_elr));
+    ck_assert(same_ids(r->former_elr, p->former_elr, p->n_former_elr));
     craft__metadata_record__free_unpacked(m, NULL);
 }
 

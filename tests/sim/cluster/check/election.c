@@ -21,26 +21,38 @@ bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m
     return check_is_recovering(p, m) && (!is_synced || has_bad_disk(p, m));
 }
 
-static size_t count_lossy_candidates(const struct sim_checks *checks,
-                                     const struct check_partition *p,
-                                     const struct metadata_partition *state)
+/* Has it every committed record, unless it is lossy? */
+static bool is_holder(const struct metadata_partition *state, int32_t id)
 {
+    return check_is_candidate(state, id) || metadata_ids_contain(metadata_former_elr(state), id);
+}
+
+static size_t count_holders(const struct sim_checks *checks, const struct check_partition *p,
+                            const struct metadata_partition *state, bool lossy)
+{
+    struct metadata_ids replicas = metadata_replicas(state);
     size_t count = 0;
-    for (size_t i = 0; i < check_candidate_count(state); i++) {
-        count += check_is_lossy(p, sim_machine_of_node(checks->world, check_candidate(state, i)));
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        count += is_holder(state, id) &&
+                 check_is_lossy(p, sim_machine_of_node(checks->world, id)) == lossy;
     }
     return count;
 }
 
-/* X-ALL-LOSSY. The controller cannot tell which replicas a blackout has spared, and drops them too
- * as their brokers register again. */
+static void end_blackout(struct sim_checks *checks, struct check_partition *p, bool all_lossy)
+{
+    if (p->blacked_out && all_lossy) {
+        check_give_up(checks, p, CHECK_LOST, "X-ALL-LOSSY");
+    }
+    p->blacked_out = false;
+}
+
 static void note_all_lossy(struct sim_checks *checks, struct check_partition *p,
                            const struct metadata_partition *state)
 {
-    if (p->blacked_out &&
-        count_lossy_candidates(checks, p, state) == check_candidate_count(state)) {
-        p->blacked_out = false;
-        check_give_up(checks, p, CHECK_LOST, "X-ALL-LOSSY");
+    if (count_holders(checks, p, state, false) == 0) {
+        end_blackout(checks, p, true);
     }
 }
 
@@ -102,6 +114,12 @@ static bool may_be_doubted(const struct sim_checks *checks, const struct metadat
            sim_disk_faults(m) > checks->nodes[m->index].past_disk_faults;
 }
 
+static bool elects_uncleanly(const struct metadata_partition_diff *d)
+{
+    return d->after->leader >= 0 && d->after->recovering &&
+           d->after->leader_epoch > d->before->leader_epoch;
+}
+
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
  * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
 static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
@@ -112,11 +130,15 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
         return;
     }
-    for (size_t i = 0; i < check_candidate_count(d->before); i++) {
-        int32_t id = check_candidate(d->before, i);
-        if (metadata_ids_contain(replicas, id) && !check_is_candidate(d->after, id) &&
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        if (check_is_candidate(d->before, id) && !check_is_candidate(d->after, id) &&
             !may_be_doubted(checks, before, id)) {
             sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
+                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
+        }
+        if (is_holder(d->before, id) && !is_holder(d->after, id) && !elects_uncleanly(d)) {
+            sim_fail(checks->world, "FormerElrStays: a replica that had everything is forgotten",
                      "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
         }
     }
@@ -172,24 +194,47 @@ static bool returns_whole(const struct sim_checks *checks, const struct check_pa
            !(has_lost && has_elr(checks));
 }
 
-static bool is_unclean(const struct sim_checks *checks, const struct check_partition *p,
-                       const struct metadata_partition_diff *d)
+/* G-LONGEST: the best log of the last leader and the former ELR. False: none of them is live. */
+static bool find_trusted(const struct sim_checks *checks, const struct metadata_partition_diff *d,
+                         int64_t least, struct log_end *out)
 {
-    return d->after->leader >= 0 && d->after->recovering &&
-           d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d);
+    struct metadata_ids replicas = metadata_replicas(d->before);
+    bool found = false;
+    for (size_t i = 0; i < replicas.count; i++) {
+        struct log_end end;
+        int32_t id = replicas.items[i];
+        bool had_all = is_holder(d->before, id) ||
+                       metadata_ids_contain(metadata_last_known_elr(d->before), id);
+        if (had_all && find_end(checks, id, d, &end) && (!found || has_more(end, *out, least))) {
+            *out = end;
+            found = true;
+        }
+    }
+    return found;
 }
 
-/* G-LONGEST: has the log a newer epoch than the last leader's, without containing that? */
-static bool has_diverged(const struct sim_checks *checks, const struct metadata_partition_diff *d,
-                         struct log_end end)
+/* Has the log a newer epoch than `trusted`, without containing that? */
+static bool has_diverged(struct log_end end, struct log_end trusted)
 {
-    struct log_end last;
-    struct metadata_ids known = metadata_last_known_elr(d->before);
-    if (known.count != 1 || !find_end(checks, known.items[0], d, &last) || last.epoch < 0 ||
-        end.epoch <= last.epoch) {
-        return false;
+    return trusted.epoch >= 0 && end.epoch > trusted.epoch &&
+           (end.offset < trusted.offset ||
+            store_log_epoch_at(end.log, trusted.offset - 1) != trusted.epoch);
+}
+
+/* X-ALL-LOSSY: a replica of the former ELR counts only if it is back for the election. */
+static bool has_whole_holder(const struct sim_checks *checks, const struct check_partition *p,
+                             const struct metadata_partition_diff *d)
+{
+    struct metadata_ids replicas = metadata_replicas(d->before);
+    for (size_t i = 0; i < replicas.count; i++) {
+        struct log_end end;
+        int32_t id = replicas.items[i];
+        if (is_holder(d->before, id) && find_end(checks, id, d, &end) &&
+            !check_is_lossy(p, sim_machine_of_node(checks->world, id))) {
+            return true;
+        }
     }
-    return end.offset < last.offset || store_log_epoch_at(end.log, last.offset - 1) != last.epoch;
+    return false;
 }
 
 static void check_longest(struct sim_checks *checks, const struct metadata_partition_diff *d)
@@ -207,9 +252,11 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
             least = max_i64(least, other.offset);
         }
     }
+    struct log_end trusted;
+    bool has_trusted = find_trusted(checks, d, least, &trusted);
     for (size_t i = 0; i < replicas.count; i++) {
         if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least) &&
-            !has_diverged(checks, d, other)) {
+            !(has_trusted && has_diverged(other, trusted))) {
             sim_fail(checks->world, "UncleanLeaderHasMost",
                      "%.*s-%d: broker %d (epoch %d, offset %" PRId64
                      ") leads, broker %d has more (epoch %d, offset %" PRId64 ")",
@@ -244,7 +291,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     }
     /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
-    bool unclean = is_unclean(checks, p, d);
+    bool unclean = elects_uncleanly(d) && !returns_whole(checks, p, d);
     if (unclean) {
         struct log_end end;
         p->elected_with = find_end(checks, d->after->leader, d, &end) ? end.offset : 0;
@@ -257,7 +304,11 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     } else {
         check_eligible(checks, before, d);
     }
-    note_all_lossy(checks, p, d->after);
+    if (unclean) {
+        end_blackout(checks, p, !has_whole_holder(checks, p, d));
+    } else {
+        note_all_lossy(checks, p, d->after);
+    }
     /* X-OPERATOR: nobody but an operator may take such a partition further. */
     if (all_candidates(checks, p, has_bad_disk)) {
         check_give_up(checks, p, CHECK_ABANDONED, "X-ALL-LOSSY");
@@ -312,8 +363,8 @@ void sim_check_blackout(struct sim_checks *checks)
     for (int i = 0; i < checks->partition_count; i++) {
         struct check_partition *p = checks->partitions[i];
         const struct metadata_partition *state = check_state_of(checks, p);
-        if (all_candidates(checks, p, check_is_recovering)) {
-            p->blacked_out = p->blacked_out || count_lossy_candidates(checks, p, state) > 0;
+        if (state != NULL && count_holders(checks, p, state, true) > 0) {
+            p->blacked_out = true;
             note_all_lossy(checks, p, state);
         }
     }
