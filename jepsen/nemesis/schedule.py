@@ -204,6 +204,9 @@ class Drawn:
             self.open(nemesis, now_s)
             return
         if now_s >= self.mix_until_s:
+            if any(now_s < fault.from_s + nemesis.families[fault.family].lasts_min_s
+                   for fault in nemesis.active):
+                return
             nemesis.heal()
             self.draw_mix(now_s)
         for family in self.mix:

@@ -373,7 +373,7 @@ def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene],
     """draws: by family, whether it is possible now. A pause that long moves a leader."""
     def family(name: str) -> Family:
         return Family(name, {"any": lambda scene, rng: {} if draws[name](scene) else None},
-                      lambda *_: None, lambda *_: None)
+                      lambda *_: None, lambda *_: None, lasts_min_s=20 * (name == "away"))
     shells = Shells()
     nemesis = Nemesis(shells.scene, {name: family(name) for name in draws})
     plan = Drawn(PROFILES[profile], list(nemesis.families.values()), seed,
@@ -396,6 +396,14 @@ def short_faults_get_longer_until_a_leader_has_moved() -> None:
         faults = faults_of_a_test(profile, seed, draws, after_s)
         long = [fault.family for fault in faults if fault.to_s - fault.from_s > 9]
         assert long == ["pause"] * bool(after_s) and faults[-1].from_s > 150, (profile, seed)
+
+
+@case
+def the_end_of_a_mix_does_not_shorten_a_fault_that_must_outlast_a_timeout() -> None:
+    for profile, seed in product(("jepsen", "storm"), range(5)):
+        faults = faults_of_a_test(profile, seed, {"away": lambda _: True, "kill": lambda _: True})
+        lengths = [fault.to_s - fault.from_s for fault in faults if fault.family == "away"]
+        assert len(lengths) > 1 and min(lengths) >= 20, (profile, seed, lengths)
 
 
 @case
