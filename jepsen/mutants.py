@@ -23,6 +23,7 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -111,6 +112,8 @@ ANOMALIES = {
     "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
     "jepsen/12-followers-retain-for-less": "removed-early",
 }
+# Schedules that once raised a false alarm. They run with the tests that have no bug.
+SOUND = ["old-copy-then-power"]
 # Those that only the simulators find, and why.
 HIDDEN = {
     "partition_plants/01-truncates-to-high-watermark":
@@ -183,9 +186,8 @@ def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
     return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", run.stdout, re.M))[:300]
 
 
-def find_false_alarms(names: list[str], pool: ThreadPoolExecutor) -> bool:
+def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
     """With no mistake planted the same tests must find nothing."""
-    tests = sorted({MISTAKES[name] for name in names})
     runs = [pool.submit(run_test, PROGRAMS, test, 1, os.path.join(OUT, "none", str(i)))
             for i, test in enumerate(tests)]
     for test, run in zip(tests, runs):
@@ -224,13 +226,14 @@ def main() -> None:
     parser.add_argument("--no-baseline", action="store_true")
     arguments = parser.parse_args()
 
-    def chosen(table: dict[str, str]) -> list[str]:
+    def chosen(table: Iterable[str]) -> list[str]:
         return [name for name in table
                 if not arguments.words or any(word in name for word in arguments.words)]
     names = chosen(MISTAKES)
+    tests = sorted({*(MISTAKES[name] for name in names), *chosen(SOUND)})
     pool = ThreadPoolExecutor(arguments.jobs)
     try:
-        if not arguments.no_baseline and find_false_alarms(names, pool):
+        if not arguments.no_baseline and find_false_alarms(tests, pool):
             sys.exit(1)
         found = dict(zip(names, pool.map(lambda name: hunt(name, arguments.tries), names)))
     finally:
