@@ -350,7 +350,6 @@ static void apply_election(const struct decide_input *in, struct target *t,
     if (winner.unclean) {
         change->recovery = METADATA_RECOVERING;
         t->elr = (struct metadata_ids){NULL, 0};
-        t->former_elr = t->elr;
     }
 }
 

@@ -61,6 +61,13 @@ struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_el
     return (struct metadata_ids){items, count};
 }
 
+/* It stays in the metadata when min.insync.replicas is lowered, but counts no longer. */
+static struct metadata_ids valid_former_elr(const struct metadata_partition *p, int32_t min_isr)
+{
+    bool commits = p->isr_count > 0 && p->isr_count >= min_i64(min_isr, p->replica_count);
+    return commits ? (struct metadata_ids){NULL, 0} : metadata_former_elr(p);
+}
+
 struct metadata_ids decide_former_elr_after(struct arena *arena,
                                             const struct decide_elr_change *change)
 {
@@ -68,6 +75,7 @@ struct metadata_ids decide_former_elr_after(struct arena *arena,
     if (!commits_nothing(change)) {
         return (struct metadata_ids){NULL, 0};
     }
+    struct metadata_ids former = valid_former_elr(p, change->min_isr);
     int32_t *items = ARENA_ARRAY(arena, change->replicas.count, int32_t);
     size_t count = 0;
     for (size_t i = 0; i < change->replicas.count; i++) {
@@ -75,7 +83,7 @@ struct metadata_ids decide_former_elr_after(struct arena *arena,
         bool had_all =
             metadata_ids_contain(metadata_isr(p), id) || metadata_ids_contain(metadata_elr(p), id);
         if (stays_outside(change, id) &&
-            (metadata_ids_contain(metadata_former_elr(p), id) || (had_all && id == change->lost))) {
+            (metadata_ids_contain(former, id) || (had_all && id == change->lost))) {
             items[count++] = id;
         }
     }
@@ -143,12 +151,15 @@ static void keep_eligible(const struct decide_input *in, struct slice topic, str
     }
 }
 
-/* ClearElrRecord skips a partition that has only a former ELR, as Kafka's nodes know none. */
-static void clear_former(const struct metadata_topic *topic, struct decision *out)
+/* A former ELR that no longer counts must not count again with a higher minimum. ClearElrRecord
+ * skips a partition that has no other such list, as Kafka's nodes know none. */
+static void clear_former(const struct decide_input *in, const struct metadata_topic *topic,
+                         struct decision *out)
 {
+    int32_t min_isr = decide_elr_enabled(in->image) ? decide_min_isr(in, topic->name) : 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct metadata_partition *p = metadata_partition(topic, i);
-        if (p->former_elr_count > 0 && p->elr_count == 0 && p->isr_count > 0) {
+        if (valid_former_elr(p, min_isr).count < p->former_elr_count) {
             decision_add(out, METADATA_RECORD_PARTITION_CHANGE)->partition_change =
                 METADATA_PARTITION_CHANGE(topic->id, i);
         }
@@ -165,7 +176,7 @@ void decide_elr_clear(const struct decide_input *in, struct slice topic, struct 
     const struct metadata_topic *each;
     while ((each = metadata_topic_next(&it)) != NULL &&
            (topic.len == 0 || slice_eq(each->name, topic))) {
-        clear_former(each, out);
+        clear_former(in, each, out);
     }
 }
 

@@ -92,13 +92,16 @@ int16_t metadata_record_level(const struct metadata_record *r)
                           r->broker_registration_change.has_cordoned_log_dirs);
     case METADATA_RECORD_PARTITION:
         return larger(level_if(r->partition.directories.count > 0, METADATA_LEVEL_3_7_IV2),
-                      level_if(r->partition.elr.count + r->partition.last_known_elr.count > 0,
+                      level_if(r->partition.elr.count > 0 ||
+                                   r->partition.last_known_elr.count > 0 ||
+                                   r->partition.former_elr.count > 0,
                                METADATA_LEVEL_4_0_IV1));
     case METADATA_RECORD_PARTITION_CHANGE:
-        return larger(
-            level_if(r->partition_change.has_directories, METADATA_LEVEL_3_7_IV2),
-            level_if(r->partition_change.has_elr || r->partition_change.has_last_known_elr,
-                     METADATA_LEVEL_4_0_IV1));
+        return larger(level_if(r->partition_change.has_directories, METADATA_LEVEL_3_7_IV2),
+                      level_if(r->partition_change.has_elr ||
+                                   r->partition_change.has_last_known_elr ||
+                                   r->partition_change.former_elr.count > 0,
+                               METADATA_LEVEL_4_0_IV1));
     case METADATA_RECORD_CLEAR_ELR:
         return METADATA_LEVEL_4_0_IV1;
     case METADATA_RECORD_BEGIN_TRANSACTION:

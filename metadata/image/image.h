@@ -141,7 +141,8 @@ struct metadata_ids metadata_elr(const struct metadata_partition *p);
 struct metadata_ids metadata_last_known_elr(const struct metadata_partition *p);
 
 /* The replicas that were in sync or eligible, and ceased to be so only because they may have lost
- * records, while the ISR was too small to commit any. If they have lost none, they have all. */
+ * records, while the ISR was too small to commit any. If they have lost none, they have all.
+ * The list means nothing once the ISR is large enough. */
 struct metadata_ids metadata_former_elr(const struct metadata_partition *p);
 
 /* The directory of the replica at that place of metadata_replicas(). */

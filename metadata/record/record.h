@@ -224,7 +224,7 @@ struct metadata_partition_change {
     struct metadata_dirs directories;
     struct metadata_ids elr;
     struct metadata_ids last_known_elr;
-    /* Every change replaces it, so a controller that does not know the list leaves no stale one. */
+    /* Every change replaces it, so that of a controller which does not know the list empties it. */
     struct metadata_ids former_elr;
 };
 

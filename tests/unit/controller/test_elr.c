@@ -132,6 +132,13 @@ START_TEST(the_former_elr_lasts_until_records_can_be_committed)
 
     t = crash_followers(&w);
     ck_assert_int_eq(alter(&w, METADATA_CONFIG_TOPIC, "t", SET, "1"), 0);
+    world_fence(&w, 1);
+    expect_former(&w, t, "");
+    world_fini(&w);
+
+    t = crash_followers(&w);
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_TOPIC, "t", SET, "1"), 0);
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_TOPIC, "t", SET, "2"), 0);
     expect_former(&w, t, "");
     world_fini(&w);
 
@@ -139,11 +146,11 @@ START_TEST(the_former_elr_lasts_until_records_can_be_committed)
     world_fence(&w, 1);
     come_back(&w, 1, false);
     expect_former(&w, t, "1,2");
-    ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "1"), 0);
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "3"), 0);
     expect_former(&w, t, "1,2");
     unfence(&w, 1);
     ck_assert_int_eq(partition_of(w.image, t, 0)->leader, 1);
-    expect_former(&w, t, "");
+    expect_former(&w, t, "2");
     world_fini(&w);
 }
 END_TEST

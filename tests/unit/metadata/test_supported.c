@@ -107,6 +107,8 @@ START_TEST(records_say_what_they_need)
     ck_assert_int_eq(metadata_record_level(&r), 17);
     r.partition.elr = (struct metadata_ids){(int32_t[]){1}, 1};
     ck_assert_int_eq(metadata_record_level(&r), 23);
+    r.partition = (struct metadata_partition_record){.former_elr = r.partition.elr};
+    ck_assert_int_eq(metadata_record_level(&r), 23);
     r = (struct metadata_record){.type = METADATA_RECORD_PARTITION_CHANGE,
                                  .partition_change = {.has_directories = true}};
     ck_assert_int_eq(metadata_record_level(&r), 17);

@@ -114,12 +114,6 @@ static bool may_be_doubted(const struct sim_checks *checks, const struct metadat
            sim_disk_faults(m) > checks->nodes[m->index].past_disk_faults;
 }
 
-static bool elects_uncleanly(const struct metadata_partition_diff *d)
-{
-    return d->after->leader >= 0 && d->after->recovering &&
-           d->after->leader_epoch > d->before->leader_epoch;
-}
-
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
  * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
 static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
@@ -137,7 +131,7 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
             sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
                      "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
         }
-        if (is_holder(d->before, id) && !is_holder(d->after, id) && !elects_uncleanly(d)) {
+        if (is_holder(d->before, id) && !is_holder(d->after, id)) {
             sim_fail(checks->world, "FormerElrStays: a replica that had everything is forgotten",
                      "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
         }
@@ -192,6 +186,13 @@ static bool returns_whole(const struct sim_checks *checks, const struct check_pa
                     find_end(checks, id, d, &end) && end.offset < p->elected_with;
     return d->before->recovering && check_is_candidate(d->before, id) &&
            !(has_lost && has_elr(checks));
+}
+
+static bool is_unclean(const struct sim_checks *checks, const struct check_partition *p,
+                       const struct metadata_partition_diff *d)
+{
+    return d->after->leader >= 0 && d->after->recovering &&
+           d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d);
 }
 
 /* G-LONGEST: the best log of the last leader and the former ELR. False: none of them is live. */
@@ -291,7 +292,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     }
     /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
-    bool unclean = elects_uncleanly(d) && !returns_whole(checks, p, d);
+    bool unclean = is_unclean(checks, p, d);
     if (unclean) {
         struct log_end end;
         p->elected_with = find_end(checks, d->after->leader, d, &end) ? end.offset : 0;
