@@ -74,7 +74,7 @@ static const struct metadata_field partition[] = {
     {"directories", DIRS, AT(partition.directories)},
     {"eligibleLeaderReplicas", IDS, AT(partition.elr), RARE},
     {"lastKnownElr", IDS, AT(partition.last_known_elr), RARE},
-    {"formerElr", IDS, AT(partition.former_elr), RARE},
+    {"formerElr", IDS, AT(partition.former_elr), UNLESS(0)},
     {0}};
 
 static const struct metadata_field partition_change[] = {
@@ -92,7 +92,7 @@ static const struct metadata_field partition_change[] = {
     {"eligibleLeaderReplicas", IDS, AT(partition_change.elr), IF(partition_change.has_elr)},
     {"lastKnownElr", IDS, AT(partition_change.last_known_elr),
      IF(partition_change.has_last_known_elr)},
-    {"formerElr", IDS, AT(partition_change.former_elr), RARE},
+    {"formerElr", IDS, AT(partition_change.former_elr), UNLESS(0)},
     {"directories", DIRS, AT(partition_change.directories), IF(partition_change.has_directories)},
     {0}};
 
