@@ -177,7 +177,9 @@ static bool may_damage_fail_metadata_dir(const struct sim_machine *m)
  * which is no reason: a log that cannot be read can still be changed. */
 void sim_note_complaint(struct sim_machine *m, const char *log_line)
 {
-    for (int i = 0; i < m->damaged_count && strstr(log_line, "log is damaged") == NULL; i++) {
+    bool fails_dir = (strstr(log_line, "log is offline") && strstr(log_line, " dir=/data ")) ||
+                     strstr(log_line, " reading=/data ");
+    for (int i = 0; i < m->damaged_count && fails_dir; i++) {
         const char *log = strchr(m->damaged[i] + 1, '/');
         if (log != strrchr(m->damaged[i], '/')) {
             char field[PATH_BYTES];
