@@ -38,6 +38,7 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
          "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500").split()
 
 # What a test has to do to show it: patch, arguments of jepsen/run or the name of a schedule.
+# A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
 MISTAKES = {
@@ -85,12 +86,10 @@ MISTAKES = {
         "--workload txn --nemesis= --with tiered,aborts --rate 100 --time-limit 20",
     "cluster_plants/t03-older-epochs-are-not-swept":
         "--workload append --nemesis term --with tiered --rate 100",
-    "jepsen/01-each-abort-reads-the-index":
-        "--workload txn --nemesis= --with aborts,slow-disks",
-    "jepsen/02-a-move-ends-with-all-aborts":
-        "--workload txn --nemesis log-dirs --with aborts,slow-disks",
+    "jepsen/01-each-abort-reads-the-index": "--workload txn --nemesis= --draw --seed 9",
+    "jepsen/02-a-move-ends-with-all-aborts": "--workload txn --nemesis log-dirs --draw --seed 9",
     "jepsen/03-main-loop-makes-late-writes":
-        "--workload retention --nemesis freeze --with bulk --concurrency 15",
+        "--workload retention --nemesis freeze --draw --seed 26",
     "jepsen/04-any-log-loses-its-beginning": "--workload append --nemesis term",
     "jepsen/05-crashes-at-sigterm": "--workload append --nemesis restart --time-limit 15",
     "jepsen/06-transactions-never-time-out": "abandoned-transactions",
@@ -105,12 +104,35 @@ MISTAKES = {
     "jepsen/12-followers-retain-for-less":
         "--workload retention --nemesis= --rate 40 --time-limit 20 "
         "--set log.initial.task.delay.ms=1000",
+    "jepsen/13-open-transactions-are-read": "--workload txn --nemesis= --rate 200 --time-limit 15",
+    "jepsen/14-retry-is-stored-again":
+        "--workload append --nemesis pause,kill --with batches --rate 100",
+    "jepsen/15-group-resumes-one-record-early":
+        "--workload append --nemesis= --with groups,crashes --rate 40 --time-limit 30",
+    "jepsen/16-main-loop-reads-a-snapshot":
+        "--workload append --nemesis= --with snapshots,slow-disks --rate 40 --time-limit 15",
+    "jepsen/17-batch-without-a-producer-id-is-dropped":
+        "--workload append --nemesis= --no-idempotent --rate 100 --time-limit 15",
+    "jepsen/18-new-leader-forgets-finished-records":
+        "--workload queue --nemesis term,kill --rate 100",
+    "jepsen/19-leader-denies-a-committed-offset":
+        "--workload append --nemesis= --with groups,crashes --rate 40 --time-limit 30",
 }
-# Those that count as found only by this anomaly.
+# Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
+    "cluster_plants/95-second-batch-of-a-transaction-is-refused": "got out-of-order",
+    "jepsen/01-each-abort-reads-the-index": "main loop",
+    "jepsen/02-a-move-ends-with-all-aborts": "main loop",
+    "jepsen/03-main-loop-makes-late-writes": "main loop",
     "jepsen/10-follower-changes-a-value": "wrong-record",
     "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
     "jepsen/12-followers-retain-for-less": "removed-early",
+    "jepsen/13-open-transactions-are-read": r"G1c(,|;|$)",  # not in brackets
+    "jepsen/14-retry-is-stored-again": "duplicate",
+    "jepsen/15-group-resumes-one-record-early": "wrong-resume",
+    "jepsen/16-main-loop-reads-a-snapshot": "main loop of controller",
+    "jepsen/18-new-leader-forgets-finished-records": "redelivered",
+    "jepsen/19-leader-denies-a-committed-offset": "wrong-resume",
 }
 # Schedules that once raised a false alarm. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power"]
@@ -183,7 +205,7 @@ def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
         ["--replay", os.path.join(SCHEDULES, test)]
     run = subprocess.run([os.path.join(HERE, "run"), "--bin", programs, "--seed", str(seed),
                           "--out", out, *words], capture_output=True, text=True)
-    return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", run.stdout, re.M))[:300]
+    return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", run.stdout, re.M))
 
 
 def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
@@ -193,7 +215,7 @@ def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
     for test, run in zip(tests, runs):
         status, found = run.result()
         if status == INVALID:
-            print(f"FAIL no mistake, {test}: {found}", flush=True)
+            print(f"FAIL no mistake, {test}: {found[:300]}", flush=True)
             return True
     print(f"ok   no mistake: nothing is found in {len(tests)} tests", flush=True)
     return False
@@ -205,9 +227,9 @@ def hunt(name: str, tries: int) -> tuple[float, str] | None:
     started = time.monotonic()
     for seed in range(1, tries + 1):
         status, found = run_test(programs, MISTAKES[name], seed, os.path.join(OUT, name, "result"))
-        if status == INVALID and ANOMALIES.get(name, "") in found:
+        if status == INVALID and re.search(ANOMALIES.get(name, ""), found):
             took = time.monotonic() - started
-            print(f"ok   {name}: {took:.0f} s: {found}", flush=True)
+            print(f"ok   {name}: {took:.0f} s: {found[:300]}", flush=True)
             return took, found
     print(f"FAIL {name}: not found in {tries} tests", flush=True)
     return None
