@@ -8,7 +8,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any
 
-from confluent_kafka import Consumer, KafkaError, Producer
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from kafka import KafkaConsumer, KafkaProducer
 
 from lib import Cluster, case, main, new_topic, unique, wait_for
@@ -33,6 +33,8 @@ class Clients:
         self.stopping = threading.Event()
         self.produced: set[str] = set()
         self.consumed: dict[str, set[str]] = {"librdkafka": set(), "kafka-python": set()}
+        self.positions = [0] * PARTITIONS  # of librdkafka's consumers
+        self.committed = [0] * PARTITIONS
         self.errors: list[str] = []
         self.writers = [threading.Thread(target=self.guard, args=[run], daemon=True)
                         for run in (self.write, self.write_python)]
@@ -65,6 +67,9 @@ class Clients:
         for name in self.consumed:
             wait_for(partial(self.has_read, name), END_S,
                      f"{name} has read all of {len(self.produced)} records")
+        # A consumer that is closed before it has found the new coordinator fails its commits.
+        wait_for(lambda: self.errors or self.committed == self.positions, END_S,
+                 "librdkafka has committed what it has read")
         assert not self.errors, self.errors
 
     def has_read(self, name: str) -> bool:
@@ -100,18 +105,25 @@ class Clients:
             producer.poll(0)
         assert producer.flush(END_S) == 0, "records are left"
 
+    def on_commit(self, error: Any, partitions: list[TopicPartition]) -> None:
+        self.told("commit", error)
+        for each in partitions:
+            if error is None and each.error is None:
+                self.committed[each.partition] = max(self.committed[each.partition], each.offset)
+
     def read(self) -> None:
         consumer = Consumer({
             "bootstrap.servers": self.cluster.bootstrap, "group.id": self.groups["librdkafka"],
             "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200, "log_level": 2,
             "error_cb": lambda error: self.told("consumer", error),
-            "on_commit": lambda error, _: self.told("commit", error)})
+            "on_commit": self.on_commit})
         consumer.subscribe([self.topic])
         while not self.reading.is_set():
             message = consumer.poll(ASK_S)
             if message is not None and message.error():
                 self.told("message", message.error())
             elif message is not None:
+                self.positions[message.partition()] = message.offset() + 1
                 self.consumed["librdkafka"].add(message.value().decode())
         consumer.close()
 
