@@ -197,6 +197,9 @@ def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> N
 
     def state() -> Any:
         return cluster.craft_json("rebalance", "status", "-b", cluster.bootstrap)["state"]
+
+    def leaders() -> set[int]:
+        return {p.leader for p in cluster.metadata("t").partitions.values()}
     cluster.options[programs] = old
     cluster.start()
     contents.craft(cluster, "topic", "create", "t", "--assignment", "1,1")
@@ -209,14 +212,14 @@ def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> N
                    "craft.balancer.interval.ms=200", "craft.balancer.disk.percent=100")
     wait_for(lambda: state() == "no-sizes", 60, "the balancer waits for the old broker")
     restart("broker-2", BIN)
-    wait_for(lambda: state() == "balanced", 60, "the brokers are even")
+    # One broker alone is balanced too: while the other, which has no replicas, is fenced.
+    wait_for(lambda: leaders() == {1, 2} and state() == "balanced", 60, "the brokers are even")
     restart("broker-2", old)
     restart("controller-3", old)
     cluster.wait_until_whole()
     cluster.stop("controller-1")  # nothing is committed now without the old controller
     contents.craft(cluster, "topic", "create", "later", "--assignment", "2")
-    wait_for(lambda: {p.leader for p in cluster.metadata("t").partitions.values()} == {1, 2}, 60,
-             "the old broker leads what was moved to it")
+    wait_for(lambda: leaders() == {1, 2}, 60, "the old broker leads what was moved to it")
 
 
 enter_own_network()
