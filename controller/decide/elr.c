@@ -20,11 +20,15 @@ int32_t decide_min_isr(const struct decide_input *in, struct slice topic)
 
 /* ---- who is eligible ---- */
 
+static bool can_commit(size_t isr_count, size_t replica_count, int32_t min_isr)
+{
+    return isr_count > 0 && (int64_t)isr_count >= min_i64(min_isr, (int64_t)replica_count);
+}
+
 /* Does the ISR stay too small to commit anything? */
 static bool commits_nothing(const struct decide_elr_change *change)
 {
-    int64_t min_isr = min_i64(change->min_isr, (int64_t)change->replicas.count);
-    bool acknowledges = change->isr.count > 0 && (int64_t)change->isr.count >= min_isr;
+    bool acknowledges = can_commit(change->isr.count, change->replicas.count, change->min_isr);
     /* Switched off, an ISR keeps its last member, but one that is empty already needs its ELR. */
     return !acknowledges && (change->min_isr > 0 || change->partition->isr_count == 0);
 }
@@ -64,7 +68,7 @@ struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_el
 /* It stays in the metadata when min.insync.replicas is lowered, but counts no longer. */
 static struct metadata_ids valid_former_elr(const struct metadata_partition *p, int32_t min_isr)
 {
-    bool commits = p->isr_count > 0 && p->isr_count >= min_i64(min_isr, p->replica_count);
+    bool commits = can_commit(p->isr_count, p->replica_count, min_isr);
     return commits ? (struct metadata_ids){NULL, 0} : metadata_former_elr(p);
 }
 
