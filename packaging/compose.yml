@@ -10,7 +10,7 @@ x-arguments:
   - &broker --config=/etc/craft/broker.properties
 
 x-node: &node
-  image: craft:0.2.0
+  image: craft:0.3.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 2m
