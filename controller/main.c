@@ -155,6 +155,7 @@ int main(int argc, char **argv)
         .name = "craft-controller",
         .version = CRAFT_VERSION_TEXT,
         .summary = "Runs a controller: a voter of the quorum that keeps the metadata of a cluster.",
+        .is_controller = true,
         .new_server = new_server,
         .start = start,
         .stop = stop,

@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "daemon/node_login.h"
+#include "metadata/settings/roles.h"
 #include "metadata/settings/rows.h"
 #include "migrate/convert_private.h"
 #include "security/sasl/client.h"
@@ -151,24 +152,15 @@ void convert_add_quorum(struct converting *c)
 
 static bool is_of_brokers_only(const char *name, const char *own_prefix)
 {
-    static const char *const prefixes[] = {"advertised.",
-                                           "broker.rack",
-                                           "cordoned.",
-                                           "craft.http.",
-                                           "inter.broker.listener.",
-                                           "log.cleaner.",
-                                           "log.dir",
-                                           "metadata.log.dir",
-                                           "replica.",
-                                           "security.inter.broker.",
-                                           "sasl.mechanism.inter.broker.",
-                                           LISTENER_PREFIX};
+    static const char *const prefixes[] = {
+        "advertised.",  "craft.http.", "inter.broker.listener.", "log.dir", "metadata.log.dir",
+        "log.cleaner.", "replica.",    LISTENER_PREFIX};
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
         if (starts_with(name, prefixes[i])) {
             return !starts_with(name, own_prefix);
         }
     }
-    return false;
+    return settings_roles_of(name) == SETTINGS_BROKER;
 }
 
 struct settings_lines migrate_convert_controller(const struct settings_lines *of_broker,

@@ -420,6 +420,30 @@ static struct creation *creation_new(struct broker_forward *forward, struct slic
     return creation;
 }
 
+/* A count of -1 takes this broker's default, or the controller's if the broker sets none. */
+static void create(struct creation *creation, struct wire_create_topics_request *request,
+                   const struct net_request *client)
+{
+    const struct settings *settings = creation->forward->broker->settings;
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        struct wire_create_topics_request_topics *topic = &request->topics[i];
+        if (topic->num_partitions == -1) {
+            topic->num_partitions = settings_int_or(settings, "num.partitions", -1);
+        }
+        if (topic->replication_factor == -1) {
+            topic->replication_factor = (int16_t)min_i64(
+                settings_int_or(settings, "default.replication.factor", -1), INT16_MAX);
+        }
+    }
+    /* Whoever needs it waits for the metadata; but with 0 a controller of Apache Kafka is late. */
+    request->timeout_ms = CREATE_TIMEOUT_MS / 2;
+    if (client == NULL) {
+        create_as_broker(creation, request);
+    } else {
+        create_as_client(creation, request, client);
+    }
+}
+
 const char *broker_forward_create_topics(struct broker_forward *forward, const char *set,
                                          struct wire_create_topics_request *request,
                                          const struct net_request *client, int64_t keep_ms)
@@ -430,12 +454,7 @@ const char *broker_forward_create_topics(struct broker_forward *forward, const c
     }
     struct creation *creation = creation_new(forward, slice_str(set));
     creation->keep_ms = keep_ms;
-    request->timeout_ms = CREATE_TIMEOUT_MS / 2;
-    if (client == NULL) {
-        create_as_broker(creation, request);
-    } else {
-        create_as_client(creation, request, client);
-    }
+    create(creation, request, client);
     return NULL;
 }
 
@@ -457,13 +476,7 @@ void broker_forward_create_topic(struct broker_forward *forward, struct slice na
     fill_internal_topic(forward->broker, &arena, &topic);
     request.topics = &topic;
     request.topics_count = 1;
-    /* Whoever needs it waits for the metadata; but with 0 a controller of Apache Kafka is late. */
-    request.timeout_ms = CREATE_TIMEOUT_MS / 2;
-    if (client == NULL) {
-        create_as_broker(creation, &request);
-    } else {
-        create_as_client(creation, &request, client);
-    }
+    create(creation, &request, client);
     arena_fini(&arena);
 }
 

@@ -42,7 +42,8 @@ enum err broker_forward_decode(const void *envelope, int16_t api, int16_t versio
 /* Creates a topic in the name of the sender of `client` (auto.create.topics.enable), so that its
  * ACLs and quotas apply; with NULL in this broker's own name (the coordinators' topics).
  * Requests for a name that is being created already are dropped. Nobody is told the outcome: it
- * shows in the metadata. */
+ * shows in the metadata. num.partitions and default.replication.factor are this broker's if it sets
+ * them, and otherwise the controller's. */
 void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
                                  const struct net_request *client);
 

@@ -145,6 +145,7 @@ static enum err set_all(struct node *n, int port, struct buf *why)
         {"controller.listener.names", "CONTROLLER"},
         {"log.dirs", arena_printf(&arena, "%s/%s-%d", c->options.dir,
                                   n->is_controller ? "controller" : "broker", n->id)},
+        {"default.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"offsets.topic.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.min.isr", replicas > 1 ? "2" : "1"},

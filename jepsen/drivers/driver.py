@@ -208,6 +208,7 @@ class Driver(ABC):
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": self.bootstrap_controllers,
             "log.dirs": ",".join(node.log_dirs),
+            "default.replication.factor": replicas,
             "offsets.topic.replication.factor": replicas,
             "transaction.state.log.replication.factor": replicas,
             "transaction.state.log.min.isr": "2" if int(replicas) > 1 else "1",

@@ -14,6 +14,7 @@
 #include "daemon/jvm_options.h"
 #include "daemon/notify.h"
 #include "daemon/settings_load.h"
+#include "metadata/settings/roles.h"
 #include "metadata/settings/settings.h"
 #include "net/net.h"
 #include "store/store.h"
@@ -157,7 +158,11 @@ static int read_command_line(struct daemon *d, int argc, char **argv)
 
 static void log_notes(const struct daemon *d)
 {
-    struct slice notes = settings_notes(d->settings);
+    struct buf text = {0};
+    buf_put_slice(&text, settings_notes(d->settings));
+    settings_put_misplaced(
+        d->settings, d->program->is_controller ? SETTINGS_CONTROLLER : SETTINGS_BROKER, &text);
+    struct slice notes = buf_slice(&text);
     while (notes.len > 0) {
         const uint8_t *end = memchr(notes.data, '\n', notes.len);
         size_t len = end == NULL ? notes.len : (size_t)(end - notes.data);
@@ -165,6 +170,7 @@ static void log_notes(const struct daemon *d)
         size_t used = end == NULL ? len : len + 1;
         notes = slice_of(notes.data + used, notes.len - used);
     }
+    buf_fini(&text);
 }
 
 /* Connections and segment files need descriptors: take all we may have. */

@@ -43,6 +43,7 @@ struct daemon_program {
     const char *name;    /* "craft-broker" */
     const char *version; /* for --version */
     const char *summary; /* one sentence for --help */
+    bool is_controller;  /* its role, if process.roles is not set */
     /* Errors go to stderr as one line, `why`; ERR_CONFIG exits with DAEMON_USAGE. */
     enum err (*new_server)(const struct daemon_context *context, void **server, struct buf *why);
     void (*start)(void *server);

@@ -88,7 +88,8 @@ const struct setting settings_server_rows[] = {
 #include "metadata/settings/server_craft.inc"
     KNOWN("create.topic.policy.class.name", CLASS, NULL, NULL, READ_ONLY, NULL),
     ACTS("default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
-         "Default replication factor of new topics."),
+         "Replicas of a new topic. Set it on all nodes: the controller's value counts for "
+         "CreateTopics, and a broker's overrides it only for auto-created topics."),
     ACTS("delegation.token.expiry.check.interval.ms", LONG, "3600000", "1..", READ_ONLY, NULL,
          "How often expired delegation tokens are removed."),
     ACTS("delegation.token.expiry.time.ms", LONG, "86400000", "1..", READ_ONLY, NULL,
@@ -391,7 +392,7 @@ const struct setting settings_server_rows[] = {
          "for each core within the CPU quota, at most 8. It counts from the next start on, and "
          "only in the file."),
     ACTS("num.partitions", INT, "1", "1..", READ_ONLY, NULL,
-         "Default partition count of new topics."),
+         "Partitions of a new topic. Set it on all nodes, like default.replication.factor."),
     LATER("num.recovery.threads.per.data.dir", INT, "2", "1..", CLUSTER_WIDE, NULL,
           "Logs of a directory that are recovered at the same time after a crash."),
     KNOWN("num.replica.alter.log.dirs.threads", INT, NULL, NULL, READ_ONLY, NULL),

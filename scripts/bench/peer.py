@@ -31,6 +31,7 @@ CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
 HEAP = {"broker": "512m", "controller": "256m"}
 COMMON = {
     "controller.listener.names": "CONTROLLER",
+    "default.replication.factor": 3,
     "offsets.topic.replication.factor": 3,
     "transaction.state.log.replication.factor": 3,
     "group.initial.rebalance.delay.ms": 0,

@@ -8,6 +8,7 @@ check: ## static checks: style, layers, linters, two compilers
 	@$(PYTHON) scripts/tidy.py
 	@$(PYTHON) scripts/layers.py
 	@$(PYTHON) tests/sim/mutants.py --fit
+	@$(PYTHON) scripts/setting_roles.py
 	@$(PYTHON) scripts/links.py
 	@$(PYTHON) scripts/lint.py
 	@$(PYTHON) scripts/clang_tidy.py

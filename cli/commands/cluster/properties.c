@@ -80,13 +80,16 @@ void local_write_properties(struct local *l, const struct local_node *node)
     buf_printf(&text, "controller.quorum.bootstrap.servers=%s\n", local_addresses(l, true));
     buf_put_str(&text, "controller.listener.names=CONTROLLER\n");
     put_dirs(l, node, &text);
-    buf_printf(&text,
-               "offsets.topic.replication.factor=%d\n"
-               "transaction.state.log.replication.factor=%d\n"
-               "transaction.state.log.min.isr=%d\n"
-               "group.initial.rebalance.delay.ms=0\n"
-               "craft.disk.reserve.bytes=4194304\n",
-               replicas, replicas, replicas > 1 ? 2 : 1);
+    buf_printf(&text, "default.replication.factor=%d\ncraft.disk.reserve.bytes=4194304\n",
+               replicas);
+    if (!node->is_controller) {
+        buf_printf(&text,
+                   "offsets.topic.replication.factor=%d\n"
+                   "transaction.state.log.replication.factor=%d\n"
+                   "transaction.state.log.min.isr=%d\n"
+                   "group.initial.rebalance.delay.ms=0\n",
+                   replicas, replicas, replicas > 1 ? 2 : 1);
+    }
     if (l->has_console) {
         buf_printf(&text, "craft.http.listener=%s\n", local_pages(l, node));
     }

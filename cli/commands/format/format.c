@@ -6,17 +6,22 @@
 #include "daemon/daemon.h"
 #include "metadata/cluster_id.h"
 #include "metadata/metadata.h"
+#include "metadata/settings/roles.h"
 #include "store/store.h"
 
 static void print_notes(struct cli *cli, const struct settings *settings)
 {
-    struct slice rest = settings_notes(settings);
+    struct buf text = {0};
+    buf_put_slice(&text, settings_notes(settings));
+    settings_put_misplaced(settings, SETTINGS_BOTH_ROLES, &text);
+    struct slice rest = buf_slice(&text);
     struct slice line;
     while (args_item(&rest, '\n', &line)) {
         if (line.len > 0) {
             cli_say(cli, "note: %.*s", SLICE_ARG(line));
         }
     }
+    buf_fini(&text);
 }
 
 static void print_line(void *arg, const char *line)

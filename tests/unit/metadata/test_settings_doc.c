@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "metadata/settings/roles.h"
 #include "metadata/settings/unsupported.h"
 
 static const char *type_name(const struct setting *row)
@@ -49,8 +50,14 @@ static void put_code(struct buf *out, const char *text)
 
 static void put_table(struct buf *out, enum settings_scope scope)
 {
-    buf_put_str(out, "| setting | type | default | allowed | change | meaning |\n"
-                     "|---|---|---|---|---|---|\n");
+    static const char *const roles[] = {[SETTINGS_BROKER] = "broker",
+                                        [SETTINGS_CONTROLLER] = "controller",
+                                        [SETTINGS_BOTH_ROLES] = "both"};
+    bool has_role = scope == SETTINGS_SERVER;
+    buf_printf(out,
+               "| setting | type | default | allowed | change |%s meaning |\n"
+               "|---|---|---|---|---|---|%s\n",
+               has_role ? " role |" : "", has_role ? "---|" : "");
     size_t at = 0;
     for (const struct setting *row; (row = settings_next(scope, &at)) != NULL;) {
         if (!row->has_effect || row->internal) {
@@ -61,6 +68,9 @@ static void put_table(struct buf *out, enum settings_scope scope)
         buf_put_str(out, " | ");
         put_cell(out, row->range == NULL ? "" : row->range);
         buf_printf(out, " | %s | ", mode_name(row));
+        if (has_role) {
+            buf_printf(out, "%s | ", roles[settings_roles_of(row->name)]);
+        }
         put_cell(out, row->doc);
         buf_put_str(out, " |\n");
     }
@@ -156,6 +166,9 @@ static void put_page(struct buf *out)
                      "corresponding server setting (`segment.ms`: `log.roll.ms`, else "
                      "`log.roll.hours`). Controllers apply dynamic topic defaults, but take\n"
                      "their own listeners and limits from the file.\n"
+                     "\n"
+                     "*role*: the nodes on which a setting takes effect. A node of the other role "
+                     "warns about it at startup.\n"
                      "\n"
                      "`listener.name.<listener>.<setting>`, with the listener in lower case, sets "
                      "a value for one listener.\n"
