@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from lib import (BIN, Cluster, Skip, admin, case, committed_offsets, create_topic, main,
                  produce_all, read_all, wait_for)
-from released.builds import RELEASES, bin_of
+from released.builds import bin_of
 from txn import producer_of, read_to_end, write
 
 BLOCK = 4096
@@ -153,9 +153,9 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
 
 @case
 def older_releases_refuse_a_directory_with_a_journal(cluster: Cluster) -> None:
-    programs = bin_of(RELEASES[-1])
+    programs = bin_of("cf807b4")
     if not os.path.isdir(programs):
-        raise Skip("tests/e2e/released/builds.py has not built the last release")
+        raise Skip("tests/e2e/released/builds.py has not built cf807b4")
     journaled_topic(cluster, "downgraded")
     cluster.kill("broker-1")
     with open(log_dir(cluster, "broker-1") + ".properties") as ours, \

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Clusters that a released version has written (released/) are opened by the programs of today:
 every record, offset, group and setting is there, and everybody goes on where he was."""
+import glob
 import os
 from functools import partial
 from typing import Any
@@ -10,7 +11,7 @@ from lib import (BIN, Cluster, Skip, case, create_topic, enter_own_network, main
                  read_all, wait_for)
 from load import Load
 from released import PORT_BASE, contents, expected, unpack
-from released.builds import RELEASES, bin_of
+from released.builds import bin_of
 
 UNSUPPORTED_VERSION, OUT_OF_ORDER_SEQUENCE_NUMBER = 35, 45
 NEW_GROUPS = "share.version=2", "streams.version=1"
@@ -116,6 +117,10 @@ def its_topic_is_tiered_only_with_a_store(cluster: Cluster) -> None:
 def stored(commit: str, name: str) -> Cluster:
     cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
     unpack(commit, name, cluster.dir)
+    for journal in glob.glob(f"{cluster.dir}/*/.journal"):
+        # As after a power cut: only the journal has the last batch.
+        segment = f"{os.path.dirname(journal)}/{contents.JOURNALED}-0/{0:020}.log"
+        os.truncate(segment, os.path.getsize(segment) - 50)
     return cluster
 
 
@@ -153,11 +158,21 @@ def a_cluster_of_cf807b4_that_was_killed() -> None:
 
 
 @case
-def the_last_release_is_upgraded_node_by_node_and_back() -> None:
-    old = bin_of(RELEASES[-1])
-    if not os.path.isdir(old):
-        raise Skip("tests/e2e/released/builds.py has not built the last release")
-    cluster = stored(RELEASES[-1], "clean")
+def a_cluster_of_aac41f76_that_was_killed_with_journals_and_a_bucket() -> None:
+    cluster = opened("aac41f76", "killed")
+    assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
+    assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
+
+
+def programs_of(commit: str) -> str:
+    if not os.path.isdir(bin_of(commit)):
+        raise Skip(f"tests/e2e/released/builds.py has not built {commit}")
+    return bin_of(commit)
+
+
+def upgrade_node_by_node_and_back(commit: str) -> None:
+    old = programs_of(commit)
+    cluster = stored(commit, "clean")
     programs = cluster.options.index("--bin") + 1
 
     def restart(node: str, directory: str) -> None:
@@ -175,18 +190,26 @@ def the_last_release_is_upgraded_node_by_node_and_back() -> None:
         for directory, nodes in ((BIN, cluster.nodes), (old, cluster.nodes[::-1])):
             for node in nodes:
                 load.fault(f"{node} from {directory}", partial(restart, node, directory))
-                if node != nodes[-1] or directory == old:
+                if commit == "cf807b4" and (node != nodes[-1] or directory == old):
                     features_wait_for_old_nodes(cluster)
     found = contents.observe(cluster)
-    wanted = expected(RELEASES[-1])["clean"]
+    wanted = expected(commit)["clean"]
     compare({what: found.get(what) for what in wanted}, wanted)
 
 
 @case
+def cf807b4_is_upgraded_node_by_node_and_back() -> None:
+    upgrade_node_by_node_and_back("cf807b4")
+
+
+@case
+def aac41f76_is_upgraded_node_by_node_and_back() -> None:
+    upgrade_node_by_node_and_back("aac41f76")
+
+
+@case
 def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> None:
-    old = bin_of(RELEASES[-1])
-    if not os.path.isdir(old):
-        raise Skip("tests/e2e/released/builds.py has not built the last release")
+    old = programs_of("cf807b4")
     cluster = Cluster("balancer", brokers=2, overrides=["broker.heartbeat.interval.ms=100"])
     programs = cluster.options.index("--bin") + 1
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Builds the programs of a released commit from the history of this clone.
 
-    tests/e2e/released/builds.py [COMMIT]       (the last release)
+    tests/e2e/released/builds.py [COMMIT…]      (the releases whose programs the tests run)
 
 They stay in build/released/COMMIT. They are not optimised, as that takes a third of the time.
 """
@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
-RELEASES = ("72b5ae2", "cf807b4")
+RELEASES = ("72b5ae2", "cf807b4", "aac41f76")
 
 
 def bin_of(commit: str) -> str:
@@ -38,6 +38,6 @@ def build(commit: str) -> bool:
 
 
 if __name__ == "__main__":
-    wanted = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
-    if not build(wanted):
-        print(f"{wanted} is not in the history here: the tests of upgrades from it are skipped")
+    for wanted in sys.argv[1:] or RELEASES[1:]:
+        if not build(wanted):
+            print(f"{wanted} is not in the history here: the tests of upgrades from it are skipped")

@@ -4,7 +4,8 @@ fill() writes something of every kind that a node keeps: batches of each codec, 
 kinds of timestamps, a log that begins late, several segments, a compacted topic, a deleted one, an
 idempotent producer whose state is known, groups of both protocols, settings of topics, brokers and
 clients. fill_later() adds what the first release did not have: transactions, users, ACLs, quotas,
-and a topic setting that only later releases refuse.
+and a topic setting that only later releases refuse. From aac41f76 on there are records that only
+the bucket has, and a journal.
 fill_more() adds to it what is to survive a kill. observe() is the same before and after.
 """
 import hashlib
@@ -19,6 +20,7 @@ from kafka import TopicPartition as KafkaPartition
 from kafka.consumer.fetcher import ConsumerRecord
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+import tiers
 from lib import BIN, Cluster, create_topic, produce_all, wait_for
 from txn import producer_of, read_to_end, write
 from wire import Connection
@@ -36,12 +38,15 @@ SETTINGS = (("topic", "codec-lz4", "max.message.bytes=200000"),
 KEEPS_ALL = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647",
              "producer.id.expiration.ms=2147483647", "log.cleaner.enable=false")
 TRANSACTIONAL = "transactional"
+JOURNALED = "journaled"
 AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
               "super.users=User:ANONYMOUS", "transaction.state.log.num.partitions=2")
 
 
 def settings(commit: str) -> tuple[str, ...]:
     """Of the nodes of a cluster that this release stored."""
+    if commit == "aac41f76":
+        return (*KEEPS_ALL, *AUTHORIZER, "craft.journal.bytes=1048576", *tiers.SHORT_INTERVALS)
     return KEEPS_ALL if commit == "72b5ae2" else KEEPS_ALL + AUTHORIZER
 
 
@@ -172,6 +177,10 @@ def fill(cluster: Cluster, commit: str) -> None:
         craft(cluster, "config", "set", *words)
     if commit != "72b5ae2":
         fill_later(cluster)
+    if commit == "aac41f76":
+        create_topic(cluster, JOURNALED, 1, flush_messages=1)
+        craft(cluster, "config", "set", "topic", "tiered", "local.retention.ms=1")
+        tiers.wait_until_local_start(cluster, "tiered", 0, 10)
 
 
 def fill_later(cluster: Cluster) -> None:
@@ -197,6 +206,9 @@ def fill_more(cluster: Cluster) -> None:
     produce_all(cluster, "late", records(0, 10, 1))
     commit_as_classic_member(cluster, "classic", "codec-zstd", 40)
     commit_as_consumer_member(cluster, "modern", "codec-gzip", {0: 80})
+    if JOURNALED in cluster.metadata().topics:
+        for first in range(0, 50, 10):
+            produce_all(cluster, JOURNALED, records(first, 10, 1))
 
 
 # ---- what is seen ----

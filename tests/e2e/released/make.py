@@ -51,6 +51,8 @@ def main() -> None:
     enter_own_network()
     cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
                       port_base=PORT_BASE)
+    if commit == "aac41f76":
+        cluster.options.append("--tiered")
     cluster.start()
     contents.fill(cluster, commit)
     seen = {"clean": contents.observe(cluster)}
