@@ -137,7 +137,7 @@ LIBRARIES = {
     r"curl/": ["lib/objects/s3/libcurl"],
     r"expat\.h": ["lib/objects/s3/xml"],
     r"(lz4\w*|zstd|snappy-c)\.h": ["proto/kafka/compress"],
-    r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/scan"],
+    r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/"],
     r"xxhash\.h": ["lib/store/clean/", "broker/coordinator/state_records"],
     r"protobuf-c/|proto/\w+\.pb-c\.h": ["metadata/record", "proto/"],
     r"isa-l/": ["lib/base/crc32c"],

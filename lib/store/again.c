@@ -1,60 +1,110 @@
-/* Writing again what a process before this one wrote and may not have synced.
- *
- * A sync that failed leaves in the page cache bytes that are not on the disk, and marks them as
- * written: no later sync will write them. Who opens the log after that process reads them and syncs
- * without an error, and loses them at the next power cut. Only writing them again helps. */
+/* See again.h. */
+#include "store/again.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
 #include "base/mem.h"
-#include "store/log_private.h"
+#include "store/batch_header.h"
+#include "store/files_private.h"
 
-enum { AGAIN_CHUNK = 256 << 10 };
+enum { CHUNK_BYTES = 256 << 10 };
 
-static enum err write_range(const struct store_log *log, struct store_file *file, uint32_t from,
-                            uint32_t to)
+struct store_rewrite {
+    atomic_uint refs;
+    pthread_mutex_t lock; /* held from the read of a chunk to its write */
+    struct rewrite_range left;
+};
+
+struct store_rewrite *rewrite_new(const struct rewrite_range *range)
 {
-    int fd = store_file_fd(file);
-    uint8_t *bytes = mem_alloc(min_size(AGAIN_CHUNK, to - from));
-    enum err e = ERR_NONE;
-    while (from < to && e == ERR_NONE) {
-        size_t len = min_size(AGAIN_CHUNK, to - from);
-        e = store_file_pread(file, store_room(bytes, len), from);
-        if (e == ERR_NONE) {
-            e = store_fs_pwrite(log->fs, fd, slice_of(bytes, len), from);
-        }
-        from += (uint32_t)len;
-    }
-    mem_free(bytes);
-    return e;
+    struct store_rewrite *rewrite = MEM_NEW(struct store_rewrite);
+    atomic_init(&rewrite->refs, 1);
+    pthread_mutex_init(&rewrite->lock, NULL);
+    rewrite->left = *range;
+    return rewrite;
 }
 
-static enum err write_segment(struct store_log *log, struct segment *seg, uint32_t from)
+struct store_rewrite *rewrite_ref(struct store_rewrite *rewrite)
 {
-    if (from >= seg->size) {
+    atomic_fetch_add(&rewrite->refs, 1);
+    return rewrite;
+}
+
+void rewrite_unref(struct store_rewrite *rewrite)
+{
+    if (rewrite != NULL && atomic_fetch_sub(&rewrite->refs, 1) == 1) {
+        pthread_mutex_destroy(&rewrite->lock);
+        mem_free(rewrite);
+    }
+}
+
+void rewrite_limit(struct store_rewrite *rewrite, uint32_t size)
+{
+    if (rewrite != NULL) {
+        pthread_mutex_lock(&rewrite->lock);
+        rewrite->left.to = (uint32_t)min_size(rewrite->left.to, size);
+        pthread_mutex_unlock(&rewrite->lock);
+    }
+}
+
+/* Extends `chunk` to the first `length` bytes of the range, or to all of it. */
+static enum err read_up_to(const struct rewrite_range *range, size_t length, struct buf *chunk)
+{
+    size_t have = chunk->len;
+    length = min_size(length, range->to - range->from);
+    if (length <= have) {
         return ERR_NONE;
     }
-    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    enum err e = write_range(log, seg->file, from, seg->size);
-    store_file_unpin(seg->file);
-    return e;
+    struct store_room into = store_room(buf_extend(chunk, length - have), length - have);
+    return store_file_pread(range->file, into, range->from + have);
 }
 
-enum err log_write_again(struct store_log *log, uint64_t bytes_max)
+/* Checks the batches that begin in `chunk`, which then ends with the last of them. */
+static enum err verify_chunk(const struct rewrite_range *range, struct buf *chunk)
 {
-    for (uint32_t i = log->segment_count; i > 0 && bytes_max > 0; i--) {
-        struct segment *seg = &log->segments[i - 1];
-        uint32_t from = 0;
-        if (log_segment_end(log, i - 1) <= log->recovery_point) {
-            break;
+    size_t at = 0;
+    for (size_t length = chunk->len; at < length;) {
+        struct store_batch batch;
+        TRY(read_up_to(range, at + WIRE_BATCH_HEADER, chunk));
+        TRY(store_batch_parse(slice_of(chunk->data + at, chunk->len - at), &batch));
+        if (batch.size > range->to - range->from - at) {
+            return ERR_CORRUPT;
         }
-        if (seg->base < log->recovery_point) {
-            TRY(segment_position_floor(log, seg, log->recovery_point, &from));
+        TRY(read_up_to(range, at + batch.size, chunk));
+        if (!store_batch_is_intact(&batch, chunk->data + at)) {
+            return ERR_CORRUPT;
         }
-        uint64_t bytes = seg->size - min_size(seg->size, from);
-        if (bytes > bytes_max) {
-            from = seg->size - (uint32_t)bytes_max;
-            bytes = bytes_max;
-        }
-        TRY(write_segment(log, seg, from));
-        bytes_max -= bytes;
+        at += batch.size;
     }
-    return store_log_flush(log);
+    chunk->len = at;
+    return ERR_NONE;
+}
+
+static enum err rewrite_chunk(struct rewrite_range *range, struct buf *chunk)
+{
+    buf_reset(chunk);
+    TRY(read_up_to(range, CHUNK_BYTES, chunk));
+    if (!range->unchecked) {
+        TRY(verify_chunk(range, chunk));
+    }
+    struct slice bytes = buf_slice(chunk);
+    TRY(store_fs_pwrite_bulk(store_file_fs(range->file), store_file_fd(range->file),
+                             (struct store_bulk){&bytes, 1, range->disk_reserve}, range->from));
+    range->from += (uint32_t)bytes.len;
+    return ERR_NONE;
+}
+
+enum err rewrite_run(struct store_rewrite *rewrite)
+{
+    struct buf chunk = {0};
+    enum err e = ERR_NONE;
+    for (bool more = true; more && e == ERR_NONE;) {
+        pthread_mutex_lock(&rewrite->lock);
+        more = rewrite->left.from < rewrite->left.to;
+        e = more ? rewrite_chunk(&rewrite->left, &chunk) : ERR_NONE;
+        pthread_mutex_unlock(&rewrite->lock);
+    }
+    buf_fini(&chunk);
+    return e;
 }

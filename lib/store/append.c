@@ -1,5 +1,6 @@
 /* Appending: check the headers, roll if need be, one write, then the notes in memory. */
 #include "store/log_private.h"
+#include "store/roll_marker.h"
 
 /* Calls for each batch of a part; stops at the first that is no whole batch. */
 static enum err next_batch(struct slice *rest, struct store_batch *batch)
@@ -89,6 +90,10 @@ enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms)
     TRY(segment_load(log, log_active(log)));
     TRY(segment_cut_ahead(log, log_active(log)));
     TRY(segment_finish(log_active(log)));
+    if (!log->contiguous) {
+        TRY(roll_marker_write(log_active(log), log->dir, roll_may_leave_gap(log, base)));
+        log_active(log)->has_marker = true;
+    }
     TRY(segment_create(log, base, now_ms));
     log_note_rolled(log);
     return ERR_NONE;

@@ -1,6 +1,10 @@
 /* Parsing of batch headers of all message formats. */
 #include "store/batch_header.h"
 
+#include <zlib.h>
+
+#include "base/crc32c.h"
+
 /* Magic 0 and 1: offset, length, crc, magic, attributes, [timestamp], key, value. A compressed set
  * is one such message, whose offset is that of the last message in it. */
 enum {
@@ -68,4 +72,13 @@ enum err store_batch_parse(struct slice head, struct store_batch *out)
     }
     return head.data[LEGACY_MAGIC_AT] < WIRE_BATCH_MAGIC ? parse_legacy(head, out)
                                                          : parse_v2(head, out);
+}
+
+bool store_batch_is_intact(const struct store_batch *batch, const uint8_t *bytes)
+{
+    if (batch->magic == WIRE_BATCH_MAGIC) {
+        return batch->crc ==
+               crc32c(0, bytes + WIRE_BATCH_CRC_FROM, batch->size - WIRE_BATCH_CRC_FROM);
+    }
+    return batch->crc == crc32(0, bytes + LEGACY_MAGIC_AT, batch->size - LEGACY_MAGIC_AT);
 }

@@ -32,4 +32,7 @@ struct store_batch {
  * ERR_CORRUPT: this is no batch. The CRC is not checked and the body need not be there. */
 enum err store_batch_parse(struct slice head, struct store_batch *out) MUST_USE;
 
+/* Do the `batch->size` bytes of a parsed batch pass its CRC? */
+bool store_batch_is_intact(const struct store_batch *batch, const uint8_t *bytes);
+
 #endif

@@ -2,7 +2,9 @@
 #include "store/log_private.h"
 
 #include "base/mem.h"
+#include "store/again.h"
 #include "store/meta.h"
+#include "store/roll_marker.h"
 
 int64_t store_log_durable_offset(const struct store_log *log)
 {
@@ -52,6 +54,10 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
         bool is_new = log_segment_end(log, i) > log->recovery_point && seg->size > 0;
         if (is_new || !seg->cut_synced) {
             TRY(pin_for(flush, seg->file));
+        }
+        if (is_new && seg->rewrite != NULL) {
+            struct store_rewrite *rewrite = rewrite_ref(seg->rewrite);
+            buf_put(&flush->rewrites, (const void *)&rewrite, sizeof(struct store_rewrite *));
         }
         if (is_new && seg == log_active(log)) {
             flush->end = log_end_position(log);
@@ -174,11 +180,31 @@ static enum err sync_parent(const struct store_fs *fs, const char *dir)
     return e;
 }
 
+static struct store_rewrite **rewrites_of(const struct store_flush *flush, size_t *count)
+{
+    *count = flush->rewrites.len / sizeof(struct store_rewrite *);
+    return (struct store_rewrite **)(void *)flush->rewrites.data;
+}
+
+static enum err run_rewrites(const struct store_flush *flush)
+{
+    size_t count;
+    struct store_rewrite **rewrites = rewrites_of(flush, &count);
+    for (size_t i = 0; i < count; i++) {
+        TRY(rewrite_run(rewrites[i]));
+    }
+    return ERR_NONE;
+}
+
 static enum err run(struct store_flush *flush)
 {
+    /* The syncs follow even if this lacks space, because gather() counts the indexes as synced. */
+    enum err rewritten = run_rewrites(flush);
     for (uint32_t i = 0; i < flush->count; i++) {
         TRY(store_fs_sync(flush->fs, store_file_fd(flush->files[i])));
     }
+    flush->no_space = rewritten == ERR_NO_SPACE;
+    TRY(rewritten);
     if (flush->epochs.len > 0) {
         TRY(write_epochs(flush));
     }
@@ -210,6 +236,12 @@ void store_flush_drop(struct store_flush *flush)
     for (uint32_t i = 0; i < flush->count; i++) {
         store_file_unpin(flush->files[i]);
     }
+    size_t count;
+    struct store_rewrite **rewrites = rewrites_of(flush, &count);
+    for (size_t i = 0; i < count; i++) {
+        rewrite_unref(rewrites[i]);
+    }
+    buf_fini(&flush->rewrites);
     mem_free(flush->files);
     mem_free(flush->dir);
     buf_fini(&flush->epochs);
@@ -244,7 +276,9 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
      * epochs only if it had the space to write them. */
     bool first = flush->alone || (log->flushes == 0 && !log->epochs.unsynced);
     if (first && flush->generation == log->generation) {
-        log->recovery_point = max_i64(log->recovery_point, flush->offset);
+        int64_t before = log->recovery_point;
+        log->recovery_point = max_i64(before, flush->offset);
+        roll_markers_remove(log, before);
     }
     return ERR_NONE;
 }

@@ -8,11 +8,20 @@
 #include "base/mem.h"
 #include "store/txn_index.h"
 
-enum kind { KIND_LOG, KIND_INDEX, KIND_TIMEINDEX, KIND_TXNINDEX, KIND_SNAPSHOT, KIND_COUNT };
+enum kind {
+    KIND_LOG,
+    KIND_INDEX,
+    KIND_TIMEINDEX,
+    KIND_TXNINDEX,
+    KIND_SNAPSHOT,
+    KIND_MARKER,
+    KIND_COUNT
+};
 enum state { STATE_LIVE, STATE_DELETED, STATE_CLEANED, STATE_SWAP, STATE_GONE };
 
-static const char *const kind_suffix[KIND_COUNT] = {SEGMENT_LOG, SEGMENT_INDEX, SEGMENT_TIMEINDEX,
-                                                    SEGMENT_TXNINDEX, SEGMENT_SNAPSHOT};
+static const char *const kind_suffix[KIND_COUNT] = {SEGMENT_LOG,       SEGMENT_INDEX,
+                                                    SEGMENT_TIMEINDEX, SEGMENT_TXNINDEX,
+                                                    SEGMENT_SNAPSHOT,  SEGMENT_UNSYNCED};
 static const char *const state_suffix[STATE_GONE] = {"", SUFFIX_DELETED, SUFFIX_CLEANED,
                                                      SUFFIX_SWAP};
 
@@ -239,6 +248,8 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
             log_warn(log->log, "store", "removed index without log", "dir=%s segment=%" PRId64,
                      log->dir, f->base);
             TRY(discard(log, f));
+        } else if (f->kind == KIND_MARKER) {
+            log_active(log)->has_marker = true;
         } else if (f->kind == KIND_TXNINDEX) {
             txn_index_attach(&log_active(log)->txns, log, f->base);
         }

@@ -56,16 +56,18 @@ struct store_log_options {
     /* Of the checkpoints; 0 when unknown. They only matter to a directory that exists. */
     int64_t recovery_point;
     int64_t log_start_offset;
+    int64_t cleaned_to;
     /* The directory was closed cleanly: trust it. Otherwise it is recovered. */
     bool clean;
-    /* No offset was ever left out, as only compaction does: neither cleanup.policy has "compact"
-     * nor had it lately. Then recovery takes a gap between two segments for what it is: a power cut
-     * that lost the end of one and kept the next. (With gaps allowed, as in Kafka, such a hole
-     * stays.) */
+    /* As far as the owner knows, the log was never compacted. Its segments may show otherwise. */
     bool gapless;
-    /* With flush_messages, what was appended counts when it is synced. Then a directory that was
-     * not closed cleanly is made durable from the recovery point on, as the process before may have
-     * died of a sync that failed; at most so many bytes at its end, 0: all. */
+    /* Nobody ever compacts it, so every gap is a loss; and it is never opened with damage. */
+    bool contiguous;
+    /* Perhaps no other replica has these records. In doubt recovery keeps them; otherwise it
+     * truncates the log, and they are fetched again. */
+    bool last_copy;
+    /* After an unclean stop the first flush rewrites what lies above the recovery point (again.h);
+     * with flush_messages, opening does. At most so many bytes at the log's end; 0: all. */
     uint64_t unsynced_bytes_max;
     /* Recovery does not cut below this offset: when it would have to, the open fails with
      * ERR_CORRUPT and every batch is still in its place. 0: it may cut anywhere. */
@@ -285,11 +287,12 @@ struct store_flush {
     uint32_t count;
     uint32_t dir_version;
     char *dir;
-    struct buf epochs; /* the file of leader epochs, if it has to be another */
-    bool sync_dir;     /* names that were made in the directory */
-    bool sync_parent;  /* the directory's own name */
-    bool no_space;     /* for the file of epochs */
-    bool alone;        /* no other was under way at begin */
+    struct buf rewrites; /* struct store_rewrite *, of some of the files */
+    struct buf epochs;   /* the file of leader epochs, if it has to be another */
+    bool sync_dir;       /* names that were made in the directory */
+    bool sync_parent;    /* the directory's own name */
+    bool no_space;       /* for the file of epochs, or for a rewrite */
+    bool alone;          /* no other was under way at begin */
     const struct store_fs *fs;
 };
 enum err store_log_flush_begin(struct store_log *log, struct store_flush *flush) MUST_USE;

@@ -12,6 +12,7 @@
 #define SEGMENT_TIMEINDEX ".timeindex"
 #define SEGMENT_TXNINDEX ".txnindex"
 #define SEGMENT_SNAPSHOT ".snapshot"
+#define SEGMENT_UNSYNCED ".unsynced"
 #define SUFFIX_DELETED ".deleted"
 #define SUFFIX_CLEANED ".cleaned"
 #define SUFFIX_SWAP ".swap"
@@ -41,6 +42,7 @@ struct segment {
     uint32_t reserved;  /* the disk has room set aside up to here (reserve.c); 0: none */
     uint32_t bytes_since_index;
     struct store_file *file;
+    struct store_rewrite *rewrite; /* again.h; NULL: none */
     struct index offsets;
     struct index times;
     struct txn_index txns;
@@ -52,6 +54,7 @@ struct segment {
     int64_t max_timestamp_offset;
     int64_t last_time; /* of the time index */
     bool loaded;
+    bool has_marker; /* roll_marker.h */
     bool index_synced;
     bool cut_synced;    /* that room was taken away */
     bool future_logged; /* retention has warned of a timestamp in the future */
@@ -117,6 +120,7 @@ struct store_log {
     bool offline;
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
     bool gapless;
+    bool contiguous;
     bool no_ahead;      /* writing ahead has failed */
     bool no_reserve;    /* so has setting room aside, or it does not help */
     bool parent_synced; /* the directory's own name is durable */
@@ -362,6 +366,7 @@ struct segment_scan {
     int64_t next_offset;        /* behind the last good batch; the base if there is none */
     uint32_t valid_bytes;       /* where the good batches end */
     const char *reason;         /* why they end before the file does, NULL */
+    bool is_sparse;             /* some offset below next_offset has no record */
     bool ahead;                 /* as the rest was written ahead, which is no reason */
 };
 
@@ -376,20 +381,15 @@ enum err batch_verify(const struct store_batch *batch, bool nowait) MUST_USE;
 
 /* ---- recover.c ---- */
 
-/* Checks everything from the segment of `recovery_point` on; finds LEO. */
-enum err log_recover(struct store_log *log, int64_t recovery_point) MUST_USE;
+/* Checks everything from the segment of the recovery point on; finds LEO. */
+enum err log_recover(struct store_log *log, const struct store_log_options *options) MUST_USE;
 
 /* Believes the indexes; finds LEO. Recovers the active segment if its end is no batch all the same.
  */
-enum err log_trust(struct store_log *log) MUST_USE;
+enum err log_trust(struct store_log *log, const struct store_log_options *options) MUST_USE;
 
 /* Builds the epoch list from all batch headers. */
 enum err log_rebuild_epochs(struct store_log *log) MUST_USE;
-
-/* ---- again.c ---- */
-
-/* Makes durable what is behind the recovery point, at most the last `bytes_max` bytes of it. */
-enum err log_write_again(struct store_log *log, uint64_t bytes_max) MUST_USE;
 
 /* ---- load.c ---- */
 

@@ -3,8 +3,10 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "store/again.h"
 #include "store/dir.h"
 #include "store/log_private.h"
+#include "store/roll_marker.h"
 #include "store/txn_index.h"
 
 static void free_log(struct store_log *log)
@@ -33,6 +35,7 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->arg = options->arg;
     log->config = options->config;
     log->gapless = options->gapless;
+    log->contiguous = options->contiguous;
     log->promised_end = options->promised_end;
     log->empties_in_order = options->empties_in_order;
     log->epochs_from = options->keeps_epochs ? 0 : INT64_MAX;
@@ -75,7 +78,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     log->recovery_point = options->clean ? INT64_MAX : options->recovery_point;
     log->parent_synced = options->clean && log->size > 0;
     log->dir_version += log->parent_synced ? 0 : 1;
-    e = options->clean ? log_trust(log) : log_recover(log, options->recovery_point);
+    e = options->clean ? log_trust(log, options) : log_recover(log, options);
     /* Only a log that ends in an old message format has no epochs; else their file was removed. */
     if (e == ERR_NONE && !epochs_lost && log->epochs.count == 0 && log->size > 0) {
         e = store_log_scan(log, log->end - 1, note_epoch, &epochs_lost);
@@ -131,6 +134,36 @@ static enum err open_dir(struct store_log *log, const struct store_log_options *
     return ERR_NONE;
 }
 
+/* Leaves to the next flush what the last process may have failed to write: see again.h. Recovery
+ * has already rebuilt the indexes. */
+static enum err plan_rewrites(struct store_log *log, uint64_t bytes_max)
+{
+    for (uint32_t i = log->segment_count;
+         i > 0 && bytes_max > 0 && log_segment_end(log, i - 1) > log->recovery_point; i--) {
+        struct segment *seg = &log->segments[i - 1];
+        struct rewrite_range range = {
+            .file = seg->file, .to = seg->size, .disk_reserve = log->config.disk_reserve};
+        if (seg->base < log->recovery_point) {
+            TRY(segment_position_floor(log, seg, log->recovery_point, &range.from));
+        }
+        if (range.to - range.from > bytes_max) {
+            range.from = range.to - (uint32_t)bytes_max;
+            range.unchecked = true;
+        }
+        bytes_max -= range.to - range.from;
+        seg->rewrite = rewrite_new(&range);
+        log->epochs.unsynced = true;
+    }
+    return ERR_NONE;
+}
+
+static enum err distrust_cache(struct store_log *log, const struct store_log_options *options)
+{
+    uint64_t max = options->unsynced_bytes_max;
+    TRY(plan_rewrites(log, max > 0 ? max : UINT64_MAX));
+    return log->config.flush_messages < INT64_MAX ? store_log_flush(log) : ERR_NONE;
+}
+
 enum err store_log_open(const struct store_log_options *options, struct store_log **out,
                         struct store_error *why)
 {
@@ -150,9 +183,9 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
         epochs_cut_start(&log->epochs, log->start);
     }
     log_cut_epochs(log);
-    if (!options->clean && log->config.flush_messages < INT64_MAX && log->size > 0) {
-        uint64_t max = options->unsynced_bytes_max;
-        e = log_write_again(log, max > 0 ? max : UINT64_MAX);
+    roll_markers_remove(log, 0);
+    if (!options->clean && log->size > 0) {
+        e = distrust_cache(log, options);
         if (e != ERR_NONE) {
             (void)store_fail_errno(why, e, "sync", log->dir);
             free_log(log);

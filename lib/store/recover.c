@@ -1,5 +1,6 @@
 /* What opening a log that was not closed cleanly does: every batch from the recovery point's
  * segment on is read and checked; at the first bad one the log ends. */
+#include "store/gaps.h"
 #include "store/log_private.h"
 #include "store/snapshot.h"
 
@@ -58,10 +59,39 @@ static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan
     return ERR_NONE;
 }
 
+/* The files of an empty segment keep their common time, which is evidence for gaps.c. */
+static enum err finish_closed(struct store_log *log, struct segment *seg)
+{
+    TRY(segment_finish(seg));
+    if (seg->size > 0) {
+        return ERR_NONE;
+    }
+    TRY(store_file_pin(seg->times.file, STORE_OPEN_WRITE));
+    /* Only the file's owner may set it. */
+    (void)!store_fs_set_modified(log->fs, store_file_fd(seg->times.file), seg->written_ms);
+    store_file_unpin(seg->times.file);
+    return ERR_NONE;
+}
+
+/* Sets scan->reason if the log must end at a gap behind the closed segment. */
+static enum err check_gap(struct store_log *log, const struct store_log_options *options,
+                          const struct segment *seg, struct segment_scan *scan)
+{
+    enum gap_cause cause;
+    TRY(gap_find_cause(log, options, seg, scan, &cause));
+    if (cause == GAP_UNKNOWN && options->last_copy) {
+        log_warn(log->log, "store", "a gap in the last copy is taken for compaction",
+                 "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, scan->next_offset, scan->limit);
+    } else if (cause != GAP_EXPLAINED) {
+        scan->reason = "offsets are missing behind the segment";
+    }
+    return ERR_NONE;
+}
+
 /* Reads the i-th segment whole; `*stop` when the log was cut there. `*seen` goes from one to the
  * next. */
-static enum err recover_segment(struct store_log *log, uint32_t i, struct segment_scan *seen,
-                                bool *stop)
+static enum err recover_segment(struct store_log *log, const struct store_log_options *options,
+                                uint32_t i, struct segment_scan *seen, bool *stop)
 {
     bool is_last = i + 1 == log->segment_count;
     struct segment_scan scan = *seen;
@@ -74,8 +104,9 @@ static enum err recover_segment(struct store_log *log, uint32_t i, struct segmen
     if (scan.ahead) {
         TRY(cut_ahead(log, &log->segments[i], scan.valid_bytes));
     }
-    if (scan.reason == NULL && log->gapless && !is_last && scan.next_offset < scan.limit) {
-        scan.reason = "offsets are missing behind the segment";
+    log->gapless = log->gapless && !scan.is_sparse;
+    if (scan.reason == NULL && !is_last && scan.next_offset < scan.limit) {
+        TRY(check_gap(log, options, &log->segments[i], &scan));
     }
     *stop = scan.reason != NULL;
     if (*stop && scan.next_offset < log->promised_end) {
@@ -85,7 +116,7 @@ static enum err recover_segment(struct store_log *log, uint32_t i, struct segmen
     if (*stop) {
         TRY(cut(log, i, &scan));
     }
-    return i + 1 < log->segment_count ? segment_finish(&log->segments[i]) : ERR_NONE;
+    return i + 1 < log->segment_count ? finish_closed(log, &log->segments[i]) : ERR_NONE;
 }
 
 /* The owner writes it again when it reads the batches for its producers. So it must not be able to
@@ -103,13 +134,14 @@ static enum err remove_txn_index(struct store_log *log, struct segment *seg)
     return ERR_NONE;
 }
 
-static enum err recover_from(struct store_log *log, uint32_t first, const struct epochs *known)
+static enum err recover_from(struct store_log *log, const struct store_log_options *options,
+                             uint32_t first, const struct epochs *known)
 {
     struct segment_scan seen = {.epoch = -1, .seen_end = log->segments[first].base, .known = known};
     bool stop = false;
     for (uint32_t i = first; i < log->segment_count && !stop; i++) {
         TRY(remove_txn_index(log, &log->segments[i]));
-        TRY(recover_segment(log, i, &seen, &stop));
+        TRY(recover_segment(log, options, i, &seen, &stop));
     }
     return ERR_NONE;
 }
@@ -125,8 +157,9 @@ static enum err index_before(struct store_log *log, uint32_t first, int64_t reco
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
-enum err log_recover(struct store_log *log, int64_t recovery_point)
+enum err log_recover(struct store_log *log, const struct store_log_options *options)
 {
+    int64_t recovery_point = log->recovery_point;
     /* Room behind a segment that ends at the recovery point may be back. */
     int64_t from = recovery_point - (log->config.ahead_bytes > 0 ? 1 : 0);
     uint32_t first = log_segment_floor(log, from);
@@ -134,7 +167,7 @@ enum err log_recover(struct store_log *log, int64_t recovery_point)
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);
     epochs_cut_end(&log->epochs, log->segments[first].base);
-    enum err e = recover_from(log, first, &known);
+    enum err e = recover_from(log, options, first, &known);
     epochs_fini(&known);
     reserve_assume(log);
     return e;
@@ -171,14 +204,14 @@ static enum err find_end(struct store_log *log)
     return e;
 }
 
-enum err log_trust(struct store_log *log)
+enum err log_trust(struct store_log *log, const struct store_log_options *options)
 {
     enum err e = find_end(log);
     if (e != ERR_CORRUPT) {
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
-    return log_recover(log, log_active(log)->base + 1); /* the indexes before it were synced */
+    return log_recover(log, options);
 }
 
 /* The epoch list from all batches, when its file cannot be read. */

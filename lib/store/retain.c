@@ -80,8 +80,8 @@ static enum err trash_file(struct store_log *log, int64_t base, const char *suff
 
 enum err log_trash_segment(struct store_log *log, int64_t base, bool with_snapshot)
 {
-    static const char *const suffixes[] = {SEGMENT_LOG, SEGMENT_INDEX, SEGMENT_TIMEINDEX,
-                                           SEGMENT_TXNINDEX, SEGMENT_SNAPSHOT};
+    static const char *const suffixes[] = {SEGMENT_LOG,      SEGMENT_INDEX,    SEGMENT_TIMEINDEX,
+                                           SEGMENT_TXNINDEX, SEGMENT_UNSYNCED, SEGMENT_SNAPSHOT};
     for (size_t i = 0; i < ARRAY_LEN(suffixes) - (with_snapshot ? 0 : 1); i++) {
         TRY(trash_file(log, base, suffixes[i]));
     }

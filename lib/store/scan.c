@@ -117,13 +117,11 @@ static void begin(struct segment *seg)
 }
 
 /* Does a good batch follow those before it? NULL, or why not. Only recovery asks. */
-static const char *out_of_order(struct store_log *log, const struct segment_scan *scan,
+static const char *out_of_order(const struct store_log *log, const struct segment_scan *scan,
                                 const struct store_batch *batch)
 {
-    /* Lost writes leave zeroes inside of a file, never a gap between two good batches: this log was
-     * compacted, whatever the owner says. */
-    if (batch->base_offset > scan->next_offset) {
-        log->gapless = false;
+    if (log->contiguous && batch->base_offset > scan->next_offset) {
+        return "offsets are missing before the batch";
     }
     /* A truncation that a crash undid in part: what was cut is back beside what came after. */
     if (batch->last_offset >= scan->limit) {
@@ -175,6 +173,8 @@ static enum err scan_window(struct store_log *log, struct segment *seg, struct w
             note_epoch(log, out, &batch);
             out->epoch = batch.leader_epoch;
         }
+        out->is_sparse |= batch.last_offset - out->next_offset >=
+                          (batch.record_count < 0 ? 1 : batch.record_count);
         out->valid_bytes += batch.size;
         out->next_offset = batch.last_offset + 1;
         out->seen_end = out->next_offset;

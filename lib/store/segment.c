@@ -2,6 +2,7 @@
 #include "store/log_private.h"
 
 #include "base/mem.h"
+#include "store/again.h"
 
 void segments_free(struct store_log *log)
 {
@@ -51,6 +52,7 @@ void txn_index_fini(struct txn_index *x)
 void segment_fini(struct segment *seg)
 {
     store_file_drop(seg->file);
+    rewrite_unref(seg->rewrite);
     index_fini(&seg->offsets);
     index_fini(&seg->times);
     txn_index_fini(&seg->txns);
@@ -163,6 +165,7 @@ enum err segment_first_timestamp(struct store_log *log, struct segment *seg, int
 enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size)
 {
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    rewrite_limit(seg->rewrite, size);
     enum err e = store_fs_truncate(log->fs, store_file_fd(seg->file), size);
     store_file_unpin(seg->file);
     TRY(e);
@@ -189,5 +192,6 @@ enum err segment_unlink(struct store_log *log, int64_t base)
     TRY(unlink_one(log, base, SEGMENT_INDEX));
     TRY(unlink_one(log, base, SEGMENT_TIMEINDEX));
     TRY(unlink_one(log, base, SEGMENT_TXNINDEX));
+    TRY(unlink_one(log, base, SEGMENT_UNSYNCED));
     return unlink_one(log, base, SEGMENT_SNAPSHOT);
 }

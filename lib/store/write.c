@@ -3,6 +3,7 @@
  * The second step makes every call of the file system and changes nothing that the owner reads. */
 #include "base/mem.h"
 #include "store/log_private.h"
+#include "store/roll_marker.h"
 #include "store/txn_index.h"
 
 /* What few writes do besides their batches. */
@@ -13,6 +14,7 @@ struct store_write_extras {
     bool rolls;
     bool trims;  /* the segment that is closed has space preallocated */
     bool is_far; /* the new one begins behind LEO, so it must not stay empty */
+    bool may_leave_gap;
     bool rolled;
     int64_t base;
     const char *dir;
@@ -62,6 +64,7 @@ static void plan_roll(struct store_log *log, struct store_write *write, int64_t 
     extras->rolls = true;
     extras->trims = extras->active.reserved > extras->active.size;
     extras->is_far = base > log->end;
+    extras->may_leave_gap = roll_may_leave_gap(log, base);
     extras->base = base;
     write->file = store_file_new(log->files, &log->dir, base, SEGMENT_LOG);
     write->position = 0;
@@ -133,7 +136,8 @@ static enum err close_segment(struct store_write_extras *extras)
         store_file_unpin(seg->file);
         TRY(e);
     }
-    return segment_finish(seg);
+    TRY(segment_finish(seg));
+    return roll_marker_write(seg, extras->dir, extras->may_leave_gap);
 }
 
 /* Afterwards the file to write to is pinned. */
@@ -237,6 +241,7 @@ static void note_segment(struct store_log *log, struct store_write *write)
     seg->index_synced = seg->index_synced && extras->active.index_synced;
     if (extras->rolled) {
         seg->reserved = 0;
+        seg->has_marker = true;
         extras->rolls = false; /* the file belongs to the log now */
         segment_adopt(log, extras->base, write->file, write->now_ms);
         log_note_rolled(log);

@@ -41,8 +41,7 @@ static void count(struct replica *r, int64_t end)
 /* For records that count without being durable. */
 static void keep_flush_ms(struct replica *r)
 {
-    bool is_due = net_timer_is_set(&r->flush.timer) && !r->flush.names_only;
-    if (r->config.flush_ms < INT64_MAX && !is_due) {
+    if (r->config.flush_ms < INT64_MAX) {
         replica_flush_soon(r, r->config.flush_ms);
     }
 }

@@ -1,6 +1,7 @@
 /* Opening logs, in three parts: what the loop knows, what the thread does, what comes of it. */
 #include "broker/replica/log/open.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/cut.h"
@@ -11,6 +12,10 @@
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
 #include "metadata/way_back.h"
+
+/* Recovered logs are flushed after the start, not all at once, and within the 30 s for which Linux
+ * would keep dirty pages. */
+enum { RECOVERED_FLUSH_MS = 5000, RECOVERED_SPREAD_MS = 25000 };
 
 /* A partition that came while the broker was running has no log yet. */
 struct replicas_making {
@@ -68,6 +73,11 @@ int64_t broker_replicas_made_offset(const struct broker *broker, int64_t offset)
 }
 
 /* ---- on the thread ---- */
+
+static enum err explain(struct opening *o, enum err e, const char *step)
+{
+    return e == ERR_NONE ? e : store_fail(&o->why, e, "cannot %s: %s", step, err_text(e));
+}
 
 /* partition.metadata is damaged, though the checkpoints say that it was durable: they are of an
  * older log of that name, or the disk has lost it. It is durable before the checkpoints forget the
@@ -127,7 +137,7 @@ static enum err check_topic_id(struct opening *o)
     log_warn(broker->log, "replica", "directory is of another topic, set aside",
              "dir=%s found=%s wanted=%s", o->path, torn ? "torn" : uuid_text(found).text,
              uuid_text(o->topic_id).text);
-    return replicas_set_aside(broker, o->path);
+    return explain(o, replicas_set_aside(broker, o->path), "rename the directory as stray");
 }
 
 /* Before there is a log in the directory it says whose it is, so that no crash leaves records of
@@ -177,18 +187,21 @@ static enum err open_log(struct opening *o)
     if (o->is_new || o->mended) {
         o->options.recovery_point = 0;
         o->options.log_start_offset = 0;
+        o->options.cleaned_to = 0;
         o->options.clean = o->options.clean && !o->mended;
     }
     if (o->is_new) {
         TRY(make_dir(fs, o->path, o->topic_id, &o->why));
     }
     TRY(store_log_open(&o->options, &o->job.log, &o->why));
-    TRY(store_log_prepare_writes(o->job.log));
+    TRY(explain(o, store_log_prepare_writes(o->job.log), "read the active segment"));
     TRY(check_clean_end(o, store_log_end_offset(o->job.log)));
     /* One that is new to us may have records: of a release without topic ids, or after a crash. */
-    return o->is_new && store_log_end_offset(o->job.log) == 0
-               ? ERR_NONE
-               : replica_producers_load(&o->job.producers, fs, o->job.log, o->job.now_ms);
+    if (o->is_new && store_log_end_offset(o->job.log) == 0) {
+        return ERR_NONE;
+    }
+    return explain(o, replica_producers_load(&o->job.producers, fs, o->job.log, o->job.now_ms),
+                   "rebuild the producer state");
 }
 
 static void work(struct replica_job *job)
@@ -241,6 +254,13 @@ static void failed(struct opening *o)
     r->broker->replicas->log_refused(r, e);
 }
 
+/* Until the first flush the page cache may hold the only copy of what was recovered. */
+static void flush_recovered(struct replica *r)
+{
+    int64_t delay_ms = RECOVERED_FLUSH_MS + crc32c(0, r->key, sizeof r->key) % RECOVERED_SPREAD_MS;
+    replica_flush_soon(r, min_i64(delay_ms, r->config.flush_ms));
+}
+
 static void done(struct replica_job *job)
 {
     struct opening *o = container_of(job, struct opening, job);
@@ -275,6 +295,9 @@ static void done(struct replica_job *job)
     } else if (!o->options.clean) {
         replica_assume_cut(r);
     }
+    if (store_log_recovery_point(job->log) < store_log_end_offset(job->log)) {
+        flush_recovered(r);
+    }
     replica_job_finish(job);
 }
 
@@ -296,6 +319,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                       .config = replica_log_config(r),
                                       .recovery_point = known ? known->recovery_point : 0,
                                       .log_start_offset = known ? known->log_start : 0,
+                                      .cleaned_to = known ? known->compacted : 0,
                                       .clean = dir->clean,
                                       .gapless = !r->config.compact && r->compaction.done_to < 0 &&
                                                  (known == NULL || known->compacted < 0),
@@ -315,6 +339,13 @@ static bool counts_here(const struct replica *r)
 {
     const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && counts(p, r->broker->id);
+}
+
+/* Only a leader that does without this replica is certain to have every committed record. */
+static bool may_be_last_copy(const struct replica *r)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    return p == NULL || p->leader < 0 || counts(p, r->broker->id);
 }
 
 /* Where the log ended at a clean stop, if the controller may elect it instead of another replica;
@@ -353,6 +384,7 @@ static void begin(struct replica_job *job)
     o->lacks_space = replica_lacks_space(r);
     o->awaits_replay = broker_journal_awaits_replay(job->dir);
     o->options = log_options(r, job->dir, o->path, checkpoint_in(r, job->dir));
+    o->options.last_copy = may_be_last_copy(r);
     o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
 }
 

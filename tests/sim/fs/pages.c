@@ -256,6 +256,7 @@ void sim_file_sync(struct sim_inode *file)
  * journal, which is another matter. */
 void sim_file_drop(struct sim_inode *file, struct prng *p)
 {
+    bool stays_cached = prng_chance(p, 1, 2); /* all of it, as without memory pressure */
     for (uint32_t i = 0; i < file->touched_count; i++) {
         struct sim_page *page = &file->pages[file->touched[i]];
         uint64_t luck = prng_below(p, 3);
@@ -267,7 +268,7 @@ void sim_file_drop(struct sim_inode *file, struct prng *p)
             continue;
         }
         sim_fault(file->disk, SIM_FAULT_DROPPED_PAGE);
-        if (luck == 1) {
+        if (luck == 1 && !stays_cached) {
             page_revert(file, page);
         } else {
             page->state = SIM_PAGE_DROPPED;

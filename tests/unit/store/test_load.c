@@ -109,6 +109,9 @@ START_TEST(gaps_of_compaction_are_no_holes)
     struct batch_spec first = {2, 1, 1, 1000, 40};
     struct batch_spec last = {7, 1, 1, 1000, 40};
     batch_put(&compacted, &first);
+    ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/00000000000000000000.index"), ERR_NONE);
+    ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/00000000000000000000.timeindex"),
+                     ERR_NONE);
     b.options.gapless = true;
     b.options.recovery_point = 0;
     for (int i = 0; i < 2; i++) {

@@ -1,0 +1,158 @@
+/* After a failed sync the next process finds in the page cache what the disk does not have. */
+#include <check.h>
+#include <stdlib.h>
+
+#include "tests/lib/log_bench.h"
+#include "tests/sim/fs/sim_fs.h"
+
+#define FIRST LOG_BENCH_DIR "/00000000000000000000"
+
+enum { BATCHES = 100, RECORDS = 100, END = BATCHES * RECORDS };
+
+static const char *const paths[] = {FIRST ".log", FIRST ".index", FIRST ".timeindex",
+                                    LOG_BENCH_DIR "/leader-epoch-checkpoint"};
+
+/* The bench's log is on a simulated disk, which drops pages as Linux does. */
+static struct log_bench b;
+static struct sim_fs *world;
+static struct sim_disk *disk;
+
+static void use_disk(void)
+{
+    b.fs = sim_disk_store(disk);
+    b.files = store_files_new(b.fs, 4);
+    b.options.files = b.files;
+}
+
+static void restart(bool power_cut)
+{
+    b.options.recovery_point = store_log_recovery_point(b.log);
+    store_log_abandon(b.log);
+    b.log = NULL;
+    store_files_free(b.files);
+    sim_disk_crash(disk, power_cut ? SIM_DISK_POWER : SIM_DISK_KILL);
+    use_disk();
+    ck_assert_msg(log_bench_open(&b, false) == ERR_NONE, "%s", b.why.text);
+}
+
+static void fail_once(enum sim_op op, const char *path, enum err e)
+{
+    ck_assert(
+        sim_disk_fail(disk, &(struct sim_rule){.ops = op, .times = 1, .error = e, .path = path}));
+}
+
+static void fail_sync_and_restart(const char *path, uint64_t seed)
+{
+    log_bench_init(&b, seed);
+    world = sim_fs_new(&(struct sim_fs_options){0});
+    disk = sim_disk_new(world, seed);
+    store_files_free(b.files);
+    use_disk();
+    b.options.config.segment_bytes = 1 << 20;
+    ck_assert_int_eq(store_fs_mkdir(b.fs, "/data"), ERR_NONE);
+    ck_assert_int_eq(store_fs_sync_dir(b.fs, "/"), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    for (int i = 0; i < BATCHES; i++) {
+        ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 1000 + i), ERR_NONE);
+    }
+    ck_assert_int_eq(store_log_roll(b.log, 2000), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 1, 1, 2000), ERR_NONE);
+    fail_once(SIM_OP_SYNC, path, ERR_IO);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_IO);
+    restart(false);
+    ck_assert_int_eq(store_log_recovery_point(b.log), 0);
+}
+
+static void teardown(void)
+{
+    log_bench_fini(&b);
+    sim_disk_free(disk);
+    sim_fs_free(world);
+}
+
+/* Takes the first disk from `seed` on whose cache keeps all pages. */
+static void restart_after_failed_sync(const char *path, uint64_t seed)
+{
+    fail_sync_and_restart(path, seed);
+    for (uint64_t i = 1; store_log_end_offset(b.log) <= END; i++) {
+        ck_assert_uint_lt(i, 20);
+        teardown();
+        fail_sync_and_restart(path, seed + i);
+    }
+}
+
+static void assert_flush_makes_durable(const char *path)
+{
+    struct buf cached = {0};
+    struct buf stored = {0};
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    ck_assert_int_eq(store_fs_read_file(b.fs, path, 1 << 20, &cached), ERR_NONE);
+    restart(true);
+    ck_assert_int_eq(store_fs_read_file(b.fs, path, 1 << 20, &stored), ERR_NONE);
+    ck_assert_msg(slice_eq(buf_slice(&cached), buf_slice(&stored)), "%s", path);
+    buf_fini(&cached);
+    buf_fini(&stored);
+}
+
+START_TEST(the_first_flush_writes_what_a_failed_sync_dropped)
+{
+    const char *path = paths[(size_t)_i % ARRAY_LEN(paths)];
+    restart_after_failed_sync(path, (uint64_t)_i);
+    assert_flush_makes_durable(path);
+}
+END_TEST
+
+START_TEST(a_rewrite_that_lacks_space_is_continued)
+{
+    restart_after_failed_sync(paths[0], 1);
+    fail_once(SIM_OP_WRITE, paths[0], ERR_NO_SPACE);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NO_SPACE);
+    ck_assert_int_eq(store_log_recovery_point(b.log), 0);
+    assert_flush_makes_durable(paths[0]);
+}
+END_TEST
+
+START_TEST(pages_that_left_the_cache_before_the_rewrite_fail_the_flush)
+{
+    static const uint8_t zeroes[512];
+    int fd = -1;
+    restart_after_failed_sync(paths[0], 1);
+    ck_assert_int_eq(store_fs_open(b.fs, paths[0], STORE_OPEN_WRITE, &fd), ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_of(zeroes, sizeof zeroes), 300 << 10),
+                     ERR_NONE);
+    store_fs_close(b.fs, fd);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_IO);
+    ck_assert_int_eq(store_log_recovery_point(b.log), 0);
+}
+END_TEST
+
+START_TEST(a_truncation_ends_a_rewrite_that_is_under_way)
+{
+    struct store_flush flush;
+    restart_after_failed_sync(paths[0], 1);
+    ck_assert_int_eq(store_log_flush_begin(b.log, &flush), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, END / 2), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 1, 2, 3000), ERR_NONE);
+    store_flush_run(&flush);
+    ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NONE);
+    assert_flush_makes_durable(paths[0]);
+    ck_assert_int_eq(store_log_end_offset(b.log), END / 2 + 1);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("again");
+    TCase *tc = tcase_create("again");
+    tcase_add_checked_fixture(tc, NULL, teardown);
+    tcase_add_loop_test(tc, the_first_flush_writes_what_a_failed_sync_dropped, 0, 20);
+    tcase_add_test(tc, a_rewrite_that_lacks_space_is_continued);
+    tcase_add_test(tc, pages_that_left_the_cache_before_the_rewrite_fail_the_flush);
+    tcase_add_test(tc, a_truncation_ends_a_rewrite_that_is_under_way);
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_NORMAL);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
