@@ -10,12 +10,12 @@ import os
 import signal
 import subprocess
 import sys
-import traceback
 from collections.abc import Callable
+
+from failure import status_of
 
 CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWNET = 0x00020000, 0x20000000, 0x40000000
 PR_SET_PDEATHSIG = 1
-STOPPED = (128 + signal.SIGINT, 128 + signal.SIGTERM)  # exit statuses of who was told to end
 # Only this world sees what is mounted here: disks, network namespaces. A test without namespaces
 # sets it to a temporary directory.
 scratch_root = "/run"
@@ -85,22 +85,14 @@ def run(body: Callable[[], int]) -> int:
     outer = fork_that_dies_with_us(libc)
     if outer:
         return stand_by(outer)
-    status = 2
-    try:
+
+    def enter() -> int:
         if libc.unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), "no namespaces can be made")
         first = fork_that_dies_with_us(libc)
         if first:
-            status = stand_by(first)
-        else:
-            signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
-            furnish()
-            status = body()
-    except KeyboardInterrupt:
-        status = 128 + signal.SIGINT
-    except BaseException:
-        traceback.print_exc()
-    finally:
-        sys.stdout.flush()
-        sys.stderr.flush()
-        os._exit(status)
+            return stand_by(first)
+        signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
+        furnish()
+        return body()
+    os._exit(status_of(enter))

@@ -7,20 +7,21 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
+import disk
+import failure
 import features
-import isolate
 import java_client
 import sites
-from clients import Load
+from clients import CLIENT, Load
 from drivers import load
-from drivers.driver import Driver
+from drivers.driver import CRAFT, Driver
 from features import FEATURES
-from nemesis import FAMILIES, MILD, OF_TIERS, rot
+from nemesis import FAMILIES, MILD, OF_RECORDS, OF_TIERS, preload, rot
 from nemesis.schedule import PROFILES
-from paths import BIN, COMMAND, RESULTS
+from paths import BIN, COMMAND, INSTALLED, RESULTS, ROOT
 from sites.site import Site
 from trial import Options
-from verdict import INVALID, UNKNOWN, VALID, WORDS, Floors
+from verdict import CHECKER, INVALID, UNKNOWN, VALID, WORDS, Floors
 from workloads import WORKLOADS
 
 
@@ -41,6 +42,14 @@ def at_least(least: int) -> Callable[[str], int]:
             raise argparse.ArgumentTypeError(f"{text}: a whole number of at least {least}")
         return int(text)
     return read
+
+
+def check_programs() -> None:
+    """A plain `make` does not build them all, and the checker is needed only at the end."""
+    if absent := [path for path in (CRAFT, CLIENT, CHECKER, preload.LIBRARY)
+                  if not os.path.exists(path)]:
+        refuse(f"{absent[0]} is missing: " + ("install craft and craft-jepsen again" if INSTALLED
+                                              else f"run `make jepsen-ready` in {ROOT}"))
 
 
 def parse() -> tuple[argparse.Namespace, Site]:
@@ -71,6 +80,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
         help="brokers sync each record: all of them may lose their power at once")
     add("--disk-mb", type=at_least(1), default=1024, metavar="N",
         help="the size of each disk (1024)")
+    add("--file-system", type=names_of(disk.MKFS), default=[], metavar="NAME,…",
+        help="of the disks: ext4, xfs, or both for every second node (ext4)")
     add("--clients", type=at_least(1), default=2, metavar="N", help="machines with clients (2)")
     add("--concurrency", type=at_least(1), default=5, metavar="N", help="clients on each (5)")
     add("--rate", type=at_least(0), default=200, metavar="HZ",
@@ -95,6 +106,9 @@ def parse() -> tuple[argparse.Namespace, Site]:
         arguments = parser.parse_args()
     if arguments.profile == "swizzle" and arguments.nemesis is parser.get_default("nemesis"):
         arguments.nemesis = ["partition"]
+    if "xfs" in arguments.file_system and arguments.disk_mb < disk.XFS_MIN_MB:
+        parser.error(f"--file-system xfs needs a --disk-mb of at least {disk.XFS_MIN_MB}")
+    check_programs()
     return arguments, sites.choose(parser, arguments)
 
 
@@ -116,8 +130,10 @@ def refuse(text: str) -> NoReturn:
     sys.exit(UNKNOWN)
 
 
-def impossible_faults(names: list[str]) -> set[str]:
+def impossible_faults(names: list[str], workload: str) -> set[str]:
     """With these features. An unclean election needs a quorum while only one broker is left."""
+    if workload not in features.RECORDS:
+        return OF_RECORDS
     return OF_TIERS if "tiered" not in names else {"unclean"} if "combined" in names else set()
 
 
@@ -131,20 +147,21 @@ def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: 
     wanted = set() if arguments.nemesis == list(FAMILIES) else set(arguments.nemesis)
     if OF_TIERS & wanted and conflict([*named, "tiered"]) is None:
         named = features.complete([*named, "tiered"])
-    lacking = wanted & impossible_faults(named)
+    lacking = wanted & impossible_faults(named, workload)
     if lacking and not arguments.if_possible:
-        reason = conflict([*named, "tiered"]) or "it needs separate controllers"
+        reason = "it needs a workload with records" if workload not in features.RECORDS else \
+            conflict([*named, "tiered"]) or "it needs separate controllers"
         refuse(f"--nemesis {', '.join(sorted(lacking))}: {reason}")
 
     def fits(names: list[str]) -> bool:
-        return conflict(names) is None and wanted & impossible_faults(names) <= lacking
+        return conflict(names) is None and wanted & impossible_faults(names, workload) <= lacking
     return features.draw(named, seed, arguments.java, fits) if arguments.draw else named
 
 
 def test_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> dict[str, Any]:
     """The arguments of one test."""
     names = features_of(arguments, site, workload, seed)
-    skipped = set(arguments.nemesis) & impossible_faults(names)
+    skipped = set(arguments.nemesis) & impossible_faults(names, workload)
     if skipped:
         print(f"SKIPPED: {', '.join(sorted(skipped))}: not possible in this {workload} test",
               file=sys.stderr)
@@ -171,8 +188,9 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
              and (flag != "--subscribe" or workload in features.GROUPS)]
     flags += features.client_flags(arguments.features, arguments.seed)
     settings = dict(WORKLOADS[workload].settings)
-    if "rot" in arguments.nemesis:
+    if {"rot", "power-roll"} & set(arguments.nemesis):
         settings |= rot.SETTINGS
+    if "rot" in arguments.nemesis:
         flags += ["--expect-damage"] * ("java" not in arguments.features)  # Java's always does
     for name in arguments.features:
         settings |= FEATURES[name].settings
@@ -187,12 +205,13 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
     return Options(directory, driver_of(arguments), bins, arguments.controllers, arguments.brokers,
                    arguments.disk_mb, settings, load, arguments.nemesis, arguments.profile,
                    arguments.seed, replay, arguments.durable, floors(arguments),
-                   arguments.features, arguments.if_possible)
+                   arguments.features, arguments.if_possible, arguments.file_system)
 
 
 def test(site: Site, chosen: Options) -> int:
     verdict = site.trial(chosen).run()
-    verdict.save(os.path.join(chosen.directory, "verdict.json"))
+    with verdict.surviving("verdict.json"):
+        verdict.save(os.path.join(chosen.directory, "verdict.json"))
     print(verdict.text(), end="")
     return verdict.status
 
@@ -206,8 +225,11 @@ def main() -> int:
     for workload, one in zip(arguments.workload, tests):
         directory = base if len(tests) == 1 else os.path.join(base, workload)
         chosen = options(argparse.Namespace(**one), directory)
-        os.makedirs(directory)
-        print(f"{workload}: {','.join(chosen.nemesis) or 'no faults'}, "
+        try:
+            os.makedirs(directory)
+        except OSError as error:
+            refuse(f"cannot create {directory}: {error.strerror} (--out chooses another directory)")
+        print(f"{workload}: {','.join(chosen.nemesis) or site.without_nemesis}, "
               f"{arguments.time_limit} s, --seed {chosen.seed}" +
               (f" --with {','.join(chosen.features)}" if chosen.features else ""), flush=True)
         with open(os.path.join(directory, "options.json"), "w", encoding="utf-8") as file:
@@ -215,10 +237,10 @@ def main() -> int:
         status = site.run(lambda: test(site, chosen))
         print(f"{WORDS.get(status, 'unknown')}: {directory}", flush=True)
         found.append(status)
-        if status in isolate.STOPPED:
+        if status in failure.STOPPED:
             return status
     return INVALID if INVALID in found else VALID if set(found) == {VALID} else UNKNOWN
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(failure.status_of(main))

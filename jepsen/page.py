@@ -21,7 +21,7 @@ FAULT_COLORS = {"partition": "#f6c9a0", "kill": "#f2a5a5", "term": "#f7d0d0", "p
                 "power": "#d7b5e8", "clock": "#f3eaa2", "disk": "#c9dcb2", "membership": "#bde3e6",
                 "loss": "#f3dfc6", "delay": "#e6e0d0", "restart": "#f0b8d0", "damage": "#b8c0a0",
                 "away": "#e0b0a0", "freeze": "#c0d8f8", "log-dirs": "#d0e8d0", "rot": "#a0a888",
-                "store": "#b0d0c8", "unclean": "#e8a0c8"}
+                "store": "#b0d0c8", "unclean": "#e8a0c8", "power-roll": "#c8a0e0"}
 END_COLORS = {"ok": "#178a3a", "info": "#e08a00", "fail": "#c01818"}
 NODE_COLORS = ["#3b6fb6", "#e08a00", "#178a3a", "#a03fa0", "#c01818", "#5a5a5a", "#19a0a8"]
 
@@ -139,6 +139,8 @@ def write(path: str, title: str, verdict: Verdict, history: str, faults: list[Fa
     rows = "".join(f'<tr><td class="{WORDS[one.status]}">{WORDS[one.status]}</td>'
                    f"<td>{escape(one.check)}</td><td>{escape(one.text)}</td></tr>"
                    for one in verdict.findings)
+    rows += "".join(f'<tr><td class="unknown">warning</td><td></td><td>{escape(text)}</td></tr>'
+                    for text in verdict.warnings)
     word = WORDS[verdict.status]
     node_colors = {names[node]: NODE_COLORS[i % len(NODE_COLORS)]
                    for i, node in enumerate(sorted(names))}

@@ -20,8 +20,9 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import asdict, dataclass, field
 from random import Random
 
+from failure import status_of
 from features import FEATURES, RECORDS
-from nemesis import FAMILIES, OF_TIERS
+from nemesis import FAMILIES, OF_RECORDS
 from paths import BIN, HERE, RESULTS
 from verdict import INVALID, UNKNOWN, VALID, WORDS
 from workloads import WORKLOADS
@@ -54,10 +55,11 @@ def draw(seed: int) -> list[str]:
     rng = Random(seed)
     profile, durable = rng.choice(("jepsen", "storm", "brief")), rng.random() < 0.3
     families, workload = order[seed % rounds::rounds], ROTATION[seed % len(ROTATION)]
-    if OF_TIERS & set(families) and workload not in RECORDS:
+    if OF_RECORDS & set(families) and workload not in RECORDS:
         workload = rng.choice(sorted(RECORDS))
+    has_xfs = rng.random() < 0.5 and os.geteuid() == 0 and bool(shutil.which("mkfs.xfs"))
     return ["--seed", str(seed), "--workload", workload, "--draw", "--nemesis", ",".join(families),
-            "--profile", profile, *["--durable"] * durable]
+            "--profile", profile, *["--durable"] * durable, *["--file-system", "xfs"] * has_xfs]
 
 
 def struck_in(out: str) -> dict[str, int]:
@@ -164,4 +166,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(status_of(main))

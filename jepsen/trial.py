@@ -2,9 +2,11 @@
 import contextlib
 import os
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import disk
+import failure
 import object_store
 import page
 import replicas
@@ -49,6 +51,7 @@ class Options:
     floors: Floors
     features: list[str] = field(default_factory=list)
     if_possible: bool = False  # a family that this machine cannot have is left out
+    file_systems: list[str] = field(default_factory=list)  # none: ext4, if that is possible
 
 
 def machines(options: Options) -> list[tuple[str, int, bool]]:
@@ -64,29 +67,31 @@ def machines(options: Options) -> list[tuple[str, int, bool]]:
     return found
 
 
-def make_node(options: Options, network: Network, name: str, number: int, real: bool) -> Node:
+def make_node(options: Options, network: Network, name: str, number: int,
+              file_system: str | None) -> Node:
     host = network.add(name)
     log = os.path.join(options.directory, name + ".log")
     open(log, "wb").close()  # a spare node may never say a word
-    node = Node(name, number, "", Disk(name, options.disk_mb, real), log)
+    node = Node(name, number, "", Disk(name, options.disk_mb, file_system), log)
     node.address = f"{host}:{network.port(BROKER_PORT if node.is_broker else CONTROLLER_PORT)}"
     if node.is_broker and node.is_controller:
         node.quorum_address = f"{host}:{network.port(CONTROLLER_PORT)}"
     if node.is_broker and "log-dirs" in options.nemesis:
         node.dir_count = 2
-    if {"clock", "disk", "slow-disks"} & {*options.nemesis, *options.features}:
+    if {"clock", "disk", "power-roll", "slow-disks"} & {*options.nemesis, *options.features}:
         preload.load_into(node)
     if "slow-disks" in options.features:
         preload.tell(node, **SLOW_DISK)
     return node
 
 
-def build(options: Options, network: Network, real: bool) -> Driver:
-    """The machines of the cluster, with formatted disks. real: the disks are file systems, not
-    directories."""
+def build(options: Options, network: Network, file_systems: Sequence[str] = ()) -> Driver:
+    """The machines of the cluster, with formatted disks. These take the file systems in turn;
+    without any they are directories."""
     nodes = []
     for name, number, member in machines(options):
-        nodes.append(make_node(options, network, name, number, real))
+        file_system = file_systems[number % len(file_systems)] if file_systems else None
+        nodes.append(make_node(options, network, name, number, file_system))
         nodes[-1].member = member
     if "tiered" in options.features:
         object_store.create(nodes)
@@ -123,6 +128,8 @@ class Trial:
         if "--no-idempotent" in options.load.flags and self.workload.client == "append":
             self.workload = replace(self.workload, checks=NOT_IDEMPOTENT)
         self.assigned: dict[str, list[int]] | None = None  # at the end, if all are in sync then
+        self.fault_may_last = False  # one that the harness has not made
+        self.has_broken_client = False
         os.makedirs(scratch("disks"))
         self.network = self.make_network()
         self.families = self.try_faults()
@@ -133,7 +140,10 @@ class Trial:
         return Network()
 
     def make_driver(self) -> Driver:
-        return build(self.options, self.network, real=disk.why_not() is None)
+        named = self.options.file_systems
+        for reason in filter(None, map(disk.why_not, named)):
+            raise failure.Unusable(f"--file-system: {reason}")
+        return build(self.options, self.network, named or ([] if disk.why_not() else ["ext4"]))
 
     def try_faults(self) -> list[Family]:
         """The families that this machine can have. The others are skipped, and that is told."""
@@ -180,11 +190,13 @@ class Trial:
         membership.finish_replacements(scene)
         nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
+        failure.check_threads()
         self.recover(history)
         self.finish_clients()
         if "tiered" in options.features:
             self.check_bucket()
         watcher.stop()
+        failure.check_threads()
         self.judge(nemesis, watcher)
         return self.verdict
 
@@ -204,12 +216,12 @@ class Trial:
 
     def finish_clients(self) -> None:
         """A cluster that has recovered has to serve them in time (G-WRITABLE)."""
-        recovered = all(one.status == judge.VALID for one in self.verdict.findings
-                        if one.check == "recovery")
         late, broken = self.clients.finish()
+        self.has_broken_client = bool(broken)  # the others may have waited for its work
+        was_due = self.verdict.has_passed("recovery") and not broken
         limit_s = self.options.load.final_time_limit_s
         wrong = [f"{name} has not read to the end within {limit_s} s" for name in late] + broken
-        status = judge.INVALID if late and recovered else judge.UNKNOWN if wrong else judge.VALID
+        status = judge.INVALID if late and was_due else judge.UNKNOWN if wrong else judge.VALID
         self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
 
     def check_bucket(self) -> None:
@@ -264,6 +276,15 @@ class Trial:
             return []
         return replicas.start_flags([one for one in self.driver.brokers if one.member], stopped_s)
 
+    def has_partial_reads(self) -> bool:
+        """A partition that takes no write may also hold back its high watermark."""
+        has_served = self.verdict.has_passed("final reads") and self.verdict.has_passed("probes")
+        return self.has_broken_client or self.fault_may_last and not has_served
+
+    def check_faults(self, nemesis: Nemesis, watcher: Watcher) -> None:
+        judge.check_faults(self.verdict, [family.name for family in self.families],
+                           nemesis.struck())
+
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
@@ -276,25 +297,27 @@ class Trial:
         stopped_s = watcher.now_s()
         history = self.path("history.edn")
         judge.merge([*self.clients.histories, self.path("nemesis.edn")], history)
-        self.check_disks()
+        with self.verdict.surviving("replicas"):
+            self.check_disks()
         for name, brokers in (self.assigned or {}).items():
             watcher.note_replicas(name, brokers)
+        judge.check_probes(self.verdict, history, self.fault_may_last)
         counts = judge.check_history(self.verdict, self.workload, history, [
             *judge.clock_flags(nemesis.past, self.driver, watcher.holders),
-            *self.leader_flags(watcher), *self.start_flags(stopped_s)])
+            *self.leader_flags(watcher), *self.start_flags(stopped_s)], self.has_partial_reads())
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)
-        judge.check_probes(self.verdict, history)
-        judge.check_faults(self.verdict, [family.name for family in self.families],
-                           nemesis.struck())
+        self.check_faults(nemesis, watcher)
         judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(
             counts.get("acks", 0), counts.get("polls", 0), len(nemesis.struck()),
             watcher.changes()))
         if self.verdict.status == judge.INVALID:
-            self.keep_disks()
+            with self.verdict.surviving("copies of the disks"):
+                self.keep_disks()
         title = (f"{' + '.join([options.load.workload, *options.features])}, "
                  f"{options.driver.__module__}, "
                  f"{judge.faults_text(nemesis.struck())}, seed {options.seed}")
-        page.write(self.path("index.html"), title, self.verdict, history, nemesis.past,
-                   watcher.past, {node.id: node.name for node in self.driver.nodes})
+        with self.verdict.surviving("index.html"):
+            page.write(self.path("index.html"), title, self.verdict, history, nemesis.past,
+                       watcher.past, {node.id: node.name for node in self.driver.nodes})

@@ -1,12 +1,15 @@
 """The verdict of a test: what each check says, and all of them together."""
+import contextlib
 import json
 import math
 import os
 import re
 import subprocess
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
+import failure
 import refusals
 from drivers.driver import Death, Driver, Node
 from nemesis import MILD, preload
@@ -16,12 +19,16 @@ from watcher import Watcher
 from workloads import OFFSETS_TOPIC, Workload, key_of, partition_of_group
 
 CHECKER = os.path.join(PROGRAMS, "jepsen-check")
-VALID, INVALID, UNKNOWN = 0, 1, 2  # exit statuses, the checker's and ours
+VALID, INVALID, UNKNOWN = 0, 1, failure.UNKNOWN  # exit statuses, the checker's and ours
 WORDS = {VALID: "valid", INVALID: "INVALID", UNKNOWN: "unknown"}
 PROBE = re.compile(r':type :(ok|fail),? :f :probe,? :value \[:([\w-]+) "([^"]*)"')
 PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} took no commit",
                   "transactional-id": "transactional id {} took no transaction",
                   "fenced": "a fenced producer of {} was told that it had committed"}
+# Last reads that stopped early explain these, and no other anomaly. `retained` is told instead: it
+# checks each log as far as it was read.
+UNREAD = {"unseen", "lost-write", "not-processed", "undelivered", "letter-dropped"}
+NO_FAULT = "no fault was seen, so this test shows nothing about fault tolerance"
 DAMAGED = re.compile(r":damaged \[(\d+) (-?\d+|nil) (-?\d+)\].* :time (\d+)")
 GROUP_KEY = -1  # for --one-leader
 IN_FLIGHT_S = 5  # for a response; the clients give up a request sooner
@@ -59,9 +66,21 @@ class Floors:
 @dataclass
 class Verdict:
     findings: list[Finding] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)  # they do not change the status
 
     def add(self, check: str, status: int, text: str, detail: Any = None) -> None:
         self.findings.append(Finding(check, status, text, detail))
+
+    @contextlib.contextmanager
+    def surviving(self, step: str) -> Iterator[None]:
+        """For a step whose failure must not hide the anomalies that the others find."""
+        try:
+            yield
+        except Exception as error:
+            self.add(step, UNKNOWN, failure.describe(error))
+
+    def has_passed(self, check: str) -> bool:
+        return all(one.status == VALID for one in self.findings if one.check == check)
 
     @property
     def status(self) -> int:
@@ -70,11 +89,13 @@ class Verdict:
         return INVALID if INVALID in found else UNKNOWN if UNKNOWN in found else VALID
 
     def text(self) -> str:
-        return "".join(f"{WORDS[one.status]:8} {one.check}: {one.text}\n" for one in self.findings)
+        lines = [f"{WORDS[one.status]:8} {one.check}: {one.text}\n" for one in self.findings]
+        return "".join(lines + [f"warning  {text}\n" for text in self.warnings])
 
     def save(self, path: str) -> None:
         with open(path, "w", encoding="utf-8") as file:
             json.dump({"valid": {VALID: True, INVALID: False}.get(self.status, "unknown"),
+                       "warnings": self.warnings,
                        "findings": [asdict(finding) for finding in self.findings]}, file, indent=1)
 
 
@@ -116,11 +137,12 @@ def leader_flags(watcher: Watcher, group: str) -> list[str]:
 
 
 def check_history(verdict: Verdict, workload: Workload, history: str,
-                  seen: list[str]) -> dict[str, int]:
+                  seen: list[str], partial_reads: bool = False) -> dict[str, int]:
     """Runs the checkers of a workload; returns what they counted. seen: flags that tell what
-    the harness saw."""
+    the harness saw. partial_reads: the last reads may have stopped early, through no fault of the
+    cluster."""
     counts: dict[str, int] = {}
-    flags = [*workload.removal_flags(), *seen]
+    flags = [*workload.removal_flags(), *seen, *["--partial-reads"] * partial_reads]
     for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
         run = subprocess.run([CHECKER, *words.split(), *flags, "--json", path, history],
@@ -135,23 +157,28 @@ def check_history(verdict: Verdict, workload: Workload, history: str,
         text = summary(found)
         if "retained" in found["counts"]:
             text += "; the last reads have {retained} of {records} records".format(**counts)
-        verdict.add(name, run.returncode, text, found)
+        kinds = {kind for kind, one in found["types"].items() if not one["allowed"]}
+        verdict.add(name, UNKNOWN if partial_reads and kinds <= UNREAD else run.returncode, text,
+                    found)
     return counts
 
 
-def check_probes(verdict: Verdict, history: str) -> None:
+def check_probes(verdict: Verdict, history: str, fault_may_last: bool = False) -> None:
     """After the last fault everything takes a write (G-WRITABLE); no zombie commits
     (G-TXN-FENCE)."""
     passed: dict[str, int] = {}
     wrong = []
+    is_explained = fault_may_last
     with open(history, encoding="utf-8") as file:
         for found in filter(None, (PROBE.search(line) for line in file if ":probe" in line)):
             if found[1] == "ok":
                 passed[found[2]] = passed.get(found[2], 0) + 1
             else:
                 wrong.append(PROBE_FAILURES[found[2]].format(found[3]))
+                is_explained &= found[2] != "fenced"
     if passed or wrong:
-        verdict.add("probes", INVALID if wrong else VALID, "; ".join(wrong[:10]) or
+        status = VALID if not wrong else UNKNOWN if is_explained else INVALID
+        verdict.add("probes", status, "; ".join(wrong[:10]) or
                     "passed: " + ", ".join(f"{count} {what}" for what, count in passed.items()))
 
 
@@ -242,6 +269,8 @@ def check_faults(verdict: Verdict, asked: list[str], struck: list[Fault]) -> Non
               for family, kinds in sorted(counts.items())]
     verdict.add("faults", UNKNOWN if absent else VALID, "; ".join(parts) or "none were asked for",
                 {"struck": counts, "absent": absent})
+    if not struck:
+        verdict.warnings.append(NO_FAULT)
 
 
 def faults_text(faults: list[Fault]) -> str:

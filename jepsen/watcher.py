@@ -33,6 +33,7 @@ class Watcher:
         self.past: dict[str, list[Leader]] = {}
         self.holders: dict[str, set[int]] = {}  # the brokers that had a replica at some time
         self.epochs: dict[str, Epochs] = {}
+        self.shrinks = 0  # how often an ISR was seen to lose a member
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 
@@ -98,6 +99,8 @@ class Watcher:
         known = self.now.get(name)
         if known and epoch < known.epoch:
             return
+        if known and name != CONTROLLER and set(known.isr) - set(isr):
+            self.shrinks += 1
         if known and (epoch, node) == (known.epoch, known.node):
             known.isr = isr
             return

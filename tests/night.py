@@ -66,6 +66,7 @@ SEARCHES = [
     Search("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs_root=True),
     Search("jepsen-mutants", ["jepsen/mutants.py"], needs_root=True),
     Search("jepsen-package", ["make", "test-jepsen-package"], needs_root=True),
+    Search("jepsen-power", ["make", "jepsen-power"], needs_root=True),
     Search("busy-cores", ["make", "bench-burn"]),
     Search("full-speed", ["/usr/bin/python3", "tests/e2e/test_full_speed.py"],
            env={"CRAFT_FULL_SPEED_S": "3600", "CRAFT_BIN": "build/opt/bin"}),

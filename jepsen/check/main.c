@@ -41,6 +41,7 @@ enum {
     OPTION_DELETE_RETENTION,
     OPTION_CLOCK,
     OPTION_ONE_LEADER,
+    OPTION_PARTIAL_READS,
     OPTION_UNKNOWN_FAULTS,
     OPTION_REPLICA_START,
     OPTION_ACKS,
@@ -61,6 +62,7 @@ static const struct option long_options[] = {
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
     {"clock", required_argument, NULL, OPTION_CLOCK},
     {"one-leader", required_argument, NULL, OPTION_ONE_LEADER},
+    {"partial-reads", no_argument, NULL, OPTION_PARTIAL_READS},
     {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
     {"replica-start", required_argument, NULL, OPTION_REPLICA_START},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
@@ -91,6 +93,7 @@ static void usage(FILE *out)
           "                      retained: then a replica of the key had a wrong clock; in ms\n"
           "  --one-leader KEY,FROM,TO\n"
           "                      retained: then no deposed leader served the key (-1: the group)\n"
+          "  --partial-reads     retained: the last reads may have stopped before the end\n"
           "  --unknown-faults    retained: there may have been faults that the history lacks\n"
           "  --replica-start KEY,OFFSET,TIME\n"
           "                      retained: by then a replica of the key began at this offset\n"
@@ -204,6 +207,9 @@ static void take_option(struct check_options *options, int option)
         break;
     case OPTION_ONE_LEADER:
         add_one_leader(options, optarg);
+        break;
+    case OPTION_PARTIAL_READS:
+        options->partial_reads = true;
         break;
     case OPTION_UNKNOWN_FAULTS:
         options->unknown_faults = true;

@@ -10,7 +10,7 @@ def load(name: str) -> type[Driver]:
     path = name if name.endswith(".py") else os.path.join(os.path.dirname(__file__), name + ".py")
     spec = importlib.util.spec_from_file_location(os.path.basename(path)[:-3], path)
     if spec is None or spec.loader is None or not os.path.exists(path):
-        raise SystemExit(f"jepsen/run: there is no driver {path}")
+        raise SystemExit(f"there is no driver {path}")
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     found: type[Driver] = module.Cluster

@@ -10,11 +10,12 @@ import signal
 import sys
 
 import isolate
+from failure import Unusable
 from nemesis import FAMILIES
 from sites.remote import Remote
 from sites.rootless import Rootless
 from sites.running import Running
-from sites.site import Site, Unusable
+from sites.site import Site
 
 SITES = (Site, Rootless, Running, Remote)
 

@@ -11,15 +11,12 @@ import signal
 import subprocess
 import sys
 import tempfile
-import traceback
 from collections.abc import Callable
 from types import FrameType
 from typing import NoReturn
 
 import isolate
-from paths import COMMAND
-from sites.site import Unusable
-from verdict import UNKNOWN
+from failure import status_of
 
 JANITOR = 'read -r _; kill -s KILL -- "-$1" 2> /dev/null; rm -rf -- "$2"'
 
@@ -28,28 +25,13 @@ def stop(number: int, frame: FrameType | None) -> NoReturn:
     raise SystemExit(128 + number)
 
 
-def child(body: Callable[[], int], cleanup: contextlib.ExitStack) -> NoReturn:
-    status = UNKNOWN
-    try:
-        os.setpgid(0, 0)
-        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a background group must not read a terminal
-        for number in signal.SIGINT, signal.SIGTERM:
-            signal.signal(number, stop)
-        with cleanup:
-            status = body()
-    except SystemExit as end:
-        if isinstance(end.code, int):
-            status = end.code
-        else:
-            print(end.code, file=sys.stderr)
-    except Unusable as error:
-        print(f"{COMMAND}: {error}", file=sys.stderr)
-    except BaseException:
-        traceback.print_exc()
-    finally:
-        sys.stdout.flush()
-        sys.stderr.flush()
-        os._exit(status)
+def child(body: Callable[[], int], cleanup: contextlib.ExitStack) -> int:
+    os.setpgid(0, 0)
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a background group must not read a terminal
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, stop)
+    with cleanup:
+        return body()
 
 
 def run(body: Callable[[], int], cleanup: contextlib.ExitStack) -> int:
@@ -58,7 +40,7 @@ def run(body: Callable[[], int], cleanup: contextlib.ExitStack) -> int:
     isolate.scratch_root = tempfile.mkdtemp(prefix="craft-jepsen-")
     pid = isolate.fork_that_dies_with_us(ctypes.CDLL(None))
     if pid == 0:
-        child(body, cleanup)
+        os._exit(status_of(lambda: child(body, cleanup)))
     before = {number: signal.signal(number, lambda sent, _: os.kill(pid, sent))
               for number in (signal.SIGINT, signal.SIGTERM)}
     with subprocess.Popen(["sh", "-c", JANITOR, "janitor", str(pid), isolate.scratch()],

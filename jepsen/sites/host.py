@@ -10,9 +10,9 @@ import threading
 import time
 from typing import Any
 
+from failure import Unusable
 from sites import agent
 from sites.nodes_file import Entry
-from sites.site import Unusable
 
 POLL_S = 0.2  # each poll also renews the agent's lease
 RESPONSE_S = 3 * agent.LEASE_S

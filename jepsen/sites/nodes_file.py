@@ -6,7 +6,7 @@ import ipaddress
 import re
 from dataclasses import dataclass
 
-from sites.site import Unusable
+from failure import Unusable
 
 ROLES = ("controller", "broker")
 DESTINATION = re.compile(r"(\w[\w.-]*@)?\w[\w.-]*", re.ASCII)  # never an option of ssh

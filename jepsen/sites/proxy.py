@@ -16,9 +16,9 @@ import socket
 import threading
 from random import SystemRandom
 
+from failure import Unusable
 from nemesis.preload import LIBRARY
 from network import Network, Pair
-from sites.site import Unusable
 
 CHUNK_BYTES = 1 << 18
 PORTS = range(10000, 30000)  # below those that Linux gives to outgoing connections

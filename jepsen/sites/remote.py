@@ -17,6 +17,7 @@ from typing import Any, cast
 
 from drivers import craft
 from drivers.driver import Driver, Node
+from failure import Unusable
 from features import Control
 from nemesis import FAMILIES
 from nemesis.fault import Scene, Value
@@ -25,7 +26,7 @@ from network import Network
 from sites import agent, contain, nodes_file
 from sites.firewall import PORTS, Firewall, Place
 from sites.host import Host, Process
-from sites.site import Site, Unusable
+from sites.site import Site
 from trial import Options, Trial, build
 from verdict import UNKNOWN, VALID
 
@@ -101,7 +102,7 @@ class RemoteTrial(Trial):
 
     def make_driver(self) -> Driver:
         """Without faults, since these would have the local shim loaded into the nodes."""
-        return build(dataclasses.replace(self.options, nemesis=[]), self.network, real=False)
+        return build(dataclasses.replace(self.options, nemesis=[]), self.network)
 
     def check_nodes(self, nemesis: Nemesis) -> None:
         super().check_nodes(nemesis)
@@ -137,7 +138,7 @@ class Remote(Site):
     families = POSSIBLE
     control = Control.SETTINGS
     own_options = ("ssh_config", "yes")
-    refused_options = ("driver", "bin", "controllers", "brokers", "disk_mb")
+    refused_options = ("driver", "bin", "controllers", "brokers", "disk_mb", "file_system")
 
     def __init__(self, arguments: argparse.Namespace) -> None:
         self.entries = nodes_file.read(arguments.nodes)

@@ -1,15 +1,14 @@
 """A local cluster without root: plain processes and directories, and a proxy for partitions."""
-import argparse
 import contextlib
 from collections.abc import Callable
 
 from drivers.driver import Driver
 from features import Control
-from nemesis import FAMILIES, preload
+from nemesis import FAMILIES
 from network import Network
 from sites import contain
 from sites.proxy import ProxyNetwork
-from sites.site import Site, Unusable
+from sites.site import Site
 from trial import Options, Trial, build
 from verdict import UNKNOWN, VALID
 
@@ -25,7 +24,7 @@ class RootlessTrial(Trial):
         return self.proxy
 
     def make_driver(self) -> Driver:
-        return build(self.options, self.network, real=False)
+        return build(self.options, self.network)
 
     def check_disks(self) -> None:
         self.check_proxy()
@@ -45,12 +44,7 @@ class Rootless(Site):
     where = "without root or with --proxy"
     families = POSSIBLE
     control = Control.SETTINGS
-    refused_options = ("disk_mb",)
-
-    def __init__(self, arguments: argparse.Namespace) -> None:
-        reason = preload.why_not()
-        if reason:
-            raise Unusable(reason)
+    refused_options = ("disk_mb", "file_system")
 
     def run(self, body: Callable[[], int]) -> int:
         return contain.run(body, contextlib.ExitStack())

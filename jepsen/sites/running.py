@@ -18,14 +18,16 @@ from typing import Any, cast
 from clients import CLIENT
 from disk import Disk
 from drivers.driver import Driver, Node, Refused
+from failure import Unusable
 from features import Control
 from history import Writer
+from nemesis.fault import Family
 from nemesis.schedule import Nemesis
 from network import Network
 from sites import contain
-from sites.site import Site, Unusable
+from sites.site import Site
 from trial import Options, Trial, wait_until_well
-from verdict import INVALID, UNKNOWN, VALID, Verdict, leader_flags
+from verdict import INVALID, NO_FAULT, UNKNOWN, VALID, leader_flags
 from watcher import Watcher
 from workloads import GROUP, OFFSETS_TOPIC
 
@@ -141,17 +143,6 @@ class UsersCluster(Driver):
                 print(f"LEFT in the cluster: {kind}s named {self.prefix}*: {error}", flush=True)
 
 
-class Doubtful(Verdict):
-    """Of a cluster that has not recovered. Records that cannot be read, and writes that fail, may
-    be due to a fault that is still on: so anomalies are listed, but prove nothing."""
-
-    has_anomalies = False
-
-    def add(self, check: str, status: int, text: str, detail: Any = None) -> None:
-        self.has_anomalies |= status == INVALID
-        super().add(check, UNKNOWN if status == INVALID else status, text, detail)
-
-
 class RunningTrial(Trial):
     possible: dict[str, Any] = {}
 
@@ -168,6 +159,9 @@ class RunningTrial(Trial):
     def make_driver(self) -> Driver:
         return self.cluster
 
+    def try_faults(self) -> list[Family]:
+        return []
+
     def start_members(self) -> None:
         self.cluster.try_topic()
         print(f"{len(self.cluster.nodes)} brokers; the test's topics and groups are named "
@@ -179,8 +173,7 @@ class RunningTrial(Trial):
         limit_s = self.options.load.final_time_limit_s
         print(f"end your faults now: waiting up to {limit_s} s for all replicas", flush=True)
         missing = wait_until_well(self.cluster, limit_s)
-        if missing:
-            self.verdict = Doubtful(self.verdict.findings)
+        self.fault_may_last = missing is not None
         self.verdict.add("recovery", UNKNOWN if missing else VALID,
                          missing or "all replicas of the test's topics are in sync")
 
@@ -190,6 +183,12 @@ class RunningTrial(Trial):
     def check_disks(self) -> None:
         self.verdict.add("scope", VALID, "only what clients saw is checked: the processes, disks "
                          "and faults are the user's")
+
+    def check_faults(self, nemesis: Nemesis, watcher: Watcher) -> None:
+        self.verdict.add("faults", VALID, f"yours; {watcher.changes()} leader changes and "
+                         f"{watcher.shrinks} ISR shrinks were seen", {"struck": {}, "absent": []})
+        if not (watcher.changes() or watcher.shrinks or self.fault_may_last):
+            self.verdict.warnings.append(NO_FAULT)
 
     def leader_flags(self, watcher: Watcher) -> list[str]:
         return ["--unknown-faults", *leader_flags(watcher, self.cluster.prefix + GROUP)]
@@ -204,8 +203,7 @@ class RunningTrial(Trial):
         for program in self.clients.programs:
             program.kill()
             program.wait()
-        verdict = self.verdict
-        if verdict.status == INVALID or isinstance(verdict, Doubtful) and verdict.has_anomalies:
+        if self.verdict.status == INVALID or self.has_partial_reads():
             print(f"kept as evidence: the topics and groups named {self.cluster.prefix}*")
         else:
             self.cluster.delete_own()
@@ -213,11 +211,12 @@ class RunningTrial(Trial):
 
 class Running(Site):
     where = "with --bootstrap"
+    without_nemesis = "your faults"
     families: dict[str, Any] = {}
     control = Control.CLIENTS
     own_options = ("command_config", "prefix")
     refused_options = ("profile", "replay", "driver", "bin", "controllers", "brokers", "set",
-                       "durable", "disk_mb")
+                       "durable", "disk_mb", "file_system")
 
     def __init__(self, arguments: argparse.Namespace) -> None:
         if not PREFIX.fullmatch(arguments.prefix):

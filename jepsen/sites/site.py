@@ -8,12 +8,9 @@ from nemesis import FAMILIES
 from trial import Options, Trial
 
 
-class Unusable(Exception):
-    """The test cannot begin or continue; the text tells the user why."""
-
-
 class Site:
     where = "in local namespaces"  # for messages
+    without_nemesis = "no faults"  # likewise
     families = FAMILIES  # the faults that it has
     control = Control.MACHINES  # says which features a test can have
     own_options: tuple[str, ...] = ()  # refused on all other sites

@@ -15,7 +15,7 @@ SHIM_SOURCES := $(sort $(wildcard jepsen/shim/*.c))
 $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
-.PHONY: jepsen jepsen-smoke jepsen-soak jepsen-mutants jepsen-ready
+.PHONY: jepsen jepsen-smoke jepsen-soak jepsen-power jepsen-mutants jepsen-ready
 JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
 jepsen: jepsen-ready ## run partition tests for an hour (docs/jepsen.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
@@ -26,6 +26,11 @@ jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
 	    --time-limit 23 --final-time-limit 60 --set broker.session.timeout.ms=3000 \
 	    --set broker.heartbeat.interval.ms=500 \
 	    --set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 --if-possible $(JEPSEN_SMOKE)
+POWER_CUTS = jepsen/run --workload append,compact --nemesis power-roll,power --file-system ext4,xfs \
+    --profile brief --rate 40 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500
+jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 5 min)
+	@$(POWER_CUTS) $(JEPSEN_POWER)
+	@$(POWER_CUTS) --durable $(JEPSEN_POWER)
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
 	@$(PYTHON) -B jepsen/soak.py $(SOAK)
 # What the daemons are linked of, for programs with planted mistakes.

@@ -3,11 +3,9 @@
 
 The test runs in a mount namespace of its own, so that nothing stays mounted however it ends."""
 import errno
-import fcntl
 import json
 import os
 import shutil
-import struct
 import subprocess
 import sys
 import time
@@ -21,12 +19,14 @@ from typing import Any
 from confluent_kafka import Consumer
 
 from batches import batch
-from lib import BIN, DIR, FATAL_LINES, SKIPPED, case, free_port_base, main, wait_for
+from lib import BIN, DIR, FATAL_LINES, ROOT, SKIPPED, case, free_port_base, main, wait_for
 from wire import Connection
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from disk import cut_power  # noqa: E402
 
 NONE, NOT_LEADER, STORAGE_ERROR, PREFERRED_LEADER_NOT_AVAILABLE = 0, 6, 56, 80
 PATIENCE_S = 60
-FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 MKFS = {"ext4": (96, ["mkfs.ext4", "-q", "-F", "-m", "0", "-b", "4096"]),
         "xfs": (304, ["mkfs.xfs", "-q", "-f"])}  # it makes none that is smaller
 
@@ -54,11 +54,7 @@ class Disk:
 
     def lose_power(self) -> None:
         """What was not synced is gone. Nobody may have a file open."""
-        fd = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            fcntl.ioctl(fd, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
-        finally:
-            os.close(fd)
+        cut_power(self.path, self.path + ".img")
         subprocess.run(["umount", self.path], check=True)
         subprocess.run(["mount", "-o", "loop", self.path + ".img", self.path], check=True)
 

@@ -3,16 +3,21 @@ import os
 import struct
 import subprocess
 import sys
+from collections.abc import Callable
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import MagicMock, patch
 
-from lib import DIR, ROOT, Skip, case, main
+from lib import DIR, ROOT, SKIPPED, Skip, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
+import disk as disks  # noqa: E402
 import isolate  # noqa: E402
 import outages  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
-from nemesis import damage  # noqa: E402
+from failure import Unusable  # noqa: E402
+from nemesis import damage, power_roll, preload  # noqa: E402
 from nemesis.fault import Fault  # noqa: E402
 from nemesis.link import DELAYS  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn  # noqa: E402
@@ -115,6 +120,61 @@ def what_a_machine_sends_is_late_and_in_another_order() -> None:
         assert numbers_heard(network) == list(range(100))
         return 0
     assert isolate.run(world) == 0
+
+
+def with_disks(file_system: str, body: Callable[[], None]) -> None:
+    def world() -> int:
+        if disks.why_not(file_system):
+            return SKIPPED
+        body()
+        return 0
+    status = SKIPPED if isolate.why_not() else isolate.run(world)
+    if status == SKIPPED:
+        raise Skip(f"it needs root, and {file_system} on a loop device")
+    assert status == 0
+
+
+@case
+def a_power_cut_hits_only_the_mount_of_its_image() -> None:
+    def body() -> None:
+        own, other = (disks.Disk(name, 64, "ext4") for name in ("own", "other"))
+        isolate.must("umount", own.path)
+        with patch("fcntl.ioctl") as ioctl:
+            for path in own.path, other.path:
+                try:
+                    disks.cut_power(path, own.image)
+                    raise AssertionError(f"{path} was not refused")
+                except Unusable:
+                    ioctl.assert_not_called()
+            other.stop()
+            ioctl.assert_called_once()
+    with_disks("ext4", body)
+
+
+def cut_after_a_roll(file_system: str) -> None:
+    node = Node("broker-1", 1, "", disks.Disk("broker-1", disks.XFS_MIN_MB, file_system), "")
+    assert isolate.must("findmnt", "-no", "FSTYPE", node.disk.path).strip() == file_system
+    preload.load_into(node)
+    log = Path(node.data, "t0-0")
+    log.mkdir(parents=True)
+    (log / "0.log").write_text("synced")
+    isolate.must("sync", "--file-system", node.data)
+
+    def roll(_: float) -> None:
+        assert preload.read(node, "sync_delay_ms") > 0
+        with open(log / "1.log", "x", encoding="utf-8") as closed:
+            closed.write("unsynced")
+        (log / "2.log").touch()
+    with patch("time.sleep", roll):
+        power_roll.begin(MagicMock(nodes=lambda value: [node]), {"nodes": [node.name]})
+    node.disk.restart()
+    assert [path.read_text() for path in sorted(log.iterdir())] == ["synced", "", ""]
+
+
+@case
+def a_power_cut_after_a_roll_keeps_names_and_loses_unsynced_bytes() -> None:
+    for file_system in disks.MKFS:
+        with_disks(file_system, lambda: cut_after_a_roll(file_system))
 
 
 RUN = os.path.join(ROOT, "jepsen/run")

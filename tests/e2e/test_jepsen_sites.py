@@ -12,10 +12,10 @@ from lib import BIN, DIR, ROOT, case, main, wait_for
 
 sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests")]
 import night_jepsen  # noqa: E402
+from failure import Unusable  # noqa: E402
 from nemesis import preload  # noqa: E402
 from sites import nodes_file, proxy  # noqa: E402
 from sites.nodes_file import Entry  # noqa: E402
-from sites.site import Unusable  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
 
 PROGRAMS = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen")
@@ -84,6 +84,8 @@ def options_without_effect_are_refused() -> None:
                         ("--bootstrap one.invalid:1 --durable", "--durable has no effect"),
                         ("--bootstrap one.invalid:1 --prefix a*", "--prefix a*: up to"),
                         ("--proxy --nemesis kill,power", "power: not possible"),
+                        ("--proxy --file-system xfs", "--file-system has no effect without root"),
+                        ("--file-system xfs --disk-mb 100", "--disk-mb of at least 300"),
                         ("--proxy --command-config x", "--command-config has no effect"),
                         ("--nodes x --brokers 5", "--brokers has no effect")):
         assert said in refused(*words.split()), words

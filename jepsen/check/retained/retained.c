@@ -91,9 +91,20 @@ static void check_writer(struct model *model, const struct model_log *log,
     }
 }
 
+/* How many of the log's records the last reads have passed, or should have. */
+static uint32_t count_passed(const struct model *model, const struct model_log *log)
+{
+    uint32_t count = log->record_count;
+    while (model->options->partial_reads && count > 0 &&
+           log->records[count - 1].last_reader == MODEL_NONE) {
+        count--;
+    }
+    return count;
+}
+
 static void check_last_reads(struct model *model, struct model_log *log)
 {
-    for (uint32_t i = 0; i < log->record_count; i++) {
+    for (uint32_t i = 0, passed = count_passed(model, log); i < passed; i++) {
         struct model_record *record = &log->records[i];
         if (record->committed && record->last_reader == MODEL_NONE &&
             !may_be_gone(model, log, record, model->last_read_ns, record->replaced_for_good)) {
@@ -108,7 +119,7 @@ static void check_last_reads(struct model *model, struct model_log *log)
 static void check_tombstones(struct model *model, const struct model_log *log)
 {
     struct numbers shown = {0}; /* by row: the newest record so far that the last reads have */
-    for (uint32_t i = 0; i < log->record_count; i++) {
+    for (uint32_t i = 0, passed = count_passed(model, log); i < passed; i++) {
         const struct model_record *record = &log->records[i];
         uint32_t at = numbers_get(&shown, model_row(record));
         if (record->last_reader != MODEL_NONE) {

@@ -1,0 +1,153 @@
+"""A partition test tells its own failures, and faults that are still on, from anomalies."""
+import contextlib
+import io
+import os
+import shutil
+import subprocess
+import sys
+import threading
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import Mock, patch
+
+from lib import BIN, DIR, ROOT, case, main
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+import failure  # noqa: E402
+import isolate  # noqa: E402
+import main as command_line  # noqa: E402
+import verdict as judge  # noqa: E402
+from nemesis.fault import Fault  # noqa: E402
+from sites import running  # noqa: E402
+from verdict import INVALID, NO_FAULT, UNKNOWN, VALID, Verdict  # noqa: E402
+from watcher import Watcher  # noqa: E402
+
+judge.CHECKER = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen/jepsen-check")
+
+
+def saved(name: str, text: str) -> str:
+    with open(os.path.join(DIR, name), "w", encoding="utf-8") as file:
+        file.write(text)
+    return file.name
+
+
+def fails(said: str, *words: str, root: str = ROOT) -> None:
+    shutil.rmtree(f"{DIR}/out", ignore_errors=True)
+    run = subprocess.run([f"{root}/jepsen/run", "--out", f"{DIR}/out", *words], text=True,
+                         capture_output=True)
+    assert run.returncode == UNKNOWN and said in run.stderr and "Traceback" not in run.stderr, run
+
+
+@case
+def a_failure_of_the_harness_is_one_line_and_unknown() -> None:
+    fails("--out chooses another directory", "--out", saved("file", "") + "/below")
+    fails("options.json", "--replay", f"{DIR}/absent")
+    fails("there is no driver", "--driver", "absent")
+    fails("ZeroDivisionError", "--driver", saved("broken.py", "1 / 0"))
+    fails("absent/craft", "--bin", f"{DIR}/absent", "--proxy")
+    fails("absent/craft", "--bin", f"{DIR}/absent", "--controllers", "1", "--brokers", "1")
+
+
+@case
+def missing_programs_are_named_before_the_test() -> None:
+    shutil.copytree(f"{ROOT}/jepsen", f"{DIR}/tree/jepsen")
+    os.makedirs(f"{DIR}/tree/build/opt")
+    os.symlink(os.path.realpath(BIN), f"{DIR}/tree/build/opt/bin")
+    fails("jepsen-client is missing: run `make jepsen-ready`", root=f"{DIR}/tree")
+    assert not os.path.exists(f"{DIR}/out")
+
+
+@case
+def a_failed_thread_ends_the_test() -> None:
+    def body() -> int:
+        thread = threading.Thread(target=lambda: 1 / 0)
+        thread.start()
+        thread.join()
+        failure.check_threads()
+        return INVALID
+    with patch.object(failure, "of_threads", []), patch.object(threading, "excepthook"), \
+            contextlib.redirect_stderr(io.StringIO()) as said:
+        assert failure.status_of(body) == UNKNOWN
+    assert "ZeroDivisionError" in said.getvalue()
+
+
+def operation(process: int, f: str, asked: str, result: str, end: str = "ok") -> str:
+    return "".join(f"{{:process {process} :type :{kind} :f :{f} :value {value} :time 1}}\n"
+                   for kind, value in (("invoke", asked), (end, result)))
+
+
+def failed_probe(what: str) -> str:
+    return operation(2, "probe", f'[:{what} "x"]', f'[:{what} "x"]', "fail")
+
+
+def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
+               isr: tuple[int, ...] = (1, 2)) -> Verdict:
+    """With --bootstrap, of a mock cluster that acknowledged 10, 11 and 12 at offsets 0 to 2.
+    read: the last reads. down: it has not recovered. ends: the client is "late" or "broken"."""
+    with patch.object(sys, "argv", ["run", "--proxy", "--nemesis=", "--clients", "1"]):
+        options = command_line.options(command_line.parse()[0], DIR)
+    options.floors = judge.Floors(0, 0, 0, 0)
+    cluster = Mock(prefix="", access=(), nodes=[])
+    shutil.rmtree(f"{DIR}/disks", ignore_errors=True)
+    with patch.object(isolate, "scratch_root", DIR):
+        trial = running.RunningTrial(options, cluster)
+    rewind = "[0] :seek-to-beginning? true"
+    saved("nemesis.edn", "")
+    saved("client-1.edn", "".join(operation(0, "send", f"[[:send 0 1{i}]]",
+                                            f"[[:send 0 [{i} 1{i}]]]") for i in range(3)) +
+          operation(1, "assign", rewind, rewind) +
+          operation(1, "poll", "[[:poll]]", f"[[:poll {{0 [{read}]}}]]") + more)
+    watcher = Watcher(cluster, 0)
+    watcher.note("t0-0", 1, 0, [1, 2])
+    watcher.note("t0-0", 1, 0, list(isr))
+    nemesis: Any = SimpleNamespace(past=[], struck=list)
+    with patch.object(running, "wait_until_well", return_value="down" if down else None), \
+            patch.object(trial.clients, "finish",
+                         return_value=(["c"] * (ends == "late"), ["c"] * (ends == "broken"))), \
+            contextlib.redirect_stdout(io.StringIO()):
+        trial.recover(Mock())
+        trial.finish_clients()
+        trial.judge(nemesis, watcher)
+    return trial.verdict
+
+
+ALL, SHORT, HOLE = "[0 10] [1 11] [2 12]", "[0 10]", "[1 11] [2 12]"
+OVERWRITTEN = operation(3, "send", "[[:send 0 13]]", "[[:send 0 [2 13]]]")
+
+
+@case
+def a_lasting_fault_explains_only_what_was_not_read_or_written() -> None:
+    assert verdict_of(SHORT, down=True, ends="late").status == UNKNOWN
+    assert verdict_of(SHORT, failed_probe("partition"), down=True).status == UNKNOWN
+    assert verdict_of(SHORT, down=True).status == INVALID
+    assert verdict_of(ALL, failed_probe("partition")).status == INVALID
+    for read, more in (SHORT, OVERWRITTEN), (HOLE, ""), (ALL, failed_probe("fenced")):
+        assert verdict_of(read, more, down=True, ends="late").status == INVALID, (read, more)
+
+
+@case
+def a_client_that_crashed_proves_no_loss_and_hides_none() -> None:
+    assert verdict_of(SHORT, ends="broken").status == UNKNOWN
+    assert verdict_of(HOLE, ends="broken").status == INVALID
+    assert verdict_of(SHORT, ends="late").status == INVALID
+
+
+@case
+def a_page_that_cannot_be_written_hides_no_anomaly() -> None:
+    with patch("page.write", side_effect=OSError("full")):
+        assert (verdict_of(ALL).status, verdict_of(HOLE).status) == (UNKNOWN, INVALID)
+
+
+@case
+def a_test_that_saw_no_fault_warns() -> None:
+    quiet = verdict_of(ALL)
+    assert quiet.status == VALID and f"warning  {NO_FAULT}" in quiet.text(), quiet.text()
+    assert not verdict_of(ALL, isr=(1,)).warnings and not verdict_of(ALL, down=True).warnings
+    for count in 0, 1:
+        own = Verdict()
+        judge.check_faults(own, [], [Fault("kill", "node", {}, 0, 1)] * count)
+        assert own.warnings == ([] if count else [NO_FAULT])
+
+
+if __name__ == "__main__":
+    main(own_clusters=True)
