@@ -134,9 +134,11 @@ void controller_registration_leader(struct registration *r, const char *host, ui
     net_client_free(r->client);
     r->client = NULL;
     if (host != NULL && !is_registered(r)) {
-        r->client = net_client_new(
-            r->loop, &(struct net_client_options){
-                         .host = host, .port = port, .log = r->log, .security = r->security});
+        r->client = net_client_new(r->loop, &(struct net_client_options){.host = host,
+                                                                         .port = port,
+                                                                         .log = r->log,
+                                                                         .security = r->security,
+                                                                         .negotiate = true});
         controller_registration_poke(r);
     }
 }

@@ -71,7 +71,7 @@ PUBLIC = {
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
                     "mirror.h", "tags.h", "fetched.h", "list_offsets.h", "one_way.h",
-                    "shard_append.h", "share_state.h"],
+                    "shard_append.h", "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h",

@@ -1,6 +1,7 @@
 /* ApiVersions: the dispatch table, and the cluster's features (KIP-584). */
 #include "broker/api/api.h"
 #include "broker/clients/client.h"
+#include "broker/link/channel.h"
 #include "daemon/door.h"
 #include "raft/node/change.h"
 #include "proto/kafka/wire.h"
@@ -18,6 +19,26 @@ static void hide_telemetry(struct wire_api_versions_response *response)
     response->api_keys_count = kept;
 }
 
+static bool is_for_controller(const struct broker *broker, int16_t api)
+{
+    return api == WIRE_API_DESCRIBE_QUORUM || api == WIRE_API_CREATE_DELEGATION_TOKEN ||
+           api == WIRE_API_RENEW_DELEGATION_TOKEN || api == WIRE_API_EXPIRE_DELEGATION_TOKEN ||
+           broker->door->guard.elsewhere(api);
+}
+
+/* A client then builds what the controller answers in a version that it has (KIP-590). */
+static void limit_to_controller(const struct broker *broker,
+                                struct wire_api_versions_response *response)
+{
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        struct wire_api_versions_response_api_keys *api = &response->api_keys[i];
+        if (is_for_controller(broker, api->api_key)) {
+            broker_channel_limit_versions(broker->channel, api->api_key, &api->min_version,
+                                          &api->max_version);
+        }
+    }
+}
+
 void broker_api_api_versions(void *arg, struct net_request *req)
 {
     struct broker *broker = arg;
@@ -25,6 +46,7 @@ void broker_api_api_versions(void *arg, struct net_request *req)
     broker_client_seen(broker, req->conn, req->body);
     net_request_api_versions(req, daemon_check_addressee(req->body, broker->cluster_id, broker->id),
                              &response);
+    limit_to_controller(broker, &response);
     if (broker->telemetry == NULL) {
         hide_telemetry(&response);
     }

@@ -197,12 +197,11 @@ static void on_broker_response(void *arg, enum err e, const void *response,
 static void on_controller_response(void *arg, enum err e, const void *envelope,
                                    struct net_response *raw)
 {
-    (void)raw;
     struct call *call = arg;
     void *response = wire_new(wire_response(call->api->key), &call->arena);
     if (e == ERR_NONE) {
-        e = broker_forward_decode(envelope, call->api->key, call->api->version, &call->arena,
-                                  response);
+        e = broker_forward_decode(envelope, call->api->key, net_response_inner_version(raw),
+                                  &call->arena, response);
     }
     if (e == ERR_NONE) {
         respond(call, response);

@@ -276,15 +276,6 @@ static int compare_topics(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-/* Apache Kafka 4.1 has only the first version. */
-static int16_t version_of(const struct metadata_image *image, const struct wire_message *m)
-{
-    bool may_be_old =
-        metadata_format_encoding(image) == METADATA_ENCODING_KAFKA &&
-        metadata_feature_level(image, slice_str(METADATA_VERSION_FEATURE)) < METADATA_LEVEL_4_2_IV0;
-    return may_be_old ? wire_version_min(m) : wire_version_max(m);
-}
-
 static void send_request(struct request *request)
 {
     struct broker_share_asks *asks = request->to->asks;
@@ -298,7 +289,7 @@ static void send_request(struct request *request)
     qsort(items, count, sizeof *items, compare_topics);
     const struct wire_message *m = wire_request(share_call_api(request->call));
     struct net_call_args args = {.api = share_call_api(request->call),
-                                 .version = version_of(asks->broker->image, m),
+                                 .version = wire_version_max(m),
                                  .request = share_message_of(m, items, count, &request->arena),
                                  .timeout_ms = REQUEST_TIMEOUT_MS,
                                  .done = on_response,

@@ -185,8 +185,7 @@ static void apply(struct txn_markers *markers, struct marker_part *part, enum er
 {
     switch ((int)e) {
     case ERR_NONE:
-    case ERR_UNSUPPORTED_VERSION:
-    case ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT:
+    case ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT: /* such a log has no record of the transaction */
         marked(part);
         return;
     case ERR_INVALID_PRODUCER_EPOCH:

@@ -307,6 +307,7 @@ static void connect_source(struct fetch_source *source)
                                              .client_id = client_id,
                                              .log = broker->log,
                                              .security = broker->to_brokers,
+                                             .negotiate = true,
                                              .offload = broker->offload,
                                              .on_closed = on_closed,
                                              .arg = source};

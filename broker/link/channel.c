@@ -74,7 +74,8 @@ static void take_response(struct channel_call *call, struct net_response *raw)
     struct arena arena = {0};
     const struct wire_message *m = wire_response(call->api);
     void *response = wire_new(m, &arena);
-    enum err e = wire_decode(m, call->version, net_response_body(raw), &arena, response);
+    enum err e =
+        wire_decode(m, net_response_version(raw), net_response_body(raw), &arena, response);
     if (e == ERR_NONE && call->not_controller(response)) {
         retry_later(call);
     } else {
@@ -154,6 +155,22 @@ void broker_channel_cancel(struct broker_channel *channel, void *arg)
     }
 }
 
+void broker_channel_limit_versions(const struct broker_channel *channel, int16_t api, int16_t *min,
+                                   int16_t *max)
+{
+    /* Heartbeats keep this connection open, so it is the first to know a new controller. */
+    const struct net_client *client = channel->clients[BROKER_CHANNEL_HEARTBEAT];
+    if (client == NULL) {
+        return;
+    }
+    int64_t low = max_i64(*min, net_client_min_version(client, api));
+    int64_t high = min_i64(*max, net_client_max_version(client, api));
+    if (low <= high) {
+        *min = (int16_t)low;
+        *max = (int16_t)high;
+    }
+}
+
 /* ---- the controller moves ---- */
 
 static void on_closed(void *arg, enum err why)
@@ -185,6 +202,7 @@ static void point_clients(struct broker_channel *channel, const char *host, uint
                                              .client_id = client_id,
                                              .log = broker->log,
                                              .security = broker->to_controllers,
+                                             .negotiate = true,
                                              .backoff_ms = CHANNEL_RETRY_MS,
                                              .backoff_max_ms = 10 * CHANNEL_RETRY_MS,
                                              .on_closed = on_closed,

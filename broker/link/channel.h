@@ -38,6 +38,10 @@ void broker_channel_send(struct broker_channel *channel, const struct broker_cha
 /* Fails all calls of `arg` without calling `done`. */
 void broker_channel_cancel(struct broker_channel *channel, void *arg);
 
+/* Narrows a range of versions of `api` to those that the controller offers, if it offers any. */
+void broker_channel_limit_versions(const struct broker_channel *channel, int16_t api, int16_t *min,
+                                   int16_t *max);
+
 /* From the observer: the quorum's leader and where it listens (host NULL: unknown). */
 void broker_channel_leader(struct broker_channel *channel, int32_t id, const char *host,
                            uint16_t port);

@@ -52,7 +52,8 @@ static void ask_next(void *arg)
                                          .port = to->address.port,
                                          .client_id = "broker-cluster-id",
                                          .log = broker->log,
-                                         .security = broker->to_controllers};
+                                         .security = broker->to_controllers,
+                                         .negotiate = true};
     query->client = net_client_new(broker->loop, &options);
     struct wire_describe_cluster_request request;
     wire_init(wire_request(WIRE_API_DESCRIBE_CLUSTER), &request);

@@ -67,30 +67,29 @@ static enum err unwrap(const struct wire_envelope_response *envelope, int16_t ap
     return ERR_NONE;
 }
 
-static enum err reply(const struct forwarded *f, struct slice body)
+static enum err reply(const struct forwarded *f, int16_t version, struct slice body)
 {
     struct net_request *req = f->req;
-    if (f->complete == NULL) {
+    if (f->complete == NULL && version == req->header.api_version) {
         daemon_door_reply_raw(f->forward->broker->door, req, body);
         return ERR_NONE;
     }
     const struct wire_message *message = wire_response(req->header.api_key);
     void *response = wire_new(message, &req->arena);
-    TRY(wire_decode(message, req->header.api_version, body, &req->arena, response));
-    net_reply(req, f->complete(f->arg, response));
+    TRY(wire_decode(message, version, body, &req->arena, response));
+    net_reply(req, f->complete == NULL ? response : f->complete(f->arg, response));
     return ERR_NONE;
 }
 
 static void on_answer(void *arg, enum err e, const void *response, struct net_response *raw)
 {
-    (void)raw;
     struct forwarded *f = arg;
     struct slice body;
     if (e == ERR_NONE) {
-        e = unwrap(response, f->req->header.api_key, f->req->header.api_version, &body);
+        e = unwrap(response, f->req->header.api_key, net_response_inner_version(raw), &body);
     }
     if (e == ERR_NONE) {
-        e = reply(f, body);
+        e = reply(f, net_response_inner_version(raw), body);
     }
     if (e != ERR_NONE) {
         const struct wire_api_info *api = wire_api(f->req->header.api_key);
@@ -278,8 +277,8 @@ static void on_created_for_client(void *arg, enum err e, const void *response,
     struct arena arena = {0};
     struct wire_create_topics_response answer;
     if (e == ERR_NONE) {
-        e = broker_forward_decode(response, WIRE_API_CREATE_TOPICS, CREATE_TOPICS_VERSION, &arena,
-                                  &answer);
+        e = broker_forward_decode(response, WIRE_API_CREATE_TOPICS, net_response_inner_version(raw),
+                                  &arena, &answer);
     }
     on_created(arg, e, &answer, raw);
     arena_fini(&arena);

@@ -35,7 +35,8 @@ struct broker_forward_call {
 /* False: it cannot be encoded, and `done` will not be called. */
 bool broker_forward_call(const struct broker *broker, const struct broker_forward_call *call);
 
-/* Decodes the response inside an Envelope response, which `out` borrows from. */
+/* Decodes the response inside an Envelope response, which `out` borrows from. `version` is
+ * net_response_inner_version(). */
 enum err broker_forward_decode(const void *envelope, int16_t api, int16_t version,
                                struct arena *arena, void *out) MUST_USE;
 

@@ -33,6 +33,7 @@ static struct peer *peer_of(struct broker_peers *peers, int32_t id, const char *
                                          .client_id = client_id,
                                          .log = peers->broker->log,
                                          .security = peers->broker->to_brokers,
+                                         .negotiate = true,
                                          .idle_ms = IDLE_MS};
     peer = MEM_NEW(struct peer);
     peer->id = id;

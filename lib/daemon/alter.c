@@ -395,7 +395,8 @@ static bool relay(struct daemon_alter *alter, struct resource *r,
                                          .port = route->at->port,
                                          .client_id = relay_client_id,
                                          .log = alterer->log,
-                                         .security = route->security};
+                                         .security = route->security,
+                                         .negotiate = true};
     alter->client = net_client_new(alterer->loop, &options);
     alter->relay =
         net_call(alter->client, &(struct net_call_args){.api = WIRE_API_INCREMENTAL_ALTER_CONFIGS,

@@ -44,7 +44,7 @@ static struct net_client *make_client(struct node_peer *peer, const char *host, 
                                                   .security = node->options.security,
                                                   .backoff_ms = DIAL_BACKOFF_MS,
                                                   .backoff_max_ms = DIAL_BACKOFF_MAX_MS,
-                                                  .api_versions = true,
+                                                  .negotiate = true,
                                                   .on_closed = closed,
                                                   .arg = peer,
                                               });
@@ -189,14 +189,6 @@ static void on_done(void *arg, enum err e, const void *wire, struct net_response
 
 /* ---- calls ---- */
 
-static int16_t choose_version(const struct net_client *client, const struct raft_request *request)
-{
-    int16_t ours = node_rpc_version_max(request->rpc);
-    int16_t theirs = net_client_max_version(client, node_rpc_api(request->rpc));
-    bool pre_vote = request->rpc == RAFT_RPC_VOTE && request->u.vote.pre_vote;
-    return theirs < 0 || theirs > ours || pre_vote ? ours : theirs;
-}
-
 void node_send(struct node *node, const struct raft_message *message)
 {
     const struct raft_request *request = &message->request;
@@ -214,11 +206,10 @@ void node_send(struct node *node, const struct raft_message *message)
     list_add_tail(&peer->calls, &call->node);
 
     struct arena arena = {0};
-    int16_t version = choose_version(call->client, request);
     struct net_call_args args = {
         .api = node_rpc_api(request->rpc),
-        .version = version,
-        .request = node_encode_request(node, request, version, &arena),
+        .version = node_rpc_version_max(request->rpc),
+        .request = node_encode_request(node, request, &arena),
         .timeout_ms = node->options.timers.request_timeout_ms,
         .done = on_done,
         .arg = call,

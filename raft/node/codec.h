@@ -109,7 +109,7 @@ void codec_end_reply(struct node *node, struct net_request *request,
 /* ---- Fetch ---- */
 
 const void *codec_fetch_request(struct node *node, const struct raft_request *request,
-                                int16_t version, struct arena *arena);
+                                struct arena *arena);
 enum err codec_fetch_request_read(struct node *node, const struct net_request *request,
                                   struct raft_request *out, int32_t *bytes_max) MUST_USE;
 void codec_fetch_response_read(struct node *node, const struct wire_fetch_response *wire,

@@ -6,13 +6,10 @@ static void encode_successors(const struct raft_end_epoch_request *end,
                               struct arena *arena)
 {
     int count = end->successor_count;
-    partition->preferred_successors = ARENA_ARRAY(arena, (size_t)count, int32_t);
-    partition->preferred_successors_count = count;
     partition->preferred_candidates = wire_new_array(
         &wire_msg_end_quorum_epoch_request_topics_partitions_preferred_candidates, arena, count);
     partition->preferred_candidates_count = count;
     for (int i = 0; i < count; i++) {
-        partition->preferred_successors[i] = end->successors[i].id;
         partition->preferred_candidates[i].candidate_id = end->successors[i].id;
         partition->preferred_candidates[i].candidate_directory_id = end->successors[i].directory_id;
     }

@@ -36,7 +36,7 @@ int16_t node_rpc_version_max(enum raft_rpc rpc)
 }
 
 const void *node_encode_request(struct node *node, const struct raft_request *request,
-                                int16_t version, struct arena *arena)
+                                struct arena *arena)
 {
     switch (request->rpc) {
     case RAFT_RPC_VOTE:
@@ -46,7 +46,7 @@ const void *node_encode_request(struct node *node, const struct raft_request *re
     case RAFT_RPC_END_EPOCH:
         return codec_end_request(node, request, arena);
     case RAFT_RPC_FETCH:
-        return codec_fetch_request(node, request, version, arena);
+        return codec_fetch_request(node, request, arena);
     case RAFT_RPC_FETCH_SNAPSHOT:
         return codec_snapshot_request(node, request, arena);
     }

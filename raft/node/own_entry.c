@@ -210,6 +210,7 @@ static void ask_leader(struct node_own_entry *own, enum wish wish, struct uuid f
                                                              .client_id = "craft-raft",
                                                              .log = node->options.log,
                                                              .security = node->options.security,
+                                                             .negotiate = true,
                                                              .idle_ms = 10 * RETRY_MS,
                                                          });
     }

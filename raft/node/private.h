@@ -653,9 +653,9 @@ void node_own_entry_fini(struct node *node);
 
 /* ---- messages.c ---- */
 
-/* A request of the core as its wire structure for `version`; all in the arena. */
+/* A request of the core as its wire structure for node_rpc_version_max(); all in the arena. */
 const void *node_encode_request(struct node *node, const struct raft_request *request,
-                                int16_t version, struct arena *arena);
+                                struct arena *arena);
 int16_t node_rpc_api(enum raft_rpc rpc);
 int16_t node_rpc_version_max(enum raft_rpc rpc);
 

@@ -10,7 +10,8 @@
 #include "raft/node/change.h"
 #include "raft/node/codec.h"
 
-/* Features whose lowest version is 0 are only told from version 4 on (KAFKA-17011). */
+/* Features whose lowest version is 0 are only told from version 4 on (KAFKA-17011), and only
+ * version 1 names the voter. So these two are not negotiated: a peer without them is too old. */
 enum { API_VERSIONS_VERSION = 4, BEGIN_VERSION = 1 };
 
 struct node_probe {

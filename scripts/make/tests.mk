@@ -56,6 +56,7 @@ e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Mav
 	@tests/clients/migrate_faults.py
 	@tests/clients/migrate_by_hand.py
 	@tests/clients/mixed.py
+	@tests/clients/mixed_transactions.py
 	@tests/clients/mixed_groups.py
 	@tests/clients/mixed_controllers.py
 	@tests/clients/hops.py

@@ -10,7 +10,8 @@ them changes. The commands are those of docs/migrate-kafka.md, in the order of `
 After each move every process is killed (stages.py): one after the other on the way there and back,
 all at once on the last. The producer is idempotent with acks=all, a group reads; every acknowledged
 record is counted in the end, and the longest pauses of both are printed. What had been there before
-(past.py) is compared after each part of the way, and more is added.
+(past.py) is compared after each part of the way, and more is added. While the brokers are of both
+kinds, transactions run between each coordinator and each leader (crossing.py).
 The jars come from Maven Central (scripts/kafka-tool.sh); where they cannot be had, this is skipped.
 CRAFT_BIN is where our programs are (build/bin).
 """

@@ -21,7 +21,8 @@ from moving import page_of, safe_plan
 from nodes import APACHE, Node, Nodes, run
 from run import java  # type: ignore[attr-defined]  # mypy reads tests/run.py
 
-from lib import create_topic, wait_for  # isort: skip (ends.py finds it)
+from crossing import elect_preferred  # isort: skip (ends.py finds it)
+from lib import create_topic, wait_for  # isort: skip
 from wire import Connection  # isort: skip
 
 PARTITIONS = 6
@@ -45,15 +46,6 @@ def routes(cluster: Nodes) -> list[tuple[int, int]]:
         found = connection.call("FindCoordinator", 6, KeyType=2, CoordinatorKeys=[
             f"queue:{topic_id}:{p}" for p in range(PARTITIONS)])["Coordinators"]
     return [(leaders[p], found[p]["NodeId"]) for p in range(PARTITIONS)]
-
-
-def elect_preferred(cluster: Nodes) -> None:
-    def are_elected() -> bool:
-        with Connection("127.0.0.1", cluster.brokers[0].port) as connection:
-            connection.call("ElectLeaders", 2, TopicPartitions=None, TimeoutMs=20000)
-        return all(p.leader == p.replicas[0] for topic in cluster.metadata().topics.values()
-                   for p in topic.partitions.values())
-    wait_for(are_elected, 120, "preferred leaders")
 
 
 def cross_routes(cluster: Nodes) -> None:

@@ -10,7 +10,8 @@ from typing import Any
 from nodes import APACHE, OURS, Node, Nodes
 from stages import Stages
 
-from lib import BIN, wait_for  # isort: skip (nodes.py finds it)
+from crossing import check_transactions  # isort: skip (nodes.py finds it)
+from lib import BIN, wait_for  # isort: skip
 from migration import Page  # isort: skip
 
 
@@ -38,6 +39,8 @@ def safe_plan(cluster: Nodes) -> Any:
 
 def move(stages: Stages, node: Node, block: str) -> None:
     stages.move(f"{node} moves", lambda: page_of(node).run_block(block))
+    if len({broker.kind for broker in stages.cluster.brokers}) > 1:
+        check_transactions(stages.cluster)
 
 
 def there(stages: Stages, at_each_stage: Callable[[], None]) -> None:

@@ -1,8 +1,12 @@
 """A way to a broker on which a test holds requests up, or answers them as they once were."""
 import contextlib
+import socket
+import struct
+import threading
 from collections.abc import Callable, Iterator
 
-from recorded import pass_on, serve
+from recorded import pass_on, serve, take_frame
+from wire import APIS, Reader, decode_struct, encode_struct
 
 # Gets the key of a request's API, and what asks the broker. Returns the answer behind its
 # correlation id.
@@ -16,3 +20,43 @@ def relay(port: int, meddle: Meddler) -> Iterator[str]:
         return meddle(int(key.split("/")[0]), lambda: pass_on(port, request))
     with serve(0, answer) as listener:
         yield f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+class OlderRelease:
+    """Makes the node on a port look older: it offers no version above those in `highest`, and
+    closes the connection on such a request, as Apache Kafka does."""
+
+    def __init__(self, port: int, highest: dict[str, int]) -> None:
+        self.behind = port
+        self.highest = highest
+        self.seen: set[tuple[str, int]] = set()  # requests, also inside envelopes
+        self.refused: set[tuple[str, int]] = set()
+        self.names = {api.key: name for name, api in APIS.items()}
+        self.thread = threading.local()  # serve() has one for each connection
+        self.listener = serve(0, self.respond)
+        self.port: int = self.listener.getsockname()[1]
+
+    def admit(self, request: bytes) -> tuple[str, int]:
+        key, version, _, id_bytes = struct.unpack(">hhih", request[:10])
+        name = self.names[key]
+        if version > self.highest.get(name, version):
+            self.refused.add((name, version))
+            raise ConnectionError(f"{name} {version} is not offered")
+        if name == "Envelope":
+            body = Reader(request[11 + id_bytes:])
+            self.admit(decode_struct(body, APIS[name].request, version)["RequestData"])
+        self.seen.add((name, version))
+        return name, version
+
+    def respond(self, request: bytes, _: str) -> bytes:
+        name, version = self.admit(request)
+        if not hasattr(self.thread, "node"):
+            self.thread.node = socket.create_connection(("127.0.0.1", self.behind))
+        self.thread.node.sendall(struct.pack(">i", len(request)) + request)
+        body = take_frame(self.thread.node)[4:]
+        if name != "ApiVersions":
+            return body
+        response = decode_struct(Reader(body), APIS[name].response, version)
+        for api in response["ApiKeys"]:
+            api["MaxVersion"] = self.highest.get(self.names[api["ApiKey"]], api["MaxVersion"])
+        return bytes(encode_struct(APIS[name].response, version, response))

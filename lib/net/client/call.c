@@ -1,6 +1,7 @@
 /* A call, from its request to its response, timeout or failure. */
 #include "base/mem.h"
 #include "net/client/client_struct.h"
+#include "net/client/negotiate.h"
 #include "net/stream/stream.h"
 
 /* ---- making and ending ---- */
@@ -34,9 +35,9 @@ static void on_timeout(void *arg)
 {
     struct net_call *call = arg;
     struct net_client *client = call->client;
-    bool sent = call->sent;
+    bool is_silent = call->sent || (client->options.negotiate && client->state == CLIENT_GREETING);
     call_fail(call, ERR_TIMED_OUT);
-    if (sent) {
+    if (is_silent) {
         client_break(client, STREAM_END_SLOW, "no answer before the deadline");
     }
     calls_tell(client);
@@ -102,14 +103,6 @@ void net_call_cancel(struct net_call *call)
 
 /* ---- sending ---- */
 
-bool call_is_supported(const struct net_call *call)
-{
-    const struct net_client *client = call->client;
-    return !client->options.api_versions ||
-           (call->form.version >= net_client_min_version(client, call->form.api) &&
-            call->form.version <= net_client_max_version(client, call->form.api));
-}
-
 void call_send(struct net_call *call)
 {
     struct net_client *client = call->client;
@@ -124,7 +117,7 @@ void calls_send_waiting(struct net_client *client)
     LIST_EACH(node, &client->waiting)
     {
         struct net_call *call = LIST_ENTRY(node, struct net_call, link);
-        if (call_is_supported(call)) {
+        if (negotiate_call(call)) {
             call_send(call);
         } else {
             call_fail(call, ERR_UNSUPPORTED);
@@ -204,7 +197,7 @@ static struct net_call *start(struct net_call *call)
 {
     struct net_client *client = call->client;
     bool open = client->state == CLIENT_OPEN;
-    if (call->error == ERR_NONE && open && !call_is_supported(call)) {
+    if (call->error == ERR_NONE && open && !negotiate_call(call)) {
         call->error = ERR_UNSUPPORTED;
     }
     if (call->error != ERR_NONE) {

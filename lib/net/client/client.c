@@ -33,6 +33,7 @@ struct net_client *net_client_new(struct net_loop *loop, const struct net_client
     client->client_id = mem_strdup(options->client_id);
     o->host = NULL;
     o->client_id = NULL;
+    o->api_versions = o->api_versions || o->negotiate;
     o->connect_timeout_ms = o->connect_timeout_ms > 0 ? o->connect_timeout_ms : CONNECT_TIMEOUT_MS;
     o->backoff_ms = o->backoff_ms > 0 ? o->backoff_ms : BACKOFF_MS;
     o->backoff_max_ms = o->backoff_max_ms > 0 ? o->backoff_max_ms : BACKOFF_MAX_MS;

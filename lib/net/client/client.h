@@ -37,6 +37,10 @@ struct net_client_options {
     const struct net_security *security; /* outlives the client; NULL: plain */
     struct net_offload *offload;         /* for large responses; outlives the client; may be NULL */
     bool api_versions;                   /* ask for the peer's ranges first on every connection */
+    /* For requests between nodes; implies `api_versions`. A request whose version the peer does not
+     * offer, also one inside an Envelope, is sent in the nearest one that means the same
+     * (proto/kafka/versions.h). If there is none, the call fails and a warning is logged. */
+    bool negotiate;
     /* An established connection is ready for calls (its ranges are known); may be NULL. */
     void (*on_open)(void *arg);
     /* An established connection closed, not by us: a hint that the peer's process died
@@ -115,6 +119,11 @@ void net_call_cancel(struct net_call *call);
 
 /* The call's check was made, and has said yes. */
 bool net_response_is_checked(const struct net_response *raw);
+
+/* The version that the request was sent in; and that of the request inside an Envelope, which only
+ * a client that negotiates knows. */
+int16_t net_response_version(const struct net_response *raw);
+int16_t net_response_inner_version(const struct net_response *raw);
 
 /* The encoded body. */
 struct slice net_response_body(const struct net_response *raw);

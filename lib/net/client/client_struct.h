@@ -30,6 +30,7 @@ enum { CLIENT_FAILURE_MAX = 128 };
 struct version_range {
     int16_t min;
     int16_t max; /* -1: not supported or not known */
+    bool refusal_logged;
 };
 
 struct net_client {
@@ -99,9 +100,6 @@ void client_break(struct net_client *client, enum stream_end why, const char *re
 /* Encodes a call; not yet in a list. */
 struct net_call *call_new(struct net_client *client, const struct net_call_args *args,
                           const struct slice *body);
-
-/* Does the peer know its version? */
-bool call_is_supported(const struct net_call *call);
 
 /* It becomes failing. */
 void call_fail(struct net_call *call, enum err e);

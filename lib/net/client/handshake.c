@@ -331,7 +331,8 @@ static int16_t learn_ranges(struct net_client *client,
         const struct wire_api_versions_response_api_keys *item = &response->api_keys[i];
         int slot = wire_api_slot(item->api_key);
         if (slot >= 0) {
-            client->ranges[slot] = (struct version_range){item->min_version, item->max_version};
+            client->ranges[slot] =
+                (struct version_range){.min = item->min_version, .max = item->max_version};
         }
     }
     return net_client_max_version(client, WIRE_API_API_VERSIONS);
@@ -368,6 +369,8 @@ static void on_api_versions(void *arg, enum err e, const void *none, struct net_
     if (e != ERR_NONE) {
         client_refuse(client, "malformed ApiVersions response");
     } else if (error == 0) {
+        /* Back off from a node that serves nothing but ApiVersions. */
+        client->answered = !client->options.negotiate;
         authenticate(client);
     } else if (error == err_wire(ERR_UNSUPPORTED_VERSION) && version > 0) {
         send_api_versions(client, theirs >= 0 && theirs < version ? theirs : 0);

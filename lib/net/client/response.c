@@ -17,7 +17,7 @@ struct net_kept {
 void response_read(struct net_response *raw, const struct response_form *form, struct slice frame,
                    struct frame_buf *buf)
 {
-    *raw = (struct net_response){0};
+    *raw = (struct net_response){.version = form->version, .inner_version = form->inner_version};
     if (frame.len <= RESPONSE_COPY_BYTES_MAX) {
         frame = arena_dup(&raw->arena, frame);
     } else {
@@ -59,6 +59,16 @@ void response_fini(struct net_response *raw)
 bool net_response_is_checked(const struct net_response *raw)
 {
     return raw->is_checked;
+}
+
+int16_t net_response_version(const struct net_response *raw)
+{
+    return raw->version;
+}
+
+int16_t net_response_inner_version(const struct net_response *raw)
+{
+    return raw->inner_version;
 }
 
 struct slice net_response_body(const struct net_response *raw)

@@ -11,7 +11,8 @@ struct response_form {
     int32_t correlation_id;
     int16_t api;
     int16_t version;
-    bool raw; /* it is not decoded */
+    int16_t inner_version; /* of the request inside an Envelope */
+    bool raw;              /* it is not decoded */
     net_call_check *check;
 };
 
@@ -21,6 +22,8 @@ struct net_response {
     const char *problem;   /* NULL: it is what was expected */
     struct slice body;
     const void *decoded;
+    int16_t version;
+    int16_t inner_version;
     bool is_checked;
     bool taken;
 };

@@ -3,7 +3,7 @@
 
 #include "broker/link/channel.h"
 #include "broker/link/lifecycle.h"
-#include "tests/unit/net/fixture.h"
+#include "tests/unit/broker/test_peer_fixture.h"
 #include "tests/unit/unit.h"
 
 static void ignore(void *arg, enum log_level level, const char *line)
@@ -50,13 +50,11 @@ START_TEST(topics_that_brokers_need_are_given_time)
     broker.channel = broker_channel_new(&broker);
     broker.lifecycle = broker_lifecycle_new(&broker);
     struct broker_forward *forward = broker_forward_new(&broker);
-    struct address peer;
     int port;
-    int fd;
     int listen_fd = fix_listen(1, &port);
     broker_forward_create_topic(forward, slice_str("__consumer_offsets"), NULL);
     broker_channel_leader(broker.channel, 3000, "127.0.0.1", (uint16_t)port);
-    FIX_UNTIL(&f, (fd = os_accept(listen_fd, &peer)) >= 0);
+    int fd = peer_accept(&f, listen_fd);
 
     struct buf frame = {0};
     struct arena arena = {0};

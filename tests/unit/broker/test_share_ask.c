@@ -4,7 +4,7 @@
 #include "broker/coordinator/share_states.h"
 #include "broker/share_state/messages.h"
 #include "metadata/image/delta.h"
-#include "tests/unit/net/fixture.h"
+#include "tests/unit/broker/test_peer_fixture.h"
 #include "tests/unit/unit.h"
 
 enum { OTHER = 2, STATE_ID = 1, WORK_ID = 2, GONE_ID = 3 };
@@ -109,9 +109,10 @@ static struct call *ask(enum share_call kind, const char *group, uint64_t topic,
 
 static void receive(enum share_call expected)
 {
-    struct address peer;
     struct buf frame = {0};
-    FIX_UNTIL(&t.net, t.fd >= 0 || (t.fd = os_accept(t.listen_fd, &peer)) >= 0);
+    if (t.fd < 0) {
+        t.fd = peer_accept(&t.net, t.listen_fd);
+    }
     ck_assert(fix_recv_frame(&t.net, t.fd, &frame));
     struct reader r = reader_of(arena_dup(&t.arena, buf_slice(&frame)));
     buf_fini(&frame);
