@@ -173,12 +173,34 @@ void broker_channel_limit_versions(const struct broker_channel *channel, int16_t
 
 /* ---- the controller moves ---- */
 
+/* What has silenced one connection has probably silenced the others, and a forwarded request would
+ * wait for request.timeout.ms to find that out. Busy ones stay: their requests would be repeated.
+ */
+static void close_idle_connections(struct broker_channel *channel)
+{
+    bool is_busy[CHANNEL_LINES] = {false};
+    LIST_EACH(node, &channel->calls)
+    {
+        is_busy[LIST_ENTRY(node, struct channel_call, node)->line] = true;
+    }
+    /* The controller would take a closed heartbeat connection as a hint that this broker died. */
+    is_busy[BROKER_CHANNEL_HEARTBEAT] = true;
+    for (int i = 0; i < CHANNEL_LINES; i++) {
+        if (!is_busy[i] && net_client_is_open(channel->clients[i])) {
+            net_client_disconnect(channel->clients[i]);
+        }
+    }
+}
+
 static void on_closed(void *arg, enum err why)
 {
     struct broker_channel *channel = arg;
     struct broker *broker = channel->broker;
     log_debug(broker->log, "channel", "controller connection closed", "controller=%d error=%s",
               channel->leader_id, err_name(why));
+    if (why == ERR_TIMED_OUT) {
+        close_idle_connections(channel);
+    }
     if (channel->leader_id >= 0) {
         node_connection_lost(broker->node, channel->leader_id);
     }
