@@ -22,6 +22,7 @@
 #include "base/map.h"
 #include "tests/sim/cluster/draw.h"
 #include "tests/sim/cluster/scenario.h"
+#include "tests/sim/cluster/states.h"
 
 struct sim_cluster_options {
     const struct sim_scenario *scenario;
@@ -47,6 +48,7 @@ struct sim_cluster_report {
     uint64_t checks;
     struct sim_tally tallies[SIM_FAULTS_MAX]; /* faults, and what the load came to */
     int tally_count;
+    struct sim_coverage coverage;
     int64_t converged_us_max;
 
     /* Of the last run. */

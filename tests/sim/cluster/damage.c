@@ -24,6 +24,7 @@ void sim_note_unsynced_loss(struct sim_machine *m, const char *dir)
     if (!m->world->flushed) {
         sim_check_unsynced_loss(m->world->checks, m, dir);
         sim_note_loss(m);
+        sim_check_blackout(m->world->checks);
     }
 }
 
@@ -59,23 +60,13 @@ static bool is_shared(const char *path)
            (strcmp(name, "/.journal") == 0 || strstr(name, "-checkpoint") != NULL);
 }
 
-/* An unreadable directory has no names. */
-static struct store_names list_dir(const struct sim_machine *m, const char *dir)
-{
-    struct store_names names;
-    sim_disk_observe(m->disk, true);
-    enum err e = store_fs_names(sim_disk_store(m->disk), dir, &names);
-    sim_disk_observe(m->disk, false);
-    return e == ERR_NONE ? names : (struct store_names){0};
-}
-
 /* Damage to a shared file reaches the replicas that are in its directory when it strikes, or when
  * a process starts and reads the file. */
 static void spread_damage(struct sim_machine *m, const char *shared)
 {
     char dir[PATH_BYTES];
     snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(shared, '/') - shared), shared);
-    struct store_names names = list_dir(m, dir);
+    struct store_names names = sim_list_dir(m, dir);
     for (size_t i = 0; i < names.count; i++) {
         char path[2 * PATH_BYTES];
         snprintf(path, sizeof path, "%s/%s/", dir, names.at[i]);
@@ -165,7 +156,7 @@ static bool is_of_log_in(const struct store_names *names, const char *path)
 static bool may_damage_fail_metadata_dir(const struct sim_machine *m)
 {
     bool may = false;
-    struct store_names names = list_dir(m, "/data");
+    struct store_names names = sim_list_dir(m, "/data");
     for (int i = 0; i < m->damaged_count; i++) {
         may = may || is_of_log_in(&names, m->damaged[i]);
     }

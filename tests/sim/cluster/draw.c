@@ -6,7 +6,7 @@
 #include "tests/sim/cluster/draw_dice.h"
 
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
-enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3 };
+enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_EVERY = 5, AIMED_FIRST = 4 };
 
 static void draw_settings(struct draw *d)
 {
@@ -125,7 +125,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
     d.flushed = chance(&d, 35);
     draw_cluster(&d);
-    if (chance(&d, 2)) {
+    if (seed % AIMED_EVERY == AIMED_FIRST) {
+        draw_aimed(&d, seed / AIMED_EVERY);
+    } else if (chance(&d, 2)) {
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {
         draw_power_cuts(&d);
@@ -148,6 +150,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     }
     if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
         draw_tiered_sequences(&d);
+    }
+    if (is_mixed) {
+        draw_aims(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

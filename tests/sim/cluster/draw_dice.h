@@ -6,6 +6,7 @@
 
 #include "base/prng.h"
 #include "tests/sim/cluster/draw.h"
+#include "tests/sim/cluster/states.h"
 
 enum { WARM_UP_MS = 6000, NAME_LEN = 40 };
 
@@ -88,8 +89,11 @@ void draw_transactions(struct draw *d);
 void draw_retention(struct draw *d);
 void draw_compaction(struct draw *d);
 
+bool draw_has_topic(const struct draw *d, const char *name);
+
 /* draw_tiered.c: tiered storage for the topics drawn so far and for more, and its faults. */
 void draw_tiered(struct draw *d);
+void draw_tiered_settings(struct draw *d);
 
 /* In some of those seeds, one more topic with a sequence of events that chance would rarely bring.
  */
@@ -97,5 +101,14 @@ void draw_tiered_sequences(struct draw *d);
 
 /* draw_queue.c: a share group with its topic and its producers. */
 void draw_queue(struct draw *d);
+
+/* draw_aims.c: faults aimed at states of the logs drawn so far; */
+void draw_aims(struct draw *d);
+
+/* a whole scenario for one state of one kind of log. Consecutive numbers take all in turn. */
+void draw_aimed(struct draw *d, uint64_t number);
+
+/* draw_changes.c: settings that change under load, or differ between brokers. */
+void draw_changes(struct draw *d);
 
 #endif

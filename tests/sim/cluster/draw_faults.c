@@ -49,9 +49,6 @@ static void some_nodes(struct draw *d, char *out, size_t size)
 
 /* ---- faults of processes ---- */
 
-/* Brokers that do not sync rely on each other's memory, as Kafka does. They may be killed in any
- * way at any time; a power cut of one of them is survived if nothing else happens to the others,
- * which draw_calm() tries. Controllers sync before they promise. */
 static bool syncs_all(const struct draw *d, const struct name *name)
 {
     bool is_controller = strcmp(name->text, "active") == 0 ||
@@ -59,9 +56,11 @@ static bool syncs_all(const struct draw *d, const struct name *name)
     return d->flushed || (is_controller && !d->s->combined);
 }
 
+/* While a broker is lossy the others are spared (X-ALL-LOSSY, sim_may_crash()), so one that does
+ * not sync loses its power less often. */
 static const char *how_to_end(struct draw *d, const struct name *name)
 {
-    return syncs_all(d, name) && chance(d, 50) ? "power" : "kill";
+    return chance(d, syncs_all(d, name) ? 50 : 20) ? "power" : "kill";
 }
 
 static void kill_one(struct draw *d)
@@ -91,6 +90,7 @@ static void stop_one(struct draw *d)
     AT(d, 0, "stop %s", name.text);
 }
 
+/* X-ALL-LOSSY: brokers that do not sync lose their power together only in draw_blackouts(). */
 static void kill_many(struct draw *d)
 {
     const char *how = d->flushed && chance(d, 50) ? "power" : "kill";
@@ -255,13 +255,11 @@ static void no_descriptors(struct draw *d)
 
 /* ---- faults of disks ---- */
 
-/* A sync that fails costs what it should have made durable: see syncs_all(). */
 static void fail_disk(struct draw *d)
 {
     static const char *const ops[] = {"write",    "rename+syncdir", "open",   "read",
                                       "truncate", "mkdir",          "unlink", "sync",
                                       "sync",     "sync",           "all"};
-    enum { WITHOUT_SYNC = 7 };
     static const char *const paths[] = {"",
                                         " path .log",
                                         " path __cluster",
@@ -270,8 +268,7 @@ static void fail_disk(struct draw *d)
                                         " path checkpoint"};
     bool any = chance(d, 40);
     struct name name = any ? controller(d) : victim(d);
-    bool syncs = syncs_all(d, &name);
-    int64_t op = between(d, 0, syncs ? (int64_t)ARRAY_LEN(ops) - 1 : WITHOUT_SYNC - 1);
+    int64_t op = between(d, 0, (int64_t)ARRAY_LEN(ops) - 1);
     /* Names change seldom: whichever comes next. */
     bool seldom = strstr("rename+syncdir truncate mkdir unlink", ops[op]) != NULL;
     int64_t path = seldom ? 0 : between(d, 0, (int64_t)ARRAY_LEN(paths) - 1);

@@ -37,6 +37,20 @@ static void make_topic(struct draw *d, const char *topic, int64_t partitions_max
        partitions, compression, more);
 }
 
+bool draw_has_topic(const struct draw *d, const char *name)
+{
+    char word[NAME_LEN];
+    snprintf(word, sizeof word, "topic=%s", name);
+    for (int i = 0; i < d->s->order_count; i++) {
+        const struct sim_order *order = &d->s->orders[i];
+        if (order->argc > 3 && strcmp(order->argv[2], "topic") == 0 &&
+            strcmp(order->argv[3], word) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void draw_plain_load(struct draw *d)
 {
     bool racks = chance(d, 25);

@@ -1,7 +1,7 @@
 /* The tiered storage that a seed adds: its topics, their readers, and faults of the store. */
 #include "tests/sim/cluster/draw_dice.h"
 
-static void draw_settings(struct draw *d)
+void draw_tiered_settings(struct draw *d)
 {
     struct sim_scenario *s = d->s;
     sim_scenario_set(s, "all", "remote.log.storage.system.enable=true");
@@ -22,20 +22,6 @@ static void draw_settings(struct draw *d)
 }
 
 /* ---- topics ---- */
-
-static bool has_topic(const struct draw *d, const char *name)
-{
-    char word[NAME_LEN];
-    snprintf(word, sizeof word, "topic=%s", name);
-    for (int i = 0; i < d->s->order_count; i++) {
-        const struct sim_order *order = &d->s->orders[i];
-        if (order->argc > 3 && strcmp(order->argv[2], "topic") == 0 &&
-            strcmp(order->argv[3], word) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* From its beginning, or when it has records. `modes` may be empty. */
 static void tier(struct draw *d, const char *topic, const char *modes)
@@ -64,10 +50,10 @@ static void tier_other_loads(struct draw *d)
     };
     for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
         const char *topic = topics[i].topic;
-        if (!has_topic(d, topic) && topics[i].add != NULL && chance(d, 15)) {
+        if (!draw_has_topic(d, topic) && topics[i].add != NULL && chance(d, 15)) {
             topics[i].add(d);
         }
-        if (has_topic(d, topic) && chance(d, topics[i].percent)) {
+        if (draw_has_topic(d, topic) && chance(d, topics[i].percent)) {
             tier(d, topic, chance(d, 30) ? topics[i].modes : "");
             AT(d, 3000, "load client-2 consume topic=%s rack=rack-2 again=2s..15s", topic);
         }
@@ -134,7 +120,7 @@ void draw_tiered(struct draw *d)
     if (chance(d, 30)) {
         unclean_topic(d);
     }
-    draw_settings(d);
+    draw_tiered_settings(d);
     if (chance(d, 50)) {
         AT(d, 0, "store all page %" PRId64, some(d, 1, 20));
     }

@@ -412,6 +412,20 @@ void sim_machine_crash(struct sim_machine *m, enum sim_crash how)
     after_crash(m, how);
 }
 
+static void on_halted(void *arg)
+{
+    struct sim_machine *m = arg;
+    m->end = m->halt_how == SIM_CRASH_POWER ? SIM_END_POWER : SIM_END_KILLED;
+    sim_host_crash(m->host, m->halt_how);
+}
+
+void sim_machine_crash_within(struct sim_machine *m, enum sim_crash how, uint32_t changes)
+{
+    m->halt_how = how;
+    m->doomed = how == SIM_CRASH_POWER;
+    sim_disk_halt_after(m->disk, changes, on_halted, m);
+}
+
 static void on_stopped(void *arg)
 {
     struct sim_machine *m = arg;

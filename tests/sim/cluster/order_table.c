@@ -4,65 +4,35 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tests/sim/cluster/aim.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
 /* ---- processes ---- */
 
-/* Has another broker lost something that it has not got back from the others? Then this one must
- * stay: acknowledged records are in the memories of as many machines as min.insync.replicas says,
- * two here, and Kafka promises no more. (If it went down in any way, the other, which comes back
- * first, could be all that is left of the ISR.) */
-static bool is_last_memory(struct sim_world *world, const struct sim_machine *m, bool power)
-{
-    for (int i = 0; i < world->count && m->kind == SIM_BROKER && !world->flushed; i++) {
-        const struct sim_machine *other = &world->machines[i];
-        /* Bad and new disks strike only where others are in sync (replace.c). */
-        bool forgot = other->tainted && !other->unsound && !other->renewed;
-        if (other != m && (forgot || other->doomed || (power && other->tainted))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Has somebody what this one would lose? */
-static bool others_hold(const struct sim_world *world, struct sim_machine *m)
-{
-    return m->kind != SIM_BROKER || world->flushed || sim_others_keep(m);
-}
-
-static void on_halted(void *arg)
-{
-    struct sim_machine *m = arg;
-    m->end = m->halt_how == SIM_CRASH_POWER ? SIM_END_POWER : SIM_END_KILLED;
-    sim_host_crash(m->host, m->halt_how);
-}
-
 static void crash(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
     bool power = strcmp(order->argv[2], "power") == 0;
+    enum sim_crash how = power ? SIM_CRASH_POWER : SIM_CRASH_KILL;
     if (m == NULL || !sim_machine_is_up(m)) {
         return;
     }
-    if (is_last_memory(world, m, power) || (power && !others_hold(world, m))) {
+    if (!sim_may_crash(m, how)) {
         sim_net_trace(world->net, "%s goes on: it may have what others lost", m->name);
         return;
     }
     int64_t within = 0;
     if (order->argc == 5 && sim_parse_number(order->argv[4], &within) && within > 0) {
-        m->halt_how = power ? SIM_CRASH_POWER : SIM_CRASH_KILL;
-        m->doomed = power;
-        sim_disk_halt_after(m->disk, (uint32_t)within, on_halted, m);
+        sim_machine_crash_within(m, how, (uint32_t)within);
         if (strcmp(order->argv[3], "in-sync") == 0) {
             sim_disk_halt_only_in(m->disk, SIM_OP_SYNC);
         }
         return;
     }
     sim_struck(m, power ? "power cut" : "kill");
-    sim_machine_crash(m, power ? SIM_CRASH_POWER : SIM_CRASH_KILL);
+    sim_machine_crash(m, how);
     sim_machine_restart_later(m);
 }
 
@@ -225,6 +195,7 @@ static void heal(struct sim_world *world, const struct sim_order *order)
 void sim_heal(struct sim_world *world)
 {
     sim_heal_net(world);
+    list_init(&world->aims);
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         m->is_full = false;
@@ -248,6 +219,7 @@ void sim_heal(struct sim_world *world)
 
 static const struct sim_order_kind kinds[] = {
     {"crash", 3, 5, crash},
+    {"aim", 5, 7, sim_order_aim},
     {"blackout", 1, 2, blackout},
     {"hold", 2, 2, hold},
     {"start", 2, 2, start},
@@ -307,7 +279,7 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
         }
         return sim_load_check(order, why);
     }
-    return ERR_NONE;
+    return kind->obey == sim_order_aim ? sim_aim_check(order, why) : ERR_NONE;
 }
 
 enum err sim_orders_check(struct sim_world *world, struct buf *why)

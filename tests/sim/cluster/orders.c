@@ -67,7 +67,7 @@ static void add_machine(struct sim_machines *list, struct sim_machine *m)
     }
 }
 
-static bool contains(const struct sim_machines *list, const struct sim_machine *m)
+bool sim_machines_contain(const struct sim_machines *list, const struct sim_machine *m)
 {
     for (int i = 0; list != NULL && i < list->count; i++) {
         if (list->at[i] == m) {
@@ -87,7 +87,7 @@ static bool add_group(struct sim_world *world, const char *word, const struct si
     }
     for (int i = 0; group < ARRAY_LEN(groups) && i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
-        bool others = group == 4 && !contains(besides, m);
+        bool others = group == 4 && !sim_machines_contain(besides, m);
         bool of_kind = group == SIM_CONTROLLER ? m->votes : m->kind == (enum sim_kind)group;
         if (others || group == 3 || of_kind) {
             add_machine(out, m);

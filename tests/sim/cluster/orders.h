@@ -3,6 +3,7 @@
  *     crash M kill|power [within N]     now, or in the N-th change of its disk from now; a
  *                                       supervisor starts it again. hold M: not before `start`
  *     crash M kill|power in-sync N      in its N-th sync from now
+ *     aim MM STATE KIND FAULT …         a crash or an I/O error in a state of a log: aim.h
  *     blackout [M]                      all brokers lose their power, whatever that costs; M is
  *                                       only killed
  *     hold M · start M · stop M         stop leaves in order
@@ -49,6 +50,9 @@ struct sim_machines {
     struct sim_machine *at[SIM_MACHINES_MAX];
     int count;
 };
+
+/* A NULL list is empty. */
+bool sim_machines_contain(const struct sim_machines *list, const struct sim_machine *m);
 
 /* A row of the table in order_table.c. */
 struct sim_order_kind {

@@ -54,8 +54,7 @@ static void fail(struct sim_world *world, struct sim_machine *m, const struct si
             rule.path = order->argv[i + 1];
         }
     }
-    bool loses = (rule.ops & SIM_OP_SYNC) != 0 && m->kind == SIM_BROKER;
-    if (loses && !world->flushed && !sim_may_lose(m)) {
+    if ((rule.ops & SIM_OP_SYNC) != 0 && !sim_may_fail_sync(m)) {
         sim_net_trace(world->net, "%s keeps its syncs: another one has lost something", m->name);
         return;
     }
@@ -63,12 +62,6 @@ static void fail(struct sim_world *world, struct sim_machine *m, const struct si
 }
 
 /* ---- damage ---- */
-
-static bool ends_with(const char *text, const char *end)
-{
-    size_t len = strlen(text);
-    return len >= strlen(end) && strcmp(text + len - strlen(end), end) == 0;
-}
 
 static void find_note(void *arg, struct slice topic, int32_t partition, int64_t offset)
 {
@@ -117,8 +110,9 @@ static bool is_checked_in_log(struct sim_machine *m, const struct sim_spot *spot
  * rot nobody can know, here as in Kafka (X-DAMAGE). */
 static bool is_checked(struct sim_machine *m, const struct sim_spot *spot)
 {
-    bool checked = !ends_with(spot->path, "-checkpoint") && !ends_with(spot->path, "quorum-state");
-    if (ends_with(spot->path, ".log")) {
+    bool checked =
+        !sim_ends_with(spot->path, "-checkpoint") && !sim_ends_with(spot->path, "quorum-state");
+    if (sim_ends_with(spot->path, ".log")) {
         sim_disk_observe(m->disk, true);
         checked = is_checked_in_log(m, spot);
         sim_disk_observe(m->disk, false);

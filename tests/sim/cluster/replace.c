@@ -86,7 +86,8 @@ static bool is_reliable(const struct sim_machine *m, const struct metadata_image
            (m->left || (m->broker != NULL && broker_server_epoch(m->broker) == broker->epoch));
 }
 
-bool sim_others_keep(struct sim_machine *m)
+/* Are others in sync with all its partitions, or eligible to lead them? */
+static bool others_keep(struct sim_machine *m)
 {
     const struct metadata_image *image = sim_checks_image(m->world->checks);
     struct metadata_partition_iter it =
@@ -105,6 +106,35 @@ bool sim_others_keep(struct sim_machine *m)
         }
     }
     return true;
+}
+
+/* Has another broker lost something that it has not got back from the others? Then this one must
+ * stay: acknowledged records are in the memories of as many machines as min.insync.replicas says,
+ * two here, and Kafka promises no more. (If it went down in any way, the other, which comes back
+ * first, could be all that is left of the ISR.) */
+static bool is_last_memory(struct sim_world *world, const struct sim_machine *m, bool power)
+{
+    for (int i = 0; i < world->count && m->kind == SIM_BROKER && !world->flushed; i++) {
+        const struct sim_machine *other = &world->machines[i];
+        /* Bad and new disks strike only where others are in sync (replace.c). */
+        bool forgot = other->tainted && !other->unsound && !other->renewed;
+        if (other != m && (forgot || other->doomed || (power && other->tainted))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool sim_may_crash(struct sim_machine *m, enum sim_crash how)
+{
+    bool power = how == SIM_CRASH_POWER;
+    return !is_last_memory(m->world, m, power) &&
+           (!power || m->kind != SIM_BROKER || m->world->flushed || others_keep(m));
+}
+
+bool sim_may_fail_sync(const struct sim_machine *m)
+{
+    return m->kind != SIM_BROKER || m->world->flushed || doubtful_others(m, false) == 0;
 }
 
 /* Is the broker in no ISR, and fenced, so that it comes into none before it is started again? An

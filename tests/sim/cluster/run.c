@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "tests/sim/cluster/aim.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/commits.h"
@@ -95,6 +96,16 @@ static void on_read_rot(void *arg, const struct sim_disk *disk, const char *path
     sim_note_read_rot(owner_of(arg, disk), path);
 }
 
+static void on_calling(void *arg, const struct sim_disk *disk, enum sim_op op, const char *path)
+{
+    sim_aim_note_call(owner_of(arg, disk), op, path);
+}
+
+static void on_changing(void *arg, const struct sim_disk *disk, const struct sim_change *change)
+{
+    sim_aim_note_change(owner_of(arg, disk), change);
+}
+
 static enum err read_file(void *arg, const struct sim_read *read, size_t *got)
 {
     struct sim_world *world = arg;
@@ -124,6 +135,7 @@ static void init_world(struct sim_world *world)
     world->producer_expiration_ms =
         sim_scenario_number(s, "producer.id.expiration.ms", DEFAULT_EXPIRATION_MS);
     list_init(&world->loads);
+    list_init(&world->aims);
     world->net = sim_net_new(&(struct sim_net_options){
         .seed = s->seed,
         .wall_ms = SIM_WALL_MS,
@@ -135,6 +147,8 @@ static void init_world(struct sim_world *world)
                                                     .spend = spend,
                                                     .failed = on_failed_call,
                                                     .read_rot = on_read_rot,
+                                                    .calling = on_calling,
+                                                    .changing = on_changing,
                                                     .arg = world});
     world->prng = sim_net_prng(world->net, "cluster");
     sim_clocks_init(world);

@@ -117,3 +117,20 @@ struct sim_machine *sim_active_controller(struct sim_world *world)
     }
     return found;
 }
+
+/* ---- files ---- */
+
+struct store_names sim_list_dir(const struct sim_machine *m, const char *dir)
+{
+    struct store_names names;
+    sim_disk_observe(m->disk, true);
+    enum err e = store_fs_names(sim_disk_store(m->disk), dir, &names);
+    sim_disk_observe(m->disk, false);
+    return e == ERR_NONE ? names : (struct store_names){0};
+}
+
+bool sim_ends_with(const char *text, const char *end)
+{
+    size_t len = strlen(text);
+    return len >= strlen(end) && strcmp(text + len - strlen(end), end) == 0;
+}

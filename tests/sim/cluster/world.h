@@ -62,7 +62,8 @@ struct sim_machine {
     struct sim_disk *disk;
     struct settings *settings;
     struct log log;
-    uint32_t life; /* counts the processes */
+    uint32_t life;         /* counts the processes */
+    uint32_t journal_life; /* the last one that has created a journal */
 
     /* The process; `loop` NULL: there is none. */
     struct net_loop *loop;
@@ -125,7 +126,8 @@ struct sim_world {
     int count;
     struct list loads; /* struct sim_load */
     int load_count;
-    bool flushed; /* every append is synced: power cuts of all machines are survived */
+    struct list aims; /* struct sim_aim, until they have struck */
+    bool flushed;     /* every append is synced: power cuts of all machines are survived */
     int64_t producer_expiration_ms;
     struct sim_clock_period *periods;
     int period_count;
@@ -168,6 +170,11 @@ struct sim_machine *sim_active_controller(struct sim_world *world);
 /* The quorum's node of a machine that is up and has one; NULL. */
 struct node *sim_machine_quorum_node(const struct sim_machine *m);
 
+/* Reads past the faults of the disk. An unreadable directory has no names. */
+struct store_names sim_list_dir(const struct sim_machine *m, const char *dir);
+
+bool sim_ends_with(const char *text, const char *end);
+
 /* ---- machines: machine.c ---- */
 
 void sim_machine_init(struct sim_machine *m, struct sim_world *world, enum sim_kind kind,
@@ -190,6 +197,9 @@ bool sim_machine_has_reserve(const struct sim_machine *m);
 
 /* Ends the process now, between events. */
 void sim_machine_crash(struct sim_machine *m, enum sim_crash how);
+
+/* Ends it within the `changes`-th change of its disk from now. */
+void sim_machine_crash_within(struct sim_machine *m, enum sim_crash how, uint32_t changes);
 
 /* Of a machine without a process. */
 void sim_machine_cut_power(struct sim_machine *m);
@@ -294,9 +304,9 @@ bool sim_may_be_new(struct sim_machine *m, bool hurried);
 /* Are at least so many others in the ISR of each partition of the broker? */
 bool sim_others_in_sync(struct sim_machine *m, size_t others);
 
-/* May this one lose what it has not synced? Others must have it and be in sync, or eligible, in
- * which case the controller takes them back for what they are. */
-bool sim_others_keep(struct sim_machine *m);
+/* False where the fault would probably bring partitions under X-ALL-LOSSY. */
+bool sim_may_crash(struct sim_machine *m, enum sim_crash how);
+bool sim_may_fail_sync(const struct sim_machine *m);
 
 /* Kills it and gives it a new disk at once, if it may have one so soon. */
 void sim_machine_swap_disk(struct sim_machine *m);

@@ -14,6 +14,14 @@ static int64_t now_ms(const struct sim_disk *disk)
     return o->wall_ms == NULL ? 0 : o->wall_ms(o->arg);
 }
 
+static void announce(const struct sim_disk *disk, struct sim_change change)
+{
+    const struct sim_fs_options *o = &disk->fs->options;
+    if (o->changing != NULL && !disk->observed && !disk->halted) {
+        o->changing(o->arg, disk, &change);
+    }
+}
+
 /* ---- paths ---- */
 
 /* Walks to the directory that has (or would have) the last name. NULL: there is none, and errno
@@ -113,6 +121,7 @@ static enum err call_open(void *state, const char *path, uint32_t flags, int *fd
         if ((flags & STORE_OPEN_CREATE) == 0) {
             return sim_disk_error(ERR_NOT_FOUND);
         }
+        announce(disk, (struct sim_change){.op = SIM_OP_OPEN, .path = path});
         inode = sim_inode_new(disk, false);
         inode->modified_ms = now_ms(disk);
         sim_dir_change(dir, SLICE_NULL, last, inode);
@@ -228,6 +237,7 @@ static enum err call_pwritev(void *state, int fd, const struct slice *parts, siz
         }
         return sim_disk_error(e);
     }
+    announce(disk, (struct sim_change){.op = SIM_OP_WRITE, .path = slot->path});
     for (size_t i = 0; i < count; i++) {
         throttle(disk, parts[i].len);
         if (sim_file_write(slot->inode, offset, parts[i]) < parts[i].len) {
@@ -249,6 +259,7 @@ static enum err call_sync(void *state, int fd)
         return sim_disk_error(ERR_IO);
     }
     if (e == ERR_NONE) {
+        announce(disk, (struct sim_change){.op = SIM_OP_SYNC, .path = slot->path});
         sim_file_sync(slot->inode);
     } else if (!was_halted && !disk->halted) {
         sim_file_drop(slot->inode, &disk->prng);
@@ -264,6 +275,8 @@ static enum err call_truncate(void *state, int fd, uint64_t size)
     if (slot->inode == NULL) {
         return sim_disk_error(ERR_IO);
     }
+    announce(disk, (struct sim_change){
+                       .op = SIM_OP_TRUNCATE, .path = slot->path, .fd = fd, .size = size});
     sim_file_truncate(slot->inode, size);
     return ERR_NONE;
 }
@@ -326,6 +339,7 @@ static enum err call_rename(void *state, const char *from, const char *to)
     if (there != NULL && there->names.count > 0) {
         return sim_disk_error(ERR_EXISTS);
     }
+    announce(disk, (struct sim_change){.op = SIM_OP_RENAME, .path = to, .from = from});
     if (old_dir == new_dir) {
         sim_dir_change(old_dir, old_name, new_name, inode);
     } else {
@@ -350,6 +364,7 @@ static enum err remove_inode(struct sim_disk *disk, const char *path, bool is_di
     if (inode->is_dir != is_dir || inode->names.count > 0) {
         return sim_disk_error(is_dir && inode->names.count > 0 ? ERR_EXISTS : ERR_IO);
     }
+    announce(disk, (struct sim_change){.op = SIM_OP_UNLINK, .path = path});
     sim_dir_change(dir, last, SLICE_NULL, NULL);
     return ERR_NONE;
 }

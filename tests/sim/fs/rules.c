@@ -157,6 +157,10 @@ enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path)
         return ERR_NONE;
     }
     spend(disk, op, path);
+    const struct sim_fs_options *o = &disk->fs->options;
+    if (o->calling != NULL && !disk->halted && (op & SIM_OPS_CHANGING) != 0) {
+        o->calling(o->arg, disk, op, path);
+    }
     if (disk->halts && (op & disk->halt_ops) != 0 && --disk->halt_after == 0) {
         sim_disk_halt(disk);
         disk->fs->died[__builtin_ctz(op)]++;

@@ -78,6 +78,15 @@ struct sim_failed_call {
     enum err error;
 };
 
+/* A file is created (SIM_OP_OPEN), written, synced, truncated, renamed or unlinked. */
+struct sim_change {
+    enum sim_op op;
+    const char *path;
+    const char *from; /* of a rename */
+    int fd;           /* of a truncation, with the new size */
+    uint64_t size;
+};
+
 /* Members may be NULL. */
 struct sim_fs_options {
     int64_t (*wall_ms)(void *arg); /* the time of modification */
@@ -87,6 +96,10 @@ struct sim_fs_options {
     void (*failed)(void *arg, const struct sim_failed_call *call);
     /* A read has returned a bit that has rotted. */
     void (*read_rot)(void *arg, const struct sim_disk *disk, const char *path);
+    /* A call that changes the disk begins. A rule or a halt that is set now applies to it. */
+    void (*calling)(void *arg, const struct sim_disk *disk, enum sim_op op, const char *path);
+    /* A call has met no fault and is about to take effect. */
+    void (*changing)(void *arg, const struct sim_disk *disk, const struct sim_change *change);
     void *arg;
 };
 

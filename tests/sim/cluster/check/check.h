@@ -68,7 +68,7 @@ void sim_check_sweep(struct sim_checks *checks);
 void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine *m,
                              const char *dir);
 
-/* All brokers have just crashed, and all but one at most have lost their power. */
+/* Brokers have just lost unsynced records, which may bring partitions under X-ALL-LOSSY. */
 void sim_check_blackout(struct sim_checks *checks);
 
 /* When the cluster has converged: reads everything. */

@@ -113,6 +113,14 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct sim_tally *)a)->name, ((const struct sim_tally *)b)->name);
 }
 
+static void print_and_free(struct buf *text)
+{
+    if (text->len > 0) {
+        fwrite(text->data, 1, text->len, stdout);
+    }
+    buf_fini(text);
+}
+
 static void print_tallies(const struct sim_cluster_report *sum)
 {
     struct sim_tally sorted[SIM_FAULTS_MAX];
@@ -126,7 +134,10 @@ static void print_tallies(const struct sim_cluster_report *sum)
 void command_report(const struct sim_cluster_report *sum, double seconds)
 {
     double simulated_s = (double)sum->simulated_us / 1e6;
+    struct buf table = {0};
     print_tallies(sum);
+    sim_coverage_print(&sum->coverage, &table);
+    print_and_free(&table);
     printf("%" PRIu64 " runs, %.2f simulated hours, %" PRIu64 " events, %" PRIu64
            " checks, slowest convergence %.1f s\n",
            sum->runs, simulated_s / 3600, sum->events, sum->checks,
@@ -139,7 +150,9 @@ void command_report(const struct sim_cluster_report *sum, double seconds)
 
 bool command_check_floors(const struct sim_cluster_report *sum)
 {
-    bool enough = true;
+    struct buf missed = {0};
+    bool enough = sim_coverage_suffices(&sum->coverage, sum->runs, &missed);
+    print_and_free(&missed);
     for (size_t i = 0; i < ARRAY_LEN(floors) && sum->runs >= RUNS_TO_JUDGE; i++) {
         uint64_t least = floors[i].per_100 * sum->runs / 100;
         if (least >= LEAST_TO_JUDGE && sim_tallied(sum, floors[i].name) < least) {
