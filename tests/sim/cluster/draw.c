@@ -153,6 +153,7 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     }
     if (is_mixed) {
         draw_aims(&d);
+draw_changes(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -27,6 +27,8 @@
  *              Produce may take unless its broker or coordinator is paused
  *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
+ *     config   [topic=NAME] name=SETTING values=A|B|… [every=TIMES]   changes a setting of the
+ *              topic, or of the cluster
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
  *     tier     topic=NAME [local=MS] [segment=MS] [lag=MS] [first=MODE]
  *              [modes=frozen,warm,recall,discard] [every=TIMES]   switches tiered storage on or
@@ -131,6 +133,7 @@ extern const struct sim_load_kind sim_load_topic;
 extern const struct sim_load_kind sim_load_produce;
 extern const struct sim_load_kind sim_load_acks1;
 extern const struct sim_load_kind sim_load_consume;
+extern const struct sim_load_kind sim_load_config;
 extern const struct sim_load_kind sim_load_elect;
 extern const struct sim_load_kind sim_load_feature;
 extern const struct sim_load_kind sim_load_group;

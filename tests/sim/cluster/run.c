@@ -131,7 +131,6 @@ static void init_world(struct sim_world *world)
 {
     const struct sim_scenario *s = world->scenario;
     world->healed_us = NOT_HEALED;
-    world->flushed = sim_scenario_number(s, "log.flush.interval.messages", -1) == 1;
     world->producer_expiration_ms =
         sim_scenario_number(s, "producer.id.expiration.ms", DEFAULT_EXPIRATION_MS);
     list_init(&world->loads);
@@ -262,8 +261,11 @@ static enum err format(struct sim_world *world, struct buf *why)
         buf_printf(why, "combined nodes need as many brokers as controllers");
         return ERR_CONFIG;
     }
+    world->flushed = true;
     for (int i = 0; i < world->count; i++) {
-        TRY(sim_machine_format(&world->machines[i], why));
+        struct sim_machine *m = &world->machines[i];
+        TRY(sim_machine_format(m, why));
+        world->flushed &= m->kind != SIM_BROKER || settings_long(m->settings, "log.flush.interval.messages") == 1;
     }
     return sim_orders_check(world, why);
 }

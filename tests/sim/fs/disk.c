@@ -140,6 +140,11 @@ void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s)
     disk->write_bytes_per_s = bytes_per_s;
 }
 
+void sim_disk_bypass_cache(struct sim_disk *disk, bool bypass)
+{
+ disk->bypasses_cache = bypass;
+}
+
 void sim_disk_observe(struct sim_disk *disk, bool observed)
 {
     disk->observed = observed;
@@ -308,14 +313,20 @@ bool sim_disk_any_unsynced(const struct sim_disk *disk,
     return any_unsynced(&(struct search){matches, arg}, disk->root, "");
 }
 
+/* What the disk had got to, in percent. */
+struct kept {
+uint32_t names;
+uint32_t pages;
+};
+
 static void cut_power(struct sim_inode *inode, void *arg)
 {
-    const uint32_t *keep = arg;
+    const struct kept *kept = arg;
     struct prng *p = &inode->disk->prng;
     if (inode->is_dir) {
-        sim_dir_crash(inode, p, *keep);
+        sim_dir_crash(inode, p, kept->names);
     } else {
-        sim_file_crash(inode, p, *keep);
+        sim_file_crash(inode, p, kept->pages);
     }
 }
 
@@ -334,7 +345,7 @@ void sim_disk_crash(struct sim_disk *disk, enum sim_disk_crash how)
     }
     sim_fault(disk, SIM_FAULT_POWER_CUT);
     /* How much the disk had got to differs more between power cuts than between pages. */
-    uint32_t keep = how == SIM_DISK_LOSE ? 0 : (uint32_t)prng_below(&disk->prng, 5) * 25;
-    each_dirty(disk, cut_power, &keep);
+    uint32_t keep = how != SIM_DISK_POWER ? 0 : (uint32_t)prng_below(&disk->prng, 5) * 25;
+    each_dirty(disk, cut_power, &(struct kept){how == SIM_DISK_NAMES ? 100 : keep, keep});
     ASSERT(list_empty(&disk->dirty));
 }

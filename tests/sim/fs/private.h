@@ -46,6 +46,7 @@ struct sim_disk {
     uint32_t halt_after;
     uint32_t halt_ops; /* the calls that count */
     bool observed;
+    bool bypasses_cache;
     bool halts; /* `halt_after` counts */
     bool halted;
     void (*on_halted)(void *arg);

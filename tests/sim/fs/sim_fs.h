@@ -189,6 +189,9 @@ void sim_disk_set_slow_path(struct sim_disk *disk, const char *path);
  */
 void sim_disk_set_sync_time(struct sim_disk *disk, int64_t us);
 
+/* Reads return what the disk has, without changing the page cache. For checks. */
+void sim_disk_bypass_cache(struct sim_disk *disk, bool bypass);
+
 /* Each write takes its time at this rate, as when the kernel throttles a writer; 0: none. */
 void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s);
 
@@ -217,6 +220,7 @@ enum sim_disk_crash {
     SIM_DISK_KILL,  /* the process: the system still has every write */
     SIM_DISK_LOSE,  /* the power: nothing is there but what was synced */
     SIM_DISK_POWER, /* the power: of the rest, whatever the disk got to */
+    SIM_DISK_NAMES, /* the power: of the rest, all names and no data, as XFS often leaves it */
 };
 
 /* Could a power cut change a file, or take back a change of a name, whose path `matches`? */

@@ -17,7 +17,7 @@
  * MonotonicHighWatermark, CommittedNotTruncated, LeadersAreElected, LeaderCompleteness,
  * LeaderCandidateCompleteness (ISR and ELR have what is committed or acknowledged),
  * ReplicationQuorumSuperset (a leader waits for all that may lead after it), EpochsWithinLog,
- * EpochsAreTrue, DirectoryIsOfItsTopic.
+ * EpochsAreTrue, DirectoryIsOfItsTopic. synced.c: SyncedIsOnDisk.
  *
  * election.c (G-ELECTION, G-LONGEST): EligibleStays, UncleanLeaderHasMost.
  *

@@ -114,6 +114,14 @@ static bool may_be_doubted(const struct sim_checks *checks, const struct metadat
            sim_disk_faults(m) > checks->nodes[m->index].past_disk_faults;
 }
 
+static bool has_new_min_isr(const struct sim_checks *checks, const struct metadata_image *before, const struct metadata_topic *topic)
+{
+    struct slice name = slice_str("min.insync.replicas");
+    struct slice all = slice_str("");
+    return !slice_eq(metadata_config_get(before, METADATA_CONFIG_TOPIC, topic->name, name), metadata_config_get(checks->image, METADATA_CONFIG_TOPIC, topic->name, name)) ||
+ !slice_eq(metadata_config_get(before, METADATA_CONFIG_BROKER, all, name), metadata_config_get(checks->image, METADATA_CONFIG_BROKER, all, name));
+}
+
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
  * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
 static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
@@ -123,6 +131,9 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
     if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
         return;
+    }
+    if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
+        return; /* KIP-966 clears the ELR then */
     }
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.items[i];

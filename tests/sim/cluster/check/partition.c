@@ -24,6 +24,7 @@ void check_partition_begin(struct sim_checks *checks, struct sim_machine *m)
         struct check_replica *replica = &checks->partitions[i]->replicas[m->index];
         replica->leader_epoch = -1;
         replica->high_watermark = 0;
+        replica->synced_to = 0;
         replica->checked_to = check_is_lossy(checks->partitions[i], m) ? 0 : replica->checked_to;
     }
 }
@@ -360,6 +361,7 @@ static void check_replica(struct reading *r)
         return; /* X-DAMAGE */
     }
     check_log(r, replica->checked_to);
+    check_synced(r->m, replica, r->view);
     const struct metadata_partition *now = check_state_of(r->checks, r->partition);
     if (r->partition->model != NULL && state->log_end_offset >= r->partition->log.end &&
         now != NULL && check_is_candidate(now, r->m->node_id)) {

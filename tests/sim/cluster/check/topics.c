@@ -66,6 +66,15 @@ static void learn_tiering(const struct sim_checks *checks, const struct metadata
     t->may_discard |= t->discards;
 }
 
+static bool may_journal(const struct sim_checks *checks, const struct metadata_topic *topic)
+{
+    const struct sim_scenario *s = checks->world->scenario;
+    return !checks->world->flushed && (check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
+           check_topic_number(checks, topic, "flush.messages", -1) > 0 ||
+           sim_scenario_number(s, "log.flush.interval.ms", -1) >= 0 ||
+           sim_scenario_number(s, "log.flush.interval.messages", -1) > 0);
+}
+
 void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic)
 {
     struct sim_world *world = checks->world;
@@ -80,12 +89,12 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", -1);
         p->delete_retention_ms =
             check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
-        p->flushes = (p->flushes || p->log.end == 0) &&
+        p->flushes = (p->flushes || !p->has_settings) &&
                      check_topic_number(checks, topic, "flush.messages", -1) == 1;
-        p->may_journal |= check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
-                          check_topic_number(checks, topic, "flush.messages", -1) > 1;
-        p->compacts = compacts;
-        p->compacted = compacts && (rolls || !sim_is_internal(topic));
+p->has_settings = true;
+        p->may_journal |= !p->flushes && may_journal(checks, topic);
+        p->compacts |= compacts;
+        p->compacted = p->compacts && (rolls || !sim_is_internal(topic));
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
             p->model = check_model_new(world);
         }

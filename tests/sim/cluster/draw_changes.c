@@ -1,0 +1,75 @@
+/* The settings that a seed changes under load, or gives to some brokers only. */
+#include "tests/sim/cluster/draw_dice.h"
+
+/* G-SYNCED: a seed whose brokers all sync lets them lose their power together, so it keeps
+ * flush.messages=1. */
+static bool may_vary(const struct draw *d, const char *name)
+{
+    return !d->flushed || strstr(name, "messages") == NULL;
+}
+
+static void change_under_load(struct draw *d)
+{
+    static const struct {
+        const char *topic; /* empty: the cluster */
+        const char *name;
+        const char *values;
+    } changes[] = {
+        {"", "min.insync.replicas", "1|2|3"},
+        {"a", "min.insync.replicas", "1|2|3"},
+        {"t", "min.insync.replicas", "1|2|3"},
+        {"a", "flush.messages", "1|5|9223372036854775807"},
+        {"k", "flush.messages", "1|5|9223372036854775807"},
+        {"a", "flush.ms", "0|200|9223372036854775807"},
+        {"r", "flush.ms", "0|200|9223372036854775807"},
+        {"a", "segment.ms", "500|2000|604800000"},
+        {"a", "index.interval.bytes", "0|100|4096"},
+        {"l", "segment.bytes", "1048576|4194304"},
+        {"k", "cleanup.policy", "compact|delete|compact,delete"},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
+        const char *topic = changes[i].topic;
+        if ((*topic == '\0' || draw_has_topic(d, topic)) && may_vary(d, changes[i].name) &&
+            chance(d, 40)) {
+            AT(d, 3000, "load client-1 config topic=%s name=%s values=%s", topic, changes[i].name,
+               changes[i].values);
+        }
+    }
+}
+
+static void differ_between_brokers(struct draw *d)
+{
+    static const struct {
+        const char *name;
+        int64_t low;
+        int64_t high;
+    } settings[] = {
+        {"log.flush.interval.messages", 1, 10},
+        {"log.flush.interval.ms", 20, 2000},
+        {"craft.journal.bytes", 65536, 1 << 20},
+        {"log.segment.bytes", 16384, 1 << 20},
+        {"log.index.interval.bytes", 64, 8192},
+        {"min.insync.replicas", 1, 3},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+        if (may_vary(d, settings[i].name) && chance(d, 40)) {
+            struct name name = broker(d);
+            sim_scenario_set(d->s, name.text, "%s=%" PRId64, settings[i].name,
+                             some(d, settings[i].low, settings[i].high));
+        }
+    }
+}
+
+void draw_changes(struct draw *d)
+{
+    d->now_ms = 0;
+    if (!d->flushed && chance(d, 10)) {
+        sim_scenario_set(d->s, "brokers", "log.flush.interval.ms=%" PRId64, some(d, 20, 2000));
+    }
+    if (chance(d, 35)) {
+        change_under_load(d);
+    }
+    if (chance(d, 25)) {
+        differ_between_brokers(d);
+    }
+}
