@@ -46,6 +46,7 @@ class Search:
 
 SEARCHES = [
     Search("quorums", [ASAN + "sim/sim_raft", "--seed", "SEED", "--seeds", "COUNT"], 20000),
+    # A step is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
     Search("clusters", ["build/opt/tests/sim/sim_cluster", "--seed", "SEED", "--seeds", "COUNT",
                         "--jobs", str(os.cpu_count())], 3000),
     Search("clusters-asan", [ASAN + "sim/sim_cluster", "--seed", "SEED", "--seeds", "COUNT",

@@ -6,6 +6,7 @@
     tests/sim/mutants.py --cores …        also those of the pure cores, which plants.sh injects too
     tests/sim/mutants.py --seeds 500 …    how many seeds to try (2000)
     tests/sim/mutants.py --jobs 1 …       how many seeds to run at a time (2)
+    tests/sim/mutants.py --drawn …        only drawn seeds, no stored scenarios
     tests/sim/mutants.py --table …        prints a table of the results at the end
     tests/sim/mutants.py --fit            runs nothing; checks that all patches apply, and that
                                           labels, excuses and patches agree (excuses.py)
@@ -144,7 +145,7 @@ def sentence_of(patch):
         return f.readline().strip()
 
 
-def attempt(builder, patch, seeds, jobs):
+def attempt(builder, patch, seeds, jobs, scenarios):
     """How it was found and what was told; None: a failure."""
     name = os.path.relpath(patch, os.path.join(ROOT, "tests/sim")).removesuffix(".patch")
     folder = os.path.join(OUT, name)
@@ -160,7 +161,7 @@ def attempt(builder, patch, seeds, jobs):
     start = time.monotonic()
     missed = f"not found in {seeds} seeds"
     try:
-        found = hunt([program, "--jobs", jobs], seeds, scenarios_of(patch))
+        found = hunt([program, "--jobs", jobs], seeds, scenarios)
     except OutOfTime as problem:
         found, missed = None, f"not known whether it is found, {problem}"
     took = time.monotonic() - start
@@ -200,6 +201,7 @@ def main():
     parser.add_argument("--jobs", default="2")
     parser.add_argument("--no-baseline", action="store_true")
     parser.add_argument("--cores", action="store_true")
+    parser.add_argument("--drawn", action="store_true")
     parser.add_argument("--table", action="store_true")
     parser.add_argument("--fit", action="store_true")
     args = parser.parse_args()
@@ -211,10 +213,11 @@ def main():
     if args.fit:
         sys.exit(0 if all([fit(patches), excuses.check()]) else 1)
     builder = Builder()
+    stored = {patch: [] if args.drawn else scenarios_of(patch) for patch in patches}
     if not args.no_baseline:
         baseline = os.path.join(OUT, "none")
         os.makedirs(baseline, exist_ok=True)
-        scenarios = sorted({s for patch in patches for s in scenarios_of(patch)})
+        scenarios = sorted({s for patch in patches for s in stored[patch]})
         try:
             found = hunt([builder.build(baseline, []), "--jobs", args.jobs], args.seeds, scenarios)
         except OutOfTime as problem:
@@ -222,7 +225,8 @@ def main():
         if found is not None:
             sys.exit(f"FAIL without a bug: {found[0]}: {found[1]}")
         print(f"ok   no bug: {args.seeds} seeds pass", flush=True)
-    found = {patch: attempt(builder, patch, args.seeds, args.jobs) for patch in patches}
+    found = {patch: attempt(builder, patch, args.seeds, args.jobs, stored[patch])
+             for patch in patches}
     good = sum(result is not None for result in found.values())
     if args.table:
         print_table(found)

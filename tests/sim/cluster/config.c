@@ -46,7 +46,8 @@ static void tick(void *arg)
         slice_str(sim_load_str(w->load, "name", "")), CONFIG_SET,
         choose(&w->client->prng, sim_load_str(w->load, "values", ""))};
     struct wire_incremental_alter_configs_request_resources resource = {
-        *topic == '\0' ? METADATA_CONFIG_BROKER : METADATA_CONFIG_TOPIC, slice_str(topic), &config, 1};
+        *topic == '\0' ? METADATA_CONFIG_BROKER : METADATA_CONFIG_TOPIC, slice_str(topic), &config,
+        1};
     struct wire_incremental_alter_configs_request request;
     wire_init(&wire_msg_incremental_alter_configs_request, &request);
     request.resources = &resource;

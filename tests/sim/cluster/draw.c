@@ -6,7 +6,7 @@
 #include "tests/sim/cluster/draw_dice.h"
 
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
-enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_EVERY = 5, AIMED_FIRST = 4 };
+enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
 
 static void draw_settings(struct draw *d)
 {
@@ -125,8 +125,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
     d.flushed = chance(&d, 35);
     draw_cluster(&d);
-    if (seed % AIMED_EVERY == AIMED_FIRST) {
-        draw_aimed(&d, seed / AIMED_EVERY);
+    if (seed % SIM_AIMED_EVERY == AIMED_FIRST) {
+        draw_aimed(&d, seed / SIM_AIMED_EVERY);
     } else if (chance(&d, 2)) {
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {
@@ -153,7 +153,7 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     }
     if (is_mixed) {
         draw_aims(&d);
-draw_changes(&d);
+        draw_changes(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

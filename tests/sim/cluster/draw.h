@@ -5,6 +5,9 @@
 
 #include "tests/sim/cluster/scenario.h"
 
+/* One of so many seeds has only aimed faults, and a light load. */
+enum { SIM_AIMED_EVERY = 5 };
+
 /* The scenario is finished with sim_scenario_fini(). */
 void sim_draw(struct sim_scenario *s, uint64_t seed);
 

@@ -1,7 +1,7 @@
 /* The aimed faults that a seed draws (aim.h), and the loads that lead to their states. */
 #include "tests/sim/cluster/draw_dice.h"
 
-enum { ROUNDS = 2 * SIM_AIMED_FAULTS, ROUND_MS = 4000 };
+enum { ROUNDS = 2 * SIM_AIMED_FAULTS, ROUND_MS = 4000, LAST_ROUND_MS = 6000 };
 
 struct target {
     enum sim_state state;
@@ -139,6 +139,18 @@ static void provoke(struct draw *d, struct target t)
     }
 }
 
+/* Whatever the faults have left, a compacted topic then rolls into a failed sync and a power cut.
+ */
+static void last_round(struct draw *d)
+{
+    d->now_ms = d->end_ms - 1000;
+    d->end_ms += LAST_ROUND_MS;
+    AT(d, 0, "load client-1 topic topic=k partitions=1 cleanup.policy=compact segment.ms=400");
+    AT(d, 500, "load client-1 produce topic=k every=30ms..100ms");
+    AT(d, 1000, "aim brokers roll compacted error");
+    AT(d, 1000, "aim brokers roll compacted power");
+}
+
 void draw_aimed(struct draw *d, uint64_t number)
 {
     struct target t = target_at(number);
@@ -174,5 +186,8 @@ void draw_aimed(struct draw *d, uint64_t number)
         d->now_ms = WARM_UP_MS - 2000 + round * ROUND_MS;
         aim(d, t, (first + round) % SIM_AIMED_FAULTS);
         provoke(d, t);
+    }
+    if (!d->flushed) {
+        last_round(d);
     }
 }

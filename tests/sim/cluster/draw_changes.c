@@ -44,12 +44,9 @@ static void differ_between_brokers(struct draw *d)
         int64_t low;
         int64_t high;
     } settings[] = {
-        {"log.flush.interval.messages", 1, 10},
-        {"log.flush.interval.ms", 20, 2000},
-        {"craft.journal.bytes", 65536, 1 << 20},
-        {"log.segment.bytes", 16384, 1 << 20},
-        {"log.index.interval.bytes", 64, 8192},
-        {"min.insync.replicas", 1, 3},
+        {"log.flush.interval.messages", 1, 10},  {"log.flush.interval.ms", 20, 2000},
+        {"craft.journal.bytes", 65536, 1 << 20}, {"log.segment.bytes", 16384, 1 << 20},
+        {"log.index.interval.bytes", 64, 8192},  {"min.insync.replicas", 1, 3},
     };
     for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
         if (may_vary(d, settings[i].name) && chance(d, 40)) {

@@ -265,7 +265,8 @@ static enum err format(struct sim_world *world, struct buf *why)
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         TRY(sim_machine_format(m, why));
-        world->flushed &= m->kind != SIM_BROKER || settings_long(m->settings, "log.flush.interval.messages") == 1;
+        world->flushed &=
+            m->kind != SIM_BROKER || settings_long(m->settings, "log.flush.interval.messages") == 1;
     }
     return sim_orders_check(world, why);
 }

@@ -7,11 +7,13 @@ const char *const sim_log_kind_names[SIM_LOG_KINDS] = {"plain",  "compacted",   
                                                        "tiered", "coordinator", "metadata"};
 const char *const sim_aimed_fault_names[SIM_AIMED_FAULTS] = {"kill", "power", "error"};
 
-/* Plain topics and the metadata log are neither compacted nor journaled. A tiered log is compacted in the object store. */
+/* Plain topics and the metadata log are neither compacted nor journaled. A tiered log is compacted
+ * in the object store. */
 bool sim_state_is_possible(enum sim_state state, enum sim_log_kind kind)
 {
     if (state == SIM_STATE_SWAP || state == SIM_STATE_REPLAY) {
-        return kind != SIM_LOG_PLAIN && kind != SIM_LOG_METADATA && (state != SIM_STATE_SWAP || kind != SIM_LOG_TIERED);
+        return kind != SIM_LOG_PLAIN && kind != SIM_LOG_METADATA &&
+               (state != SIM_STATE_SWAP || kind != SIM_LOG_TIERED);
     }
     return state != SIM_STATE_MOVE || kind != SIM_LOG_METADATA;
 }

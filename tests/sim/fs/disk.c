@@ -142,7 +142,7 @@ void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s)
 
 void sim_disk_bypass_cache(struct sim_disk *disk, bool bypass)
 {
- disk->bypasses_cache = bypass;
+    disk->bypasses_cache = bypass;
 }
 
 void sim_disk_observe(struct sim_disk *disk, bool observed)
@@ -315,8 +315,8 @@ bool sim_disk_any_unsynced(const struct sim_disk *disk,
 
 /* What the disk had got to, in percent. */
 struct kept {
-uint32_t names;
-uint32_t pages;
+    uint32_t names;
+    uint32_t pages;
 };
 
 static void cut_power(struct sim_inode *inode, void *arg)

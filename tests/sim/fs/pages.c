@@ -147,8 +147,9 @@ enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct sto
         if (page != NULL && page->bad && !file->disk->observed) {
             return ERR_IO;
         }
-bool is_stale = page != NULL && file->disk->bypasses_cache && page->state != SIM_PAGE_CLEAN;
- const uint8_t *bytes = page == NULL ? zeroes : page_bytes(is_stale ? page->old : page->live);
+        bool is_stale = page != NULL && file->disk->bypasses_cache && page->state != SIM_PAGE_CLEAN;
+        const uint8_t *bytes =
+            page == NULL ? zeroes : page_bytes(is_stale ? page->old : page->live);
         memcpy(into.data + *got, bytes + within, some);
         *got += some;
     }

@@ -114,12 +114,16 @@ static bool may_be_doubted(const struct sim_checks *checks, const struct metadat
            sim_disk_faults(m) > checks->nodes[m->index].past_disk_faults;
 }
 
-static bool has_new_min_isr(const struct sim_checks *checks, const struct metadata_image *before, const struct metadata_topic *topic)
+static bool has_new_min_isr(const struct sim_checks *checks, const struct metadata_image *before,
+                            const struct metadata_topic *topic)
 {
     struct slice name = slice_str("min.insync.replicas");
     struct slice all = slice_str("");
-    return !slice_eq(metadata_config_get(before, METADATA_CONFIG_TOPIC, topic->name, name), metadata_config_get(checks->image, METADATA_CONFIG_TOPIC, topic->name, name)) ||
- !slice_eq(metadata_config_get(before, METADATA_CONFIG_BROKER, all, name), metadata_config_get(checks->image, METADATA_CONFIG_BROKER, all, name));
+    return !slice_eq(
+               metadata_config_get(before, METADATA_CONFIG_TOPIC, topic->name, name),
+               metadata_config_get(checks->image, METADATA_CONFIG_TOPIC, topic->name, name)) ||
+           !slice_eq(metadata_config_get(before, METADATA_CONFIG_BROKER, all, name),
+                     metadata_config_get(checks->image, METADATA_CONFIG_BROKER, all, name));
 }
 
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
@@ -135,6 +139,8 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
         return; /* KIP-966 clears the ELR then */
     }
+    /* A former ELR stays in the metadata when a lower minimum lets the ISR commit without it. */
+    bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.items[i];
         if (check_is_candidate(d->before, id) && !check_is_candidate(d->after, id) &&
@@ -142,7 +148,8 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
             sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
                      "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
         }
-        if (is_holder(d->before, id) && !is_holder(d->after, id)) {
+        bool had_all = could_commit ? check_is_candidate(d->before, id) : is_holder(d->before, id);
+        if (had_all && !is_holder(d->after, id)) {
             sim_fail(checks->world, "FormerElrStays: a replica that had everything is forgotten",
                      "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
         }

@@ -82,7 +82,7 @@ struct check_replica {
     bool is_journaled;       /* the journal has every record that its segments have not synced */
     int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
-    int64_t synced_to; /* its recovery point, when check_synced() last read up to it */
+    int64_t synced_to;       /* its recovery point, when check_synced() last read up to it */
     int64_t stale_below;     /* X-STALE-COPY: records below it may have outlived their tombstones */
     int64_t was_stale_below; /* before its log was emptied */
     int64_t kept_to;         /* the log end with which it last started stale */
@@ -136,7 +136,7 @@ struct check_partition {
     int deletion_count;
     int64_t goal;           /* see sim_check_note_log_goals() */
     uint32_t writer_clocks; /* of all clients that have sent it a record */
-    bool has_settings; /* those of its topic were read */
+    bool has_settings;      /* those of its topic were read */
     bool flushes;           /* it has always had flush.messages=1 */
     bool may_journal; /* it has had flush.ms or flush.messages, but does not sync every append */
     bool blacked_out; /* a blackout has left a candidate lossy, and some replica still is */
@@ -282,7 +282,8 @@ void check_note_hanging(struct sim_checks *checks, struct check_partition *p,
 
 /* ---- synced.c ---- */
 
-void check_synced(struct sim_machine *m, struct check_replica *replica, const struct broker_server_partition *view);
+void check_synced(struct sim_machine *m, struct check_replica *replica,
+                  const struct broker_server_partition *view);
 
 /* ---- retention.c ---- */
 

@@ -69,10 +69,11 @@ static void learn_tiering(const struct sim_checks *checks, const struct metadata
 static bool may_journal(const struct sim_checks *checks, const struct metadata_topic *topic)
 {
     const struct sim_scenario *s = checks->world->scenario;
-    return !checks->world->flushed && (check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
-           check_topic_number(checks, topic, "flush.messages", -1) > 0 ||
-           sim_scenario_number(s, "log.flush.interval.ms", -1) >= 0 ||
-           sim_scenario_number(s, "log.flush.interval.messages", -1) > 0);
+    return !checks->world->flushed &&
+           (check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
+            check_topic_number(checks, topic, "flush.messages", -1) > 0 ||
+            sim_scenario_number(s, "log.flush.interval.ms", -1) >= 0 ||
+            sim_scenario_number(s, "log.flush.interval.messages", -1) > 0);
 }
 
 void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic)
@@ -91,7 +92,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
             check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
         p->flushes = (p->flushes || !p->has_settings) &&
                      check_topic_number(checks, topic, "flush.messages", -1) == 1;
-p->has_settings = true;
+        p->has_settings = true;
         p->may_journal |= !p->flushes && may_journal(checks, topic);
         p->compacts |= compacts;
         p->compacted = p->compacts && (rolls || !sim_is_internal(topic));

@@ -8,7 +8,7 @@
  * a world in which nothing happens proves nothing. */
 enum { RUNS_TO_JUDGE = 100, LEAST_TO_JUDGE = 20 };
 
-/* In a hundred runs, at least so often. */
+/* In a hundred runs with mixed loads and faults, at least so often. */
 struct floor {
     const char *name;
     uint64_t per_100;
@@ -35,6 +35,7 @@ static const struct floor floors[] = {
     {"load KIP-848 offsets committed", 500},
     {"load records deleted", 50},
     {"logs shortened by retention", 200},
+    {"load settings changed", 50},
     {"load reassignments", 150},
     {"brokers unregistered", 1},
     {"brokers joined", 1},
@@ -154,7 +155,7 @@ bool command_check_floors(const struct sim_cluster_report *sum)
     bool enough = sim_coverage_suffices(&sum->coverage, sum->runs, &missed);
     print_and_free(&missed);
     for (size_t i = 0; i < ARRAY_LEN(floors) && sum->runs >= RUNS_TO_JUDGE; i++) {
-        uint64_t least = floors[i].per_100 * sum->runs / 100;
+        uint64_t least = floors[i].per_100 * (sum->runs - sum->runs / SIM_AIMED_EVERY) / 100;
         if (least >= LEAST_TO_JUDGE && sim_tallied(sum, floors[i].name) < least) {
             printf("too little happened to prove anything: %s %" PRIu64 ", at least %" PRIu64
                    " are expected\n",
