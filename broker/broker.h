@@ -10,6 +10,7 @@
  *   tiered/       copies logs to the object store, and reads them from there
  *   fetcher/      followers pull from their leaders
  *   cleaner/      compacts logs
+ *   repair/       scrubs logs, and repairs damaged ones from other replicas
  *   link/         to the controllers: the channel, registration and heartbeats, forwarded requests,
  *                 proposals of ISRs, directories of replicas, producer ids; and to other brokers
  *                 about transactions
@@ -47,6 +48,7 @@ struct broker_listening;
 struct broker_producer_ids;
 struct broker_publisher;
 struct broker_queues;
+struct broker_repairs;
 struct broker_replicas;
 struct broker_sessions;
 struct broker_share_asks;
@@ -78,6 +80,7 @@ enum broker_news {
     BROKER_NEWS_ISR,       /* it wants another ISR */
     BROKER_NEWS_PLACE,     /* the directory that it is in, or should be, may be another */
     BROKER_NEWS_SPACE,     /* its disk is full, or no longer */
+    BROKER_NEWS_DAMAGE,    /* its log may be damaged */
     BROKER_NEWS_HEARTBEAT, /* the next heartbeat tells something that should not wait */
     BROKER_NEWS_DIRS_LOST  /* log directories have failed: the logs in them are to be given up */
 };
@@ -149,7 +152,8 @@ struct broker {
     struct broker_producer_ids *producer_ids;
     struct broker_replicas *replicas;
     struct broker_cleaner *cleaner; /* NULL: logs are not compacted */
-    struct objects *objects;        /* NULL: this broker has no object store */
+    struct broker_repairs *repairs;
+    struct objects *objects; /* NULL: this broker has no object store */
     struct broker_tiered *tiered;
     struct broker_fetchers *fetchers;
     struct broker_isr *isr;

@@ -82,6 +82,8 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
     case BROKER_NEWS_REMOTE: /* the log start may have moved */
         broker_fetcher_tell_leader(r);
         break;
+    case BROKER_NEWS_DAMAGE:
+        break;
     case BROKER_NEWS_HEARTBEAT:
         if (broker->lifecycle != NULL) { /* else nobody has been told anything yet */
             broker_lifecycle_heartbeat_now(broker->lifecycle);

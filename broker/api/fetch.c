@@ -229,8 +229,7 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
         replica_offline(r, err_text(e));
         return ERR_KAFKA_STORAGE_ERROR;
     }
-    if (e == ERR_CORRUPT && !r->damage_logged) {
-        r->damage_logged = true;
+    if (e == ERR_CORRUPT) {
         log_error(r->broker->log, "replica", "log is damaged",
                   "partition=%s-%d offset=%" PRId64 " dir=%s", r->topic, r->index,
                   read.query.offset, store_log_dir(r->log));

@@ -9,6 +9,7 @@
  *   log/flush.h      when appended records count
  *   log/journal.h    one sync for all replicas of a directory
  *   log/read.h       reading without waiting for a disk
+ *   log/damage.h     reporting a read that has failed
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
@@ -61,6 +62,7 @@ struct replica_config {
 
 struct broker_dir;
 struct replica_claim;
+struct replica_damage;
 struct replica_flush;
 struct replica_job;
 struct replica_move;
@@ -92,9 +94,9 @@ struct replica {
     struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */
     bool never_opened;                      /* there was no log yet */
-    bool no_room;    /* for want of space or descriptors: to be tried again */
-    bool preloading; /* replica_preload() is under way */
-    bool damage_logged;
+    bool no_room;                  /* for want of space or descriptors: to be tried again */
+    bool preloading;               /* replica_preload() is under way */
+    struct replica_damage *damage; /* of log/damage.h, or NULL */
 
     /* As a leader. */
     struct {

@@ -32,6 +32,9 @@ enum store_open_flags {
     STORE_OPEN_CREATE = 1 << 1,
     STORE_OPEN_EXCLUSIVE = 1 << 2, /* with CREATE: ERR_EXISTS if it is there */
     STORE_OPEN_TRUNCATE = 1 << 3,
+    /* Reads bypass the page cache where the file system allows it. Their positions, lengths and
+     * memory must be aligned to 4 KiB. */
+    STORE_OPEN_DIRECT = 1 << 4,
 };
 
 struct store_stat {

@@ -53,6 +53,19 @@ static int open_retrying(const char *path, int mode)
     return fd;
 }
 
+/* Some file systems refuse the flag, others a read with this alignment. There the clean pages are
+ * dropped instead. */
+static void bypass_cache(int fd)
+{
+    _Alignas(4096) uint8_t block[4096];
+    int mode = fcntl(fd, F_GETFL);
+    if (fcntl(fd, F_SETFL, mode | O_DIRECT) != 0 ||
+        (pread(fd, block, sizeof block, 0) < 0 && errno == EINVAL)) {
+        (void)fcntl(fd, F_SETFL, mode);
+        (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    }
+}
+
 static enum err posix_open(void *state, const char *path, uint32_t flags, int *fd)
 {
     (void)state;
@@ -65,6 +78,9 @@ static enum err posix_open(void *state, const char *path, uint32_t flags, int *f
     *fd = open_retrying(path, mode | O_NOATIME);
     if (*fd < 0 && errno == EPERM) {
         *fd = open_retrying(path, mode);
+    }
+    if (*fd >= 0 && (flags & STORE_OPEN_DIRECT) != 0) {
+        bypass_cache(*fd);
     }
     return *fd < 0 ? of_errno() : ERR_NONE;
 }
@@ -83,6 +99,9 @@ static enum err posix_pread(void *state, int fd, struct store_room into, uint64_
     *got = 0;
     while (*got < into.len) {
         ssize_t n = pread(fd, into.data + *got, into.len - *got, (off_t)(offset + *got));
+        if (n < 0 && errno == EINVAL && *got > 0) {
+            break; /* a direct read has met the end of the file, which is not aligned */
+        }
         if (n < 0 && errno == EINTR) {
             continue;
         }

@@ -116,8 +116,15 @@ static enum err walk_to(struct walk *walk, struct search *s)
      * before is damaged; only the CRC tells. Older formats do not say where a batch begins. */
     bool is_gap =
         !s->found || (s->batch.base_offset > s->offset && s->batch.magic == WIRE_BATCH_MAGIC);
-    return is_gap && s->verifies_gap && s->before.size > 0 ? batch_verify(&s->before, walk->nowait)
-                                                           : ERR_NONE;
+    if (!is_gap || !s->verifies_gap) {
+        return ERR_NONE;
+    }
+    TRY(s->before.size > 0 ? batch_verify(&s->before, walk->nowait) : ERR_NONE);
+    /* Or the base offset behind the gap is too high, which shows in the batch after it. */
+    struct store_batch after;
+    bool got = false;
+    TRY(walk_next(walk, &after, &got));
+    return got && after.base_offset <= s->batch.last_offset ? ERR_CORRUPT : ERR_NONE;
 }
 
 static enum err search_from(struct store_log *log, struct segment *seg, int64_t slot,
@@ -158,7 +165,7 @@ static enum err locate(struct store_log *log, uint32_t i, struct search s, struc
         if (s.offset >= log->end) {
             return ERR_NONE;
         }
-        *found = recent_find(log, s.offset, out);
+        *found = log->segments[i].damage_count == 0 && recent_find(log, s.offset, out);
         if (*found) {
             return ERR_NONE;
         }
@@ -184,7 +191,14 @@ enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bo
     /* Compaction may have taken the end of a segment: then the next one has the batch. */
     *found = false;
     for (uint32_t i = log_segment_floor(log, offset); i < log->segment_count && !*found; i++) {
+        const struct store_damage *damage = segment_damage_from(&log->segments[i], offset);
+        if (damage != NULL && damage->from <= max_i64(offset, log->segments[i].base)) {
+            return ERR_CORRUPT;
+        }
         TRY(locate(log, i, (struct search){.offset = offset, .verifies_gap = true}, out, found));
+        if (damage != NULL && (!*found || out->position >= damage->position)) {
+            return ERR_CORRUPT;
+        }
     }
     return ERR_NONE;
 }

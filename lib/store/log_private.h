@@ -3,6 +3,7 @@
 #define STORE_LOG_PRIVATE_H
 
 #include "base/list.h"
+#include "store/damage.h"
 #include "store/epochs.h"
 #include "store/index.h"
 #include "store/log.h"
@@ -46,6 +47,8 @@ struct segment {
     struct index offsets;
     struct index times;
     struct txn_index txns;
+    struct store_damage *damage; /* in order; no two touch */
+    uint32_t damage_count;
     int64_t first_timestamp; /* what segment.ms counts from; −1: none */
     int64_t created_ms;
     int64_t written_ms; /* of the last append; the file's modification time after a start */
@@ -130,6 +133,8 @@ struct store_log {
     struct epochs epochs;
     struct store_recovery recovery;
     struct store_trash *trash;
+    bool has_skipped; /* damage.h */
+    int64_t skipped_from;
 };
 
 static inline struct segment *log_active(struct store_log *log)
@@ -248,6 +253,25 @@ enum err segment_store_rebuilt(struct store_log *log, struct segment *seg) MUST_
 /* Takes the largest timestamp from the last entry of the time index. */
 enum err segment_load_newest(struct segment *seg) MUST_USE;
 
+/* ---- damage.c, verify.c ---- */
+
+/* Merges it with the ranges that it touches. */
+void segment_add_damage(struct segment *seg, struct store_damage range);
+
+/* The first range with an offset at or behind `offset`, or NULL. */
+const struct store_damage *segment_damage_from(const struct segment *seg, int64_t offset);
+
+/* Moves `*position` behind the range that it is in. Returns where the intact bytes end. */
+uint32_t segment_skip_damage(const struct segment *seg, uint32_t *position);
+
+/* For a truncation to `offset`, which leaves `size` bytes of intact batches: returns the new size.
+ * A range that has lower offsets too keeps its bytes, so that the loss stays known. */
+uint32_t segment_truncate_damage(struct segment *seg, int64_t offset, uint32_t size);
+
+/* Reads the segment and records its damaged bytes. No batch reaches `limit`; a range at the end of
+ * the file ends there. */
+enum err segment_find_damage(struct store_log *log, struct segment *seg, int64_t limit) MUST_USE;
+
 /* ---- ahead.c ---- */
 
 /* Writes parts of `bytes` in all behind the segment's size, and room behind them. The file is
@@ -277,8 +301,9 @@ void reserve_assume(struct store_log *log);
 enum { WALK_CHUNK = 4096 };
 
 struct walk {
-    struct store_file *file; /* pinned */
-    uint32_t position;       /* of the next batch */
+    const struct segment *damaged; /* whose damaged ranges are skipped, or NULL */
+    struct store_file *file;       /* pinned */
+    uint32_t position;             /* of the next batch */
     uint32_t end;
     uint32_t chunk_at;
     uint32_t chunk_len;
@@ -290,7 +315,8 @@ struct walk {
 enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t position,
                     uint32_t end) MUST_USE;
 
-/* From `position` to the end of a segment; without waiting if the log says so. */
+/* From `position` to the end of a segment, around its known damage; without waiting if the log says
+ * so. */
 enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,
                       uint32_t position) MUST_USE;
 void walk_end(struct walk *walk);

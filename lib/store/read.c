@@ -46,6 +46,8 @@ static enum err find_span(struct store_log *log, const struct store_read_query *
         return ERR_NONE;
     }
     TRY(find_limit(log, place.segment, query->end_offset, &limit));
+    limit = (uint32_t)min_size(limit,
+                               segment_skip_damage(&log->segments[place.segment], &place.position));
     if (limit <= place.position) {
         return ERR_CORRUPT;
     }
@@ -166,6 +168,25 @@ enum err store_read_copy(const struct store_read *read, uint8_t *into)
     return store_file_pread(read->file, store_room(into, read->length), read->position);
 }
 
+/* log_locate() for a scan, which passes known damage and takes note of that. */
+static enum err locate_intact(struct store_log *log, int64_t offset, struct place *out, bool *found)
+{
+    uint32_t first = log_segment_floor(log, offset);
+    const struct store_damage *damage = NULL;
+    for (uint32_t i = first; i < log->segment_count && damage == NULL; i++) {
+        damage = segment_damage_from(&log->segments[i], offset);
+    }
+    if (damage == NULL) {
+        return log_locate(log, offset, out, found);
+    }
+    log->skipped_from = min_i64(store_log_skipped_from(log), damage->from);
+    log->has_skipped = true;
+    for (uint32_t i = first; i < log->segment_count && !*found; i++) {
+        TRY(segment_locate(log, i, offset, out, found));
+    }
+    return ERR_NONE;
+}
+
 enum err store_log_scan(struct store_log *log, int64_t offset, store_batch_fn *each, void *arg)
 {
     struct place place;
@@ -173,7 +194,7 @@ enum err store_log_scan(struct store_log *log, int64_t offset, store_batch_fn *e
     if (log->offline) {
         return ERR_IO;
     }
-    TRY(log_locate(log, offset, &place, &go_on));
+    TRY(locate_intact(log, offset, &place, &go_on));
     if (!go_on) {
         return ERR_NONE;
     }
@@ -182,7 +203,7 @@ enum err store_log_scan(struct store_log *log, int64_t offset, store_batch_fn *e
         struct walk walk;
         struct store_batch batch;
         bool got = false;
-        TRY(walk_begin(&walk, log->segments[i].file, from, log->segments[i].size));
+        TRY(walk_segment(&walk, log, &log->segments[i], from));
         enum err e;
         while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got && go_on) {
             go_on = each(arg, &batch);

@@ -152,7 +152,11 @@ static void note_epoch(struct store_log *log, const struct segment_scan *scan,
 static enum err scan_window(struct store_log *log, struct segment *seg, struct window *w,
                             bool check_crc, struct segment_scan *out)
 {
-    while (out->valid_bytes < w->file_end) {
+    for (;;) {
+        w->file_end = segment_skip_damage(seg, &out->valid_bytes);
+        if (out->valid_bytes >= w->file_end) {
+            break;
+        }
         struct store_batch batch;
         TRY(examine(w, out, check_crc, &batch, &out->reason));
         if (out->reason == NULL && batch.last_offset - seg->base > INT32_MAX) {

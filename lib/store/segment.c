@@ -56,6 +56,9 @@ void segment_fini(struct segment *seg)
     index_fini(&seg->offsets);
     index_fini(&seg->times);
     txn_index_fini(&seg->txns);
+    mem_free(seg->damage);
+    seg->damage = NULL;
+    seg->damage_count = 0;
 }
 
 void segment_adopt(struct store_log *log, int64_t base, struct store_file *take_file,

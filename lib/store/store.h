@@ -21,6 +21,7 @@
 
 #include "store/checkpoint.h"
 #include "store/cleaning.h"
+#include "store/damage.h"
 #include "store/dir.h"
 #include "store/disk_reserve.h"
 #include "store/fs.h"

@@ -35,7 +35,7 @@ static enum err find_newest(struct store_log *log, struct segment *seg)
     struct walk walk;
     struct store_batch batch;
     bool got = false;
-    TRY(walk_begin(&walk, seg->file, from, seg->size));
+    TRY(walk_segment(&walk, log, seg, from));
     enum err e;
     while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
         if (batch_newest(&batch) > seg->max_timestamp) {
@@ -86,8 +86,9 @@ static enum err cut_segment(struct store_log *log, struct segment *seg, int64_t 
         *end = min_i64(offset, *end);
     }
     TRY(truncate_indexes(seg, *end));
-    if (found) {
-        TRY(segment_cut(log, seg, place.position));
+    uint32_t size = segment_truncate_damage(seg, *end, found ? place.position : seg->size);
+    if (size < seg->size) {
+        TRY(segment_cut(log, seg, size));
     }
     seg->bytes_since_index = 0;
     seg->first_timestamp = TIMESTAMP_UNKNOWN;

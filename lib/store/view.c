@@ -58,6 +58,9 @@ struct store_view *store_log_view(const struct store_log *log, int64_t offset,
     for (uint32_t i = 0; i < count; i++) {
         const struct segment *seg = &log->segments[first + i];
         copy->segments[i] = copy_segment(seg);
+        for (uint32_t k = 0; k < seg->damage_count; k++) {
+            segment_add_damage(&copy->segments[i], seg->damage[k]);
+        }
         copy->size += seg->size;
         view->serials[i] = store_file_serial(seg->file);
     }

@@ -5,6 +5,7 @@
 static void start(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end,
                   bool nowait)
 {
+    walk->damaged = NULL;
     walk->nowait = nowait;
     walk->file = file;
     walk->position = position;
@@ -31,7 +32,9 @@ enum err walk_segment(struct walk *walk, struct store_log *log, const struct seg
                       uint32_t position)
 {
     log->missed = seg->base;
-    return begin(walk, seg->file, position, seg->size, log->nowait);
+    TRY(begin(walk, seg->file, position, seg->size, log->nowait));
+    walk->damaged = seg->damage_count > 0 ? seg : NULL;
+    return ERR_NONE;
 }
 
 void walk_end(struct walk *walk)
@@ -56,6 +59,9 @@ static enum err fill(struct walk *walk)
 /* With `in_piece` the last batch may be incomplete, and is not returned. */
 static enum err next(struct walk *walk, struct store_batch *batch, bool *got, bool in_piece)
 {
+    if (walk->damaged != NULL) {
+        walk->end = segment_skip_damage(walk->damaged, &walk->position);
+    }
     *got = walk->position < walk->end;
     if (!*got) {
         return ERR_NONE;

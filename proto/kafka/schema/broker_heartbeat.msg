@@ -32,6 +32,10 @@ request 0-2 flexible 0+
         TopicId uuid
         PartitionIndex int32
         Bytes int64
+    # craft's own: replicas whose logs have damage that is not repaired yet.
+    DamagedReplicas []struct 0+ tag 120 ignorable
+        TopicId uuid
+        PartitionIndex int32
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32

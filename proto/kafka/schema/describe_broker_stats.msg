@@ -39,3 +39,11 @@ response 0 flexible 0+
     MaxLagMs int64 tag 7                                # craft.remote.max.lag.ms; 0: no archive
     CopyFailingPartitions int64 tag 8
     ForeignKeys int64 tag 9
+    DamagedReplicas int32 tag 20
+    Damage []struct tag 21 as DamagedRange              # the first range of each
+        Topic string
+        Partition int32
+        FirstOffset int64
+        EndOffset int64
+        Reason string
+        Repaired bool
