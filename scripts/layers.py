@@ -74,7 +74,7 @@ PUBLIC = {
                     "shard_append.h", "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "lib/store": "store.h",
+    "lib/store": "store.h journal_reader.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",

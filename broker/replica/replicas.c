@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/replica/ingest/codecs.h"
+#include "broker/replica/log/aged.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -578,6 +579,7 @@ void broker_replicas_start(struct broker *broker)
     int64_t files_max = min_i64(REPLICAS_OPEN_FILES_MAX, net_spared_descriptors() / 2);
     replicas->files = store_files_new(broker->fs, (uint32_t)files_max);
     broker_idle_files_start(&replicas->idle_files, broker->loop, replicas->files);
+    replicas->aged_flushes = aged_flushes_new(broker);
     list_init(&replicas->jobs);
     list_init(&replicas->jobs_waiting);
     list_init(&replicas->jobs_left);
@@ -663,6 +665,8 @@ static void drop_changes(struct broker *broker)
 static void end_queues(struct broker *broker)
 {
     end_appends(broker); /* first: a write may ask for a flush */
+    aged_flushes_free(broker->replicas->aged_flushes);
+    broker->replicas->aged_flushes = NULL;
     for (size_t i = 0; i < broker->dirs->count; i++) {
         broker_journal_stop(broker->dirs->items[i]);
     }

@@ -52,6 +52,7 @@ struct broker_replicas {
     struct net_work_queue *urgent_lookups;
     struct histogram flushes_took; /* from the wish to have records on the disk to the deed */
     struct store_files *files;
+    struct aged_flushes *aged_flushes;
     struct idle_files idle_files;
     struct net_work_queue *queue; /* removals, and the first look at the directories */
     bool ending;                  /* being freed: what fails now is nobody's business */

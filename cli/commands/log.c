@@ -20,6 +20,7 @@ struct kind {
 static const struct kind kinds[] = {
     {".log", dump_batches},
     {".checkpoint", dump_batches},
+    {STORE_JOURNAL_FILE, dump_journal},
     {".index", dump_offset_index},
     {".timeindex", dump_time_index},
     {".txnindex", dump_txn_index},
@@ -69,7 +70,7 @@ static void dump_file(struct dump *dump, const char *path)
     if (kind == NULL) {
         dump_error(dump, 0,
                    "no file of a log by its name: .log, .index, .timeindex, .txnindex, "
-                   ".snapshot, .checkpoint, *-checkpoint, quorum-state, meta.properties");
+                   ".snapshot, .journal, .checkpoint, *-checkpoint, quorum-state, meta.properties");
         return;
     }
     if (dump->cli->format == TABLE_FOR_PEOPLE) {
@@ -166,7 +167,7 @@ const struct cli_verb cli_log_dump = {
     .uses = CLI_USES_FORMAT,
     .about = "Decodes the files of a log and reports corruption",
     .more =
-        "A PATH is a segment (.log), an index, a snapshot, a checkpoint, quorum-state,\n"
+        "A PATH is a segment (.log), an index, a snapshot, a checkpoint, .journal, quorum-state,\n"
         "meta.properties, or a directory of such files. Records of __cluster_metadata,\n"
         "__consumer_offsets, __transaction_state and __share_group_state are decoded. "
         "--format json\n"

@@ -2,44 +2,88 @@
 #include "cli/frame/cli.h"
 #include "store/store.h"
 
-static enum err replay_dir(const char *dir, struct store_replay *replay, struct store_error *why)
+struct locked {
+    const char *path;
+    struct store_meta meta;
+    int lock;
+};
+
+static enum err lock_dir(const char *dir, struct locked *out, struct store_error *why)
 {
     const struct store_fs *fs = store_fs_posix();
     struct store_meta meta;
-    int lock = -1;
     enum err e = store_meta_read(fs, dir, &meta, why);
+    *out = (struct locked){dir, meta, -1};
+    out->meta.other = NULL;
     store_meta_fini(&meta);
     if (e == ERR_NOT_FOUND) {
         return store_fail(why, e, "%s has no " STORE_META_FILE "; name a directory of log.dirs",
                           dir);
     }
     TRY(e);
-    TRY(store_lock(fs, dir, &lock, why));
-    e = store_journal_replay(fs, dir, replay, why);
-    store_fs_close(fs, lock);
-    return e;
+    return store_lock(fs, dir, &out->lock, why);
+}
+
+static void say_skipped(void *arg, const char *what)
+{
+    cli_say(arg, "%s", what);
+}
+
+static void replay_dir(struct cli *cli, const char *dir, const char *const *roots)
+{
+    struct store_replay replay = {.skip_damage = cli_has(cli, "skip-damage"),
+                                  .roots = roots,
+                                  .skipped = say_skipped,
+                                  .arg = cli};
+    struct store_error why = {""};
+    if (store_journal_replay(store_fs_posix(), dir, &replay, &why) != ERR_NONE) {
+        cli_complain(cli, "%s", why.text);
+        return;
+    }
+    const char *result = replay.damaged ? "damaged" : replay.found ? "replayed" : "none";
+    TABLE_ROW(&cli->out, dir, result, (int64_t)replay.segments, (int64_t)replay.bytes);
+}
+
+/* A partition may have been moved between the directories of one node. On another node, a partition
+ * of that name is another replica. */
+static const char *const *roots_of(struct cli *cli, const struct locked *dirs, size_t count,
+                                   const struct store_meta *node)
+{
+    const char **roots = ARENA_ARRAY(&cli->arena, count + 1, const char *);
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (dirs[i].meta.node_id == node->node_id &&
+            strcmp(dirs[i].meta.cluster_id, node->cluster_id) == 0) {
+            roots[found++] = dirs[i].path;
+        }
+    }
+    roots[found] = NULL;
+    return roots;
 }
 
 static void run(struct cli *cli)
 {
+    struct locked *dirs = ARENA_ARRAY(&cli->arena, (size_t)cli->args.word_count, struct locked);
+    size_t count = 0;
     for (int i = 0; i < cli->args.word_count; i++) {
-        const char *dir = cli->args.words[i];
-        struct store_replay replay = {.skip_damage = cli_has(cli, "skip-damage")};
         struct store_error why = {""};
-        if (replay_dir(dir, &replay, &why) != ERR_NONE) {
+        if (lock_dir(cli->args.words[i], &dirs[count], &why) == ERR_NONE) {
+            count++;
+        } else {
             cli_complain(cli, "%s", why.text);
-            continue;
         }
-        const char *result = replay.damaged     ? "damaged"
-                             : replay.discarded ? "discarded"
-                             : replay.found     ? "replayed"
-                                                : "none";
-        TABLE_ROW(&cli->out, dir, result, (int64_t)replay.segments, (int64_t)replay.bytes);
+    }
+    for (size_t i = 0; i < count; i++) {
+        replay_dir(cli, dirs[i].path, roots_of(cli, dirs, count, &dirs[i].meta));
+    }
+    for (size_t i = 0; i < count; i++) {
+        store_fs_close(store_fs_posix(), dirs[i].lock);
     }
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("skip-damage", "restore what is intact of a damaged journal and lose the rest"), {0}};
+    ARGS_FLAG("skip-damage", "restore what is intact and fits its partition, and lose the rest"),
+    {0}};
 
 static const struct table_column columns[] = {{"DIRECTORY", "directory", TABLE_TEXT},
                                               {"JOURNAL", "journal", TABLE_TEXT},
@@ -53,7 +97,8 @@ const struct cli_verb cli_log_replay = {
     .about = "Applies and removes the journal that a crash has left in a log directory",
     .more = "A broker does this by itself when it starts. Run it before Apache Kafka or an older "
             "release\nopens the directory: both refuse it while it has a journal. The broker must "
-            "be stopped. Run it\nas the user who owns the directory.",
+            "be stopped. Run it\nas the user who owns the directory. If a partition was moved, "
+            "name both log directories.",
     .examples = "craft log replay /var/lib/craft/data",
     .options = options,
     .columns = columns,

@@ -46,6 +46,7 @@ void dump_producers(struct dump *dump);    /* .snapshot */
 void dump_checkpoint(struct dump *dump);   /* …-checkpoint: topic, partition, offset */
 void dump_epochs(struct dump *dump);       /* leader-epoch-checkpoint */
 void dump_properties(struct dump *dump);   /* meta.properties, partition.metadata */
+void dump_journal(struct dump *dump);      /* .journal */
 void dump_json(struct dump *dump);         /* quorum-state, .kafka_cleanshutdown */
 
 /* The whole of a small file. False: that did not work, and is told. */

@@ -89,8 +89,8 @@ static enum err rewrite_chunk(struct rewrite_range *range, struct buf *chunk)
         TRY(verify_chunk(range, chunk));
     }
     struct slice bytes = buf_slice(chunk);
-    TRY(store_fs_pwrite_bulk(store_file_fs(range->file), store_file_fd(range->file),
-                             (struct store_bulk){&bytes, 1, range->disk_reserve}, range->from));
+    TRY(store_file_write(range->file, (struct store_bulk){&bytes, 1, range->disk_reserve},
+                         range->from));
     range->from += (uint32_t)bytes.len;
     return ERR_NONE;
 }

@@ -57,13 +57,13 @@ enum err segment_write(struct store_log *log, struct segment *seg, const struct 
     reserve_note(&reserve, log);
     enum store_reserve_use use = log->config.disk_reserve;
     if (to == end) {
-        return store_fs_pwrite_bulk(log->fs, fd, (struct store_bulk){parts, count, use}, seg->size);
+        return store_file_write(seg->file, (struct store_bulk){parts, count, use}, seg->size);
     }
     /* One write, so that nobody sees a batch without the mark behind it. */
     struct slice *all = mem_alloc((count + ROOM_PARTS_MAX) * sizeof *all);
     memcpy(all, parts, count * sizeof *all);
     count += put_room(all + count, to - end);
-    enum err e = store_fs_pwrite_bulk(log->fs, fd, (struct store_bulk){all, count, use}, seg->size);
+    enum err e = store_file_write(seg->file, (struct store_bulk){all, count, use}, seg->size);
     mem_free(all);
     return e;
 }

@@ -40,13 +40,12 @@ static enum err write_pending(struct clean_output *out)
     }
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
     struct slice bytes = buf_slice(&out->pending);
-    enum err e = store_fs_pwrite_bulk(out->fs, store_file_fd(seg->file),
-                                      (struct store_bulk){&bytes, 1, STORE_RESERVE_NONE},
-                                      seg->size - bytes.len);
+    enum err e = store_file_write(seg->file, (struct store_bulk){&bytes, 1, STORE_RESERVE_NONE},
+                                  seg->size - bytes.len);
     out->unsynced += out->pending.len;
     buf_reset(&out->pending);
     if (e == ERR_NONE && out->unsynced >= SYNC_BYTES) {
-        e = store_fs_sync(out->fs, store_file_fd(seg->file));
+        e = store_file_sync(seg->file);
         out->unsynced = 0;
     }
     store_file_unpin(seg->file);
@@ -77,7 +76,7 @@ static enum err sync_file(const struct clean_output *out, struct store_file *fil
 {
     TRY(store_file_pin(file, STORE_OPEN_WRITE));
     int fd = store_file_fd(file);
-    enum err e = store_fs_sync(out->fs, fd);
+    enum err e = store_file_sync(file);
     if (e == ERR_NONE) {
         e = store_fs_set_modified(out->fs, fd, modified_ms);
     }

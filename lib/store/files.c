@@ -8,11 +8,18 @@
 #include "base/list.h"
 #include "base/mem.h"
 
+/* Half of Linux's default vm.max_map_count. */
+enum { WATCHES_MAX = 32768 };
+
 struct store_files {
     const struct store_fs *fs;
     int owners;
     pthread_mutex_t lock; /* guards everything below and the fields of all files */
     struct list idle;     /* open, not pinned; least recently used first */
+    struct list kept;     /* the same, but unsynced, and no watch was to be had */
+    pthread_cond_t sync_ended;
+    uint32_t unsynced_count;
+    uint32_t watch_count;
     uint32_t open_max;
     uint32_t open_count;
     uint32_t file_count;
@@ -21,16 +28,22 @@ struct store_files {
 };
 
 struct store_file {
-    struct list node; /* in `idle`, or alone */
+    struct list node; /* in `idle` or `kept`, or alone */
     struct store_files *files;
     struct store_memory *memory; /* not NULL: of the other members only `pins` is used */
     const char *const *dir;
     const char *suffix;
     int64_t base;
     uint64_t serial;
-    int fd; /* −1: closed */
+    void *watch; /* since it was closed with unsynced writes; NULL: none */
+    int fd;      /* −1: closed */
     uint32_t pins;
-    uint32_t used; /* the round of its last unpin */
+    uint32_t used;           /* the round of its last unpin */
+    uint32_t unsynced_since; /* the round of its first unsynced write */
+    bool unsynced;
+    bool syncing;
+    bool sync_failed;
+    bool was_kept; /* since its last sync */
     bool dropped;
 };
 
@@ -46,6 +59,8 @@ struct store_files *store_files_new(const struct store_fs *fs, uint32_t open_max
     files->owners = 1;
     files->open_max = open_max;
     list_init(&files->idle);
+    list_init(&files->kept);
+    pthread_cond_init(&files->sync_ended, NULL);
     pthread_mutex_init(&files->lock, NULL);
     return files;
 }
@@ -63,6 +78,7 @@ void store_files_free(struct store_files *files)
     }
     ASSERT(files->file_count == 0);
     ASSERT(files->open_count == 0);
+    pthread_cond_destroy(&files->sync_ended);
     pthread_mutex_destroy(&files->lock);
     mem_free(files);
 }
@@ -76,6 +92,14 @@ uint32_t store_files_open_count(struct store_files *files)
 {
     pthread_mutex_lock(&files->lock);
     uint32_t count = files->open_count;
+    pthread_mutex_unlock(&files->lock);
+    return count;
+}
+
+uint32_t store_files_unsynced_count(struct store_files *files)
+{
+    pthread_mutex_lock(&files->lock);
+    uint32_t count = files->unsynced_count;
     pthread_mutex_unlock(&files->lock);
     return count;
 }
@@ -109,8 +133,23 @@ struct store_memory *store_file_in_memory(const struct store_file *file)
     return file->memory;
 }
 
+/* False: closing the descriptor could lose a writeback error. The lock is held. */
+static bool prepare_close(struct store_file *file)
+{
+    struct store_files *files = file->files;
+    const struct store_fs *fs = files->fs;
+    if (!file->unsynced || file->watch != NULL) {
+        return true;
+    }
+    if (fs->ops->watch != NULL && files->watch_count < WATCHES_MAX) {
+        file->watch = fs->ops->watch(fs->state, file->fd);
+    }
+    files->watch_count += file->watch != NULL ? 1 : 0;
+    return file->watch != NULL;
+}
+
 /* Takes the descriptor of the least recently used idle file, if more than `keep` are open; −1 if
- * there is none. The caller closes it outside of the lock. */
+ * there is none, or it has to be kept. The caller closes it outside of the lock. */
 static int evict(struct store_files *files, uint32_t keep)
 {
     if (files->open_count <= keep || list_empty(&files->idle)) {
@@ -119,8 +158,13 @@ static int evict(struct store_files *files, uint32_t keep)
     struct store_file *victim = LIST_ENTRY(files->idle.next, struct store_file, node);
     int fd = victim->fd;
     ASSERT(victim->pins == 0);
-    victim->fd = -1;
     list_remove(&victim->node);
+    if (!prepare_close(victim)) {
+        victim->was_kept = true;
+        list_add_tail(&files->kept, &victim->node);
+        return -1;
+    }
+    victim->fd = -1;
     files->open_count--;
     return fd;
 }
@@ -146,16 +190,36 @@ bool store_files_close_idle(struct store_files *files, uint32_t max)
     return more;
 }
 
-/* Closes the descriptor that nobody has used for longest; false: all are in use. */
+/* Syncs a kept file, so that it can be closed, if more than `keep` are open. A failure stays with
+ * the file, for its owner. */
+static bool sync_kept(struct store_files *files, uint32_t keep)
+{
+    struct store_file *file = NULL;
+    pthread_mutex_lock(&files->lock);
+    if (files->open_count > keep && !list_empty(&files->kept) && store_fs_may_wait(files->fs)) {
+        file = LIST_ENTRY(files->kept.next, struct store_file, node);
+        file->pins++;
+        list_remove(&file->node);
+    }
+    pthread_mutex_unlock(&files->lock);
+    if (file != NULL) {
+        (void)!store_file_sync(file);
+        store_file_unpin(file);
+    }
+    return file != NULL;
+}
+
+/* A step towards closing the descriptor that nobody has used for longest; false: all are in use. */
 static bool make_room(struct store_files *files)
 {
     pthread_mutex_lock(&files->lock);
+    bool had_idle = !list_empty(&files->idle);
     int victim = evict(files, 0);
     pthread_mutex_unlock(&files->lock);
     if (victim >= 0) {
         store_fs_close(files->fs, victim);
     }
-    return victim >= 0;
+    return had_idle || sync_kept(files, 0);
 }
 
 /* Opens the file. When the process has no descriptor left, idle ones make room. */
@@ -225,6 +289,8 @@ enum err store_file_pin(struct store_file *file, uint32_t flags)
     if (victim >= 0) {
         store_fs_close(files->fs, victim);
     }
+    while (sync_kept(files, files->open_max)) {
+    }
     return ERR_NONE;
 }
 
@@ -246,6 +312,25 @@ void store_file_pin_again(struct store_file *file)
     pthread_mutex_unlock(&file->files->lock);
 }
 
+/* The file counts as synced; returns its watch for unwatch(). The lock is held. */
+static void *take_unsynced(struct store_file *file)
+{
+    void *watch = file->watch;
+    file->files->unsynced_count -= file->unsynced ? 1 : 0;
+    file->files->watch_count -= watch != NULL ? 1 : 0;
+    file->unsynced = false;
+    file->was_kept = false;
+    file->watch = NULL;
+    return watch;
+}
+
+static void unwatch(const struct store_fs *fs, void *watch)
+{
+    if (watch != NULL) {
+        fs->ops->unwatch(fs->state, watch);
+    }
+}
+
 /* Frees a dropped file without pins; the lock is held and is given back. */
 static void finish(struct store_file *file)
 {
@@ -254,7 +339,9 @@ static void finish(struct store_file *file)
     list_remove(&file->node);
     files->open_count -= fd >= 0 ? 1 : 0;
     files->file_count--;
+    void *watch = take_unsynced(file);
     pthread_mutex_unlock(&files->lock);
+    unwatch(files->fs, watch);
     if (fd >= 0) {
         store_fs_close(files->fs, fd);
     }
@@ -304,6 +391,76 @@ void store_file_drop(struct store_file *file)
         return;
     }
     pthread_mutex_unlock(&files->lock);
+}
+
+enum err store_file_write(struct store_file *file, struct store_bulk data, uint64_t position)
+{
+    struct store_files *files = file->files;
+    enum err e = store_fs_pwrite_bulk(files->fs, store_file_fd(file), data, position);
+    /* Afterwards, since a sync that begins during the write may miss a part of it. */
+    pthread_mutex_lock(&files->lock);
+    if (!file->unsynced) {
+        file->unsynced = true;
+        file->unsynced_since = files->round;
+        files->unsynced_count++;
+    }
+    pthread_mutex_unlock(&files->lock);
+    return e;
+}
+
+enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t position)
+{
+    return store_file_write(file, (struct store_bulk){&data, 1, STORE_RESERVE_ALL}, position);
+}
+
+/* One at a time: of two syncs through one descriptor, only one would get an error. */
+enum err store_file_sync(struct store_file *file)
+{
+    struct store_files *files = file->files;
+    const struct store_fs *fs = files->fs;
+    pthread_mutex_lock(&files->lock);
+    while (file->syncing) {
+        pthread_cond_wait(&files->sync_ended, &files->lock);
+    }
+    file->syncing = true;
+    void *watch = take_unsynced(file);
+    pthread_mutex_unlock(&files->lock);
+
+    enum err e = ERR_IO;
+    if (file->sync_failed) {
+        errno = EIO;
+    } else {
+        e = store_fs_sync(fs, store_file_fd(file));
+    }
+    if (e == ERR_NONE && watch != NULL) {
+        e = fs->ops->watch_check(fs->state, watch);
+    }
+    unwatch(fs, watch);
+
+    pthread_mutex_lock(&files->lock);
+    file->syncing = false;
+    file->sync_failed = e != ERR_NONE;
+    pthread_cond_broadcast(&files->sync_ended);
+    pthread_mutex_unlock(&files->lock);
+    return e;
+}
+
+bool store_file_is_unsynced_for(struct store_file *file, uint32_t rounds)
+{
+    struct store_files *files = file->files;
+    pthread_mutex_lock(&files->lock);
+    bool is =
+        file->sync_failed || (file->unsynced && files->round - file->unsynced_since >= rounds);
+    pthread_mutex_unlock(&files->lock);
+    return is;
+}
+
+bool store_file_awaits_sync(struct store_file *file)
+{
+    pthread_mutex_lock(&file->files->lock);
+    bool awaits = file->watch != NULL || file->was_kept;
+    pthread_mutex_unlock(&file->files->lock);
+    return awaits;
 }
 
 enum err store_file_pread(struct store_file *file, struct store_room into, uint64_t position)

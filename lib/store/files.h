@@ -6,6 +6,10 @@
  * store_files_close_idle(). So an idle partition costs no descriptor, and a reader
  * that holds a pin can go on after the file was renamed, truncated or removed.
  *
+ * Linux reports failed writeback reliably only to descriptors that were open at the time. So a file
+ * with unsynced writes is closed only in exchange for a watch (fs.h), which its next sync checks.
+ * Without a watch it stays open until it is synced; at the cap, by a thread that opens another.
+ *
  * Threads: any; a short-held lock inside. */
 #ifndef STORE_FILES_H
 #define STORE_FILES_H
@@ -31,6 +35,9 @@ uint32_t store_files_open_count(struct store_files *files);
 /* Closes up to `max` descriptors that nobody has used since the last call that returned false.
  * True: there are more of them. */
 bool store_files_close_idle(struct store_files *files, uint32_t max);
+
+/* How many files have unsynced writes. */
+uint32_t store_files_unsynced_count(struct store_files *files);
 
 /* The descriptor of a pinned file; good while it is pinned. */
 int store_file_fd(const struct store_file *file);

@@ -26,6 +26,19 @@ enum err store_file_pin_to_read(struct store_file *file, bool nowait) MUST_USE;
 enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
                          bool nowait) MUST_USE;
 
+/* Every write and sync of a pinned file goes through these. A sync that succeeds vouches for all
+ * writes before it, also if the file was closed in between. After one has failed, all fail. */
+enum err store_file_write(struct store_file *file, struct store_bulk data,
+                          uint64_t position) MUST_USE;
+enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t position) MUST_USE;
+enum err store_file_sync(struct store_file *file) MUST_USE;
+
+/* Has it had unsynced writes for so many rounds of store_files_close_idle(), or a failed sync? */
+bool store_file_is_unsynced_for(struct store_file *file, uint32_t rounds);
+
+/* Does it hold a watch or a descriptor that only a sync releases? */
+bool store_file_awaits_sync(struct store_file *file);
+
 /* A number that no other file of the set has or had. */
 uint64_t store_file_serial(const struct store_file *file);
 

@@ -16,6 +16,11 @@ bool store_log_flush_due(const struct store_log *log)
     return log->end - store_log_durable_offset(log) >= log->config.flush_messages;
 }
 
+bool store_log_is_unsynced_for(const struct store_log *log, uint32_t rounds)
+{
+    return store_file_is_unsynced_for(log->segments[log->segment_count - 1].file, rounds);
+}
+
 static enum err pin_for(struct store_flush *flush, struct store_file *file)
 {
     TRY(store_file_pin(file, STORE_OPEN_WRITE));
@@ -52,7 +57,7 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
     for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
         bool is_new = log_segment_end(log, i) > log->recovery_point && seg->size > 0;
-        if (is_new || !seg->cut_synced) {
+        if (is_new || !seg->cut_synced || store_file_is_unsynced_for(seg->file, 0)) {
             TRY(pin_for(flush, seg->file));
         }
         if (is_new && seg->rewrite != NULL) {
@@ -62,8 +67,10 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
         if (is_new && seg == log_active(log)) {
             flush->end = log_end_position(log);
         }
-        if (indexes_want_sync(seg)) {
+        if (indexes_want_sync(seg) || store_file_awaits_sync(seg->offsets.file)) {
             TRY(pin_for(flush, seg->offsets.file));
+        }
+        if (indexes_want_sync(seg) || store_file_awaits_sync(seg->times.file)) {
             TRY(pin_for(flush, seg->times.file));
         }
         if (!seg->txn_index_synced) {
@@ -138,34 +145,30 @@ enum err store_log_flush_begin(struct store_log *log, struct store_flush *flush)
     return ERR_NONE;
 }
 
-/* The file may be a newer one by now, which is as good. */
-static enum err sync_file(const struct store_fs *fs, const char *dir, const char *name)
-{
-    struct buf path = {0};
-    int fd = -1;
-    buf_printf(&path, "%s/%s", dir, name);
-    buf_put(&path, "", 1);
-    enum err e = store_fs_open(fs, (const char *)path.data, STORE_OPEN_WRITE, &fd);
-    if (e == ERR_NONE) {
-        e = store_fs_sync(fs, fd);
-        store_fs_close(fs, fd);
-    }
-    buf_fini(&path);
-    return e;
-}
-
-/* Written and then synced, both here: this may take as long as the disk likes. Without room for it
- * the file before stays, and a later flush writes it anew. */
+/* Syncs the directory too. If it fails the file before stays, and a later flush writes it anew. */
 static enum err write_epochs(struct store_flush *flush)
 {
     struct buf path = {0};
     buf_printf(&path, "%s/%s%c", flush->dir, EPOCHS_FILE, '\0');
     enum err e =
-        store_fs_write_file(flush->fs, (const char *)path.data, buf_slice(&flush->epochs), false);
+        store_fs_write_file(flush->fs, (const char *)path.data, buf_slice(&flush->epochs), true);
     buf_fini(&path);
-    flush->no_space = e == ERR_NO_SPACE; /* unlike a sync that fails for it, this loses nothing */
-    TRY(e);
-    return sync_file(flush->fs, flush->dir, EPOCHS_FILE);
+    return e;
+}
+
+/* They are written whole each time, so unlike in the sync of a segment a full disk loses nothing.
+ */
+static enum err write_small_files(struct store_flush *flush)
+{
+    enum err e = ERR_NONE;
+    if (flush->sync_parent) { /* records of an unknown topic would be lost */
+        e = store_partition_meta_sync(flush->fs, flush->dir);
+    }
+    if (e == ERR_NONE && flush->epochs.len > 0) {
+        e = write_epochs(flush);
+    }
+    flush->no_space = e == ERR_NO_SPACE;
+    return e;
 }
 
 static enum err sync_parent(const struct store_fs *fs, const char *dir)
@@ -201,21 +204,12 @@ static enum err run(struct store_flush *flush)
     /* The syncs follow even if this lacks space, because gather() counts the indexes as synced. */
     enum err rewritten = run_rewrites(flush);
     for (uint32_t i = 0; i < flush->count; i++) {
-        TRY(store_fs_sync(flush->fs, store_file_fd(flush->files[i])));
+        TRY(store_file_sync(flush->files[i]));
     }
     flush->no_space = rewritten == ERR_NO_SPACE;
     TRY(rewritten);
-    if (flush->epochs.len > 0) {
-        TRY(write_epochs(flush));
-    }
-    if (flush->sync_parent) {
-        /* Records that nobody knows the topic of are lost. Directories of old have no such file. */
-        enum err e = sync_file(flush->fs, flush->dir, STORE_PARTITION_META_FILE);
-        if (e != ERR_NONE && e != ERR_NOT_FOUND) {
-            return e;
-        }
-    }
-    if (flush->sync_dir) {
+    TRY(write_small_files(flush));
+    if (flush->sync_dir && flush->epochs.len == 0) {
         TRY(store_fs_sync_dir(flush->fs, flush->dir));
     }
     return flush->sync_parent ? sync_parent(flush->fs, flush->dir) : ERR_NONE;

@@ -30,8 +30,7 @@ enum err store_fail_errno(struct store_error *why, enum err e, const char *verb,
                       errno != 0 ? strerror(errno) : err_text(e), hint);
 }
 
-/* For VERIFY alone. */
-static __attribute__((unused)) bool may_wait(const struct store_fs *fs)
+bool store_fs_may_wait(const struct store_fs *fs)
 {
     return fs->may_wait == NULL || fs->may_wait(fs->arg);
 }
@@ -59,7 +58,7 @@ void store_fs_close(const struct store_fs *fs, int fd)
 enum err store_fs_pread(const struct store_fs *fs, int fd, struct store_room into, uint64_t offset,
                         size_t *got)
 {
-    VERIFY(into.len <= STORE_SHORT_READ || may_wait(fs));
+    VERIFY(into.len <= STORE_SHORT_READ || store_fs_may_wait(fs));
     return fs->ops->pread(fs->state, fd, into, offset, got);
 }
 
@@ -116,7 +115,7 @@ enum err store_fs_pwrite(const struct store_fs *fs, int fd, struct slice data, u
 
 enum err store_fs_sync(const struct store_fs *fs, int fd)
 {
-    VERIFY(may_wait(fs));
+    VERIFY(store_fs_may_wait(fs));
     return fs->ops->sync(fs->state, fd);
 }
 
@@ -154,7 +153,7 @@ bool store_fs_exists(const struct store_fs *fs, const char *path)
 
 enum err store_fs_rename(const struct store_fs *fs, const char *from, const char *to)
 {
-    VERIFY(may_wait(fs));
+    VERIFY(store_fs_may_wait(fs));
     return store_fs_rename_away(fs, from, to);
 }
 
@@ -193,7 +192,7 @@ enum err store_fs_list(const struct store_fs *fs, const char *path, store_list_f
 
 enum err store_fs_sync_dir(const struct store_fs *fs, const char *path)
 {
-    VERIFY(may_wait(fs));
+    VERIFY(store_fs_may_wait(fs));
     return fs->ops->sync_dir(fs->state, path);
 }
 
@@ -247,6 +246,18 @@ static enum err write_whole(const struct store_fs *fs, const char *path, struct 
     TRY(store_fs_open(fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd));
     enum err e = store_fs_pwrite(fs, fd, content, 0);
     if (e == ERR_NONE && durable) {
+        e = store_fs_sync(fs, fd);
+    }
+    store_fs_close(fs, fd);
+    return e;
+}
+
+enum err store_fs_sync_again(const struct store_fs *fs, const char *path, struct slice content)
+{
+    int fd = -1;
+    TRY(store_fs_open(fs, path, STORE_OPEN_WRITE, &fd));
+    enum err e = store_fs_pwrite(fs, fd, content, 0);
+    if (e == ERR_NONE) {
         e = store_fs_sync(fs, fd);
     }
     store_fs_close(fs, fd);

@@ -89,6 +89,12 @@ struct store_fs_ops {
     const char *(*nowait_method)(void *state, int fd);
     /* Makes a file of `from` bytes longer, with all its blocks. NULL: there is no disk reserve. */
     enum err (*allocate)(void *state, int fd, uint64_t from, uint64_t to);
+    /* A watch goes on receiving the writeback errors of a descriptor after that is closed, and is
+     * no descriptor itself (files.h). watch() may be NULL or return NULL: none is to be had.
+     * watch_check() fails if there was an error; call it after a sync of the file. */
+    void *(*watch)(void *state, int fd);
+    enum err (*watch_check)(void *state, void *watch);
+    void (*unwatch)(void *state, void *watch);
 };
 
 /* How much of the disk reserve (disk_reserve.h) a write may use up. */
@@ -110,6 +116,9 @@ struct store_fs {
 
 /* A longer read is one that may_wait() is asked about. */
 enum { STORE_SHORT_READ = 1 << 20 };
+
+/* What may_wait() says. */
+bool store_fs_may_wait(const struct store_fs *fs);
 
 /* The operating system's file system. */
 const struct store_fs *store_fs_posix(void);
@@ -150,7 +159,8 @@ enum err store_fs_pwrite_bulk(const struct store_fs *fs, int fd, struct store_bu
                               uint64_t offset) MUST_USE;
 
 /* Makes the bytes and the size of the file durable (fdatasync). After an error nobody knows what is
- * on disk, and a second call that succeeds proves nothing: give the file up. */
+ * on disk, and a second call that succeeds proves nothing: give the file up. Success vouches
+ * only for what was written since `fd` was opened. */
 enum err store_fs_sync(const struct store_fs *fs, int fd) MUST_USE;
 
 /* Cuts or extends with zeroes that take no room. */
@@ -215,6 +225,11 @@ enum err store_fs_read_text(const struct store_fs *fs, const char *path, size_t 
  * safe against the end of the process, not of the machine. */
 enum err store_fs_write_file(const struct store_fs *fs, const char *path, struct slice content,
                              bool durable) MUST_USE;
+
+/* Makes a small file durable that was written through another descriptor, by writing its content
+ * over it and syncing. */
+enum err store_fs_sync_again(const struct store_fs *fs, const char *path,
+                             struct slice content) MUST_USE;
 
 /* Removes a directory with everything in it; a missing one is no error. */
 enum err store_fs_remove_tree(const struct store_fs *fs, const char *path) MUST_USE;

@@ -7,6 +7,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/vfs.h>
@@ -184,6 +185,27 @@ static enum err posix_sync(void *state, int fd)
     return of_result(fdatasync(fd));
 }
 
+/* A mapping keeps the open file description, in which Linux notes the errors that it has reported,
+ * and msync() reports them as fdatasync() does: for the whole file. The page is never touched. */
+static void *posix_watch(void *state, int fd)
+{
+    (void)state;
+    void *watch = mmap(NULL, 1, PROT_NONE, MAP_SHARED, fd, 0);
+    return watch == MAP_FAILED ? NULL : watch;
+}
+
+static enum err posix_watch_check(void *state, void *watch)
+{
+    (void)state;
+    return of_result(msync(watch, 1, MS_SYNC));
+}
+
+static void posix_unwatch(void *state, void *watch)
+{
+    (void)state;
+    (void)munmap(watch, 1);
+}
+
 static enum err posix_truncate(void *state, int fd, uint64_t size)
 {
     (void)state;
@@ -349,6 +371,9 @@ static const struct store_fs_ops posix_ops = {
     .pread_nowait = posix_pread_nowait,
     .nowait_method = posix_nowait_method,
     .allocate = posix_allocate,
+    .watch = posix_watch,
+    .watch_check = posix_watch_check,
+    .unwatch = posix_unwatch,
 };
 
 static const struct store_fs posix = {.ops = &posix_ops};

@@ -198,10 +198,10 @@ void index_truncate(struct index *x, uint32_t count)
 }
 
 /* Writes the tail behind the entries of the file; the file is pinned. */
-static enum err write_tail(struct index *x, const struct store_fs *fs)
+static enum err write_tail(struct index *x)
 {
     struct slice data = slice_of(x->tail, (size_t)x->in_tail * x->entry_size);
-    TRY(store_fs_pwrite(fs, store_file_fd(x->file), data, (uint64_t)x->in_file * x->entry_size));
+    TRY(store_file_pwrite(x->file, data, (uint64_t)x->in_file * x->entry_size));
     x->in_file += x->in_tail;
     x->in_tail = 0;
     return ERR_NONE;
@@ -228,7 +228,7 @@ enum err index_maybe_write(struct index *x, uint32_t bytes_max)
         x->allocated = e == ERR_NONE;
     }
     if (e == ERR_NONE) {
-        e = write_tail(x, fs);
+        e = write_tail(x);
     }
     store_file_unpin(x->file);
     return e;
@@ -241,7 +241,7 @@ enum err index_finish(struct index *x)
     }
     const struct store_fs *fs = store_file_fs(x->file);
     TRY(store_file_pin(x->file, STORE_OPEN_WRITE | STORE_OPEN_CREATE));
-    enum err e = x->in_tail > 0 ? write_tail(x, fs) : ERR_NONE;
+    enum err e = x->in_tail > 0 ? write_tail(x) : ERR_NONE;
     if (e == ERR_NONE) {
         e = store_fs_truncate(fs, store_file_fd(x->file), (uint64_t)x->in_file * x->entry_size);
     }

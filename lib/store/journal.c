@@ -32,7 +32,8 @@ static bool half_has_capacity(const struct store_journal *journal, size_t more_b
            journal->header.half_bytes - JOURNAL_CONFIRMATIONS * JOURNAL_BLOCK;
 }
 
-enum err store_journal_stage(struct store_journal *journal, struct store_log *log)
+enum err store_journal_stage(struct store_journal *journal, struct store_log *log,
+                             struct uuid topic_id)
 {
     if (!store_journal_accepts(journal, log)) {
         return ERR_UNSUPPORTED;
@@ -50,11 +51,14 @@ enum err store_journal_stage(struct store_journal *journal, struct store_log *lo
     }
     TRY(store_file_pin(active->file, STORE_OPEN_WRITE));
     struct journal_member *member = journal_join(journal, log);
-    struct journal_staged staged = {
-        .member = member,
-        .file = active->file,
-        .entry = {slice_str(member->name), active->base, log->durable.position, length},
-        .end = log_end_position(log)};
+    struct journal_staged staged = {.member = member,
+                                    .file = active->file,
+                                    .entry = {.name = slice_str(member->name),
+                                              .segment_base = active->base,
+                                              .position = log->durable.position,
+                                              .length = length,
+                                              .topic_id = topic_id},
+                                    .end = log_end_position(log)};
     buf_put(&journal->staged, &staged, sizeof staged);
     journal->staged_bytes += JOURNAL_ENTRY_HEADER + staged.entry.name.len + length;
     return ERR_NONE;
@@ -124,6 +128,35 @@ static enum err task_failed(struct store_journal *journal, enum err e, const cha
     return e;
 }
 
+/* Pages whose writeback has failed may have left the cache since the append. */
+static bool are_intact_batches(struct slice bytes)
+{
+    struct store_batch batch;
+    for (size_t at = 0; at < bytes.len; at += batch.size) {
+        struct slice rest = slice_of(bytes.data + at, bytes.len - at);
+        if (store_batch_parse(rest, &batch) != ERR_NONE || batch.size > rest.len ||
+            !store_batch_is_intact(&batch, rest.data)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err encode_entry(struct store_journal *journal, const struct journal_staged *staged)
+{
+    struct journal_entry entry = staged->entry;
+    uint32_t preceding = journal_preceding_bytes(&entry);
+    uint8_t *read = buf_room(&journal->scratch, preceding + entry.length);
+    TRY(store_file_pread(staged->file, store_room(read, preceding + entry.length),
+                         entry.position - preceding));
+    if (!are_intact_batches(slice_of(read + preceding, entry.length))) {
+        return ERR_CORRUPT;
+    }
+    entry.preceding_crc = crc32c(0, read, preceding);
+    memcpy(journal_entry_encode(&entry, &journal->bytes), read + preceding, entry.length);
+    return ERR_NONE;
+}
+
 static enum err encode_commit(struct store_journal *journal)
 {
     struct buf *out = &journal->bytes;
@@ -134,9 +167,7 @@ static enum err encode_commit(struct store_journal *journal)
     (void)buf_room(out, size);
     (void)buf_extend(out, JOURNAL_COMMIT_HEADER);
     for (size_t i = 0; i < count; i++) {
-        const struct journal_entry *entry = &staged[i].entry;
-        uint8_t *into = journal_entry_encode(entry, out);
-        TRY(store_file_pread(staged[i].file, store_room(into, entry->length), entry->position));
+        TRY(encode_entry(journal, &staged[i]));
     }
     ASSERT(out->len == JOURNAL_COMMIT_HEADER + journal->commit.body_bytes);
     journal->commit.body_crc =
@@ -150,11 +181,12 @@ static enum err encode_commit(struct store_journal *journal)
 static enum err write_commit(struct store_journal *journal)
 {
     const struct journal_commit *commit = &journal->commit;
-    if (encode_commit(journal) != ERR_NONE) {
-        return task_failed(journal, ERR_IO, "read a segment for");
+    enum err e = encode_commit(journal);
+    if (e != ERR_NONE) {
+        return task_failed(journal, e == ERR_CORRUPT ? e : ERR_IO, "read a segment for");
     }
     ASSERT(commit->position + journal->bytes.len <= journal->header.half_bytes);
-    enum err e = store_fs_pwrite(
+    e = store_fs_pwrite(
         journal->fs, journal->fd, buf_slice(&journal->bytes),
         journal_file_offset(&journal->header, commit->generation, commit->position));
     if (e != ERR_NONE) {
@@ -240,6 +272,10 @@ static void note_removed(struct store_journal *journal)
 static enum err note_failed(struct store_journal *journal, enum journal_task task)
 {
     journal->why = journal->task_why;
+    if (task == JOURNAL_WRITE && journal->result == ERR_CORRUPT) {
+        journal_maybe_switch(journal);
+        return ERR_CORRUPT;
+    }
     if (journal->result != ERR_NO_SPACE && journal->result != ERR_BUSY) {
         journal->state = JOURNAL_FAILED;
         return ERR_IO;
@@ -322,6 +358,7 @@ void store_journal_free(struct store_journal *journal)
     journal_abandon_members(journal);
     close_file(journal);
     buf_fini(&journal->staged);
+    buf_fini(&journal->scratch);
     buf_fini(&journal->bytes);
     mem_free(journal->root);
     mem_free(journal);

@@ -70,10 +70,12 @@ bool store_journal_accepts(const struct store_journal *journal, const struct sto
 /* Adds what is new in the log to the next commit. The log is in the journal's directory, and no
  * commit is under way. ERR_WOULD_BLOCK: no capacity until a commit or a checkpoint has completed.
  * Any other error: flush the log instead. */
-enum err store_journal_stage(struct store_journal *journal, struct store_log *log) MUST_USE;
+enum err store_journal_stage(struct store_journal *journal, struct store_log *log,
+                             struct uuid topic_id) MUST_USE;
 
 /* False: there is nothing to do, or one is under way. A successful `done` advances
- * store_log_durable_offset() of the staged logs. */
+ * store_log_durable_offset() of the staged logs. ERR_CORRUPT: the page cache had lost bytes of one;
+ * nothing was written, flush them instead. */
 bool store_journal_commit_begin(struct store_journal *journal);
 void store_journal_commit_run(struct store_journal *journal);
 enum err store_journal_commit_done(struct store_journal *journal) MUST_USE;
@@ -111,9 +113,18 @@ bool store_journal_is_left(const struct store_fs *fs, const char *root);
 
 struct store_replay {
     bool skip_damage; /* in: restore what is intact and give up the rest */
-    bool found;       /* there was a journal */
-    bool damaged;     /* records may have been lost */
-    bool discarded;   /* it had commits, but meta.properties had lost its line: none was applied */
+    /* In: log directories in which to look for a partition that is not in the journal's own. They
+     * are locked too, and have no open log. The list ends with NULL; NULL: none. */
+    const char *const *roots;
+    /* In, may be NULL: gets a sentence for each thing that skip_damage gives up. */
+    void (*skipped)(void *arg, const char *what);
+    void *arg;
+    /* In and out: an attempt has found all partitions. One that is missing at the next attempt was
+     * deleted by the caller, to free space. */
+    bool checked;
+    bool moved;   /* a partition was in another of `roots` */
+    bool found;   /* there was a journal */
+    bool damaged; /* records may have been lost */
     uint64_t entries;
     uint64_t bytes;
     uint64_t segments;
@@ -122,9 +133,10 @@ struct store_replay {
 /* Restores the segments of a log directory from its journal, syncs them, and removes the journal.
  * The caller has locked the directory, and no log of it is open. May be interrupted and repeated.
  *
- * A torn last commit was never acknowledged and is ignored. ERR_CORRUPT: an earlier commit is
- * damaged or the file is missing; nothing was changed. ERR_NO_SPACE: the disk reserve did not
- * suffice. After any error the journal is still there, and `why` has a sentence. */
+ * A torn last commit was never acknowledged and is ignored. ERR_CORRUPT: the file is damaged,
+ * unreadable or missing, or a partition is missing or is not the log that its entries were made
+ * for; nothing was changed. ERR_NO_SPACE: the disk reserve did not suffice. After any error the
+ * journal is still there, and `why` has a sentence. */
 enum err store_journal_replay(const struct store_fs *fs, const char *root,
                               struct store_replay *replay, struct store_error *why) MUST_USE;
 

@@ -12,7 +12,6 @@
 #define MAGIC "CRAFTJNL"
 
 enum {
-    VERSION = 1,
     MAGIC_BYTES = sizeof MAGIC - 1,
     HEADER_CRC_AT = 32,
     COMMIT_CRC_AT = JOURNAL_COMMIT_HEADER - 4,
@@ -27,7 +26,7 @@ enum {
 static void header_encode(const struct journal_header *header, struct buf *out)
 {
     buf_put_str(out, MAGIC);
-    buf_put_u32(out, VERSION);
+    buf_put_u32(out, header->version);
     buf_put_u32(out, header->half_bytes);
     buf_put_u64(out, header->id.hi);
     buf_put_u64(out, header->id.lo);
@@ -38,7 +37,7 @@ enum err journal_header_decode(struct slice block, struct journal_header *out)
 {
     struct reader reader = reader_of(block);
     struct slice magic = reader_bytes(&reader, MAGIC_BYTES);
-    uint32_t version = reader_u32(&reader);
+    out->version = reader_u32(&reader);
     out->half_bytes = reader_u32(&reader);
     out->id.hi = reader_u64(&reader);
     out->id.lo = reader_u64(&reader);
@@ -46,7 +45,7 @@ enum err journal_header_decode(struct slice block, struct journal_header *out)
     if (reader.bad || !slice_eq_str(magic, MAGIC) || crc != crc32c(0, block.data, HEADER_CRC_AT)) {
         return ERR_CORRUPT;
     }
-    if (version != VERSION) {
+    if (out->version < 1 || out->version > JOURNAL_VERSION) {
         return ERR_UNSUPPORTED;
     }
     bool is_sane = out->half_bytes > 0 && out->half_bytes <= HALF_BYTES_MAX &&
@@ -90,6 +89,9 @@ uint8_t *journal_entry_encode(const struct journal_entry *entry, struct buf *out
     buf_put_i64(out, entry->segment_base);
     buf_put_u32(out, entry->position);
     buf_put_u32(out, entry->length);
+    buf_put_u64(out, entry->topic_id.hi);
+    buf_put_u64(out, entry->topic_id.lo);
+    buf_put_u32(out, entry->preceding_crc);
     return buf_extend(out, entry->length);
 }
 
@@ -105,12 +107,19 @@ static bool names_partition(struct slice name)
     return strlen(text) == name.len && parsed.kind == STORE_DIR_PARTITION;
 }
 
-bool journal_entry_decode(struct reader *reader, struct journal_entry *out, struct slice *bytes)
+bool journal_entry_decode(struct reader *reader, uint32_t version, struct journal_entry *out,
+                          struct slice *bytes)
 {
+    *out = (struct journal_entry){.has_identity = version >= 2};
     out->name = reader_bytes(reader, reader_u16(reader));
     out->segment_base = reader_i64(reader);
     out->position = reader_u32(reader);
     out->length = reader_u32(reader);
+    if (out->has_identity) {
+        out->topic_id.hi = reader_u64(reader);
+        out->topic_id.lo = reader_u64(reader);
+        out->preceding_crc = reader_u32(reader);
+    }
     *bytes = reader_bytes(reader, out->length);
     return !reader->bad && names_partition(out->name) && out->segment_base >= 0 &&
            (uint64_t)out->position + out->length <= INT32_MAX;
@@ -237,6 +246,7 @@ enum err journal_file_create(const struct store_fs *fs, const char *root, uint64
                              struct journal_header *header, int *fd)
 {
     header->id = uuid_random();
+    header->version = JOURNAL_VERSION;
     TRY(choose_size(fs, root, bytes, header));
     TRY(journal_file_remove(fs, root)); /* what a failed attempt has left */
     char *path = journal_file_path(root);

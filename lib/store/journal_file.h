@@ -2,14 +2,15 @@
 #ifndef STORE_JOURNAL_FILE_H
 #define STORE_JOURNAL_FILE_H
 
-#include "base/uuid.h"
-#include "store/fs.h"
+#include "store/journal_reader.h"
 
 enum {
     /* Commits are aligned to it, so that a torn one cannot damage the one before. */
     JOURNAL_BLOCK = 4096,
     JOURNAL_COMMIT_HEADER = 44,
-    JOURNAL_ENTRY_HEADER = 18, /* without the name */
+    JOURNAL_ENTRY_HEADER = 38, /* without the name */
+    JOURNAL_VERSION = 2,
+    JOURNAL_PRECEDING_BYTES = 256,
     /* Bounds the buffer, and the time for which one commit holds up the next. */
     JOURNAL_COMMIT_BYTES_MAX = 4 << 20,
 };
@@ -18,6 +19,7 @@ enum {
 struct journal_header {
     struct uuid id; /* random, so that the payload of a record cannot pass for a commit */
     uint32_t half_bytes;
+    uint32_t version;
 };
 
 struct journal_commit {
@@ -28,13 +30,11 @@ struct journal_commit {
     uint32_t body_crc;
 };
 
-/* Followed by `length` bytes that belong at `position` of <name>/<segment_base>.log. */
-struct journal_entry {
-    struct slice name;
-    int64_t segment_base;
-    uint32_t position;
-    uint32_t length;
-};
+/* How many bytes its `preceding_crc` covers. */
+static inline uint32_t journal_preceding_bytes(const struct journal_entry *entry)
+{
+    return (uint32_t)min_size(entry->position, JOURNAL_PRECEDING_BYTES);
+}
 
 /* What a commit with such a body takes in the file. */
 static inline uint32_t journal_commit_bytes(size_t body_bytes)
@@ -68,7 +68,8 @@ bool journal_commit_decode(const struct journal_header *header, uint64_t file_of
 uint8_t *journal_entry_encode(const struct journal_entry *entry, struct buf *out);
 
 /* False: it is malformed, or does not name a partition. */
-bool journal_entry_decode(struct reader *reader, struct journal_entry *out, struct slice *bytes);
+bool journal_entry_decode(struct reader *reader, uint32_t version, struct journal_entry *out,
+                          struct slice *bytes);
 
 /* "<root>/.journal"; the caller frees it. */
 char *journal_file_path(const char *root);

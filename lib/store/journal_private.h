@@ -73,6 +73,7 @@ struct store_journal {
     struct buf staged; /* struct journal_staged */
     size_t staged_bytes;
     struct buf bytes;
+    struct buf scratch;
     enum err result;
     struct store_error task_why;
 };

@@ -1,325 +1,260 @@
-/* Replay: finds the live commits, checks that none is missing, and only then writes them back. */
+/* Replay: checks every live entry against its segment, and only then writes them back. */
 #include <errno.h>
 #include <stdio.h>
 
 #include "base/arena.h"
-#include "base/crc32c.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "store/files_private.h"
 #include "store/journal.h"
-#include "store/journal_file.h"
+#include "store/journal_target.h"
+#include "store/meta.h"
 
-#define DAMAGE_HINT \
-    "; acknowledged records may be lost. Empty the log directory so that the broker copies its " \
-    "replicas again, or keep what is intact with `craft log replay --skip-damage %s`"
+#define DAMAGE_ADVICE \
+    "Empty the log directory so that the broker copies its replicas again, or keep what is intact"
+#define MISMATCH_ADVICE \
+    "Put the partition's own directory back into one of log.dirs, or give up these records"
+
+enum {
+    OPEN_FILES_MAX = 64,
+    /* Adjacent entries of a segment are joined into a run, which is read or written in one call.
+     * This bounds the memory of all runs. */
+    RUNS_BYTES_MAX = 8 << 20,
+};
 
 /* A segment that entries refer to. */
-struct target {
+struct restoring {
+    struct journal_target target;
     const char *path;
-    const char *dir;
-    bool is_missing; /* deleted by retention, or with its partition by an operator */
+    bool has_dir;
+    const char *moved_to;       /* another log directory, or NULL */
+    uint32_t skipped_from;      /* the position of the first mismatch; UINT32_MAX: none */
+    struct journal_entry first; /* of the run */
+    struct buf run;
 };
 
 struct replaying {
     const struct store_fs *fs;
     const char *root;
-    char *path;
-    int fd;
-    struct journal_header header;
-    struct buf commits; /* struct journal_commit: the intact ones, in the order of the file */
-    struct buf body;
+    struct journal_reader reader;
+    struct store_files *files;
     struct arena arena;
-    struct map targets; /* by path */
+    struct map segments; /* struct restoring */
+    bool writes;         /* the second pass */
+    size_t runs_bytes;
     struct store_replay *out;
     struct store_error *why;
 };
 
-static const struct journal_commit *commits_of(const struct replaying *r, size_t *count)
-{
-    *count = r->commits.len / sizeof(struct journal_commit);
-    return (const struct journal_commit *)(const void *)r->commits.data;
-}
-
-static enum err damaged(struct replaying *r, const char *what)
+static enum err damaged(struct replaying *r, const char *what, const char *advice)
 {
     r->out->damaged = true;
-    return r->out->skip_damage
-               ? ERR_NONE
-               : store_fail(r->why, ERR_CORRUPT, "%s %s" DAMAGE_HINT, r->path, what, r->root);
-}
-
-static enum err read_at(struct replaying *r, struct store_room into, uint64_t offset)
-{
-    size_t got = 0;
-    enum err e = store_fs_pread(r->fs, r->fd, into, offset, &got);
-    if (e == ERR_NONE && got < into.len) {
-        e = ERR_IO;
+    if (!r->out->skip_damage) {
+        return store_fail(
+            r->why, ERR_CORRUPT,
+            "%s %s; acknowledged records may be lost. %s with `craft log replay --skip-damage %s`",
+            r->reader.path, what, advice, r->root);
     }
-    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "read", r->path);
-}
-
-static enum err read_body(struct replaying *r, const struct journal_commit *commit)
-{
-    uint64_t offset = journal_file_offset(&r->header, commit->generation, commit->position);
-    buf_reset(&r->body);
-    uint8_t *into = buf_extend(&r->body, commit->body_bytes);
-    return read_at(r, store_room(into, commit->body_bytes), offset + JOURNAL_COMMIT_HEADER);
-}
-
-/* ---- finding ---- */
-
-static bool is_intact(const struct journal_commit *commit, struct slice body)
-{
-    struct reader reader = reader_of(body);
-    bool intact = crc32c(0, body.data, body.len) == commit->body_crc;
-    while (intact && reader_left(&reader) > 0) {
-        struct journal_entry entry;
-        struct slice bytes;
-        intact = journal_entry_decode(&reader, &entry, &bytes);
-    }
-    return intact;
-}
-
-/* Every block is tried, since an intact commit behind a bad one tells damage from a torn write. */
-static enum err find_commits(struct replaying *r)
-{
-    for (uint64_t offset = JOURNAL_BLOCK; offset < journal_file_bytes(&r->header);) {
-        uint8_t bytes[JOURNAL_COMMIT_HEADER];
-        struct journal_commit commit;
-        TRY(read_at(r, store_room(bytes, sizeof bytes), offset));
-        if (!journal_commit_decode(&r->header, offset, bytes, &commit)) {
-            offset += JOURNAL_BLOCK;
-            continue;
-        }
-        TRY(read_body(r, &commit));
-        if (is_intact(&commit, buf_slice(&r->body))) {
-            buf_put(&r->commits, &commit, sizeof commit);
-        }
-        offset += journal_commit_bytes(commit.body_bytes);
+    if (r->out->skipped != NULL) {
+        r->out->skipped(r->out->arg, arena_printf(&r->arena, "%s %s", r->reader.path, what));
     }
     return ERR_NONE;
 }
 
-/* The commits of a generation that begin below `end`. */
-struct span {
-    uint64_t generation;
-    uint32_t end;
-};
+/* ---- segments ---- */
 
-/* The newest commit says what is live: its generation, and the one before unless that is retired.
- */
-static void find_live(const struct replaying *r, struct span live[2])
+static void find_dir(struct replaying *r, struct restoring *seg, struct slice name)
 {
-    size_t count;
-    const struct journal_commit *commits = commits_of(r, &count);
-    live[0] = live[1] = (struct span){0};
-    for (size_t i = 0; i < count; i++) {
-        const struct journal_commit *commit = &commits[i];
-        if (commit->generation >= live[1].generation) {
-            live[0] = (struct span){commit->generation - 1, commit->previous_bytes};
-            live[1] = (struct span){commit->generation,
-                                    commit->position + journal_commit_bytes(commit->body_bytes)};
+    seg->target.dir = arena_printf(&r->arena, "%s/%.*s", r->root, SLICE_ARG(name));
+    if (r->out->roots == NULL || store_fs_exists(r->fs, seg->target.dir)) {
+        return;
+    }
+    for (const char *const *root = r->out->roots; *root != NULL; root++) {
+        const char *dir = arena_printf(&r->arena, "%s/%.*s", *root, SLICE_ARG(name));
+        if (store_fs_exists(r->fs, dir)) {
+            seg->target.dir = dir;
+            seg->moved_to = *root;
+            r->out->moved = true;
+            return;
         }
     }
 }
 
-static bool is_in(const struct journal_commit *commit, struct span span)
+static enum err segment_of(struct replaying *r, const struct journal_entry *entry,
+                           struct restoring **out)
 {
-    return commit->generation == span.generation && commit->position < span.end;
-}
-
-/* A commit begins when the one before is durable, so a gap is damage. */
-static enum err check_complete(struct replaying *r, struct span span)
-{
-    size_t count;
-    const struct journal_commit *commits = commits_of(r, &count);
-    uint32_t next = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (is_in(&commits[i], span) && commits[i].position == next) {
-            next += journal_commit_bytes(commits[i].body_bytes);
-        }
-    }
-    if (next == span.end) {
+    char text[STORE_PATH_MAX];
+    snprintf(text, sizeof text, "%.*s/%" PRId64, SLICE_ARG(entry->name), entry->segment_base);
+    *out = map_get(&r->segments, slice_str(text));
+    if (*out != NULL) {
         return ERR_NONE;
     }
-    return damaged(r, arena_printf(&r->arena, "is damaged at byte %" PRIu64 ", before its end",
-                                   journal_file_offset(&r->header, span.generation, next)));
+    struct restoring *seg = ARENA_ARRAY(&r->arena, 1, struct restoring);
+    *seg = (struct restoring){.target.base = entry->segment_base, .skipped_from = UINT32_MAX};
+    *out = seg;
+    map_put(&r->segments, slice_str(arena_str(&r->arena, slice_str(text))), seg);
+    find_dir(r, seg, entry->name);
+    store_segment_path(text, seg->target.dir, entry->segment_base, ".log");
+    seg->path = arena_str(&r->arena, slice_str(text));
+    seg->target.file = store_file_new(r->files, &seg->target.dir, entry->segment_base, ".log");
+    enum err e = journal_target_survey(&seg->target, r->fs);
+    seg->has_dir = e == ERR_NONE;
+    return e == ERR_NONE || e == ERR_NOT_FOUND
+               ? ERR_NONE
+               : store_fail_errno(r->why, e, "read", seg->target.dir);
 }
 
-/* ---- writing back ---- */
+/* ---- the two passes ---- */
 
-static struct target *target_of(struct replaying *r, const struct journal_entry *entry)
+static enum err check_run(struct replaying *r, struct restoring *seg)
 {
-    char dir[STORE_PATH_MAX];
-    char path[STORE_PATH_MAX];
-    snprintf(dir, sizeof dir, "%s/%.*s", r->root, SLICE_ARG(entry->name));
-    store_segment_path(path, dir, entry->segment_base, ".log");
-    struct target *target = map_get(&r->targets, slice_str(path));
-    if (target == NULL) {
-        target = ARENA_ARRAY(&r->arena, 1, struct target);
-        *target = (struct target){.path = arena_str(&r->arena, slice_str(path)),
-                                  .dir = arena_str(&r->arena, slice_str(dir))};
-        map_put(&r->targets, slice_str(target->path), target);
+    const char *mismatch = NULL;
+    if (seg->skipped_from != UINT32_MAX || (!seg->has_dir && r->out->checked)) {
+        return ERR_NONE;
     }
-    return target;
+    enum err e = journal_target_check(&seg->target, &seg->first, buf_slice(&seg->run), &mismatch);
+    if (e != ERR_NONE) {
+        return store_fail_errno(r->why, e, "open", seg->path);
+    }
+    if (mismatch == NULL) {
+        return ERR_NONE;
+    }
+    seg->skipped_from = seg->first.position;
+    const char *path = seg->has_dir ? seg->path : seg->target.dir;
+    return damaged(r, arena_printf(&r->arena, "has records for %s, which %s", path, mismatch),
+                   MISMATCH_ADVICE);
 }
 
 /* Also if the segment has those bytes: after a failed sync they may be in the page cache only. */
-static enum err restore_entry(struct replaying *r, const struct journal_entry *entry,
-                              struct slice bytes)
+static enum err write_run(struct replaying *r, struct restoring *seg)
 {
-    struct target *target = target_of(r, entry);
-    int fd = -1;
-    enum err e = store_fs_open(r->fs, target->path, STORE_OPEN_WRITE, &fd);
-    if (e == ERR_NOT_FOUND) {
-        target->is_missing = true;
-        return ERR_NONE;
+    enum err e = store_file_pin(seg->target.file, STORE_OPEN_WRITE);
+    if (e == ERR_NONE) {
+        e = store_file_pwrite(seg->target.file, buf_slice(&seg->run), seg->first.position);
+        store_file_unpin(seg->target.file);
     }
-    if (e != ERR_NONE) {
-        return store_fail_errno(r->why, e, "open", target->path);
-    }
-    e = store_fs_pwrite(r->fs, fd, bytes, entry->position);
-    if (e != ERR_NONE) {
-        (void)store_fail_errno(r->why, e, "write", target->path);
-    }
-    store_fs_close(r->fs, fd);
-    r->out->entries++;
-    r->out->bytes += bytes.len;
-    return e;
+    r->out->bytes += seg->run.len;
+    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "write", seg->path);
 }
 
-static enum err restore_commit(struct replaying *r, const struct journal_commit *commit)
+static enum err end_run(struct replaying *r, struct restoring *seg)
 {
-    TRY(read_body(r, commit));
-    if (!is_intact(commit, buf_slice(&r->body))) {
-        return store_fail(r->why, ERR_IO, "%s changed while it was read", r->path);
+    if (seg->run.len > 0) {
+        TRY(r->writes ? write_run(r, seg) : check_run(r, seg));
     }
-    struct reader reader = reader_of(buf_slice(&r->body));
-    struct journal_entry entry;
-    struct slice bytes;
-    while (reader_left(&reader) > 0 && journal_entry_decode(&reader, &entry, &bytes)) {
-        TRY(restore_entry(r, &entry, bytes));
-    }
+    r->runs_bytes -= seg->run.len;
+    buf_fini(&seg->run);
     return ERR_NONE;
 }
 
-static enum err restore_span(struct replaying *r, struct span span)
-{
-    size_t count;
-    const struct journal_commit *commits = commits_of(r, &count);
-    for (size_t i = 0; i < count; i++) {
-        if (is_in(&commits[i], span)) {
-            TRY(restore_commit(r, &commits[i]));
-        }
-    }
-    return ERR_NONE;
-}
-
-static enum err sync_target(const struct store_fs *fs, const struct target *target)
-{
-    if (target->is_missing) { /* or a power cut could bring it back without its end */
-        enum err e = store_fs_sync_dir(fs, target->dir);
-        return e == ERR_NOT_FOUND ? ERR_NONE : e;
-    }
-    int fd = -1;
-    TRY(store_fs_open(fs, target->path, STORE_OPEN_WRITE, &fd));
-    enum err e = store_fs_sync(fs, fd);
-    store_fs_close(fs, fd);
-    return e;
-}
-
-static enum err sync_targets(struct replaying *r)
+static enum err end_runs(struct replaying *r)
 {
     size_t at = 0;
-    for (const struct target *target; (target = map_next(&r->targets, &at)) != NULL;) {
-        enum err e = sync_target(r->fs, target);
+    for (struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        TRY(end_run(r, seg));
+    }
+    return ERR_NONE;
+}
+
+static enum err add_entry(void *arg, const struct journal_entry *entry, struct slice bytes)
+{
+    struct replaying *r = arg;
+    struct restoring *seg = NULL;
+    TRY(segment_of(r, entry, &seg));
+    if (r->writes && (!seg->target.exists || entry->position >= seg->skipped_from)) {
+        return ERR_NONE;
+    }
+    if (seg->run.len == 0 || entry->position != seg->first.position + seg->run.len) {
+        TRY(end_run(r, seg));
+        seg->first = *entry;
+    }
+    buf_put_slice(&seg->run, bytes);
+    r->out->entries += r->writes ? 1 : 0;
+    r->runs_bytes += bytes.len;
+    return r->runs_bytes < RUNS_BYTES_MAX ? ERR_NONE : end_runs(r);
+}
+
+static enum err run_pass(struct replaying *r, bool writes)
+{
+    r->writes = writes;
+    TRY(journal_reader_each(&r->reader, add_entry, r, r->why));
+    return end_runs(r);
+}
+
+static enum err sync_segment(const struct store_fs *fs, const struct restoring *seg)
+{
+    if (seg->moved_to != NULL) {
+        TRY(store_fs_sync_dir(fs, seg->target.dir));
+        TRY(store_fs_sync_dir(fs, seg->moved_to));
+    }
+    if (!seg->target.exists) { /* or a power cut could bring it back without its end */
+        return seg->has_dir ? store_fs_sync_dir(fs, seg->target.dir) : ERR_NONE;
+    }
+    TRY(store_file_pin(seg->target.file, STORE_OPEN_WRITE));
+    enum err e = store_file_sync(seg->target.file);
+    store_file_unpin(seg->target.file);
+    return e;
+}
+
+static enum err sync_segments(struct replaying *r)
+{
+    size_t at = 0;
+    for (const struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        enum err e = sync_segment(r->fs, seg);
         if (e != ERR_NONE) {
-            return store_fail_errno(r->why, e, "sync", target->path);
+            return store_fail_errno(r->why, e, "sync", seg->path);
         }
-        r->out->segments += !target->is_missing;
+        r->out->segments += seg->target.exists && seg->target.checked_end > 0;
     }
     return ERR_NONE;
 }
 
 /* ---- the whole ---- */
 
-static enum err replay_commits(struct replaying *r)
+/* The next start must not tell the controller that the directory has lost nothing. */
+static enum err forget_synced_logs(struct replaying *r)
 {
-    struct span live[2];
-    TRY(find_commits(r));
-    find_live(r, live);
-    TRY(check_complete(r, live[0]));
-    TRY(check_complete(r, live[1]));
-    TRY(restore_span(r, live[0]));
-    TRY(restore_span(r, live[1]));
-    return sync_targets(r);
+    const char *path = arena_printf(&r->arena, "%s/" STORE_SYNCED_LOGS_FILE, r->root);
+    enum err e = store_fs_unlink(r->fs, path);
+    if (e == ERR_NONE || e == ERR_NOT_FOUND) {
+        e = store_fs_sync_dir(r->fs, r->root);
+    }
+    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "remove", path);
 }
 
-static enum err replay_file(struct replaying *r)
+/* A file without the mark is left from a creation or a removal, and has no entries. If it has, an
+ * operator took the mark away, and another program may have truncated the logs on purpose. */
+static enum err restore(struct replaying *r, bool marked)
 {
-    uint8_t block[JOURNAL_BLOCK];
-    uint64_t size = 0;
-    enum err e = store_fs_open(r->fs, r->path, STORE_OPEN_READ, &r->fd);
-    if (e == ERR_NOT_FOUND) {
-        return damaged(r, "is missing");
+    TRY(journal_reader_open(&r->reader, r->why));
+    if (marked && r->reader.damage[0] != '\0') {
+        TRY(damaged(r, r->reader.damage, DAMAGE_ADVICE));
     }
-    if (e == ERR_NONE) {
-        e = store_fs_size(r->fs, r->fd, &size);
+    TRY(run_pass(r, false));
+    if (!marked && r->segments.count > 0) {
+        TRY(forget_synced_logs(r));
+        TRY(damaged(r, "has records, but " STORE_META_FILE " was replaced or edited",
+                    "Delete the journal if another release has run here since, or else restore its "
+                    "records"));
     }
-    if (e != ERR_NONE) {
-        return store_fail_errno(r->why, e, "open", r->path);
+    r->out->checked = true;
+    if (r->out->damaged) {
+        TRY(forget_synced_logs(r));
     }
-    if (size <= JOURNAL_BLOCK) { /* a removal leaves one block */
-        return size == JOURNAL_BLOCK ? ERR_NONE : damaged(r, "is too short");
-    }
-    TRY(read_at(r, store_room(block, sizeof block), 0));
-    e = journal_header_decode(slice_of(block, sizeof block), &r->header);
-    if (e == ERR_UNSUPPORTED) {
-        return store_fail(r->why, ERR_CORRUPT,
-                          "%s was written by a later release; run its `craft log replay %s`",
-                          r->path, r->root);
-    }
-    if (e != ERR_NONE) {
-        return damaged(r, "has a damaged header");
-    }
-    return size < journal_file_bytes(&r->header) ? damaged(r, "is too short") : replay_commits(r);
+    TRY(run_pass(r, true));
+    return sync_segments(r);
 }
 
-/* The first commit of a file is at this offset, as is that of every odd generation. */
-static bool has_commits(struct replaying *r)
+static void replaying_fini(struct replaying *r)
 {
-    uint8_t block[JOURNAL_BLOCK];
-    struct store_room room = store_room(block, sizeof block);
-    struct journal_commit commit;
-    if (store_fs_open(r->fs, r->path, STORE_OPEN_READ, &r->fd) != ERR_NONE ||
-        read_at(r, room, 0) != ERR_NONE ||
-        journal_header_decode(slice_of(block, sizeof block), &r->header) != ERR_NONE) {
-        return false;
+    size_t at = 0;
+    for (struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        store_file_drop(seg->target.file);
+        buf_fini(&seg->run);
     }
-    uint64_t offset = journal_file_offset(&r->header, 1, 0);
-    return read_at(r, room, offset) == ERR_NONE &&
-           journal_commit_decode(&r->header, offset, block, &commit);
-}
-
-/* A file without the mark is left from a creation or a removal, and has no entries. If an operator
- * took the mark away, another program may have changed the logs, and replay would damage them. */
-static enum err replay_and_remove(struct replaying *r)
-{
-    bool marked = false;
-    TRY(journal_file_is_marked(r->fs, r->root, &marked, r->why));
-    r->out->found = marked || store_fs_exists(r->fs, r->path);
-    if (!r->out->found) {
-        return ERR_NONE;
-    }
-    errno = 0;
-    if (marked) {
-        TRY(replay_file(r));
-    } else {
-        r->out->discarded = has_commits(r);
-    }
-    enum err e = journal_file_remove(r->fs, r->root);
-    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "remove", r->path);
+    journal_reader_close(&r->reader);
+    store_files_free(r->files);
+    map_fini(&r->segments);
+    arena_fini(&r->arena);
 }
 
 bool store_journal_is_left(const struct store_fs *fs, const char *root)
@@ -335,21 +270,28 @@ bool store_journal_is_left(const struct store_fs *fs, const char *root)
 enum err store_journal_replay(const struct store_fs *fs, const char *root,
                               struct store_replay *replay, struct store_error *why)
 {
-    *replay = (struct store_replay){.skip_damage = replay->skip_damage};
-    struct replaying r = {.fs = fs,
-                          .root = root,
-                          .path = journal_file_path(root),
-                          .fd = -1,
-                          .out = replay,
-                          .why = why};
-    enum err e = replay_and_remove(&r);
-    if (r.fd >= 0) {
-        store_fs_close(fs, r.fd);
+    bool marked = false;
+    replay->damaged = false;
+    replay->entries = replay->bytes = replay->segments = 0;
+    TRY(journal_file_is_marked(fs, root, &marked, why));
+    char *path = journal_file_path(root);
+    enum err e = ERR_NONE;
+    replay->found = marked || store_fs_exists(fs, path);
+    if (replay->found) {
+        struct replaying r = {.fs = fs,
+                              .root = root,
+                              .reader = {.fs = fs, .path = path},
+                              .files = store_files_new(fs, OPEN_FILES_MAX),
+                              .out = replay,
+                              .why = why};
+        errno = 0;
+        e = restore(&r, marked);
+        replaying_fini(&r);
     }
-    map_fini(&r.targets);
-    arena_fini(&r.arena);
-    buf_fini(&r.body);
-    buf_fini(&r.commits);
-    mem_free(r.path);
+    if (replay->found && e == ERR_NONE) {
+        e = journal_file_remove(fs, root);
+        e = e == ERR_NONE ? e : store_fail_errno(why, e, "remove", path);
+    }
+    mem_free(path);
     return e;
 }

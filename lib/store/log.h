@@ -266,6 +266,9 @@ int64_t store_log_durable_offset(const struct store_log *log);
 /* Are flush_messages or more records beyond the durable offset? */
 bool store_log_flush_due(const struct store_log *log);
 
+/* Has the active segment had unsynced writes for so many rounds of store_files_close_idle()? */
+bool store_log_is_unsynced_for(const struct store_log *log, uint32_t rounds);
+
 /* Private. Where the log ended at some time. */
 struct store_position {
     int64_t offset;

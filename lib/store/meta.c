@@ -296,6 +296,21 @@ enum err store_partition_meta_read(const struct store_fs *fs, const char *dir,
     return e;
 }
 
+enum err store_partition_meta_sync(const struct store_fs *fs, const char *dir)
+{
+    char path[STORE_PATH_MAX];
+    struct buf content = {0};
+    struct uuid topic_id;
+    path_in(path, dir, STORE_PARTITION_META_FILE);
+    enum err e = store_fs_read_file(fs, path, META_FILE_MAX, &content);
+    if (e == ERR_NONE) {
+        bool is_intact = read_partition_lines(buf_slice(&content), &topic_id);
+        e = is_intact ? store_fs_sync_again(fs, path, buf_slice(&content)) : ERR_IO;
+    }
+    buf_fini(&content);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
 enum err store_partition_meta_write(const struct store_fs *fs, const char *dir,
                                     struct uuid topic_id, bool durable)
 {

@@ -10,6 +10,7 @@
 #define STORE_LOCK_FILE ".lock"
 #define STORE_CLEAN_FILE ".kafka_cleanshutdown"
 #define STORE_PARTITION_META_FILE "partition.metadata"
+#define STORE_SYNCED_LOGS_FILE ".synced-logs"
 
 enum { STORE_CLUSTER_ID_MAX = 128 };
 
@@ -45,6 +46,9 @@ enum err store_partition_meta_read(const struct store_fs *fs, const char *dir,
  */
 enum err store_partition_meta_write(const struct store_fs *fs, const char *dir,
                                     struct uuid topic_id, bool durable) MUST_USE;
+
+/* Makes the file durable, if there is one. ERR_IO also if its content is lost already. */
+enum err store_partition_meta_sync(const struct store_fs *fs, const char *dir) MUST_USE;
 
 /* Reads the mark and removes it (durably), so that it cannot count twice. `*clean` says whether it
  * was there, `*broker_epoch` is −1 when it does not name one. */

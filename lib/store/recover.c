@@ -27,7 +27,7 @@ static enum err cut_file(struct store_log *log, struct segment *seg, uint32_t si
     log->recovery.bytes_cut += seg->size - size;
     TRY(segment_cut(log, seg, size));
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    enum err e = store_fs_sync(log->fs, store_file_fd(seg->file));
+    enum err e = store_file_sync(seg->file);
     store_file_unpin(seg->file);
     return e;
 }

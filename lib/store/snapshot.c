@@ -62,23 +62,6 @@ enum err store_snapshot_write(const struct store_fs *fs, const char *dir, int64_
     return e;
 }
 
-static enum err sync_file(const struct store_fs *fs, const char *dir, int64_t offset)
-{
-    char path[STORE_PATH_MAX];
-    int fd = -1;
-    store_segment_path(path, dir, offset, SNAPSHOT_SUFFIX);
-    TRY(store_fs_open(fs, path, STORE_OPEN_WRITE, &fd));
-    enum err e = store_fs_sync(fs, fd);
-    store_fs_close(fs, fd);
-    return e;
-}
-
-enum err store_snapshot_sync(const struct store_fs *fs, const char *dir, int64_t offset)
-{
-    TRY(sync_file(fs, dir, offset));
-    return store_fs_sync_dir(fs, dir);
-}
-
 static void read_entry(struct reader *r, struct store_producer_entry *out)
 {
     out->producer_id = reader_i64(r);
@@ -124,6 +107,30 @@ enum err store_snapshot_read(const struct store_fs *fs, const char *dir, int64_t
     }
     buf_fini(&content);
     return e;
+}
+
+/* It was written a moment ago, so a bad checksum means that its writeback has failed. */
+static enum err sync_file(const struct store_fs *fs, const char *dir, int64_t offset)
+{
+    char path[STORE_PATH_MAX];
+    struct buf content = {0};
+    struct store_producer_entry *entries = NULL;
+    size_t count = 0;
+    store_segment_path(path, dir, offset, SNAPSHOT_SUFFIX);
+    enum err e = store_fs_read_file(fs, path, SNAPSHOT_FILE_MAX, &content);
+    if (e == ERR_NONE) {
+        bool is_intact = parse(buf_slice(&content), &entries, &count) == ERR_NONE;
+        e = is_intact ? store_fs_sync_again(fs, path, buf_slice(&content)) : ERR_IO;
+    }
+    mem_free(entries);
+    buf_fini(&content);
+    return e;
+}
+
+enum err store_snapshot_sync(const struct store_fs *fs, const char *dir, int64_t offset)
+{
+    TRY(sync_file(fs, dir, offset));
+    return store_fs_sync_dir(fs, dir);
 }
 
 /* The offsets of the snapshots in a directory. */

@@ -174,7 +174,7 @@ static enum err sync_end(struct store_log *log)
 {
     struct store_file *file = log_active(log)->file;
     TRY(store_file_pin(file, STORE_OPEN_WRITE));
-    enum err e = store_fs_sync(log->fs, store_file_fd(file));
+    enum err e = store_file_sync(file);
     store_file_unpin(file);
     return e == ERR_NONE ? store_fs_sync_dir(log->fs, log->dir) : e;
 }

@@ -172,8 +172,8 @@ enum err txn_index_write(const struct txn_index *x, const struct store_aborted_t
     uint8_t bytes[ENTRY_BYTES];
     encode(txn, bytes);
     TRY(store_file_pin(x->file, STORE_OPEN_WRITE | (x->count == 0 ? STORE_OPEN_CREATE : 0)));
-    enum err e = store_fs_pwrite(store_file_fs(x->file), store_file_fd(x->file),
-                                 slice_of(bytes, sizeof bytes), (uint64_t)x->count * ENTRY_BYTES);
+    enum err e =
+        store_file_pwrite(x->file, slice_of(bytes, sizeof bytes), (uint64_t)x->count * ENTRY_BYTES);
     store_file_unpin(x->file);
     return e;
 }

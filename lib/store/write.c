@@ -186,7 +186,7 @@ void store_write_run(struct store_write *write)
     int fd = store_file_fd(write->file);
     struct store_bulk data = {write->parts, write->count, write->disk_reserve};
     reserve_run(&write->reserve, fs, fd);
-    write->result = store_fs_pwrite_bulk(fs, fd, data, write->position);
+    write->result = store_file_write(write->file, data, write->position);
     if (write->result == ERR_NONE && write->aborted != NULL) {
         write->result = txn_index_write(&write->extras->txns, write->aborted);
     }

@@ -46,7 +46,7 @@ enum err node_log_open(struct node *node, struct store_error *why)
     if (e != ERR_NONE) {
         return store_fail(why, e, "%s", damage.text);
     }
-    e = store_partition_meta_write(fs, node->log_dir, UUID_METADATA_TOPIC, false);
+    e = store_partition_meta_write(fs, node->log_dir, UUID_METADATA_TOPIC, true);
     if (e != ERR_NONE) {
         return store_fail_errno(why, e, "write partition.metadata in", node->log_dir);
     }

@@ -5,7 +5,12 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/replicas_private.h"
 
-enum { RETRY_MS = 1000 /* without space or descriptors */ };
+enum {
+    RETRY_MS = 1000, /* without space or descriptors */
+    /* Bounds the time for which the journal has the only synced copy of a record. By default the
+     * kernel writes the segments back at this age anyway. */
+    CHECKPOINT_AGE_MS = 30000,
+};
 
 struct broker_journal {
     struct broker_dir *dir;
@@ -17,12 +22,15 @@ struct broker_journal {
     bool is_deferred;
     bool has_warned; /* since the last commit that succeeded */
     struct net_timer retry_timer;
+    struct net_timer age_timer;
     struct list waiting;    /* struct replica, for the next commit */
     struct list committing; /* struct replica, in the one under way */
     struct list waits;      /* struct broker_journal_wait */
     int64_t commit_since_us;
 
     bool awaits_replay;
+    bool replays_elsewhere; /* a postponed replay may write to other log directories */
+    const char *roots[BROKER_DIRS_MAX + 1];
     /* These belong to the thread while it replays. */
     struct store_replay replay;
     enum err replay_result;
@@ -31,6 +39,11 @@ struct broker_journal {
 
 static void advance(void *arg);
 static void retry(void *arg);
+
+static void on_age(void *arg)
+{
+    broker_journal_checkpoint(arg);
+}
 
 static struct broker_journal *journal_of(struct broker_dir *dir)
 {
@@ -45,6 +58,7 @@ static struct broker_journal *journal_of(struct broker_dir *dir)
     journal->queue = net_work_queue_new(broker->loop, "craft-journal", 1);
     journal->is_disabled = bytes == 0;
     net_timer_init(&journal->retry_timer, broker->loop, retry, journal);
+    net_timer_init(&journal->age_timer, broker->loop, on_age, dir);
     list_init(&journal->waiting);
     list_init(&journal->committing);
     list_init(&journal->waits);
@@ -101,17 +115,17 @@ static void replay_done(void *arg)
         daemon_space_note_failure(dir->space, 0);
     }
     if (journal->replay_result != ERR_NONE) {
+        journal->replays_elsewhere = journal->replay.moved || !journal->replay.checked;
+        journal->replay.roots = journal->replays_elsewhere ? journal->roots : NULL;
         note_error(journal, journal->replay_result, journal->replay_why.text);
+        if (!dir->online && replicas->scanned && !replicas->ending) {
+            net_timer_set(&replicas->reopen_timer, 0); /* other directories may have waited */
+        }
         return;
     }
-    if (journal->replay.discarded) {
-        log_warn(dir->broker->log, "journal", "discarded, acknowledged records may be lost",
-                 "dir=%s reason=\"meta.properties was replaced or edited\"", dir->path);
-    } else {
-        log_info(dir->broker->log, "journal", "replayed",
-                 "dir=%s entries=%" PRIu64 " bytes=%" PRIu64 " segments=%" PRIu64, dir->path,
-                 journal->replay.entries, journal->replay.bytes, journal->replay.segments);
-    }
+    log_info(dir->broker->log, "journal", "replayed",
+             "dir=%s entries=%" PRIu64 " bytes=%" PRIu64 " segments=%" PRIu64, dir->path,
+             journal->replay.entries, journal->replay.bytes, journal->replay.segments);
     journal->awaits_replay = false;
     if (replicas->scanned && is_active(journal)) {
         net_timer_set(&replicas->reopen_timer, 0);
@@ -126,14 +140,32 @@ static void start_replay(struct broker_journal *journal)
 
 void broker_journal_replay(struct broker_dir *dir)
 {
-    if (store_journal_is_left(dir->broker->fs, dir->path)) {
-        start_replay(journal_of(dir));
+    if (!store_journal_is_left(dir->broker->fs, dir->path)) {
+        return;
     }
+    struct broker_journal *journal = journal_of(dir);
+    const struct broker_dirs *dirs = dir->broker->dirs;
+    for (size_t i = 0, count = 0; i < dirs->count; i++) {
+        if (dirs->items[i]->online) {
+            journal->roots[count++] = dirs->items[i]->path;
+        }
+    }
+    journal->replay.roots = journal->roots;
+    start_replay(journal);
 }
 
 bool broker_journal_awaits_replay(const struct broker_dir *dir)
 {
-    return dir->journal != NULL && dir->journal->awaits_replay;
+    const struct broker_dirs *dirs = dir->broker->dirs;
+    for (size_t i = 0; i < dirs->count; i++) {
+        const struct broker_dir *other = dirs->items[i];
+        const struct broker_journal *journal = other->journal;
+        if (journal != NULL && journal->awaits_replay &&
+            (other == dir || (other->online && journal->replays_elsewhere))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- logs that wait for their release ---- */
@@ -206,10 +238,13 @@ static void commit_done(void *arg)
     struct broker *broker = journal->dir->broker;
     enum err e = store_journal_commit_done(journal->store);
     journal->is_committing = false;
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && e != ERR_CORRUPT) {
         note_error(journal, e, store_journal_error(journal->store));
-    } else if (!list_empty(&journal->committing)) {
+    } else if (e == ERR_NONE && !list_empty(&journal->committing)) {
         journal->has_warned = false;
+        if (!net_timer_is_set(&journal->age_timer)) {
+            net_timer_set(&journal->age_timer, CHECKPOINT_AGE_MS);
+        }
         histogram_add(&broker->replicas->flushes_took,
                       net_now_us(broker->loop) - journal->commit_since_us);
     }
@@ -233,7 +268,8 @@ static void stage_waiting(struct broker_journal *journal)
 {
     while (!list_empty(&journal->waiting)) {
         struct replica *r = LIST_ENTRY(journal->waiting.next, struct replica, in_commit_queue);
-        enum err e = r->log == NULL ? ERR_UNSUPPORTED : store_journal_stage(journal->store, r->log);
+        enum err e = r->log == NULL ? ERR_UNSUPPORTED
+                                    : store_journal_stage(journal->store, r->log, r->topic_id);
         if (e == ERR_WOULD_BLOCK) {
             return;
         }
@@ -374,6 +410,7 @@ void broker_journal_free(struct broker_dir *dir)
     }
     end_store(dir);
     net_timer_stop(&journal->retry_timer);
+    net_timer_stop(&journal->age_timer);
     LIST_EACH(node, &journal->waiting)
     {
         list_remove(node);

@@ -22,6 +22,9 @@
  *                                       busy (no descriptor is left)
  *     disk M rate BYTES                                     a second, of each write; 0: any
  *     disk M full BYTES · disk M slow TIMES · disk M heal · disk M writeback
+ *     disk M writeback fail [TEXT]      of files whose path holds TEXT; another process collects
+ *                                       the error, but not with `fail-unseen`
+ *     disk M evict [all]                closed files leave the cache; all: open ones too (damage)
  *     disk M rot TEXT [at BYTE]         a bit of a file whose path holds TEXT flips; without BYTE,
  *                                       only where it can be noticed
  *     disk M spoil TEXT                 4 KiB of it cannot be read until they are written

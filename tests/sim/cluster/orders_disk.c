@@ -159,6 +159,27 @@ static void damage(struct sim_world *world, struct sim_machine *m, const struct 
     }
 }
 
+/* ---- the page cache ---- */
+
+static void write_back(struct sim_machine *m, const struct sim_order *order)
+{
+    if (order->argc <= ARG_VALUE) {
+        sim_disk_write_back(m->disk);
+    } else if (m->kind == SIM_BROKER && !m->world->flushed && !sim_may_lose(m)) {
+        sim_net_trace(m->world->net, "%s keeps its pages: another one has lost something", m->name);
+    } else {
+        const char *path = order->argc > ARG_VALUE + 1 ? order->argv[ARG_VALUE + 1] : NULL;
+        sim_disk_fail_write_back(m->disk, path, strcmp(order->argv[ARG_VALUE], "fail-unseen") != 0);
+    }
+}
+
+/* A process reads other bytes than it wrote, before any call could have told it. */
+static void note_evicted(void *arg, const char *path)
+{
+    sim_note_damage(arg, path);
+    sim_note_loss(arg);
+}
+
 void sim_order_disk(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[ARG_MACHINE]);
@@ -183,7 +204,10 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
     } else if (strcmp(what, "rot") == 0 || strcmp(what, "spoil") == 0) {
         damage(world, m, order);
     } else if (strcmp(what, "writeback") == 0) {
-        sim_disk_write_back(m->disk);
+        write_back(m, order);
+    } else if (strcmp(what, "evict") == 0) {
+        bool all = strcmp(value, "all") == 0 && sim_may_be_damaged(m);
+        sim_disk_evict(m->disk, all ? note_evicted : NULL, m);
     } else if (strcmp(what, "heal") == 0) {
         m->is_full = false;
         sim_disk_heal(m->disk);

@@ -91,7 +91,11 @@ static int fd_new(struct sim_disk *disk, struct sim_inode *inode, const char *pa
         fs->fd_next++;
     }
     uint32_t i = fs->fd_next++ % fs->fd_count;
-    fs->fds[i] = (struct sim_fd){sim_inode_ref(inode), disk, mem_strdup(path), false};
+    fs->fds[i] = (struct sim_fd){.inode = sim_inode_ref(inode),
+                                 .disk = disk,
+                                 .path = mem_strdup(path),
+                                 .errors_seen = inode->error_unseen ? 0 : inode->errors};
+    inode->opens++;
     fs->fd_used++;
     disk->open_count++;
     return FD_FIRST + (int)i;
@@ -143,8 +147,9 @@ static void call_close(void *state, int fd)
     struct sim_inode *inode = slot->inode;
     if (inode != NULL) {
         inode->locked = inode->locked && !slot->holds_lock;
+        inode->opens--;
         sim_inode_unref(inode);
-        disk->open_count--;
+        disk->open_count -= slot->is_watch ? 0 : 1;
     }
     mem_free(slot->path);
     *slot = (struct sim_fd){0};
@@ -249,6 +254,19 @@ static enum err call_pwritev(void *state, int fd, const struct slice *parts, siz
     return ERR_NONE;
 }
 
+/* Reports a writeback error that the descriptor has not seen. */
+static enum err collect_error(struct sim_fd *slot)
+{
+    if (slot->errors_seen == slot->inode->errors) {
+        return ERR_NONE;
+    }
+    slot->errors_seen = slot->inode->errors;
+    slot->inode->error_unseen = false;
+    slot->disk->struck++;
+    sim_disk_report(slot->disk, SIM_OP_SYNC, slot->path, ERR_IO);
+    return sim_disk_error(ERR_IO);
+}
+
 static enum err call_sync(void *state, int fd)
 {
     struct sim_disk *disk = state;
@@ -261,10 +279,39 @@ static enum err call_sync(void *state, int fd)
     if (e == ERR_NONE) {
         announce(disk, (struct sim_change){.op = SIM_OP_SYNC, .path = slot->path});
         sim_file_sync(slot->inode);
+        e = collect_error(slot);
     } else if (!was_halted && !disk->halted) {
         sim_file_drop(slot->inode, &disk->prng);
+        slot->errors_seen = ++slot->inode->errors;
+        slot->inode->error_unseen = false;
     }
     return e == ERR_NONE ? ERR_NONE : sim_disk_error(e);
+}
+
+static void *call_watch(void *state, int fd)
+{
+    struct sim_disk *disk = state;
+    struct sim_fd of = *fd_find(disk->fs, fd);
+    if (of.inode == NULL) {
+        return NULL;
+    }
+    int watch = fd_new(disk, of.inode, of.path);
+    fd_find(disk->fs, watch)->is_watch = true;
+    fd_find(disk->fs, watch)->errors_seen = of.errors_seen;
+    disk->open_count--;
+    return (void *)(intptr_t)watch;
+}
+
+static enum err call_watch_check(void *state, void *watch)
+{
+    struct sim_disk *disk = state;
+    struct sim_fd *slot = fd_find(disk->fs, (int)(intptr_t)watch);
+    return slot->inode == NULL ? sim_disk_error(ERR_IO) : collect_error(slot);
+}
+
+static void call_unwatch(void *state, void *watch)
+{
+    call_close(state, (int)(intptr_t)watch);
 }
 
 static enum err call_truncate(void *state, int fd, uint64_t size)
@@ -497,4 +544,7 @@ const struct store_fs_ops sim_disk_ops = {
     .lock = call_lock,
     .space = call_space,
     .allocate = call_allocate,
+    .watch = call_watch,
+    .watch_check = call_watch_check,
+    .unwatch = call_unwatch,
 };

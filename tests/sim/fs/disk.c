@@ -23,6 +23,8 @@ const char *sim_disk_fault_name(enum sim_disk_fault fault)
         [SIM_FAULT_WRITE_ERROR] = "write error",
         [SIM_FAULT_SYNC_ERROR] = "failed sync",
         [SIM_FAULT_DROPPED_PAGE] = "page dropped by a failed sync",
+        [SIM_FAULT_WRITEBACK_ERROR] = "failed writeback",
+        [SIM_FAULT_EVICTED_PAGE] = "unwritten page evicted",
         [SIM_FAULT_NO_SPACE] = "full disk",
         [SIM_FAULT_BIT_ROT] = "bit rot",
         [SIM_FAULT_WIPED] = "wiped disk",
@@ -78,9 +80,10 @@ static void forget_fds(struct sim_disk *disk)
         struct sim_fd *fd = &fs->fds[i];
         if (fd->disk == disk && fd->inode != NULL) {
             fd->inode->locked = fd->inode->locked && !fd->holds_lock;
+            fd->inode->opens--;
             sim_inode_unref(fd->inode);
             fd->inode = NULL;
-            disk->open_count--;
+            disk->open_count -= fd->is_watch ? 0 : 1;
         }
     }
 }
@@ -348,4 +351,5 @@ void sim_disk_crash(struct sim_disk *disk, enum sim_disk_crash how)
     uint32_t keep = how != SIM_DISK_POWER ? 0 : (uint32_t)prng_below(&disk->prng, 5) * 25;
     each_dirty(disk, cut_power, &(struct kept){how == SIM_DISK_NAMES ? 100 : keep, keep});
     ASSERT(list_empty(&disk->dirty));
+    sim_disk_evict(disk, NULL, NULL);
 }

@@ -60,6 +60,9 @@ struct sim_inode {
     uint64_t cut; /* the lowest truncation since the last sync; UINT64_MAX: none */
     struct sim_flip *flips;
     uint32_t flip_count;
+    uint32_t opens;    /* descriptors and watches */
+    uint32_t errors;   /* of writeback; Linux's errseq_t */
+    bool error_unseen; /* no sync has reported the last one */
     /* Directories. */
     struct map names;        /* struct sim_entry */
     struct map synced_names; /* struct sim_entry; only in use while there are namings */
@@ -87,6 +90,12 @@ void sim_file_sync(struct sim_inode *file);
 /* A sync that failed. */
 void sim_file_drop(struct sim_inode *file, struct prng *p);
 void sim_file_write_back(struct sim_inode *file, struct prng *p);
+
+bool sim_file_has_dirty_page(const struct sim_inode *file);
+void sim_file_fail_write_back(struct sim_inode *file);
+
+/* False: the cache had no page that the disk lacks. */
+bool sim_file_evict(struct sim_inode *file);
 
 /* What a power cut leaves; `keep` of 100 pages had been written. */
 void sim_file_crash(struct sim_inode *file, struct prng *p, uint32_t keep);

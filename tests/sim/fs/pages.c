@@ -321,6 +321,39 @@ void sim_file_write_back(struct sim_inode *file, struct prng *p)
     tidy(file);
 }
 
+bool sim_file_has_dirty_page(const struct sim_inode *file)
+{
+    for (uint32_t i = 0; i < file->touched_count; i++) {
+        if (file->pages[file->touched[i]].state == SIM_PAGE_DIRTY) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void sim_file_fail_write_back(struct sim_inode *file)
+{
+    commit_cut(file);
+    for (uint32_t i = 0; i < file->touched_count; i++) {
+        file->pages[file->touched[i]].state = SIM_PAGE_DROPPED;
+    }
+}
+
+bool sim_file_evict(struct sim_inode *file)
+{
+    bool changed = false;
+    for (uint32_t i = 0; i < file->touched_count; i++) {
+        struct sim_page *page = &file->pages[file->touched[i]];
+        if (page->state == SIM_PAGE_DROPPED) {
+            sim_fault(file->disk, SIM_FAULT_EVICTED_PAGE);
+            page_revert(file, page);
+            changed = true;
+        }
+    }
+    tidy(file);
+    return changed;
+}
+
 /* ---- crash ---- */
 
 /* The cut is not in the journal: everything behind it is as before it. */

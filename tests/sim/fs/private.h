@@ -14,6 +14,8 @@ struct sim_fd {
     struct sim_disk *disk;   /* NULL: free */
     char *path;              /* as it was opened, for rules */
     bool holds_lock;
+    bool is_watch;        /* it does not count as a descriptor */
+    uint32_t errors_seen; /* of the inode's */
 };
 
 struct sim_fs {

@@ -18,7 +18,10 @@
  * has its name for certain before sync_dir. kill -9 loses nothing.
  *
  * A sync that fails leaves pages that are lost, as Linux does: they can be read for a while, no
- * later sync writes them, and a power cut shows what is on the disk.
+ * later sync writes them, and a power cut shows what is on the disk. So does background writeback
+ * that fails. Its error is reported once to each descriptor that was open, by its next sync. A
+ * descriptor that is opened later gets it only if no sync has collected it and the inode was not
+ * evicted.
  *
  * Everything random comes from the disk's seed. Nothing here depends on addresses, so that a
  * simulation replays. One thread at a time; no globals. */
@@ -47,18 +50,20 @@ enum sim_op {
 
 /* What has gone wrong on purpose, for the report of a run. */
 enum sim_disk_fault {
-    SIM_FAULT_KILLED,       /* processes ended with every write kept */
-    SIM_FAULT_POWER_CUT,    /* machines that lost their power */
-    SIM_FAULT_HALTED,       /* of both: in the middle of a change */
-    SIM_FAULT_LOST_PAGE,    /* written, not synced, not there after a power cut */
-    SIM_FAULT_TORN_PAGE,    /* some sectors of it are there */
-    SIM_FAULT_LOST_CUT,     /* a truncation that a power cut took back */
-    SIM_FAULT_LOST_NAME,    /* names made, changed or removed that a power cut took back */
-    SIM_FAULT_READ_ERROR,   /* EIO by a rule */
-    SIM_FAULT_BAD_SECTOR,   /* EIO of a page that went bad */
-    SIM_FAULT_WRITE_ERROR,  /* EIO, of any change that is no sync */
-    SIM_FAULT_SYNC_ERROR,   /* a failed sync */
-    SIM_FAULT_DROPPED_PAGE, /* pages lost by one */
+    SIM_FAULT_KILLED,          /* processes ended with every write kept */
+    SIM_FAULT_POWER_CUT,       /* machines that lost their power */
+    SIM_FAULT_HALTED,          /* of both: in the middle of a change */
+    SIM_FAULT_LOST_PAGE,       /* written, not synced, not there after a power cut */
+    SIM_FAULT_TORN_PAGE,       /* some sectors of it are there */
+    SIM_FAULT_LOST_CUT,        /* a truncation that a power cut took back */
+    SIM_FAULT_LOST_NAME,       /* names made, changed or removed that a power cut took back */
+    SIM_FAULT_READ_ERROR,      /* EIO by a rule */
+    SIM_FAULT_BAD_SECTOR,      /* EIO of a page that went bad */
+    SIM_FAULT_WRITE_ERROR,     /* EIO, of any change that is no sync */
+    SIM_FAULT_SYNC_ERROR,      /* a failed sync */
+    SIM_FAULT_DROPPED_PAGE,    /* pages lost by one */
+    SIM_FAULT_WRITEBACK_ERROR, /* files whose background writeback failed */
+    SIM_FAULT_EVICTED_PAGE,    /* lost pages that left the cache */
     SIM_FAULT_NO_SPACE,
     SIM_FAULT_BIT_ROT,
     SIM_FAULT_WIPED,
@@ -201,6 +206,15 @@ void sim_disk_observe(struct sim_disk *disk, bool observed);
 
 /* The kernel writes some pages and names back by itself. */
 void sim_disk_write_back(struct sim_disk *disk);
+
+/* Writeback fails for all dirty pages of files whose paths contain `path` (NULL: any). `collected`:
+ * another process has synced them, as sync(1) does. Each file is reported as a failed sync. */
+void sim_disk_fail_write_back(struct sim_disk *disk, const char *path, bool collected);
+
+/* Clean pages and unused inodes leave the cache: reads show what the disk has. Files that are open
+ * or watched are spared if `changed` is NULL; else it is told of each that now reads differently.
+ */
+void sim_disk_evict(struct sim_disk *disk, void (*changed)(void *arg, const char *path), void *arg);
 
 /* ---- crashes ---- */
 

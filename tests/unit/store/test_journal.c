@@ -1,300 +1,5 @@
 /* The journal: what it accepts, what a replay restores, and a power cut at every file operation. */
-#include "store/journal.h"
-
-#include <check.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-#include "base/mem.h"
-#include "base/prng.h"
-#include "store/journal_file.h"
-#include "store/store.h"
-#include "tests/lib/batches.h"
-#include "tests/lib/fault_fs.h"
-
-#define ROOT "/data"
-#define JOURNAL ROOT "/" STORE_JOURNAL_FILE
-#define OK(call) ck_assert_int_eq((call), ERR_NONE)
-
-enum {
-    LOGS = 3,
-    JOURNAL_BYTES = 100 << 10,
-    OFFSETS_MAX = 2000,
-    FAR = 1 << 30,
-    CHANGES = FAULT_WRITE | FAULT_SYNC | FAULT_TRUNCATE | FAULT_RENAME | FAULT_UNLINK |
-              FAULT_MKDIR | FAULT_SYNC_DIR | FAULT_OPEN,
-};
-
-/* A log, and what its owner knows of it. Every batch has one record. */
-struct partition {
-    char dir[32];
-    struct store_log *log;
-    int32_t epoch;
-    int32_t epochs[OFFSETS_MAX]; /* of the record that was last written at that offset */
-    int64_t start;               /* records below it may be gone */
-    int64_t acked;               /* records below it must survive */
-    int64_t recovery_point;      /* as a checkpoint file would have it */
-    bool is_changing; /* truncated at `acked`; a crash may undo that until the next ack */
-};
-
-struct world {
-    struct fault_fs *disk;
-    const struct store_fs *fs;
-    struct store_files *files;
-    struct store_journal *journal;
-    struct partition at[LOGS];
-    struct store_replay replay;
-    struct store_error why;
-    int32_t segment_bytes;
-};
-
-/* ---- the owner's part ---- */
-
-static enum err open_log(struct world *w, struct partition *p)
-{
-    struct store_log_options options = {.files = w->files,
-                                        .dir = p->dir,
-                                        .config = STORE_LOG_CONFIG_DEFAULT,
-                                        .recovery_point = p->recovery_point,
-                                        .gapless = true};
-    options.config.segment_bytes = w->segment_bytes;
-    options.config.index_bytes_max = 4096;
-    options.config.flush_messages = 1;
-    return store_log_open(&options, &p->log, &w->why);
-}
-
-static enum err start(struct world *w)
-{
-    TRY(store_journal_replay(w->fs, ROOT, &w->replay, &w->why));
-    w->journal = store_journal_new(w->fs, ROOT, JOURNAL_BYTES, NULL);
-    for (int i = 0; i < LOGS; i++) {
-        TRY(open_log(w, &w->at[i]));
-    }
-    return ERR_NONE;
-}
-
-static void drop_all(struct world *w)
-{
-    store_journal_free(w->journal);
-    w->journal = NULL;
-    for (int i = 0; i < LOGS; i++) {
-        store_log_abandon(w->at[i].log);
-        w->at[i].log = NULL;
-    }
-    store_files_free(w->files);
-}
-
-static void crash(struct world *w, enum fault_crash how)
-{
-    drop_all(w);
-    fault_fs_crash(w->disk, how);
-    w->files = store_files_new(w->fs, 8);
-}
-
-static void note_acked(struct world *w)
-{
-    for (int i = 0; i < LOGS; i++) {
-        struct partition *p = &w->at[i];
-        if (p->log != NULL && store_log_durable_offset(p->log) > p->acked) {
-            p->is_changing = false;
-            p->acked = store_log_durable_offset(p->log);
-            p->recovery_point = store_log_recovery_point(p->log);
-        }
-    }
-}
-
-static enum err commit(struct world *w)
-{
-    if (!store_journal_commit_begin(w->journal)) {
-        return ERR_NONE;
-    }
-    store_journal_commit_run(w->journal);
-    enum err e = store_journal_commit_done(w->journal);
-    note_acked(w);
-    return e;
-}
-
-static enum err checkpoint_step(struct world *w)
-{
-    if (!store_journal_checkpoint_begin(w->journal)) {
-        return ERR_NONE;
-    }
-    store_journal_checkpoint_run(w->journal);
-    enum err e = store_journal_checkpoint_done(w->journal);
-    note_acked(w);
-    return e;
-}
-
-static enum err release(struct world *w, const struct partition *p)
-{
-    for (int i = 0; store_log_is_journaled(p->log); i++) {
-        ck_assert_int_lt(i, 10);
-        store_journal_request_checkpoint(w->journal);
-        TRY(checkpoint_step(w));
-        TRY(commit(w));
-    }
-    return ERR_NONE;
-}
-
-static void put_record(struct buf *out, int64_t offset, int32_t epoch, uint32_t value_bytes)
-{
-    batch_put(out, &(struct batch_spec){offset, 1, epoch, 1000, value_bytes});
-}
-
-static enum err append_sized(struct partition *p, uint32_t value_bytes)
-{
-    struct buf bytes = {0};
-    int64_t offset = store_log_end_offset(p->log);
-    ck_assert_int_lt(offset, OFFSETS_MAX);
-    put_record(&bytes, offset, p->epoch, value_bytes);
-    p->epochs[offset] = p->epoch;
-    struct slice part = buf_slice(&bytes);
-    enum err e = store_log_append(p->log, &part, 1, 1000);
-    buf_fini(&bytes);
-    return e;
-}
-
-/* All records have one size, so that a stale entry fits over a later record and only its epoch
- * shows it. */
-static enum err append(struct partition *p)
-{
-    return append_sized(p, 300);
-}
-
-static enum err flush(struct world *w, struct partition *p)
-{
-    TRY(store_log_flush(p->log));
-    note_acked(w);
-    return ERR_NONE;
-}
-
-static enum err stage(struct world *w, struct partition *p)
-{
-    enum err e;
-    while ((e = store_journal_stage(w->journal, p->log)) == ERR_WOULD_BLOCK) {
-        TRY(checkpoint_step(w));
-        TRY(commit(w));
-    }
-    return e == ERR_NONE ? e : flush(w, p);
-}
-
-static enum err append_to_all(struct world *w)
-{
-    for (int i = 0; i < LOGS; i++) {
-        TRY(append(&w->at[i]));
-        TRY(stage(w, &w->at[i]));
-    }
-    return commit(w);
-}
-
-static enum err create_file(struct world *w)
-{
-    store_journal_request_file(w->journal);
-    return commit(w);
-}
-
-static struct world *world_new(uint64_t seed, int32_t segment_bytes)
-{
-    struct world *w = MEM_NEW(struct world);
-    w->disk = fault_fs_new(seed);
-    w->fs = fault_fs_store(w->disk);
-    w->files = store_files_new(w->fs, 8);
-    w->segment_bytes = segment_bytes;
-    struct store_meta meta = {.version = 1, .node_id = 1, .cluster_id = "c"};
-    OK(store_fs_mkdir(w->fs, ROOT));
-    OK(store_fs_sync_dir(w->fs, "/"));
-    OK(store_meta_write(w->fs, ROOT, &meta, NULL));
-    for (int i = 0; i < LOGS; i++) {
-        snprintf(w->at[i].dir, sizeof w->at[i].dir, ROOT "/topic-%d", i);
-    }
-    OK(start(w));
-    return w;
-}
-
-/* Each log has one flushed record, and `commits` more that only the journal has made durable. */
-static struct world *world_with_commits(int commits)
-{
-    struct world *w = world_new(1, 1 << 20);
-    OK(create_file(w));
-    for (int i = 0; i <= commits; i++) {
-        OK(append_to_all(w));
-    }
-    ck_assert_uint_eq(store_journal_stats(w->journal).commits, (uint64_t)commits);
-    return w;
-}
-
-static void world_free(struct world *w)
-{
-    drop_all(w);
-    ck_assert_uint_eq(fault_fs_open_count(w->disk), 0);
-    fault_fs_free(w->disk);
-    mem_free(w);
-}
-
-/* ---- checks ---- */
-
-static bool check_batch(void *arg, const struct store_batch *batch)
-{
-    const struct partition *p = arg;
-    if (batch->base_offset < p->acked || !p->is_changing) {
-        ck_assert_msg(batch->leader_epoch == p->epochs[batch->base_offset],
-                      "%s has a stale record at offset %" PRId64, p->dir, batch->base_offset);
-    }
-    return true;
-}
-
-static void check_logs(struct world *w)
-{
-    for (int i = 0; i < LOGS; i++) {
-        struct partition *p = &w->at[i];
-        ck_assert_msg(store_log_end_offset(p->log) >= p->acked || p->start >= p->acked,
-                      "%s ends at %" PRId64 ", acknowledged: %" PRId64, p->dir,
-                      store_log_end_offset(p->log), p->acked);
-        ck_assert_int_le(store_log_start_offset(p->log), p->start);
-        OK(store_log_scan(p->log, store_log_start_offset(p->log), check_batch, p));
-    }
-}
-
-static void restart(struct world *w, enum fault_crash how)
-{
-    crash(w, how);
-    enum err e = start(w);
-    ck_assert_msg(e == ERR_NONE, "%s", w->why.text);
-    check_logs(w);
-}
-
-static bool is_marked(const struct world *w)
-{
-    bool marked = false;
-    OK(journal_file_is_marked(w->fs, ROOT, &marked, NULL));
-    return marked;
-}
-
-static void check_no_journal(const struct world *w)
-{
-    ck_assert(!store_fs_exists(w->fs, JOURNAL));
-    ck_assert(!is_marked(w));
-}
-
-static void flip_byte(const struct world *w, uint64_t offset)
-{
-    int fd = -1;
-    uint8_t byte = 0;
-    size_t got = 0;
-    OK(store_fs_open(w->fs, JOURNAL, STORE_OPEN_WRITE, &fd));
-    OK(store_fs_pread(w->fs, fd, store_room(&byte, 1), offset, &got));
-    byte ^= 1;
-    OK(store_fs_pwrite(w->fs, fd, slice_of(&byte, 1), offset));
-    OK(store_fs_sync(w->fs, fd));
-    store_fs_close(w->fs, fd);
-}
-
-/* Of a commit of one block. */
-static uint64_t commit_offset(uint64_t generation, uint32_t index)
-{
-    struct journal_header header = {.half_bytes = (JOURNAL_BYTES - JOURNAL_BLOCK) / 2};
-    return journal_file_offset(&header, generation, index * JOURNAL_BLOCK);
-}
+#include "tests/unit/store/test_journal_fixture.h"
 
 /* ---- commits ---- */
 
@@ -304,7 +9,7 @@ START_TEST(one_write_and_one_sync_make_all_logs_durable)
     uint64_t syncs = fault_fs_calls(w->disk, FAULT_SYNC);
     for (int i = 0; i < LOGS; i++) {
         OK(append(&w->at[i]));
-        OK(store_journal_stage(w->journal, w->at[i].log));
+        OK(store_journal_stage(w->journal, w->at[i].log, TOPIC_ID));
         ck_assert(store_log_flush_due(w->at[i].log));
     }
     uint64_t writes = fault_fs_calls(w->disk, FAULT_WRITE);
@@ -372,7 +77,7 @@ START_TEST(a_large_append_is_not_written_twice)
 {
     struct world *w = world_with_commits(1);
     OK(append_sized(&w->at[0], JOURNAL_BYTES / 4));
-    ck_assert_int_eq(store_journal_stage(w->journal, w->at[0].log), ERR_UNSUPPORTED);
+    ck_assert_int_eq(store_journal_stage(w->journal, w->at[0].log, TOPIC_ID), ERR_UNSUPPORTED);
     world_free(w);
 }
 END_TEST
@@ -385,7 +90,7 @@ START_TEST(the_file_keeps_its_size_and_waits_for_the_checkpoint)
     enum err e = ERR_NONE;
     for (int i = 0; i < 100 && e == ERR_NONE; i++) {
         OK(append(p));
-        e = store_journal_stage(w->journal, p->log);
+        e = store_journal_stage(w->journal, p->log, TOPIC_ID);
         OK(commit(w));
     }
     ck_assert_int_eq(e, ERR_WOULD_BLOCK);
@@ -506,7 +211,7 @@ START_TEST(a_replay_without_space_can_be_repeated)
 {
     struct world *w = world_with_commits(4);
     crash(w, FAULT_CRASH_LOSE);
-    fault_fs_fail(w->disk, FAULT_WRITE, 5, ERR_NO_SPACE, FAULT_FOREVER);
+    fault_fs_fail(w->disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
     ck_assert_int_eq(start(w), ERR_NO_SPACE);
     ck_assert(is_marked(w));
     restart(w, FAULT_CRASH_RANDOM);
@@ -568,7 +273,7 @@ START_TEST(a_missing_file_stops_the_replay)
 END_TEST
 
 /* Without commits it is what an interrupted creation leaves. */
-START_TEST(a_file_that_has_lost_its_mark_is_reported_as_discarded)
+START_TEST(a_file_that_has_lost_its_mark_is_kept)
 {
     struct store_meta meta;
     struct world *w = world_with_commits(_i);
@@ -577,9 +282,11 @@ START_TEST(a_file_that_has_lost_its_mark_is_reported_as_discarded)
     meta.has_journal = false;
     OK(store_meta_write(w->fs, ROOT, &meta, NULL));
     store_meta_fini(&meta);
-    OK(start(w));
-    ck_assert(w->replay.discarded == (_i > 0));
-    ck_assert_uint_eq(w->replay.entries, 0);
+    if (_i > 0) {
+        check_refused(w, "meta.properties was replaced");
+        w->replay.skip_damage = true;
+    }
+    restart(w, FAULT_CRASH_LOSE);
     ck_assert(!store_fs_exists(w->fs, JOURNAL));
     world_free(w);
 }
@@ -609,8 +316,89 @@ START_TEST(an_entry_names_only_a_partition)
     struct slice data;
     (void)journal_entry_encode(&entry, &bytes);
     struct reader reader = reader_of(buf_slice(&bytes));
-    ck_assert(journal_entry_decode(&reader, &entry, &data) == (_i == 0));
+    ck_assert(journal_entry_decode(&reader, JOURNAL_VERSION, &entry, &data) == (_i == 0));
     buf_fini(&bytes);
+}
+END_TEST
+
+START_TEST(an_unreadable_block_is_damage_that_can_be_skipped)
+{
+    struct world *w = world_with_commits(3);
+    crash(w, FAULT_CRASH_LOSE);
+    OK(store_fs_write_file(w->fs, ROOT "/" STORE_SYNCED_LOGS_FILE, slice_str("x"), true));
+    fault_fs_fail(w->disk, FAULT_READ, 5, ERR_IO, 1); /* in the half that is not used */
+    check_refused(w, "cannot be read at byte");
+    fault_fs_fail(w->disk, FAULT_READ, 5, ERR_IO, 1);
+    w->replay.skip_damage = true;
+    OK(start(w));
+    check_logs(w);
+    ck_assert(!store_fs_exists(w->fs, ROOT "/" STORE_SYNCED_LOGS_FILE));
+    world_free(w);
+}
+END_TEST
+
+/* ---- partitions that an operator has changed ---- */
+
+START_TEST(a_moved_partition_is_restored_where_it_is)
+{
+    static const char *const roots[] = {ROOT, "/other", NULL};
+    struct world *w = world_with_commits(3);
+    crash(w, FAULT_CRASH_LOSE);
+    OK(store_fs_mkdir(w->fs, "/other"));
+    OK(store_fs_rename(w->fs, w->at[0].dir, "/other/topic-0"));
+    snprintf(w->at[0].dir, sizeof w->at[0].dir, "/other/topic-0");
+    check_refused(w, ROOT "/topic-0, which is missing");
+    w->replay.roots = roots;
+    OK(start(w));
+    check_logs(w);
+    world_free(w);
+}
+END_TEST
+
+/* The journal has offsets 1 to 3. */
+static const struct {
+    const char *offsets; /* in the first segment; NULL: it is gone */
+    const char *other_segment;
+    uint64_t topic;
+    const char *reason;
+} copies[] = {
+    {"0", NULL, 8, "belongs to another topic"},
+    {"", NULL, 7, "lacks the bytes that preceded them"},
+    {"3", NULL, 7, "lacks the bytes that preceded them"},
+    {"0134", NULL, 7, "has other records in their place"},
+    {"01", ROOT "/topic-0/00000000000000000002.log", 7, "overlaps them"},
+    {NULL, NULL, 7, ".log, which is missing"},
+};
+
+START_TEST(another_copy_of_a_partition_is_never_written)
+{
+    struct world *w = world_with_commits(3);
+    struct buf copy = {0};
+    struct buf after = {0};
+    crash(w, FAULT_CRASH_LOSE);
+    OK(store_fs_unlink(w->fs, SEGMENT));
+    if (copies[_i].offsets != NULL) {
+        for (const char *at = copies[_i].offsets; *at != '\0'; at++) {
+            put_record(&copy, *at - '0', 0, 300);
+        }
+        OK(store_fs_write_file(w->fs, SEGMENT, buf_slice(&copy), true));
+    }
+    if (copies[_i].other_segment != NULL) {
+        OK(store_fs_write_file(w->fs, copies[_i].other_segment, slice_str(""), true));
+    }
+    OK(store_partition_meta_write(w->fs, w->at[0].dir, (struct uuid){7, copies[_i].topic}, true));
+    check_refused(w, copies[_i].reason);
+    w->replay.skip_damage = true;
+    OK(store_journal_replay(w->fs, ROOT, &w->replay, NULL));
+    ck_assert_int_eq(store_fs_read_file(w->fs, SEGMENT, FAR, &after),
+                     copies[_i].offsets == NULL ? ERR_NOT_FOUND : ERR_NONE);
+    ck_assert(after.len == copy.len &&
+              (copy.len == 0 || memcmp(after.data, copy.data, copy.len) == 0));
+    w->at[0].acked = 0;
+    restart(w, FAULT_CRASH_LOSE);
+    buf_fini(&copy);
+    buf_fini(&after);
+    world_free(w);
 }
 END_TEST
 
@@ -752,9 +540,13 @@ int main(void)
     tcase_add_loop_test(damage, a_torn_last_commit_is_ignored, 0, 2);
     tcase_add_loop_test(damage, damage_before_the_last_commit_stops_the_replay, 0, 5);
     tcase_add_test(damage, a_missing_file_stops_the_replay);
-    tcase_add_loop_test(damage, a_file_that_has_lost_its_mark_is_reported_as_discarded, 0, 2);
+    tcase_add_loop_test(damage, a_file_that_has_lost_its_mark_is_kept, 0, 2);
     tcase_add_test(damage, damage_to_the_last_commit_revives_no_entries);
     tcase_add_loop_test(damage, an_entry_names_only_a_partition, 0, 5);
+    tcase_add_test(damage, an_unreadable_block_is_damage_that_can_be_skipped);
+    tcase_add_test(damage, a_moved_partition_is_restored_where_it_is);
+    tcase_add_loop_test(damage, another_copy_of_a_partition_is_never_written, 0,
+                        (int)ARRAY_LEN(copies));
     suite_add_tcase(suite, damage);
     TCase *crashes = tcase_create("crashes");
     tcase_set_timeout(crashes, 120);

@@ -1,0 +1,16 @@
+/* Flushes logs whose writes have been unsynced for a minute, one at a time and a few a second.
+ *
+ * The kernel has tried to write most of those pages by then, and only a sync tells if it failed.
+ * The sooner that is known, the likelier the page cache still has the records for the next start.
+ * The sync also releases what a closed file holds until then (store/files.h). */
+#ifndef BROKER_REPLICA_LOG_AGED_H
+#define BROKER_REPLICA_LOG_AGED_H
+
+struct broker;
+
+struct aged_flushes *aged_flushes_new(struct broker *broker);
+
+/* NULL is allowed. */
+void aged_flushes_free(struct aged_flushes *aged);
+
+#endif
