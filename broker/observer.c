@@ -3,8 +3,10 @@
 
 #include "base/mem.h"
 #include "broker/link/channel.h"
+#include "broker/metadata_mark.h"
 #include "broker/publish.h"
 #include "broker/replica/logdir/dirs.h"
+#include "broker/replica/replicas.h"
 #include "daemon/snapshots.h"
 #include "raft/node/follow.h"
 
@@ -13,11 +15,31 @@ struct broker_observer {
     struct node *own;      /* with a copy of the log; or */
     struct node *followed; /* the controller's; one of them is NULL */
     struct daemon_snapshots snapshots;
+    struct broker_metadata_mark *mark; /* NULL until the broker acts on metadata */
 };
 
 #define REFUSE(why, e, ...) (buf_printf(why, __VA_ARGS__), (e))
 
 /* ---- hearing ---- */
+
+static void save_mark(const struct broker_observer *observer)
+{
+    if (observer->mark != NULL) {
+        broker_metadata_mark_save(observer->mark, node_mark(observer->broker->node));
+    }
+}
+
+/* An idle quorum writes two of these a second, which are not worth a sync. */
+static bool is_no_op(const struct node_batch *batch)
+{
+    struct arena arena = {0};
+    struct metadata_record record;
+    bool is = batch->count == 1 &&
+              metadata_record_decode(batch->record_values[0], &arena, &record, NULL) == ERR_NONE &&
+              record.type == METADATA_RECORD_NO_OP;
+    arena_fini(&arena);
+    return is;
+}
 
 static void on_leader(void *arg, int32_t leader_id, int32_t epoch, const char *host, uint16_t port)
 {
@@ -43,6 +65,7 @@ static void on_snapshot_end(void *arg, const struct node_snapshot_place *place)
     struct broker_observer *observer = arg;
     broker_publisher_snapshot_end(observer->broker->publisher, place);
     daemon_snapshots_loaded(&observer->snapshots);
+    save_mark(observer);
 }
 
 static void on_commit(void *arg, const struct node_batch *batch)
@@ -50,6 +73,9 @@ static void on_commit(void *arg, const struct node_batch *batch)
     struct broker_observer *observer = arg;
     const struct broker *broker = observer->broker;
     broker_publisher_commit(broker->publisher, batch);
+    if (!is_no_op(batch)) {
+        save_mark(observer);
+    }
     if (observer->own == NULL) {
         return; /* the controller writes the snapshots of its log */
     }
@@ -61,11 +87,33 @@ static void on_commit(void *arg, const struct node_batch *batch)
     }
 }
 
+static void report_forgotten(const struct broker *broker)
+{
+    struct node_mark mark = node_mark(broker->node);
+    log_error(broker->log, "metadata", "the controllers have lost committed metadata: not serving",
+              "seen_end=%" PRId64 " seen_epoch=%d hint=\"No partition was changed. To get the "
+              "metadata back, stop all controllers and give them the most complete log, perhaps "
+              "%s/__cluster_metadata-0; see runbook-quorum-lost.md. To accept the loss, move that "
+              "directory and each log directory's " STORE_METADATA_MARK_FILE " elsewhere: "
+              "partitions that the controllers do not know are then kept, renamed as stray\"",
+              mark.end_offset, mark.epoch, broker->metadata_dir);
+}
+
 static void on_fatal(void *arg, enum err error, const char *what)
 {
-    (void)error;
-    const struct broker *broker = ((struct broker_observer *)arg)->broker;
-    broker->failed(broker->failed_arg, what);
+    const struct broker_observer *observer = arg;
+    struct broker *broker = observer->broker;
+    if (error == NODE_ERR_FORGOTTEN) {
+        report_forgotten(broker);
+    }
+    if (error == NODE_ERR_FORGOTTEN && observer->mark == NULL) {
+        /* No log was opened, so a clean stop still counts, with the epoch that it had. */
+        broker_replicas_set_epoch(broker, -1);
+        broker_replicas_close(broker);
+    }
+    if (observer->own != NULL) { /* otherwise the controller exits */
+        broker->failed(broker->failed_arg, what);
+    }
 }
 
 static struct node_listener listener_of(struct broker_observer *observer)
@@ -75,7 +123,8 @@ static struct node_listener listener_of(struct broker_observer *observer)
                                   .on_snapshot = on_snapshot,
                                   .on_snapshot_end = on_snapshot_end,
                                   .on_commit = on_commit,
-                                  .on_leader = on_leader};
+                                  .on_leader = on_leader,
+                                  .on_fatal = on_fatal};
 }
 
 /* ---- a node of its own ---- */
@@ -121,7 +170,6 @@ static enum err make_node(struct broker_observer *observer,
         .seed = given->seed,
         .log = given->log,
         .listener = listener_of(observer)};
-    options.listener.on_fatal = on_fatal;
     TRY(read_quorum(broker, arena, &options, why));
     TRY(daemon_snapshots_retention(settings, &options.retention, why));
     enum err e = node_new(&options, &observer->own);
@@ -139,15 +187,20 @@ enum err broker_observer_new(struct broker *broker, const struct broker_server_o
     *out = observer;
     observer->broker = broker;
     daemon_snapshots_init(&observer->snapshots, broker->loop, broker->settings, broker->log);
+    struct node_mark mark = broker_metadata_mark_read(broker);
     if (broker->node != NULL) {
         struct node_listener listener = listener_of(observer);
         observer->followed = broker->node;
         node_follow(broker->node, &listener);
+        node_expect(broker->node, mark);
         return ERR_NONE;
     }
     struct arena arena = {0};
     enum err e = make_node(observer, options, &arena, why);
     broker->node = observer->own;
+    if (e == ERR_NONE) {
+        node_expect(broker->node, mark);
+    }
     arena_fini(&arena);
     return e;
 }
@@ -159,6 +212,12 @@ void broker_observer_start(struct broker_observer *observer)
     }
 }
 
+void broker_observer_save_marks(struct broker_observer *observer)
+{
+    observer->mark = broker_metadata_mark_new(observer->broker);
+    save_mark(observer);
+}
+
 void broker_observer_free(struct broker_observer *observer)
 {
     if (observer == NULL) {
@@ -168,5 +227,6 @@ void broker_observer_free(struct broker_observer *observer)
         node_follow(observer->followed, NULL);
     }
     node_free(observer->own);
+    broker_metadata_mark_free(observer->mark);
     mem_free(observer);
 }

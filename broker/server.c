@@ -42,6 +42,7 @@
 #include "daemon/own_controller.h"
 #include "daemon/pages.h"
 #include "daemon/secure.h"
+#include "raft/node/history.h"
 
 enum {
     /* All requests that are being received or handled; room for five full-sized batches of each of
@@ -418,8 +419,8 @@ static void on_caught_up(void *arg)
     struct broker *broker = arg;
     struct buf why = {0};
     const struct metadata_image *image = broker_publisher_image(broker->publisher);
-    if (image == NULL) {
-        return; /* the publisher has failed, and the broker ends */
+    if (image == NULL || !node_check_new_offset(broker->node, broker->epoch)) {
+        return; /* the publisher or the node has failed, and the broker ends */
     }
     if (broker_dynamic_start(broker, metadata_image_stable(image), &why) != ERR_NONE) {
         wait_for_settings(container_of(broker, struct broker_server, broker), buf_slice(&why));
@@ -435,6 +436,7 @@ static void on_caught_up(void *arg)
      * election need not wait for. */
     broker_assign_hold(broker->assign, broker_dirs_are_migrating(broker, image));
     wait_for(broker, "its disks, to take over the metadata");
+    broker_observer_save_marks(container_of(broker, struct broker_server, broker)->observer);
     broker_publisher_open(broker->publisher, on_published, broker);
 }
 

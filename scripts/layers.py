@@ -83,7 +83,8 @@ PUBLIC = {
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "lib/planner": ["plan.h"],
-    "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h"],
+    "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
+                  "history.h"],
     "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "
                   "node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",

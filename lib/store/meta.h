@@ -7,6 +7,7 @@
 #include "store/fs.h"
 
 #define STORE_META_FILE "meta.properties"
+#define STORE_METADATA_MARK_FILE ".metadata-mark"
 #define STORE_LOCK_FILE ".lock"
 #define STORE_CLEAN_FILE ".kafka_cleanshutdown"
 #define STORE_PARTITION_META_FILE "partition.metadata"

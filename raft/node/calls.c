@@ -124,6 +124,9 @@ static void on_response(struct node *node, const struct node_call *call, const v
     struct raft_response response;
     struct slice records;
     node_decode_response(node, call->rpc, wire, &response, &records);
+    if (!node_history_check_response(node, &response)) {
+        return;
+    }
     if (response.error == ERR_NONE && call->rpc == RAFT_RPC_FETCH && !slice_is_null(records)) {
         response.error = list_batches(records, &arena, &response.u.fetch);
         if (response.error == ERR_UNSUPPORTED) {

@@ -25,6 +25,12 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     partition->replica_directory_id = fetch->replica.directory_id;
     partition->high_watermark = fetch->high_watermark;
     partition->disk_full = node->disk_full;
+    if (node->history.expects) {
+        struct node_mark mark = node_mark(node);
+        wire->committed.end_offset = mark.end_offset;
+        wire->committed.epoch = mark.epoch;
+        wire->committed.epoch_timestamp = mark.epoch_timestamp_ms;
+    }
     return wire;
 }
 

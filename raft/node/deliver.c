@@ -53,7 +53,7 @@ static enum err deliver_batches(struct node *node, struct slice bytes)
         }
         e = check_read(node, &batch);
         e = e == ERR_NONE ? node_batch_describe(&batch, &arena, &view) : e;
-        if (e != ERR_NONE) {
+        if (e != ERR_NONE || !node_history_add_batch(node, &view)) {
             break;
         }
         deliver_commit(node, &view);
@@ -85,6 +85,9 @@ static enum err begin_load(struct node *node, struct store_error *why)
     enum err e = node_snapshot_next(snapshots->reader, &header, &got);
     if (e != ERR_NONE) {
         return store_fail(why, e, "%s", node_snapshot_problem(snapshots->reader));
+    }
+    if (!node_history_load(node, node_snapshot_header(snapshots->reader), snapshots->load_place)) {
+        return store_fail(why, NODE_ERR_FORGOTTEN, "%s lacks committed records", path);
     }
     snapshots->loading = (struct node_snapshot_place){
         .end_offset = snapshots->load_place.offset,

@@ -85,12 +85,16 @@ static bool is_written(struct node *node, struct node_effect *effect)
         node_disk_save(node, &update->hard_state);
         return false;
     }
+    bool truncates = (update->install || update->truncate) && !effect->cut;
+    int64_t to = update->install ? update->installed.offset : update->truncate_to;
+    if (truncates && !node_history_check_truncation(node, to)) {
+        return false;
+    }
     if (update->install && !effect->named) {
         node_disk_name(node);
         return false;
     }
-    if ((update->install || update->truncate) && !effect->cut) {
-        int64_t to = update->install ? update->installed.offset : update->truncate_to;
+    if (truncates) {
         node_disk_cut(node, to, update->install);
         return false;
     }

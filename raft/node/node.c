@@ -258,6 +258,7 @@ void node_free(struct node *node)
     if (node->lock_fd >= 0) {
         store_fs_close(node->options.fs, node->lock_fd);
     }
+    mem_free(node->history.epochs);
     mem_free(node->replicas);
     mem_free(node->failed);
     node_addresses_fini(&node->addresses);

@@ -20,6 +20,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "net/net.h"
+#include "raft/node/history.h"
 #include "raft/node/node.h"
 #include "raft/raft.h"
 #include "store/store.h"
@@ -201,6 +202,14 @@ struct node_parked {
 
 enum { NODE_FULL_DISKS_MAX = 64 }; /* more are not told of */
 
+struct node_history {
+    struct wire_snapshot_header_record_epochs *epochs; /* ascending */
+    int32_t count;
+    int64_t end_offset; /* of what is delivered, or of the snapshot that is being delivered */
+    bool expects;
+    struct node_mark expected;
+};
+
 struct node {
     struct node_options options; /* strings are in `arena` */
     struct arena arena;
@@ -213,6 +222,7 @@ struct node {
     enum err broken_error;
     const char *broken_why;
 
+    struct node_history history;
     struct raft *raft;
     struct raft_update update;
     struct net_timer timer;    /* the core's */
@@ -487,6 +497,10 @@ enum err node_snapshots_fit_log(struct node *node, struct node_boot *boot,
 /* The value of its KRaftVoters record, after the first batch; the null slice if there is none. */
 struct slice node_snapshot_voters_value(const struct node_snapshot_reader *reader);
 
+/* Valid after the first batch, until the second is read. */
+const struct wire_snapshot_header_record *
+node_snapshot_header(const struct node_snapshot_reader *reader);
+
 /* The rest of it. */
 enum err node_snapshot_read_all(struct node_snapshot_reader *reader) MUST_USE;
 
@@ -676,6 +690,22 @@ void node_reply_error(struct net_request *request, enum err error);
 /* ---- answer.c, describe.c ---- */
 
 void node_answer(struct node *node, const struct raft_answer *answer);
+
+/* ---- history.c ---- */
+
+enum node_mark_verdict { NODE_MARK_ACCEPTED, NODE_MARK_LOST, NODE_MARK_AHEAD /* of the history */ };
+
+enum node_mark_verdict node_history_judge(const struct node *node, struct node_mark mark);
+
+/* The number of epochs that begin before that offset. */
+int32_t node_history_count_before(const struct node_history *h, int64_t end_offset);
+
+/* Each is called before its subject takes effect. False: the node has failed, and it must not. */
+bool node_history_add_batch(struct node *node, const struct node_batch *batch);
+bool node_history_load(struct node *node, const struct wire_snapshot_header_record *header,
+                       struct raft_position place);
+bool node_history_check_response(struct node *node, const struct raft_response *response);
+bool node_history_check_truncation(struct node *node, int64_t end_offset);
 
 /* ---- read.c ---- */
 

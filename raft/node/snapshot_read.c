@@ -19,7 +19,7 @@ struct node_snapshot_reader {
     int64_t next_offset;
     int32_t epoch;
     bool footer; /* seen */
-    int64_t timestamp_ms;
+    struct wire_snapshot_header_record header;
     struct raft_voter_set voters; /* empty: none */
     struct buf voters_value;
     struct buf bytes; /* of the batch given out */
@@ -49,7 +49,7 @@ enum err node_snapshot_open(const struct store_fs *fs, const char *path,
     struct node_snapshot_reader *reader = MEM_NEW(struct node_snapshot_reader);
     reader->fs = fs;
     reader->fd = -1;
-    reader->timestamp_ms = -1;
+    reader->header.last_contained_log_timestamp = -1;
     snprintf(reader->path, sizeof reader->path, "%s", path);
     enum err e = store_fs_open(fs, path, STORE_OPEN_READ, &reader->fd);
     if (e == ERR_NONE) {
@@ -139,13 +139,11 @@ static enum err see_record(struct node_snapshot_reader *reader, const struct wir
     if (first != (type == WIRE_CONTROL_SNAPSHOT_HEADER)) {
         return corrupt(reader, first ? "a snapshot must begin with its header" : "a second header");
     }
-    struct wire_snapshot_header_record header;
     if (first) {
         if (wire_decode(&wire_msg_snapshot_header_record, 0, record->value, &reader->arena,
-                        &header) != ERR_NONE) {
+                        &reader->header) != ERR_NONE) {
             return corrupt(reader, "the header cannot be decoded");
         }
-        reader->timestamp_ms = header.last_contained_log_timestamp;
     }
     reader->footer = type == WIRE_CONTROL_SNAPSHOT_FOOTER;
     return ERR_NONE;
@@ -220,12 +218,18 @@ const char *node_snapshot_problem(const struct node_snapshot_reader *reader)
 
 int64_t node_snapshot_timestamp_ms(const struct node_snapshot_reader *reader)
 {
-    return reader->timestamp_ms;
+    return reader->header.last_contained_log_timestamp;
 }
 
 const struct raft_voter_set *node_snapshot_voters(const struct node_snapshot_reader *reader)
 {
     return reader->voters.count > 0 ? &reader->voters : NULL;
+}
+
+const struct wire_snapshot_header_record *
+node_snapshot_header(const struct node_snapshot_reader *reader)
+{
+    return &reader->header;
 }
 
 struct slice node_snapshot_voters_value(const struct node_snapshot_reader *reader)

@@ -252,7 +252,12 @@ static enum err check_place(struct node *node, struct raft_position place)
 static void make_header(struct node *node, struct node_snapshot_job *job)
 {
     struct wire_builder builder = begin_batch(job, true);
-    node_snapshot_add_header(&builder, job->log_timestamp_ms);
+    struct wire_snapshot_header_record header = {
+        .last_contained_log_timestamp = job->log_timestamp_ms,
+        .epochs = node->history.epochs,
+        .epochs_count = node_history_count_before(&node->history, job->place.offset)};
+    node_control_add(&builder, WIRE_CONTROL_SNAPSHOT_HEADER, &wire_msg_snapshot_header_record,
+                     &header);
     job->next_offset = 1;
     struct slice voters = node_voters_value(&node->voter_records, job->place.offset);
     if (!slice_is_null(voters)) {

@@ -70,6 +70,10 @@ void give_back_dir(struct migration *m, const char *dir)
     enum err e = store_dir_scan(fs, dir, forget_id, &c);
     e = e == ERR_NONE ? c.error : e;
     if (e == ERR_NONE) {
+        e = store_fs_unlink(fs, arena_printf(&m->cli->arena, "%s/" STORE_METADATA_MARK_FILE, dir));
+        e = e == ERR_NOT_FOUND ? ERR_NONE : e;
+    }
+    if (e == ERR_NONE) {
         e = store_fs_remove_tree(fs, arena_printf(&m->cli->arena, "%s/" METADATA_LOG, dir));
     }
     if (e != ERR_NONE) {

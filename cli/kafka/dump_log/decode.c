@@ -272,6 +272,9 @@ static bool put_control_message(struct buf *out, int16_t type, struct slice valu
     if (wire_decode_prefix(m, version, &r, arena, message) != ERR_NONE) {
         return false;
     }
+    if (type == WIRE_CONTROL_SNAPSHOT_HEADER) { /* Kafka's tool does not know that field */
+        ((struct wire_snapshot_header_record *)message)->epochs_count = 0;
+    }
     buf_put_str(out, controls[type].title);
     wire_print_json(m, version, message, out);
     return true;

@@ -20,6 +20,9 @@ request 0-2 flexible 0+
         Epochs []struct 0+ tag 0 ignorable  # the newest that have records, the oldest first
             Epoch int32
             StartOffset int64
+        Intact bool 0+ tag 1 ignorable      # it has lost nothing since it was last in the ISR
+    # craft's own: it may report some of them as Intact.
+    HasIntactLogs bool 0+ tag 104 ignorable
     # craft's own: log directories that take no records for lack of space.
     FullLogDirs []uuid 0+ tag 101 ignorable
     # craft's own, in the heartbeat after WantsUsage: the online log directories, and the local

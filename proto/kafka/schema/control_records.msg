@@ -13,6 +13,11 @@ message LeaderChangeMessage 0-1 flexible 0+
 message SnapshotHeaderRecord 0 flexible 0+
     Version int16
     LastContainedLogTimestamp int64
+    # craft's own: the first batch of each of the newest epochs, the oldest first.
+    Epochs []struct 0+ tag 100 ignorable
+        Epoch int32
+        StartOffset int64
+        Timestamp int64                     # 0: unknown, and the epoch may have begun earlier
 
 message SnapshotFooterRecord 0 flexible 0+
     Version int16

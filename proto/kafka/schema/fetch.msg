@@ -35,6 +35,11 @@ request 0-18 flexible 12+
         TopicId uuid 13+ ignorable
         Partitions []int32
     RackId string 11+ ignorable
+    # craft's own: a committed record of the metadata log that the leader must have.
+    Committed struct 12+ tag 110 ignorable
+        EndOffset int64
+        Epoch int32
+        EpochTimestamp int64
 
 response 0-18 flexible 12+
     ThrottleTimeMs int32 1+ ignorable

@@ -1,0 +1,203 @@
+"""A broker whose controllers have lost committed metadata refuses to start, and keeps its data."""
+import glob
+import os
+import shutil
+from pathlib import Path
+
+from lib import FATAL_LINES, case, main, wait_for
+from own_nodes import Node, Site, listeners, must, site
+from ports import free_port
+
+LOG = "__cluster_metadata-0"
+REFUSAL = "the controllers have lost committed metadata"
+TRIMS_ITS_LOG = {"metadata.log.max.record.bytes.between.snapshots": "300",
+                 "metadata.max.retention.bytes": "1"}
+
+
+def add_nodes(at: Site, *roles: str) -> list[Node]:
+    """Starts nodes 1, 2, ... with static voters."""
+    voters = {i: free_port() for i, role in enumerate(roles, 1) if "controller" in role}
+    for i, role in enumerate(roles, 1):
+        ports = {"PLAINTEXT": free_port()} if "broker" in role else {}
+        ports |= {"CONTROLLER": voters[i]} if i in voters else {}
+        node = at.add(i, {
+            "process.roles": role, "listeners": listeners(**ports),
+            "controller.listener.names": "CONTROLLER", "craft.disk.reserve.bytes": "0",
+            "controller.quorum.voters": ",".join(f"{n}@127.0.0.1:{p}" for n, p in voters.items())})
+        node.format()
+        node.start()
+    for node, role in zip(at.nodes, roles):
+        node.wait_for_line("lifecycle: unfenced" if "broker" in role else "listening")
+    return at.nodes
+
+
+def serve(node: Node) -> None:
+    node.start()
+    node.wait_for_line("lifecycle: unfenced")
+
+
+def kill(node: Node) -> None:
+    assert node.process is not None
+    node.process.kill()
+    node.process.wait()
+    node.process = None
+
+
+def address(node: Node) -> str:
+    return node.settings["listeners"].split(",")[0].split("//")[1]
+
+
+def mark_end(broker: Node) -> int:
+    return int.from_bytes(Path(broker.path, ".metadata-mark").read_bytes()[:8], "big")
+
+
+def create_topic(broker: Node) -> None:
+    before = mark_end(broker)
+    must("kafka-topics", "--create", "--topic", "kept", "--replica-assignment", str(broker.id),
+         "--bootstrap-server", address(broker))
+    wait_for(lambda: mark_end(broker) > before and partitions(broker), 30, "the partition")
+
+
+def partitions(broker: Node) -> dict[str, bytes]:
+    return {path: Path(path).read_bytes() for path in glob.glob(f"{broker.path}/kept-*/*")}
+
+
+def refuses(broker: Node) -> None:
+    assert broker.process is not None
+    wait_for(lambda: REFUSAL in broker.log() or broker.process is None or
+             broker.process.poll() is not None, 30, f"{broker.path}.log has the refusal")
+    assert broker.process.wait(30) == 1 and REFUSAL in broker.log(), broker.log()
+    assert not FATAL_LINES.search(broker.log()), broker.log()
+    broker.process = None
+
+
+def refuses_every_start(broker: Node) -> None:
+    before = partitions(broker)
+    for _ in range(2):
+        broker.start()
+        refuses(broker)
+    assert partitions(broker) == before and os.path.isdir(f"{broker.path}/kept-0")
+
+
+def replace(path: str, source: str) -> None:
+    shutil.rmtree(path)
+    shutil.copytree(source, path)
+
+
+def format_again(node: Node) -> None:
+    shutil.rmtree(node.path)
+    node.format()
+
+
+def start_and_grow(controller: Node, broker: Node, more: dict[str, str]) -> None:
+    """Until a snapshot ends beyond all that the broker has."""
+    controller.settings |= {"metadata.max.idle.interval.ms": "5",
+                            "metadata.log.max.record.bytes.between.snapshots": "300", **more}
+    controller.start()
+    wait_for(lambda: any(int(name[:20]) > mark_end(broker) + 60 for name in
+                         glob.glob("*.checkpoint", root_dir=f"{controller.path}/{LOG}")),
+             60, "a longer log")
+
+
+def set_back(at: Site) -> list[Node]:
+    """The stopped controller has a disk from before the topic, and will reuse the topic's epoch."""
+    controller, broker = add_nodes(at, "controller", "broker")
+    kill(controller)
+    shutil.copytree(controller.path, controller.path + "-image")
+    controller.start()
+    create_topic(broker)
+    kill(broker)
+    kill(controller)
+    replace(controller.path, controller.path + "-image")
+    return at.nodes
+
+
+@case
+def a_longer_log_of_the_same_epoch_is_refused_until_the_loss_is_accepted() -> None:
+    with site("same-epoch") as at:
+        controller, broker = set_back(at)
+        start_and_grow(controller, broker, {})
+        refuses_every_start(broker)
+        for name in LOG, ".metadata-mark":
+            shutil.move(f"{broker.path}/{name}", at.dir)
+        serve(broker)
+        wait_for(lambda: glob.glob(f"{broker.path}/kept-0.*-stray/*.log"), 30, "the stray")
+
+
+@case
+def a_snapshot_is_refused_until_the_controller_gets_the_brokers_log() -> None:
+    with site("snapshot") as at:
+        controller, broker = set_back(at)
+        start_and_grow(controller, broker, TRIMS_ITS_LOG)
+        kill(controller)  # so that it knows its past only from the snapshot
+        controller.start()
+        refuses_every_start(broker)
+        controller.stop()
+        replace(f"{controller.path}/{LOG}", f"{broker.path}/{LOG}")
+        controller.start()
+        serve(broker)
+        assert "kept" in must("craft", "topic", "list", "--bootstrap-server", address(broker))
+        assert os.path.isdir(f"{broker.path}/kept-0")
+
+
+@case
+def a_new_quorum_with_a_lower_epoch_is_refused() -> None:
+    with site("formatted") as at:
+        controller, broker = add_nodes(at, "controller", "broker")
+        kill(controller)
+        controller.start()
+        create_topic(broker)
+        kill(controller)
+        format_again(controller)
+        controller.start()
+        refuses(broker)
+        refuses_every_start(broker)
+
+
+@case
+def a_long_absence_is_no_loss() -> None:
+    with site("absent") as at:
+        controller, broker = add_nodes(at, "controller", "broker")
+        create_topic(broker)
+        kill(broker)
+        kill(controller)
+        start_and_grow(controller, broker, TRIMS_ITS_LOG)
+        serve(broker)
+        assert "goes on from a snapshot" in broker.log()
+
+
+@case
+def a_combined_node_without_its_metadata_log_refuses() -> None:
+    with site("alone") as at:
+        node, = add_nodes(at, "broker,controller")
+        create_topic(node)
+        node.stop()
+        clean_stop = Path(node.path, ".kafka_cleanshutdown")
+        before = clean_stop.read_text()
+        shutil.rmtree(f"{node.path}/{LOG}")
+        refuses_every_start(node)
+        assert clean_stop.read_text() == before
+
+
+@case
+def a_combined_node_keeps_its_log_from_a_majority_that_lacks_it() -> None:
+    with site("majority") as at:
+        emptied, behind, node = add_nodes(at, "controller", "controller", "broker,controller")
+        kill(behind)
+        create_topic(node)
+        kill(node)
+        kill(emptied)
+        format_again(emptied)
+        for _ in range(3):  # until their epoch is surely the newest
+            for voter in emptied, behind:
+                if voter.process is not None:
+                    kill(voter)
+                voter.settings["controller.quorum.election.timeout.ms"] = "200"
+                voter.start()
+            must("craft", "config", "set", "defaults", "log.retention.ms=-1",
+                 "--bootstrap-controller", address(behind), "--timeout", "60")
+        refuses_every_start(node)
+        assert "kept" in must("craft", "log", "dump", f"{node.path}/{LOG}")
+
+
+main(own_clusters=True)
