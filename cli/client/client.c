@@ -324,16 +324,36 @@ static void answered(void *arg, enum err e, const void *response, struct net_res
     }
 }
 
+/* Such a request gets time for its response even when --timeout is nearly over. */
+static bool is_irreversible(int16_t api)
+{
+    switch (api) {
+    case WIRE_API_ELECT_LEADERS:
+    case WIRE_API_DELETE_RECORDS:
+    case WIRE_API_DELETE_TOPICS:
+    case WIRE_API_DELETE_GROUPS:
+    case WIRE_API_OFFSET_DELETE:
+    case WIRE_API_WRITE_TXN_MARKERS:
+    case WIRE_API_ALTER_PARTITION_REASSIGNMENTS:
+    case WIRE_API_UNREGISTER_BROKER:
+    case WIRE_API_UPDATE_FEATURES:
+        return true;
+    default:
+        return false;
+    }
+}
+
 static enum err fail_call(struct client *client, const struct peer *peer,
                           const struct client_call *call, enum err e)
 {
     const char *api = wire_api(call->api)->name;
+    const char *doubt = is_irreversible(call->api) ? "; the request may still take effect" : "";
     switch ((int)e) {
     case ERR_CLOSED:
-        return fail(client, e, "%s closed the connection while it was asked (%s)", peer->address,
-                    api);
+        return fail(client, e, "%s closed the connection while it was asked (%s)%s", peer->address,
+                    api, doubt);
     case ERR_TIMED_OUT:
-        return fail(client, e, "%s did not answer in time (%s)", peer->address, api);
+        return fail(client, e, "%s did not answer in time (%s)%s", peer->address, api, doubt);
     case ERR_MALFORMED:
         return fail(client, e, "%s gave an answer that cannot be read (%s)", peer->address, api);
     default:
@@ -352,6 +372,10 @@ static enum err call_peer(struct cli *cli, struct peer *peer, const struct clien
     if (version < 0) {
         return fail(client, ERR_UNSUPPORTED_VERSION, "%s does not support %s", peer->address,
                     wire_api(call->api)->name);
+    }
+    if (is_irreversible(call->api)) {
+        /* A second attempt would not report what the first one did. */
+        attempt_ms = max_i64(client_left_ms(cli), min_i64(client->timeout_ms, ATTEMPT_MS));
     }
     struct wait wait = {.client = client};
     struct net_call_args args = {.api = call->api,

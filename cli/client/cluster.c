@@ -121,8 +121,8 @@ static bool has_leaders(const struct wire_metadata_response_topics *topic)
     return topic->partitions_count > 0;
 }
 
-enum err cluster_wait_for(struct cli *cli, struct slice name,
-                          const struct wire_metadata_response_topics **out)
+static enum err wait_for_topic(struct cli *cli, struct slice name, bool needs_leaders,
+                               const struct wire_metadata_response_topics **out)
 {
     int64_t give_up_ms = client_left_ms(cli) - UNKNOWN_GRACE_MS;
     enum err e;
@@ -137,11 +137,23 @@ enum err cluster_wait_for(struct cli *cli, struct slice name,
             client_left_ms(cli) < give_up_ms) {
             return e;
         }
-        if (e == ERR_NONE && !has_leaders(*out)) {
+        if (e == ERR_NONE && needs_leaders && !has_leaders(*out)) {
             e = ERR_LEADER_NOT_AVAILABLE;
         }
     } while (client_retry(cli, e));
     return e == ERR_LEADER_NOT_AVAILABLE && (*out)->partitions_count > 0 ? ERR_NONE : e;
+}
+
+enum err cluster_wait_for(struct cli *cli, struct slice name,
+                          const struct wire_metadata_response_topics **out)
+{
+    return wait_for_topic(cli, name, true, out);
+}
+
+enum err cluster_describe(struct cli *cli, struct slice name,
+                          const struct wire_metadata_response_topics **out)
+{
+    return wait_for_topic(cli, name, false, out);
 }
 
 void cluster_complain_topic(struct cli *cli, struct slice topic, enum err e)
@@ -184,7 +196,7 @@ enum err cluster_expand(struct cli *cli, const struct parts *topics, struct part
     for (int32_t i = 0; i < topics->count; i++) {
         const struct wire_metadata_response_topics *topic;
         *missing = topics->items[i].topic;
-        TRY(cluster_wait_for(cli, *missing, &topic));
+        TRY(cluster_describe(cli, *missing, &topic));
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             parts_add(out, &cli->arena, *missing, k);
         }
@@ -303,11 +315,16 @@ static enum err passing_error(const struct parts *parts)
 static enum err ask_leaders(struct cli *cli, struct parts *parts, const struct question *question)
 {
     const struct slice *topics = parts_topics(parts, &cli->arena);
+    bool has_results = false; /* a later failure must not hide what was done */
     for (int32_t i = 0; i < parts->count; i++) {
         parts->items[i].error = ERR_LEADER_NOT_AVAILABLE; /* until it is asked */
     }
     do {
-        TRY(cluster_refresh(cli, topics, parts->count));
+        enum err e = cluster_refresh(cli, topics, parts->count);
+        if (e != ERR_NONE) {
+            return has_results ? ERR_NONE : e;
+        }
+        has_results = true;
         for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
             ask_leader(cli, cli->metadata->brokers[i].node_id, parts, question);
         }
@@ -333,6 +350,7 @@ enum err cluster_offsets(struct cli *cli, struct parts *parts, int64_t timestamp
 
 enum err cluster_delete_records(struct cli *cli, struct parts *parts)
 {
+    client_restart_clock(cli);
     return ask_leaders(cli, parts,
                        &(struct question){WIRE_API_DELETE_RECORDS, DELETE_RECORDS_VERSION, "offset",
                                           "lowWatermark"});

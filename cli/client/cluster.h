@@ -35,6 +35,10 @@ const struct wire_metadata_response_topics *cluster_find(const struct cli *cli, 
 const struct wire_metadata_response_topics_partitions *
 cluster_find_partition(const struct cli *cli, struct slice name, int32_t number);
 
+/* One topic, with or without leaders. Errors: of client_call(), UNKNOWN_TOPIC… */
+enum err cluster_describe(struct cli *cli, struct slice name,
+                          const struct wire_metadata_response_topics **out) MUST_USE;
+
 /* Asks for one topic until its partitions have leaders or the client's time is over. A topic with
  * some leaders missing is a success in the end. Errors: of client_call(), UNKNOWN_TOPIC… */
 enum err cluster_wait_for(struct cli *cli, struct slice name,
@@ -48,7 +52,7 @@ const struct wire_metadata_response_topics *cluster_need(struct cli *cli, struct
 void cluster_complain_topic(struct cli *cli, struct slice topic, enum err e);
 
 /* Makes a list of partitions of one in which topics stand for all that they have. Errors: of
- * cluster_wait_for(), with the topic in `*missing`. */
+ * cluster_describe(), with the topic in `*missing`. */
 enum err cluster_expand(struct cli *cli, const struct parts *topics, struct parts *out,
                         struct slice *missing) MUST_USE;
 

@@ -6,7 +6,8 @@ import shutil
 import struct
 from typing import Any, Callable
 
-from lib import Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from lib import Cluster, case, main, new_topic, produce_all, read_all, unique, wait_for
+from own_nodes import must, tool
 
 FEATURE = "eligible.leader.replicas.version"
 
@@ -138,6 +139,34 @@ def a_shortened_replica_is_not_eligible(cluster: Cluster) -> None:
 @case
 def a_removed_replica_is_not_eligible(cluster: Cluster) -> None:
     damage_an_eligible_replica(cluster, shutil.rmtree)
+
+
+@case
+def repair_commands_need_no_leader(cluster: Cluster) -> None:
+    """Each would wait for its whole --timeout, which is longer than it is given here."""
+    brokers = "--bootstrap-server", cluster.address("broker-2")
+    controllers = "--bootstrap-controller", cluster.address("controller-1")
+    topics = [unique("unled") for _ in range(3)]
+    for topic in topics:
+        must("kafka-topics", "--create", "--topic", topic, "--replica-assignment", "1:2,2:3",
+             "--config", "min.insync.replicas=1", *brokers)
+    cluster.kill("broker-2")
+    wait_for(lambda: 2 not in cluster.unfenced(), 30, "broker 2 to leave the ISRs")
+    cluster.kill("broker-1")
+    cluster.start("broker-2")
+    wait_for(lambda: cluster.unfenced() == {2, 3}, 30, "broker 1 to be fenced")
+    for topic, where in zip(topics, (brokers, controllers)):
+        said = must("craft", "partition", "elect", topic, "--unclean", "--timeout", "600", *where)
+        assert "may be lost" in said and "not needed" in said, said
+    must("kafka-transactions", *brokers, "describe-producers", "--topic", topics[2],
+         "--partition", "1")
+    deleted = tool("craft", "records", "delete", topics[2], "--before-offset", "0", "--timeout",
+                   "2", *brokers)
+    assert "deleted" in deleted.stdout and "1 of 2 partitions failed" in deleted.stderr, deleted
+    assert "Successfully" in must("kafka-leader-election", "--election-type", "unclean", "--topic",
+                                  topics[2], "--partition", "0", *brokers)
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
 
 
 main(needs_nodes=True, overrides=["min.insync.replicas=2"])

@@ -8,6 +8,7 @@ struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_
     struct wire_elect_leaders_request request;
     wire_init(&wire_msg_elect_leaders_request, &request);
     request.election_type = is_unclean ? TYPE_UNCLEAN : TYPE_PREFERRED;
+    client_restart_clock(cli);
     request.timeout_ms = (int32_t)client_left_ms(cli);
     request.topic_partitions_count = -1; /* all */
     if (wanted != NULL) {

@@ -114,7 +114,7 @@ static enum err ask_partition(struct cli *cli, const struct client_call *call, s
     enum err e;
     do {
         const struct wire_metadata_response_topics *found;
-        TRY(cluster_wait_for(cli, topic, &found));
+        TRY(cluster_describe(cli, topic, &found));
         to.node = call->node >= 0 ? call->node : cluster_leader(cli, topic, partition, &e);
         if (to.node >= 0) {
             TRY(client_call(cli, &to, answer));

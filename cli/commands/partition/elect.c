@@ -1,5 +1,6 @@
 /* craft partition elect: other leaders. */
 #include "cli/client/admin/election.h"
+#include "cli/commands/metadata/metadata.h"
 #include "cli/formats/partition_file.h"
 
 static void check(struct cli *cli)
@@ -36,6 +37,39 @@ static void tell(struct cli *cli, const struct parts *parts)
 
 /* ---- the command ---- */
 
+/* Controllers do not serve Metadata, so the partitions of a topic come from their log. An unknown
+ * topic gets one partition, which the controller then refuses. */
+static void expand_from_log(struct cli *cli, const struct parts *topics, struct parts *out)
+{
+    ask_need(cli, "the metadata log (not needed for TOPIC:PARTITION)",
+             metadata_fetch_with_client(cli));
+    struct metadata_image *image = history_image(history_open(cli, cli->temporary), HISTORY_END);
+    for (int32_t i = 0; i < topics->count; i++) {
+        const struct metadata_topic *topic = metadata_topic_by_name(image, topics->items[i].topic);
+        for (int32_t k = 0; k < (topic == NULL ? 1 : topic->partition_count); k++) {
+            parts_add(out, &cli->arena, topics->items[i].topic, k);
+        }
+    }
+    metadata_image_unref(image);
+}
+
+static struct parts parts_of_words(struct cli *cli)
+{
+    if (!client_asks_controllers(cli)) {
+        return cluster_parts_of_words(cli);
+    }
+    struct parts parts = {0};
+    struct parts topics = {0};
+    for (int i = 0; i < cli->args.word_count; i++) {
+        cli_need(cli, parts_read(slice_str(cli->args.words[i]), &cli->arena, &parts, &topics,
+                                 &cli->why));
+    }
+    if (topics.count > 0) {
+        expand_from_log(cli, &topics, &parts);
+    }
+    return parts;
+}
+
 static void elect(struct cli *cli)
 {
     const char *path = cli_text(cli, "from-file");
@@ -44,7 +78,7 @@ static void elect(struct cli *cli)
     if (cli_has(cli, "all")) {
         parts = election_hold(cli, NULL, is_unclean);
     } else {
-        parts = path != NULL ? partition_file_need(cli, path, 0) : cluster_parts_of_words(cli);
+        parts = path != NULL ? partition_file_need(cli, path, 0) : parts_of_words(cli);
         parts = election_hold(cli, &parts, is_unclean);
     }
     tell(cli, &parts);
