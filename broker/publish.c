@@ -22,6 +22,7 @@ struct broker_publisher {
     struct metadata_image *loaded; /* newest replayed; ≥ the published one */
     struct metadata_load *load;    /* a snapshot that is being loaded; NULL: none */
     bool failed;                   /* a batch could not be applied: none after it is */
+    int64_t previous_epoch;
     bool open;
     bool deferred;
     net_fn *published;
@@ -44,6 +45,10 @@ static void publish(void *arg);
 
 static void want_publish(struct broker_publisher *publisher)
 {
+    const struct metadata_broker *own = metadata_broker(publisher->loaded, publisher->broker->id);
+    if (own != NULL && !uuid_eq(own->incarnation_id, publisher->broker->incarnation_id)) {
+        publisher->previous_epoch = own->epoch;
+    }
     publisher->broker->metadata_offset = metadata_image_offset(publisher->loaded);
     if (publisher->open && !publisher->deferred) {
         publisher->deferred = true;
@@ -85,6 +90,7 @@ void broker_publisher_snapshot_end(void *arg, const struct node_snapshot_place *
     if (e == ERR_NONE) {
         metadata_image_unref(publisher->loaded);
         publisher->loaded = image;
+        publisher->previous_epoch = -1; /* the snapshot may skip registrations */
         want_publish(publisher);
     } else {
         metadata_image_unref(image);
@@ -113,6 +119,11 @@ void broker_publisher_commit(void *arg, const struct node_batch *batch)
 const struct metadata_image *broker_publisher_image(const struct broker_publisher *publisher)
 {
     return publisher->failed ? NULL : publisher->loaded;
+}
+
+int64_t broker_publisher_previous_epoch(const struct broker_publisher *publisher)
+{
+    return publisher->previous_epoch;
 }
 
 /* ---- publication ---- */
@@ -342,6 +353,7 @@ struct broker_publisher *broker_publisher_new(struct broker *broker)
 {
     struct broker_publisher *publisher = MEM_NEW(struct broker_publisher);
     publisher->broker = broker;
+    publisher->previous_epoch = -1;
     publisher->loaded = metadata_image_new(broker->cluster_id);
     broker->image = metadata_image_ref(publisher->loaded);
     broker->metadata_offset = metadata_image_offset(broker->image);

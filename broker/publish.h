@@ -28,4 +28,7 @@ void broker_publisher_open(struct broker_publisher *publisher, net_fn *published
 /* The newest image, published or not; NULL after a record that could not be applied. */
 const struct metadata_image *broker_publisher_image(const struct broker_publisher *publisher);
 
+/* The broker epoch of the process before this one, once this one has caught up; -1: unknown. */
+int64_t broker_publisher_previous_epoch(const struct broker_publisher *publisher);
+
 #endif

@@ -35,6 +35,7 @@
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/logdir/synced.h"
 #include "broker/tiered/tiered.h"
 #include "broker/waiting.h"
 #include "daemon/door.h"
@@ -297,6 +298,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     TRY(broker_observer_new(broker, options, &server->observer, why));
     TRY(broker_tiered_start(broker, options->objects, why));
     broker_replicas_start(broker);
+    broker_synced_logs_start(broker);
     server->files = store_files_share(broker_replicas_files(broker));
     broker_dirs_watch_space(broker);
     broker_cleaner_start(broker);
@@ -437,6 +439,7 @@ static void on_caught_up(void *arg)
     broker_assign_hold(broker->assign, broker_dirs_are_migrating(broker, image));
     wait_for(broker, "its disks, to take over the metadata");
     broker_observer_save_marks(container_of(broker, struct broker_server, broker)->observer);
+    broker_synced_logs_validate(broker, broker_publisher_previous_epoch(broker->publisher));
     broker_publisher_open(broker->publisher, on_published, broker);
 }
 

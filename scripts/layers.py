@@ -109,6 +109,7 @@ PUBLIC = {
     "broker/throttle": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
+                      "logdir/synced.h "
                       "logdir/checkpoint.h "
                       "log/producers.h",
     "broker/link": "*",

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replica_place.h"
+#include "broker/replica/logdir/synced.h"
 #include "proto/kafka/wire.h"
 
 enum { EPOCHS_MAX = 16 };
@@ -81,6 +82,7 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
     request->replica_logs =
         wire_new_array(&wire_msg_broker_heartbeat_request_replica_logs, arena, wanted->count);
     request->replica_logs_count = 0;
+    request->has_intact_logs = broker_may_have_intact_logs(broker);
     for (int32_t i = 0; i < wanted->count; i++) {
         const struct replica *r = find(broker, &wanted->items[i]);
         if (r == NULL) {
@@ -95,6 +97,7 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         log->last_epoch = has_log ? store_log_latest_epoch(r->log) : -1;
         log->log_end_offset = has_log ? r->part.log_end_offset : -1;
         log->high_watermark = has_log ? r->part.high_watermark : -1;
+        log->intact = replica_is_intact(r);
         if (has_log) {
             tell_epochs(r->log, arena, log);
         }

@@ -15,6 +15,7 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/logdir/io.h"
+#include "broker/replica/logdir/synced.h"
 
 enum {
     REOPEN_MS = 5000,
@@ -224,6 +225,7 @@ static void became_follower(struct replica *r)
 /* Where the metadata say that the replica is may be news, too. */
 static void after_change(struct replica *r)
 {
+    replica_synced_changed(r);
     replica_tell(r, BROKER_NEWS_PLACE);
     replica_move_changed(r);
 }
@@ -750,6 +752,7 @@ void broker_replicas_free(struct broker *broker)
         replica_log_give_up(r);
         free_replica(r);
     }
+    broker_synced_logs_free(broker);
     map_fini(&replicas->by_key);
     traffic_fini(&replicas->traffic);
     free_preferences(&replicas->preferred);

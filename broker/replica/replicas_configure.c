@@ -2,6 +2,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
+#include "broker/replica/logdir/synced.h"
 
 static void go_on(struct replica *r)
 {
@@ -34,6 +35,7 @@ static void configure(struct replica *r)
 {
     replica_log_configure(r);
     replica_follow_remote(r);
+    replica_synced_changed(r);
 }
 
 void broker_replicas_configure(struct broker *broker, struct slice topic)

@@ -86,6 +86,8 @@ struct broker_replicas {
     struct net_work_queue *move_queue; /* copies, apart from flushes; NULL before the first */
     struct buf futures;                /* paths found at the start, each with its NUL */
     struct map preferred;              /* struct replica_preference */
+    struct synced_logs *synced_logs;   /* logdir/synced.h; may be NULL */
+    struct map listed_as_synced;       /* its logs, by their replicas' keys */
 };
 
 static inline bool replicas_is_claimed(const struct broker_dir *dir, const char *name)

@@ -156,6 +156,13 @@ static struct decide_unclean_wanted in_epoch(const struct decide_change *change,
         .topic_id = change->topic->id, .index = change->index, .leader_epoch = epoch};
 }
 
+/* While somebody leads, logs grow, so no report counts. */
+static struct decide_unclean_wanted as_reported(const struct decide_change *change)
+{
+    bool unled = change->partition->leader == METADATA_NO_LEADER;
+    return in_epoch(change, unled ? change->partition->leader_epoch : -1);
+}
+
 /* Fenced or shutting down, but with a log as far as is known. */
 static bool may_come_back(const struct decide_input *in, const struct decide_change *change,
                           int32_t broker_id)
@@ -204,16 +211,33 @@ static struct election elect_unclean(const struct decide_input *in, const struct
         found.leader = last;
         return found;
     }
-    /* While somebody leads, logs grow. */
-    bool unled = change->partition->leader == METADATA_NO_LEADER;
-    struct decide_unclean_wanted partition =
-        in_epoch(change, unled ? change->partition->leader_epoch : -1);
+    struct decide_unclean_wanted partition = as_reported(change);
     found.among.last_leader = last;
     found.among.former_elr = t->former_elr;
     struct decide_unclean_choice choice = decide_unclean_choose(in, &partition, &found.among);
     found.leader = choice.leader;
     found.log = choice.log;
     return found;
+}
+
+/* A replica that a crash has cost its eligibility, but no record, is elected cleanly. */
+static struct election elect_survivor(const struct decide_input *in, const struct target *t)
+{
+    const struct decide_change *change = &t->change;
+    if (in->unclean == NULL || change->isr.count > 0 || t->former_elr.count == 0 ||
+        change->recovery == METADATA_RECOVERING) {
+        return elect_unclean(in, t);
+    }
+    struct decide_unclean_wanted partition = as_reported(change);
+    struct decide_unclean_candidates among = {.alive = candidates_of(in, change).alive,
+                                              .former_elr = t->former_elr};
+    bool waits;
+    int32_t intact = decide_unclean_find_intact(in, &partition, &among, &waits);
+    if (waits) {
+        return (struct election){.leader = METADATA_NO_LEADER, .among = among};
+    }
+    return intact == METADATA_NO_LEADER ? elect_unclean(in, t)
+                                        : (struct election){.leader = intact};
 }
 
 /* After a copy from ZooKeeper all brokers are down, and start in any order. One that has not served
@@ -267,7 +291,7 @@ static struct election elect(const struct decide_input *in, const struct target 
         }
     }
     return awaits_first_start(in, change) ? (struct election){.leader = METADATA_NO_LEADER}
-                                          : elect_unclean(in, t);
+                                          : elect_survivor(in, t);
 }
 
 /* What must be in sync before the removed replicas can go (KIP-455): whoever takes their places. A

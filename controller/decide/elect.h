@@ -12,8 +12,9 @@
  * - the leader is written when it changes, when a reassignment drops a replica, and before
  *   metadata.version 3.6-IV0 when the ISR shrinks; ISR expansion never raises the leader epoch;
  * - who leads must be in the ISR, or, when that is empty, be an eligible replica (elr.h); it is
- * then alone in the ISR. With nobody eligible left, the longest log leads once the last known
- * leader is there (a recovery, unclean.h), which counts as unclean;
+ * then alone in the ISR. So is an intact replica of the former ELR. With nobody eligible left, the
+ * longest log leads once the last known leader is there (a recovery, unclean.h), which counts as
+ * unclean;
  * - without the feature an ISR never becomes empty: its last members stay in it, without a leader
  * if need be;
  * - an unclean leader is alone in the ISR and RECOVERING until it reports otherwise. Until the live

@@ -34,6 +34,7 @@ struct heard {
     int32_t id;
     int64_t epoch;
     bool answers;
+    bool offers_intact;
 };
 
 /* ---- what is known ---- */
@@ -141,6 +142,14 @@ void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t b
     }
     heard->epoch = broker_epoch;
     heard->answers = answers;
+}
+
+bool decide_unclean_offers_intact(struct decide_unclean *u, int32_t broker_id, bool offers)
+{
+    struct heard *heard = map_get(&u->brokers, MAP_KEY(broker_id));
+    bool is_news = offers && !heard->offers_intact;
+    heard->offers_intact = offers;
+    return is_news;
 }
 
 bool decide_unclean_told(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
@@ -261,8 +270,11 @@ static int32_t epoch_at(const struct decide_unclean_log *log, int64_t offset)
 static bool has_diverged(const struct decide_unclean_log *log,
                          const struct decide_unclean_log *trusted)
 {
-    if (trusted->last_epoch < 0 || log->last_epoch <= trusted->last_epoch) {
+    if (log->last_epoch <= trusted->last_epoch) {
         return false;
+    }
+    if (trusted->last_epoch < 0) { /* retention may have left no record to compare */
+        return trusted->end_offset > 0;
     }
     return log->end_offset < trusted->end_offset ||
            (log->epoch_count > 0 && epoch_at(log, trusted->end_offset - 1) != trusted->last_epoch);
@@ -274,7 +286,8 @@ static bool refutes(const struct decide_unclean_log *log, const struct decide_un
                     int32_t led_epoch)
 {
     return log->last_epoch == led_epoch || log->high_watermark >= trusted->end_offset ||
-           epoch_at(log, log->high_watermark - 1) > trusted->last_epoch;
+           (trusted->last_epoch >= 0 &&
+            epoch_at(log, log->high_watermark - 1) > trusted->last_epoch);
 }
 
 static bool is_superseded(const struct decide_unclean_log *log,
@@ -382,6 +395,40 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
         }
     }
     return best;
+}
+
+static bool offers_intact(const struct decide_unclean *u, const struct decide_unclean_wanted *w)
+{
+    const struct heard *heard = map_get(&u->brokers, MAP_KEY(w->broker_id));
+    return heard != NULL && heard->epoch == w->broker_epoch && heard->offers_intact;
+}
+
+int32_t decide_unclean_find_intact(const struct decide_input *in,
+                                   const struct decide_unclean_wanted *partition,
+                                   const struct decide_unclean_candidates *among, bool *waits)
+{
+    struct decide_unclean_choice best = {METADATA_NO_LEADER, NULL};
+    int64_t committed = 0;
+    bool is_pending = false;
+    bool is_offered = false;
+    for (size_t i = 0; i < among->alive.count; i++) {
+        struct decide_unclean_wanted wanted = of_replica(in, partition, among->alive.items[i]);
+        const struct asked *asked = find_asked(in->unclean, &wanted);
+        bool had_all = metadata_ids_contain(among->former_elr, wanted.broker_id);
+        if (asked == NULL || !asked->answered) {
+            is_offered |= had_all && offers_intact(in->unclean, &wanted);
+            is_pending |= (asked == NULL || asked->due_ms != 0) &&
+                          may_answer(in->unclean, wanted.broker_id, wanted.broker_epoch);
+            continue;
+        }
+        committed = max_i64(committed, asked->log.high_watermark);
+        if (had_all && asked->log.intact && (best.log == NULL || has_more(&asked->log, best.log))) {
+            best = (struct decide_unclean_choice){wanted.broker_id, &asked->log};
+        }
+    }
+    bool is_found = best.log != NULL && best.log->end_offset >= committed;
+    *waits = is_pending && (is_found || is_offered);
+    return is_found && !is_pending ? best.leader : METADATA_NO_LEADER;
 }
 
 static void add_wanted(const struct decide_unclean_wanted *wanted, struct decision *out)

@@ -40,6 +40,8 @@
  *   be checking a large log, and a fenced one for `fenced_wait_ms`, as its machine may be starting.
  *   An operator's ElectLeaders ends the wait. A last leader that does not know the question leads
  *   at once, as it does in Apache Kafka: no other log can be compared with its own.
+ * - Before any of this, a replica of the former ELR that reports its log as intact is elected
+ *   cleanly. Only live replicas are waited for, since a high watermark of theirs could refute it.
  * - What may be lost (struct decide_unclean_loss) is told from where on it may be: behind the end
  * of the winner's log if that has records of the last epoch that was led, as it is a part of its
  *   leader's log then. Else later leaders may have written other records in place of its last
@@ -72,6 +74,7 @@ struct decide_unclean_log {
         int64_t start_offset;
     } epochs[DECIDE_UNCLEAN_EPOCHS_MAX]; /* its newest, the oldest first */
     int epoch_count;                     /* older releases report none */
+    bool intact;                         /* it has lost nothing since it was last in the ISR */
 };
 
 /* Records that an unclean election may have cost. */
@@ -103,6 +106,9 @@ void decide_unclean_want(struct decide_unclean *u, const struct decide_unclean_w
 /* A heartbeat of that broker: does it answer such questions? */
 void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t broker_epoch,
                           bool answers);
+
+/* After decide_unclean_heard(): may that broker report intact logs? True: this is news. */
+bool decide_unclean_offers_intact(struct decide_unclean *u, int32_t broker_id, bool offers);
 
 /* True: it was an answer that is missing. */
 bool decide_unclean_told(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
@@ -141,6 +147,12 @@ struct decide_unclean_candidates {
 struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in,
                                                    const struct decide_unclean_wanted *partition,
                                                    const struct decide_unclean_candidates *among);
+
+/* The intact replica of the former ELR that has the most, or METADATA_NO_LEADER. `*waits`: there
+ * may be one when the live candidates have been asked. */
+int32_t decide_unclean_find_intact(const struct decide_input *in,
+                                   const struct decide_unclean_wanted *partition,
+                                   const struct decide_unclean_candidates *among, bool *waits);
 
 /* Adds questions for all candidates that may answer, as an effect of the decision. */
 void decide_unclean_ask(const struct decide_input *in,

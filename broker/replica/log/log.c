@@ -80,7 +80,7 @@ struct store_log_config replica_log_config(const struct replica *r)
     if (broker_topic_is_internal(slice_str(r->topic))) {
         config.disk_reserve = STORE_RESERVE_HALF;
     }
-    config.flush_messages = replica_log_setting(r, "flush.messages");
+    config.flush_messages = replica_flush_messages(r);
     config.removals_max = REPLICA_REMOVALS_MAX;
     return config;
 }

@@ -11,6 +11,7 @@
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/synced.h"
 #include "metadata/way_back.h"
 
 /* Recovered logs are flushed after the start, not all at once, and within the 30 s for which Linux
@@ -294,6 +295,7 @@ static void done(struct replica_job *job)
         replica_flush_names_soon(r);
     } else if (!o->options.clean) {
         replica_assume_cut(r);
+        replica_synced_opened(r, job->log);
     }
     if (store_log_recovery_point(job->log) < store_log_end_offset(job->log)) {
         flush_recovered(r);

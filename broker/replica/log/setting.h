@@ -10,4 +10,7 @@ bool replica_log_flag(const struct replica *r, const char *name);
 /* With flush.messages, records count only when they are synced. */
 bool replica_has_flush_messages(const struct replica *r);
 
+/* flush.messages as it is in effect: 1 while the log is listed (logdir/synced.h). */
+int64_t replica_flush_messages(const struct replica *r);
+
 #endif

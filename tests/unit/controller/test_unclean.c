@@ -453,16 +453,16 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         struct decide_unclean_log of_2;
         int32_t leader;
     } cases[] = {
-        {{1, 98, 90, {{0, 0}, {1, 96}}, 2}, 3},
-        {{1, 200, 90, {{0, 0}, {1, 99}}, 2}, 3},
-        {{1, 200, 90, {{0, 0}, {1, 100}}, 2}, 2}, /* it contains the leader's */
-        {{1, 98, 96, {{0, 0}, {1, 96}}, 2}, 3},
-        {{1, 98, 97, {{0, 0}, {1, 96}}, 2}, 2}, /* a record of epoch 1 is committed */
-        {{2, 98, 90, {{0, 0}, {2, 96}}, 2}, 2}, /* broker 3 has lost what it wrote */
-        {{1, 200, 90, {{1, 150}}, 1}, 3},       /* its epochs do not reach back so far */
-        {{1, 200, 150, {{1, 150}}, 1}, 2},
-        {{1, 98, 90, {{0, 0}}, 0}, 3}, /* an older release reports no epochs */
-        {{1, 200, 90, {{0, 0}}, 0}, 2},
+        {{1, 98, 90, {{0, 0}, {1, 96}}, 2, false}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 99}}, 2, false}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 100}}, 2, false}, 2}, /* it contains the leader's */
+        {{1, 98, 96, {{0, 0}, {1, 96}}, 2, false}, 3},
+        {{1, 98, 97, {{0, 0}, {1, 96}}, 2, false}, 2}, /* a record of epoch 1 is committed */
+        {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false}, 2}, /* broker 3 has lost what it wrote */
+        {{1, 200, 90, {{1, 150}}, 1, false}, 3},       /* its epochs do not reach back so far */
+        {{1, 200, 150, {{1, 150}}, 1, false}, 2},
+        {{1, 98, 90, {{0, 0}}, 0, false}, 3}, /* an older release reports no epochs */
+        {{1, 200, 90, {{0, 0}}, 0, false}, 2},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct asking a;
@@ -475,6 +475,62 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         ck_assert(told_by(&a, 2, metadata_broker(a.w.image, 2)->epoch, cases[i].of_2));
         ck_assert(told(&a, 3, 0, 100, 90));
         ck_assert_msg(leader_now(&a) == cases[i].leader, "case %zu", i);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(a_deposed_leaders_log_does_not_beat_an_emptied_one)
+{
+    for (int64_t hw = 99; hw <= 100; hw++) {
+        struct asking a;
+        cut_power(&a);
+        for (int32_t id = 1; id <= 2; id++) {
+            restart_crashed(&a, id);
+            unfence(&a, id);
+        }
+        ck_assert(told_by(&a, 1, metadata_broker(a.w.image, 1)->epoch,
+                          (struct decide_unclean_log){0, 200, hw, {{0, 0}}, 1, false}));
+        ck_assert(told(&a, 2, 1, 95, 90));
+        ck_assert(told(&a, 3, -1, 100, 100));
+        ck_assert_int_eq(leader_now(&a), hw < 100 ? 3 : 1);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+/* Broker 1 left an ISR that could still commit, 2 was eligible, and the last leader stays away. */
+START_TEST(an_intact_replica_of_the_former_elr_is_elected_cleanly)
+{
+    static const struct {
+        int32_t intact;
+        int64_t hw_of_1;
+        int32_t leader;
+    } cases[] = {{2, 100, 2}, {2, 101, -1}, {1, 100, -1}, {0, 100, -1}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct asking a;
+        set_up_with(&a, true);
+        world_config(&a.w, "t", "unclean.leader.election.enable", "false");
+        world_config(&a.w, "t", "min.insync.replicas", "2");
+        for (int32_t id = 1; id <= 3; id++) {
+            world_fence(&a.w, id);
+        }
+        for (int32_t id = 1; id <= 2; id++) {
+            restart_crashed(&a, id);
+            heard(&a, id, true);
+            ck_assert(decide_unclean_offers_intact(&a.unclean, id, true));
+            unfence(&a, id);
+        }
+        for (int32_t id = 2; id >= 1; id--) {
+            struct decide_unclean_log log = {.end_offset = id == 1 ? 110 : 100,
+                                             .high_watermark = id == 1 ? cases[i].hw_of_1 : 90,
+                                             .intact = id == cases[i].intact};
+            ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+            ck_assert(told_by(&a, id, metadata_broker(a.w.image, id)->epoch, log));
+        }
+        ck_assert_msg(leader_now(&a) == cases[i].leader, "case %zu", i);
+        ck_assert(!partition_of(a.w.image, a.t, 0)->recovering);
+        ck_assert_uint_eq(a.w.decision.losses_count + a.w.decision.wanted_count, 0);
         tear_down(&a);
     }
 }
@@ -568,6 +624,8 @@ UNIT_MAIN("unclean", a_reassignment_does_not_end_a_recovery,
           a_recovery_waits_for_a_replica_in_controlled_shutdown,
           a_replica_without_a_log_does_not_win, after_a_power_cut_the_longest_log_leads,
           a_log_that_has_diverged_from_the_last_leaders_does_not_win,
+          a_deposed_leaders_log_does_not_beat_an_emptied_one,
+          an_intact_replica_of_the_former_elr_is_elected_cleanly,
           a_recovery_waits_a_limited_time_for_fenced_replicas,
           a_recovery_waits_for_a_live_replica_until_an_operator_ends_it,
           a_last_leader_that_cannot_be_asked_leads, the_longest_log_of_the_newest_epoch_leads,

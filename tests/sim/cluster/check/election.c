@@ -161,6 +161,7 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
 struct log_end {
     int32_t epoch;
     int64_t offset;
+    int64_t high_watermark;
     const struct store_log *log;
 };
 
@@ -177,7 +178,8 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
         view.log == NULL || store_log_is_offline(view.log)) {
         return false;
     }
-    *out = (struct log_end){store_log_latest_epoch(view.log), view.state->log_end_offset, view.log};
+    *out = (struct log_end){store_log_latest_epoch(view.log), view.state->log_end_offset,
+                            view.state->high_watermark, view.log};
     return true;
 }
 
@@ -235,7 +237,10 @@ static bool find_trusted(const struct sim_checks *checks, const struct metadata_
 /* Has the log a newer epoch than `trusted`, without containing that? */
 static bool has_diverged(struct log_end end, struct log_end trusted)
 {
-    return trusted.epoch >= 0 && end.epoch > trusted.epoch &&
+    if (trusted.epoch < 0) {
+        return trusted.offset > 0 && end.epoch >= 0 && end.high_watermark < trusted.offset;
+    }
+    return end.epoch > trusted.epoch &&
            (end.offset < trusted.offset ||
             store_log_epoch_at(end.log, trusted.offset - 1) != trusted.epoch);
 }
@@ -285,6 +290,71 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
     }
 }
 
+/* X-ALL-LOSSY counts on a replica that is back in time, so the controller must give it that time.
+ * The wait begins after the partition has lost its leader. */
+static void check_waited(struct sim_checks *checks, const struct check_partition *p,
+                         const struct metadata_partition_diff *d)
+{
+    enum { MILLION = 1000000 };
+    struct sim_world *world = checks->world;
+    int64_t wait_ms = INT32_MAX;
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        if (m->votes) {
+            wait_ms =
+                min_i64(wait_ms, settings_long(m->settings, "craft.unclean.recovery.wait.ms"));
+        }
+    }
+    int64_t waited_ms = d->before->leader >= 0 ? 0 : (sim_now_us(world) - p->leaderless_us) / 1000;
+    waited_ms += waited_ms * sim_drift_ppm(world, UINT32_MAX) / MILLION + 1;
+    struct metadata_ids replicas = metadata_replicas(d->after);
+    for (size_t i = 0; i < replicas.count && waited_ms < wait_ms; i++) {
+        const struct metadata_broker *broker = metadata_broker(checks->image, replicas.items[i]);
+        if (broker != NULL && !metadata_broker_is_active(broker) &&
+            metadata_broker_dir_online(broker, metadata_directory(checks->image, d->after, i))) {
+            sim_fail(world, "RecoveryWaits: an election does not wait for a replica that is down",
+                     "%.*s-%d: broker %d, after %" PRId64 " ms", SLICE_ARG(d->topic->name),
+                     d->index, broker->id, waited_ms);
+        }
+    }
+}
+
+/* G-ELECTION: a replica that is elected as intact has every committed record, even if all others
+ * are lossy. */
+static void check_intact(struct sim_checks *checks, const struct check_partition *p,
+                         const struct metadata_partition_diff *d)
+{
+    struct log_end end;
+    int32_t id = d->after->leader;
+    sim_tally(checks->world->report, "elections of an intact replica", 1);
+    bool is_known = !p->may_have_lost && p->standing != CHECK_ABANDONED &&
+                    !sim_machine_of_node(checks->world, id)->unsound &&
+                    find_end(checks, id, d, &end);
+    if (!is_holder(d->before, id) || (is_known && end.offset < p->log.end)) {
+        sim_fail(checks->world,
+                 "IntactHasAll: a cleanly elected replica may lack committed records",
+                 "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
+    }
+}
+
+static void check_new_leader(struct sim_checks *checks, struct check_partition *p,
+                             const struct metadata_partition_diff *d, bool unclean)
+{
+    int32_t id = d->after->leader;
+    p->may_have_lost |= unclean || !has_elr(checks);
+    if (id < 0 && d->before->leader >= 0) {
+        p->leaderless_us = sim_now_us(checks->world);
+    }
+    if (id < 0 || check_is_candidate(d->before, id)) {
+        return;
+    }
+    if (unclean && !allows_unclean(checks, d->topic)) {
+        check_waited(checks, p, d);
+    } else if (!unclean && d->before->leader < 0) {
+        check_intact(checks, p, d);
+    }
+}
+
 /* With no eligible replica left, the election waits for the last leader, whose log may be gone. The
  * metadata does not name a last leader that has come back with a new disk. */
 static bool awaits_damaged_leader(const struct check_partition *p,
@@ -311,6 +381,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     /* X-UNCLEAN: a reassignment that drops the last replica in sync does not ask the others. */
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
     bool unclean = is_unclean(checks, p, d);
+    check_new_leader(checks, p, d, unclean);
     if (unclean) {
         struct log_end end;
         p->elected_with = find_end(checks, d->after->leader, d, &end) ? end.offset : 0;

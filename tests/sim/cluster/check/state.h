@@ -126,6 +126,8 @@ struct check_partition {
     int32_t index;
     enum check_standing standing;
     const struct sim_machine *last_leader; /* NULL: it never had one */
+    int64_t leaderless_us;                 /* when it last lost its leader */
+    bool may_have_lost;                    /* in an election, so that `log` may be too long */
     int64_t elected_with;       /* the log end of the winner of the last unclean election */
     struct check_log log;       /* it lacks batches that were deleted before a check saw them */
     struct check_log_end *ends; /* since it was given up, when `log` stopped growing */

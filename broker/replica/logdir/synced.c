@@ -1,0 +1,338 @@
+/* The lists of logs that sync every record; see synced.h. */
+#include "broker/replica/logdir/synced.h"
+
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "broker/replica/log/flush.h"
+#include "broker/replica/log/log.h"
+#include "broker/replica/replica_place.h"
+#include "broker/replica/replicas_private.h"
+#define STORE_SYNCED_LOGS_FILE ".synced-logs"
+
+/* A file has the broker epoch, each log's key and high watermark, and a CRC. */
+enum { EPOCH_BYTES = 8, ENTRY_BYTES = REPLICA_KEY_LEN + 8, CRC_BYTES = 4 };
+
+enum {
+    FILE_BYTES_MAX = 64 << 20, /* two million logs */
+    GATHER_MS = 100,           /* changes share one write */
+    RETRY_MS = 1000,           /* without space or descriptors */
+};
+
+/* A log that the previous process has listed. */
+struct inherited {
+    uint8_t key[REPLICA_KEY_LEN];
+    const struct broker_dir *dir;
+    int64_t broker_epoch;
+    int64_t least_end;
+    bool verified;
+};
+
+/* A log that a file of this process may list: the values of broker_replicas.listed_as_synced. */
+struct listed {
+    uint8_t key[REPLICA_KEY_LEN];
+    const struct broker_dir *dir;
+    bool stays; /* it is in the newest lists */
+};
+
+struct list_file {
+    struct buf bytes; /* empty: the directory is offline */
+    enum err result;
+};
+
+struct synced_logs {
+    struct broker *broker;
+    struct map inherited;
+    struct net_timer timer;
+    bool dirty;
+    bool writing; /* a thread owns `files` */
+    struct list_file files[BROKER_DIRS_MAX];
+};
+
+static const char *path_in(const struct broker_dir *dir, struct arena *arena)
+{
+    return arena_printf(arena, "%s/" STORE_SYNCED_LOGS_FILE, dir->path);
+}
+
+static bool is_sound(const struct replica *r)
+{
+    return replica_is_online(r) && r->remote == NULL && !r->damage_logged;
+}
+
+static bool may_be_elected(const struct replica *r)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    return p != NULL && (metadata_ids_contain(metadata_isr(p), r->broker->id) ||
+                         metadata_ids_contain(metadata_elr(p), r->broker->id));
+}
+
+/* ---- the lists of the previous process ---- */
+
+static void parse(struct synced_logs *s, const struct broker_dir *dir, struct slice file)
+{
+    if (file.len < EPOCH_BYTES + CRC_BYTES) {
+        return;
+    }
+    size_t end = file.len - CRC_BYTES;
+    if (load_u32(file.data + end) != crc32c(0, file.data, end)) {
+        return;
+    }
+    for (size_t at = EPOCH_BYTES; at + ENTRY_BYTES <= end; at += ENTRY_BYTES) {
+        struct inherited *log = MEM_NEW(struct inherited);
+        memcpy(log->key, file.data + at, REPLICA_KEY_LEN);
+        log->dir = dir;
+        log->broker_epoch = (int64_t)load_u64(file.data);
+        log->least_end = (int64_t)load_u64(file.data + at + REPLICA_KEY_LEN);
+        mem_free(map_remove(&s->inherited, MAP_KEY(log->key)));
+        map_put(&s->inherited, MAP_KEY(log->key), log);
+    }
+}
+
+static void read_file(struct synced_logs *s, const struct broker_dir *dir)
+{
+    struct arena arena = {0};
+    struct buf file = {0};
+    if (dir->online && store_fs_read_file(s->broker->fs, path_in(dir, &arena), FILE_BYTES_MAX,
+                                          &file) == ERR_NONE) {
+        parse(s, dir, buf_slice(&file));
+    }
+    buf_fini(&file);
+    arena_fini(&arena);
+}
+
+void broker_synced_logs_validate(struct broker *broker, int64_t previous_epoch)
+{
+    struct map *inherited = &broker->replicas->synced_logs->inherited;
+    size_t at = 0;
+    for (struct inherited *log; (log = map_next(inherited, &at)) != NULL;) {
+        if (previous_epoch < 0 || log->broker_epoch != previous_epoch) {
+            mem_free(map_remove(inherited, MAP_KEY(log->key)));
+        }
+    }
+}
+
+bool broker_may_have_intact_logs(const struct broker *broker)
+{
+    const struct synced_logs *s = broker->replicas->synced_logs;
+    return s != NULL && s->inherited.count > 0;
+}
+
+static struct inherited *find_inherited(const struct replica *r)
+{
+    const struct synced_logs *s = r->broker->replicas->synced_logs;
+    return s == NULL ? NULL : map_get(&s->inherited, MAP_KEY(r->key));
+}
+
+void replica_synced_opened(const struct replica *r, const struct store_log *log)
+{
+    struct inherited *found = find_inherited(r);
+    if (found == NULL) {
+        return;
+    }
+    int64_t end = store_log_end_offset(log);
+    found->verified = found->dir == r->dir && uuid_eq(replica_assigned_dir(r), r->dir->id) &&
+                      store_log_recovery(log)->cut_offset < 0 && end >= found->least_end &&
+                      end >= r->checkpointed.hw && end >= r->checkpointed.recovery_point;
+    found->least_end = max_i64(found->least_end, end);
+}
+
+bool replica_is_intact(const struct replica *r)
+{
+    const struct inherited *found = find_inherited(r);
+    return found != NULL && found->verified && is_sound(r) &&
+           r->part.log_end_offset >= found->least_end;
+}
+
+/* ---- the lists of this process ---- */
+
+static void schedule(struct synced_logs *s, int64_t delay_ms)
+{
+    if (!net_timer_is_set(&s->timer)) {
+        net_timer_set(&s->timer, delay_ms);
+    }
+}
+
+/* Starts a flush if only that is missing, as when the setting is new. */
+static bool belongs_in_list(struct synced_logs *s, struct replica *r, const struct listed *listed)
+{
+    if (!r->config.asks_for_syncs || replica_log_setting(r, "flush.messages") != 1) {
+        return false;
+    }
+    if (listed != NULL && listed->stays && listed->dir == r->dir) {
+        return replica_is_busy(r) || is_sound(r);
+    }
+    if (!is_sound(r) || !may_be_elected(r)) {
+        return false;
+    }
+    if (store_log_durable_offset(r->log) < r->part.log_end_offset) {
+        replica_flush_soon(r, 0);
+        schedule(s, GATHER_MS);
+        return false;
+    }
+    return true;
+}
+
+static void update_entry(struct synced_logs *s, struct replica *r)
+{
+    struct map *all = &s->broker->replicas->listed_as_synced;
+    struct listed *listed = map_get(all, MAP_KEY(r->key));
+    bool belongs = belongs_in_list(s, r, listed);
+    if (belongs && listed == NULL) {
+        listed = MEM_NEW(struct listed);
+        memcpy(listed->key, r->key, REPLICA_KEY_LEN);
+        map_put(all, MAP_KEY(listed->key), listed);
+    }
+    if (listed != NULL) {
+        s->dirty |= listed->stays != belongs || listed->dir != r->dir;
+        listed->stays = belongs;
+        listed->dir = r->dir;
+    }
+}
+
+static struct replica *replica_of(const struct broker *broker, const struct listed *listed)
+{
+    return map_get(&broker->replicas->by_key, MAP_KEY(listed->key));
+}
+
+static void encode(const struct broker_dir *dir, struct buf *out)
+{
+    const struct broker *broker = dir->broker;
+    size_t at = 0;
+    buf_put_i64(out, broker->epoch);
+    for (struct listed *log; (log = map_next(&broker->replicas->listed_as_synced, &at)) != NULL;) {
+        const struct replica *r = replica_of(broker, log);
+        log->stays = log->stays && r != NULL;
+        if (log->stays && log->dir == dir) {
+            buf_put(out, log->key, REPLICA_KEY_LEN);
+            buf_put_i64(out, r->part.high_watermark);
+        }
+    }
+    buf_put_u32(out, crc32c(0, out->data, out->len));
+}
+
+static void write_files(void *arg)
+{
+    struct synced_logs *s = arg;
+    struct arena arena = {0};
+    for (size_t i = 0; i < s->broker->dirs->count; i++) {
+        struct list_file *file = &s->files[i];
+        const char *path = path_in(s->broker->dirs->items[i], &arena);
+        file->result = file->bytes.len == 0 ? ERR_NONE
+                                            : store_fs_write_file(s->broker->fs, path,
+                                                                  buf_slice(&file->bytes), true);
+        buf_fini(&file->bytes);
+    }
+    arena_fini(&arena);
+}
+
+/* Logs that no file lists any more follow their own setting again. */
+static void release_unlisted(struct broker *broker)
+{
+    struct map *all = &broker->replicas->listed_as_synced;
+    size_t at = 0;
+    for (struct listed *log; (log = map_next(all, &at)) != NULL;) {
+        if (log->stays) {
+            continue;
+        }
+        struct replica *r = replica_of(broker, log);
+        mem_free(map_remove(all, MAP_KEY(log->key)));
+        if (r != NULL) {
+            replica_log_configure(r);
+        }
+    }
+}
+
+static void on_written(void *arg)
+{
+    struct synced_logs *s = arg;
+    struct broker *broker = s->broker;
+    s->writing = false;
+    if (broker->replicas->stopped) {
+        return;
+    }
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        s->dirty |= s->files[i].result != ERR_NONE;
+        if (s->files[i].result == ERR_IO) {
+            broker_dir_fail(broker->dirs->items[i], STORE_SYNCED_LOGS_FILE " cannot be written");
+        }
+    }
+    if (s->dirty) {
+        schedule(s, RETRY_MS);
+    } else {
+        release_unlisted(broker);
+    }
+}
+
+static void update(void *arg)
+{
+    struct synced_logs *s = arg;
+    struct broker *broker = s->broker;
+    if (broker->replicas->stopped) {
+        return;
+    }
+    if (s->writing) {
+        schedule(s, GATHER_MS);
+        return;
+    }
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        update_entry(s, r);
+    }
+    if (!s->dirty) {
+        return;
+    }
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        if (broker->dirs->items[i]->online) {
+            encode(broker->dirs->items[i], &s->files[i].bytes);
+        }
+    }
+    s->dirty = false;
+    s->writing = true;
+    net_work_on(broker->replicas->queue, write_files, on_written, s);
+}
+
+void replica_synced_changed(const struct replica *r)
+{
+    struct synced_logs *s = r->broker->replicas->synced_logs;
+    if (s == NULL) {
+        return;
+    }
+    if (s->inherited.count > 0 && may_be_elected(r)) { /* the crash no longer matters */
+        mem_free(map_remove(&s->inherited, MAP_KEY(r->key)));
+    }
+    if (r->config.asks_for_syncs) {
+        schedule(s, GATHER_MS);
+    }
+}
+
+/* ---- start and end ---- */
+
+void broker_synced_logs_start(struct broker *broker)
+{
+    struct synced_logs *s = MEM_NEW(struct synced_logs);
+    s->broker = broker;
+    broker->replicas->synced_logs = s;
+    net_timer_init(&s->timer, broker->loop, update, s);
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        read_file(s, broker->dirs->items[i]);
+    }
+}
+
+static void free_values(struct map *map)
+{
+    size_t at = 0;
+    for (void *value; (value = map_next(map, &at)) != NULL;) {
+        mem_free(value);
+    }
+    map_fini(map);
+}
+
+void broker_synced_logs_free(struct broker *broker)
+{
+    struct synced_logs *s = broker->replicas->synced_logs;
+    if (s != NULL) {
+        net_timer_stop(&s->timer);
+        free_values(&s->inherited);
+        free_values(&broker->replicas->listed_as_synced);
+        mem_free(s);
+    }
+}

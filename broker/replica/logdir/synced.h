@@ -1,0 +1,40 @@
+/* Evidence that a crash has taken nothing from a replica, so that it can be elected cleanly.
+ *
+ * The file STORE_SYNCED_LOGS_FILE of a log directory lists the logs that have been in the ISR or
+ * eligible under this process, and of which every record that counts is durable. A listed log keeps
+ * flush.messages=1 in effect until the file has been replaced.
+ *
+ * At the next start a listed log is *intact* if
+ * - the file has the broker's previous epoch, so that no other process has had the log since,
+ * - the journal was replayed completely (an incomplete replay removes the file),
+ * - the log is in the directory that the metadata name, and its recovery dropped nothing,
+ * - it reaches every offset that this file or a checkpoint has for it, and has no known damage.
+ *
+ * Tiered logs are not listed: a recall does not wait for a replica that has lost its eligibility.
+ * All calls are made on the main loop. */
+#ifndef BROKER_REPLICA_LOGDIR_SYNCED_H
+#define BROKER_REPLICA_LOGDIR_SYNCED_H
+
+#include "broker/replica/replica.h"
+
+/* Reads the files, after broker_replicas_start(). Without it no log is listed or intact. */
+void broker_synced_logs_start(struct broker *broker);
+
+/* After the work queue of the replicas was freed. */
+void broker_synced_logs_free(struct broker *broker);
+
+/* Before any log is opened: the epoch of the broker's registration before this one; -1: unknown. */
+void broker_synced_logs_validate(struct broker *broker, int64_t previous_epoch);
+
+/* False if no replica is intact, or will be when it is open. */
+bool broker_may_have_intact_logs(const struct broker *broker);
+
+/* An existing log was opened, and the checkpoints were copied into the replica. */
+void replica_synced_opened(const struct replica *r, const struct store_log *log);
+
+/* The replica's state, settings or directory may have changed. */
+void replica_synced_changed(const struct replica *r);
+
+bool replica_is_intact(const struct replica *r);
+
+#endif

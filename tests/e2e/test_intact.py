@@ -1,0 +1,81 @@
+"""After a crash a replica is elected cleanly if, and only if, its disk shows that it is intact."""
+import os
+import re
+import shutil
+from pathlib import Path
+
+from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from own_nodes import must
+
+RECORDS = [{"value": b"x"}] * 10
+FRAME_BYTES, ENTRY_BYTES = 12, 28
+
+
+def wait_until_listed(cluster: Cluster, count: int) -> None:
+    files = [Path(cluster.dir, node, ".synced-logs") for node in cluster.brokers]
+    wait_for(lambda: all(file.exists() and file.stat().st_size == FRAME_BYTES + count * ENTRY_BYTES
+                         for file in files), 30, f"{count} logs to be listed")
+
+
+def set_flush_messages(cluster: Cluster, topic: str, value: int) -> None:
+    must("craft", "config", "set", "topic", topic, f"flush.messages={value}", "--bootstrap-server",
+         cluster.bootstrap)
+
+
+def unclean(cluster: Cluster) -> set[str]:
+    return set(re.findall(r"unclean election topic=(\S+)", cluster.log_text("controller-1")))
+
+
+@case
+def the_last_leader_is_not_needed() -> None:
+    cluster = Cluster("absent", controllers=1, brokers=2)
+    cluster.start()
+    create_topic(cluster, "durable", 1, 2, flush_messages=1, min_insync_replicas=2)
+    produce_all(cluster, "durable", RECORDS)
+    wait_until_listed(cluster, 1)
+    cluster.kill("broker-1")
+    wait_for(lambda: cluster.unfenced() == {2}, 30, "broker 2 to lead last")
+    cluster.kill("broker-2")
+    cluster.start("broker-1")
+    wait_for(lambda: cluster.metadata("durable").partitions[0].leader == 1, 20, "broker 1 to lead")
+    cluster.start("broker-2")
+    cluster.wait_until_whole()
+    assert len(read_all(cluster, "durable")[0]) == len(RECORDS) and not unclean(cluster)
+
+
+@case
+def the_setting_alone_is_no_evidence() -> None:
+    cluster = Cluster("evidence", controllers=1, brokers=1)
+    cluster.start()
+    root = Path(cluster.dir, "broker-1")
+    topics = ["intact", "unset", "torn", "shortened", "removed"]
+    for topic in topics:
+        create_topic(cluster, topic, 1, 1)
+        produce_all(cluster, topic, RECORDS)
+    cluster.stop("broker-1")  # so that no journal has the records
+    cluster.start("broker-1")
+    for topic in topics:
+        set_flush_messages(cluster, topic, 1)
+    wait_until_listed(cluster, 5)
+    set_flush_messages(cluster, "unset", 2)
+    wait_until_listed(cluster, 4)
+    cluster.kill("broker-1")
+    must("craft", "config", "set", "topic", "unset", "flush.messages=1", "--bootstrap-controller",
+         cluster.address("controller-1"))
+    with open(root / f"torn-0/{0:020}.log", "ab") as segment:
+        segment.write(b"\1" * 100)
+    os.truncate(root / f"shortened-0/{0:020}.log", 0)
+    shutil.rmtree(root / "removed-0")
+    older_list = (root / ".synced-logs").read_bytes()
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    assert unclean(cluster) == set(topics) - {"intact"}, unclean(cluster)
+
+    cluster.kill("broker-1")  # as if that process had been a release that keeps no list
+    (root / ".synced-logs").write_bytes(older_list)
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    assert "intact" in unclean(cluster)
+
+
+main(own_clusters=True)
