@@ -7,7 +7,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replicas_private.h"
-#define STORE_SYNCED_LOGS_FILE ".synced-logs"
+#include "store/damage.h"
 
 /* A file has the broker epoch, each log's key and high watermark, and a CRC. */
 enum { EPOCH_BYTES = 8, ENTRY_BYTES = REPLICA_KEY_LEN + 8, CRC_BYTES = 4 };
@@ -55,7 +55,7 @@ static const char *path_in(const struct broker_dir *dir, struct arena *arena)
 
 static bool is_sound(const struct replica *r)
 {
-    return replica_is_online(r) && r->remote == NULL && !r->damage_logged;
+    return replica_is_online(r) && r->remote == NULL && store_log_damage(r->log, 0).count == 0;
 }
 
 static bool may_be_elected(const struct replica *r)
