@@ -14,6 +14,7 @@ import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache
+from pathlib import Path
 from typing import Any
 
 from confluent_kafka import Consumer
@@ -421,6 +422,80 @@ def a_journal_survives_a_power_cut_on_a_full_ext4() -> None:
 @case
 def a_journal_survives_a_power_cut_on_a_full_xfs() -> None:
     journal_on_a_full_disk("xfs")
+
+
+def write_journaled(node: Node, count: int) -> None:
+    node.wait_until_ready()
+    node.craft("topic", "create", "synced", "--config", "flush.messages=1")
+    wait_for(lambda: node.produce("synced") == NONE, PATIENCE_S, "a write")
+    wait_for(lambda: "journal: created" in node.log(), PATIENCE_S, "a journal")
+    assert [node.produce("synced") for _ in range(count - 1)] == [NONE] * (count - 1)
+
+
+def check_restart_has(node: Node, segment: str, content: bytes) -> None:
+    node.start()
+    node.wait_until_ready()
+    assert Path(segment).read_bytes() == content, "acknowledged records are lost"
+
+
+@case
+def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
+    with Site("moved") as site:
+        disk = site.disk("xfs")
+        first, second = disk.path + "/data", site.dir + "/second"
+        segment = "/synced-0/00000000000000000000.log"
+        node = site.node(1, "broker,controller", log_dirs=f"{first},{second}",
+                         metadata_log_dir=site.dir + "/metadata")
+        write_journaled(node, 20)
+        content = Path(first + segment).read_bytes()
+        node.kill()
+        disk.lose_power()
+        assert os.path.getsize(first + segment) < len(content), "the power cut took nothing"
+        shutil.move(first + "/synced-0", second)
+        check_restart_has(node, second + segment, content)
+        node.read_in_a_group("synced", 20)
+
+
+def failed_writeback(kind: str) -> None:
+    """The image is on a tmpfs. While that is full, writes to the image's free blocks fail."""
+    with Site("writeback-" + kind) as site:
+        backing = Disk(site.dir + "/backing")
+        os.mkdir(backing.path)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MKFS[kind][0] + 1}m", "tmpfs",
+                        backing.path], check=True)
+        site.callback(subprocess.run, ["umount", "--lazy", backing.path], check=True)
+        disk = site.enter_context(mounted(kind, backing.path + "/disk"))
+        subprocess.run(["fallocate", "-l", f"{MKFS[kind][0]}M", disk.path + ".img"], check=True)
+        subprocess.run(["fstrim", disk.path], check=True)
+        segment = disk.path + "/data/synced-0/00000000000000000000.log"
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         metadata_log_dir=site.dir + "/metadata")
+        write_journaled(node, 20)
+        content = Path(segment).read_bytes()
+        assert node.process is not None
+        descriptors = Path(f"/proc/{node.process.pid}/fd")
+        wait_for(lambda: segment not in map(os.path.realpath, descriptors.iterdir()), PATIENCE_S,
+                 "the idle segment is closed")
+
+        backing.fill()
+        assert subprocess.run(["sync", segment], capture_output=True).returncode != 0
+        backing.empty()
+        node.process.terminate()
+        node.process.wait(PATIENCE_S)
+        node.process = None
+        disk.lose_power()
+        assert Path(segment).read_bytes() != content
+        check_restart_has(node, segment, content)
+
+
+@case
+def failed_writeback_of_a_closed_segment_on_ext4() -> None:
+    failed_writeback("ext4")
+
+
+@case
+def failed_writeback_of_a_closed_segment_on_xfs() -> None:
+    failed_writeback("xfs")
 
 
 @case

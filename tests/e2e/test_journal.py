@@ -2,8 +2,10 @@
 """A cluster with log.flush.interval.messages=1: the journal after a crash, a clean stop, `craft log
 replay` and a downgrade. test_full_disk.py cuts the power of a real file system."""
 import glob
+import json
 import os
 import re
+import shutil
 import subprocess
 from typing import Any
 
@@ -48,6 +50,14 @@ def journaled_topic(cluster: Cluster, name: str) -> str:
     wait_for(lambda: all(has_journal(cluster, node) for node in cluster.brokers), 30, "journals")
     produce_round(cluster, name, "second")
     return name
+
+
+def restarted_with_topic(cluster: Cluster, name: str) -> str:
+    """The journals are new, so no checkpoint by age retires their entries soon."""
+    cluster.stop()
+    cluster.start()
+    cluster.wait_until_whole()
+    return journaled_topic(cluster, name)
 
 
 def kill_and_truncate(cluster: Cluster, sizes: dict[str, int]) -> None:
@@ -107,7 +117,7 @@ def a_topic_that_is_created_again_gets_no_old_records(cluster: Cluster) -> None:
 
 @case
 def a_clean_stop_or_the_command_leaves_no_journal(cluster: Cluster) -> None:
-    topic = journaled_topic(cluster, "command")
+    topic = restarted_with_topic(cluster, "command")
     sizes = segment_sizes(cluster)
     produce_round(cluster, topic, "third")
     whole = segment_sizes(cluster)
@@ -133,8 +143,24 @@ def a_clean_stop_or_the_command_leaves_no_journal(cluster: Cluster) -> None:
 
 
 @case
+def a_missing_partition_keeps_the_journal(cluster: Cluster) -> None:
+    topic = restarted_with_topic(cluster, "missing")
+    cluster.kill("broker-1")
+    path = log_dir(cluster, "broker-1")
+    dump = subprocess.run([BIN + "/craft", "log", "dump", "--format", "json", path + "/.journal"],
+                          capture_output=True, text=True, check=True)
+    entries = [json.loads(line) for line in dump.stdout.splitlines()]
+    assert [e["lastOffset"] for e in entries if e["partition"] == topic + "-0"] == [1], entries
+    shutil.rmtree(f"{path}/{topic}-0")
+    for options, expected in ([], 1), (["--skip-damage"], 0):
+        assert has_journal(cluster, "broker-1")
+        status, _, err = cluster.craft("log", "replay", *options, path)
+        assert status == expected and f"{topic}-0, which is missing" in err, err
+
+
+@case
 def damage_takes_the_directory_offline(cluster: Cluster) -> None:
-    topic = journaled_topic(cluster, "damaged")
+    topic = restarted_with_topic(cluster, "damaged")
     for value in "third", "fourth":
         produce_round(cluster, topic, value)
     cluster.kill("broker-1")
