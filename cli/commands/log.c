@@ -93,7 +93,9 @@ struct names {
 static void add_name(void *arg, const char *name)
 {
     struct names *names = arg;
-    if (kind_of(name) == NULL || names->count == NAMES_MAX) {
+    /* The journal only if it is named: while a broker writes it, it may look damaged. */
+    if (kind_of(name) == NULL || strcmp(name, STORE_JOURNAL_FILE) == 0 ||
+        names->count == NAMES_MAX) {
         return;
     }
     names->items = GROW(&names->arena, names->items, names->count);

@@ -165,7 +165,7 @@ static void write_back(struct sim_machine *m, const struct sim_order *order)
 {
     if (order->argc <= ARG_VALUE) {
         sim_disk_write_back(m->disk);
-    } else if (m->kind == SIM_BROKER && !m->world->flushed && !sim_may_lose(m)) {
+    } else if (!sim_may_fail_sync(m)) {
         sim_net_trace(m->world->net, "%s keeps its pages: another one has lost something", m->name);
     } else {
         const char *path = order->argc > ARG_VALUE + 1 ? order->argv[ARG_VALUE + 1] : NULL;

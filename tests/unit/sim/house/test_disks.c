@@ -519,6 +519,34 @@ START_TEST(a_cluster_goes_on_while_a_disk_hangs)
     house_fini(&w);
 }
 END_TEST
+
+static bool is_segment_of(const void *partition, const char *path)
+{
+    return strstr(path, partition) != NULL && strstr(path, ".log") != NULL;
+}
+
+START_TEST(checkpoints_and_flushes_begin_by_age)
+{
+    struct house w;
+    static struct stream plain;
+    static struct stream synced;
+    house_init(&w, 24, 1, 3);
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    stream_start(&plain, &w, "plain", (int32_t[]){1, 2, 3}, false);
+    stream_start(&synced, &w, "synced", (int32_t[]){1, 2, 3}, true);
+    house_run_for(&w, HOUSE_SECOND_US);
+    stream_end(&plain);
+    stream_end(&synced);
+    const struct sim_disk *disk = broker_of(&w, 1)->disk;
+    house_run_for(&w, 20 * HOUSE_SECOND_US);
+    ck_assert(sim_disk_any_unsynced(disk, is_segment_of, "/synced-0/"));
+    HOUSE_UNTIL(&w, 11, !sim_disk_any_unsynced(disk, is_segment_of, "/synced-0/"));
+    ck_assert(sim_disk_any_unsynced(disk, is_segment_of, "/plain-0/"));
+    HOUSE_UNTIL(&w, 40, !sim_disk_any_unsynced(disk, is_segment_of, "/plain-0/"));
+    house_fini(&w);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("disks");
@@ -527,5 +555,6 @@ int main(void)
     tcase_add_test(tc, a_slow_disk_fences_nobody_and_one_that_hangs_does);
     tcase_add_test(tc, a_disk_that_hangs_silences_nobody);
     tcase_add_test(tc, a_cluster_goes_on_while_a_disk_hangs);
+    tcase_add_test(tc, checkpoints_and_flushes_begin_by_age);
     return unit_run(suite_create("disks"), tc);
 }
