@@ -25,12 +25,6 @@ struct store_rewrite *rewrite_new(const struct rewrite_range *range)
     return rewrite;
 }
 
-struct store_rewrite *rewrite_ref(struct store_rewrite *rewrite)
-{
-    atomic_fetch_add(&rewrite->refs, 1);
-    return rewrite;
-}
-
 void rewrite_unref(struct store_rewrite *rewrite)
 {
     if (rewrite != NULL && atomic_fetch_sub(&rewrite->refs, 1) == 1) {
@@ -95,16 +89,54 @@ static enum err rewrite_chunk(struct rewrite_range *range, struct buf *chunk)
     return ERR_NONE;
 }
 
-enum err rewrite_run(struct store_rewrite *rewrite)
+/* Intact bytes of a segment, in the list of a flush. */
+struct piece {
+    struct store_rewrite *rewrite;
+    uint32_t from;
+    uint32_t to;
+};
+
+void rewrites_add(struct buf *list, struct store_rewrite *rewrite, uint32_t from, uint32_t to)
 {
-    struct buf chunk = {0};
+    struct piece piece = {rewrite, from, to};
+    atomic_fetch_add(&rewrite->refs, 1);
+    buf_put(list, &piece, sizeof piece);
+}
+
+static enum err rewrite_piece(const struct piece *piece, struct buf *chunk)
+{
+    struct store_rewrite *rewrite = piece->rewrite;
     enum err e = ERR_NONE;
     for (bool more = true; more && e == ERR_NONE;) {
         pthread_mutex_lock(&rewrite->lock);
-        more = rewrite->left.from < rewrite->left.to;
-        e = more ? rewrite_chunk(&rewrite->left, &chunk) : ERR_NONE;
+        struct rewrite_range range = rewrite->left;
+        range.from = (uint32_t)max_size(range.from, piece->from);
+        range.to = (uint32_t)min_size(range.to, piece->to);
+        more = range.from < range.to;
+        e = more ? rewrite_chunk(&range, chunk) : ERR_NONE;
+        rewrite->left.from = range.from;
         pthread_mutex_unlock(&rewrite->lock);
+    }
+    return e;
+}
+
+enum err rewrites_run(const struct buf *list)
+{
+    const struct piece *pieces = (const void *)list->data;
+    struct buf chunk = {0};
+    enum err e = ERR_NONE;
+    for (size_t i = 0; i < list->len / sizeof *pieces && e == ERR_NONE; i++) {
+        e = rewrite_piece(&pieces[i], &chunk);
     }
     buf_fini(&chunk);
     return e;
+}
+
+void rewrites_fini(struct buf *list)
+{
+    const struct piece *pieces = (const void *)list->data;
+    for (size_t i = 0; i < list->len / sizeof *pieces; i++) {
+        rewrite_unref(pieces[i].rewrite);
+    }
+    buf_fini(list);
 }

@@ -17,19 +17,22 @@ struct rewrite_range {
     struct store_file *file;
     uint32_t from;
     uint32_t to;
-    bool unchecked; /* it is not a sequence of intact batches, and is copied as it is */
+    bool unchecked; /* `from` may be inside a batch, so no CRC is checked */
     enum store_reserve_use disk_reserve;
 };
 
 struct store_rewrite *rewrite_new(const struct rewrite_range *range);
-struct store_rewrite *rewrite_ref(struct store_rewrite *rewrite);
 void rewrite_unref(struct store_rewrite *rewrite); /* NULL is allowed */
 
 /* Before the file is truncated: nothing is written from `size` on. NULL is allowed. */
 void rewrite_limit(struct store_rewrite *rewrite, uint32_t size);
 
-/* Writes what is left; the caller has pinned the file, and syncs it afterwards. ERR_CORRUPT: a
+/* Adds the part of it in [from, to) to the list of a flush. Parts are added in order. */
+void rewrites_add(struct buf *list, struct store_rewrite *rewrite, uint32_t from, uint32_t to);
+
+/* Writes what is left; the caller has pinned the files, and syncs them afterwards. ERR_CORRUPT: a
  * batch that recovery found intact is not any more, because the cache has dropped its pages. */
-enum err rewrite_run(struct store_rewrite *rewrite) MUST_USE;
+enum err rewrites_run(const struct buf *list) MUST_USE;
+void rewrites_fini(struct buf *list);
 
 #endif

@@ -58,6 +58,10 @@ void clean_output_add_aborted(struct clean_output *out, const struct store_abort
 /* Writes the rest, makes everything durable and gives it the age of the segment before. */
 enum err clean_output_finish(struct clean_output *out, int64_t modified_ms) MUST_USE;
 
+/* Changes the suffix of its files (cleaning_swap.c). */
+enum err clean_output_rename(const struct store_log *log, const struct clean_output *out,
+                             const char *from_state, const char *to_state) MUST_USE;
+
 /* Frees; the files stay. */
 void clean_output_fini(struct clean_output *out);
 

@@ -161,8 +161,8 @@ static void output_path(const struct store_log *log, const struct clean_output *
     store_segment_path(path, log->dir, out->seg.base, suffix);
 }
 
-static enum err rename_output(const struct store_log *log, const struct clean_output *out,
-                              const char *from_state, const char *to_state)
+enum err clean_output_rename(const struct store_log *log, const struct clean_output *out,
+                             const char *from_state, const char *to_state)
 {
     size_t count = ARRAY_LEN(kinds) - (out->aborted.len == 0 ? 1 : 0);
     for (size_t i = 0; i < count; i++) {
@@ -179,13 +179,13 @@ static enum err rename_output(const struct store_log *log, const struct clean_ou
 static enum err exchange_files(struct store_cleaning *c, struct store_log *log)
 {
     for (size_t i = c->outputs_count; i > 0; i--) {
-        TRY(rename_output(log, &c->outputs[i - 1], SUFFIX_CLEANED, SUFFIX_SWAP));
+        TRY(clean_output_rename(log, &c->outputs[i - 1], SUFFIX_CLEANED, SUFFIX_SWAP));
     }
     for (size_t i = 0; i < c->group_count; i++) {
         TRY(log_trash_segment(log, c->segments[c->group + i].base, i > 0));
     }
     for (size_t i = 0; i < c->outputs_count; i++) {
-        TRY(rename_output(log, &c->outputs[i], SUFFIX_SWAP, ""));
+        TRY(clean_output_rename(log, &c->outputs[i], SUFFIX_SWAP, ""));
     }
     return ERR_NONE;
 }

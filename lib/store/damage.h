@@ -42,6 +42,10 @@ struct store_damaged_segment store_log_damage(const struct store_log *log, int64
  * has derived from such a scan is incomplete. */
 int64_t store_log_skipped_from(const struct store_log *log);
 
+/* After store_log_scan() or store_log_prepare_writes() has failed with `e`: verifies the segment in
+ * which that happened, and waits for the disk. True: it has found new damage, so call again. */
+bool store_log_find_damage(struct store_log *log, enum err e);
+
 struct store_verify;
 
 /* Of the segment of `offset`, as far as it is written. `gapless`: this replica has never compacted

@@ -50,6 +50,16 @@ static __attribute__((unused)) bool are_synced(const struct store_log *log, uint
     return true;
 }
 
+/* Known damage is left out, so that it does not fail the flush. */
+static void take_rewrite(struct store_flush *flush, const struct segment *seg)
+{
+    for (uint32_t from = 0; from < seg->size;) {
+        uint32_t to = segment_skip_damage(seg, &from);
+        rewrites_add(&flush->rewrites, seg->rewrite, from, to);
+        from = to;
+    }
+}
+
 static enum err gather(struct store_log *log, struct store_flush *flush)
 {
     uint32_t first = log_segment_floor(log, min_i64(log->flushed_below, log->recovery_point));
@@ -61,8 +71,7 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
             TRY(pin_for(flush, seg->file));
         }
         if (is_new && seg->rewrite != NULL) {
-            struct store_rewrite *rewrite = rewrite_ref(seg->rewrite);
-            buf_put(&flush->rewrites, (const void *)&rewrite, sizeof(struct store_rewrite *));
+            take_rewrite(flush, seg);
         }
         if (is_new && seg == log_active(log)) {
             flush->end = log_end_position(log);
@@ -183,26 +192,10 @@ static enum err sync_parent(const struct store_fs *fs, const char *dir)
     return e;
 }
 
-static struct store_rewrite **rewrites_of(const struct store_flush *flush, size_t *count)
-{
-    *count = flush->rewrites.len / sizeof(struct store_rewrite *);
-    return (struct store_rewrite **)(void *)flush->rewrites.data;
-}
-
-static enum err run_rewrites(const struct store_flush *flush)
-{
-    size_t count;
-    struct store_rewrite **rewrites = rewrites_of(flush, &count);
-    for (size_t i = 0; i < count; i++) {
-        TRY(rewrite_run(rewrites[i]));
-    }
-    return ERR_NONE;
-}
-
 static enum err run(struct store_flush *flush)
 {
     /* The syncs follow even if this lacks space, because gather() counts the indexes as synced. */
-    enum err rewritten = run_rewrites(flush);
+    enum err rewritten = rewrites_run(&flush->rewrites);
     for (uint32_t i = 0; i < flush->count; i++) {
         TRY(store_file_sync(flush->files[i]));
     }
@@ -230,12 +223,7 @@ void store_flush_drop(struct store_flush *flush)
     for (uint32_t i = 0; i < flush->count; i++) {
         store_file_unpin(flush->files[i]);
     }
-    size_t count;
-    struct store_rewrite **rewrites = rewrites_of(flush, &count);
-    for (size_t i = 0; i < count; i++) {
-        rewrite_unref(rewrites[i]);
-    }
-    buf_fini(&flush->rewrites);
+    rewrites_fini(&flush->rewrites);
     mem_free(flush->files);
     mem_free(flush->dir);
     buf_fini(&flush->epochs);

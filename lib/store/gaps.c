@@ -20,6 +20,18 @@ static enum err read_last_entry(const struct index *index, uint8_t entry[INDEX_T
     return e == ERR_NOT_FOUND || e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
+enum err gap_was_segment_synced(const struct store_log *log, const struct segment *seg, bool *out)
+{
+    char path[STORE_PATH_MAX];
+    uint8_t time[INDEX_TIME_ENTRY];
+    TRY(read_last_entry(&seg->times, time));
+    store_segment_path(path, log->dir, seg->base, SEGMENT_TIMEINDEX);
+    /* The index is created before the next segment, so no power cut has removed it. */
+    *out = !seg->has_marker &&
+           ((int64_t)load_u64(time) >= seg->max_timestamp || !store_fs_exists(log->fs, path));
+    return ERR_NONE;
+}
+
 static enum err ask_indexes(const struct store_log *log, const struct segment *seg,
                             const struct segment_scan *scan, enum gap_cause *out)
 {
@@ -39,13 +51,13 @@ static enum err ask_indexes(const struct store_log *log, const struct segment *s
     store_segment_path(path, log->dir, seg->base, SEGMENT_TIMEINDEX);
     enum err e = store_fs_stat(log->fs, path, &st);
     TRY(e == ERR_NOT_FOUND ? ERR_NONE : e);
-    /* The index is created before the next segment, so no power cut has removed it. */
-    bool is_complete = e == ERR_NOT_FOUND || newest_ms >= seg->max_timestamp;
+    bool was_synced = false;
+    TRY(gap_was_segment_synced(log, seg, &was_synced));
     /* A cleaner gives the files of a segment one modification time. */
     bool was_emptied = seg->size == 0 && e == ERR_NONE && st.modified_ms == seg->written_ms;
     bool has_reason =
         scan->is_sparse || was_emptied || scan->limit - scan->next_offset >= FAR_OFFSETS;
-    *out = is_complete && has_reason ? GAP_EXPLAINED : GAP_UNKNOWN;
+    *out = was_synced && has_reason ? GAP_EXPLAINED : GAP_UNKNOWN;
     return ERR_NONE;
 }
 

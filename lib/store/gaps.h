@@ -15,4 +15,8 @@ enum err gap_find_cause(const struct store_log *log, const struct store_log_opti
                         const struct segment *seg, const struct segment_scan *scan,
                         enum gap_cause *out) MUST_USE;
 
+/* For the same: false if its marker or an incomplete time index shows that it was never synced. */
+enum err gap_was_segment_synced(const struct store_log *log, const struct segment *seg,
+                                bool *out) MUST_USE;
+
 #endif

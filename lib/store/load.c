@@ -136,8 +136,14 @@ static enum err discard_leftovers(struct store_log *log, struct found_list *list
     }
     for (size_t i = 0; i < list->count; i++) {
         struct found *f = &list->at[i];
-        if (f->state == STATE_DELETED || f->state == STATE_CLEANED ||
-            (f->state == STATE_SWAP && f->base >= cleaned_min)) {
+        /* Before the .cleaned files, without which another start would swap them in. */
+        if (f->state == STATE_SWAP && f->base >= cleaned_min) {
+            TRY(discard(log, f));
+        }
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        struct found *f = &list->at[i];
+        if (f->state == STATE_DELETED || f->state == STATE_CLEANED) {
             TRY(discard(log, f));
         }
     }
@@ -232,10 +238,36 @@ static enum err push_segment(struct store_log *log, int64_t base)
     return ERR_NONE;
 }
 
+/* Are both indexes at `i` live, with no trace of their .log? Removal and compaction rename it. */
+static bool lacks_log(const struct found_list *list, size_t i)
+{
+    const struct found *f = &list->at[i];
+    return f->kind == KIND_INDEX && (i == 0 || f[-1].base != f->base) && i + 1 < list->count &&
+           f[1].base == f->base && f[1].kind == KIND_TIMEINDEX && f[1].state == STATE_LIVE;
+}
+
+/* A segment at `base` is missing before the one just pushed, unless it was merged into another. */
+static enum err note_missing(struct store_log *log, int64_t base)
+{
+    struct place place;
+    bool merged = false;
+    if (base < 0 || log->segment_count < 2 || log->contiguous) {
+        return ERR_NONE;
+    }
+    struct segment *seg = log_active(log) - 1;
+    enum err e = segment_locate(log, log->segment_count - 2, base, &place, &merged);
+    if (e == ERR_NONE && !merged) {
+        segment_add_damage(seg, (struct store_damage){base, seg[1].base, seg->size, seg->size,
+                                                      "the file is missing"});
+    }
+    return e == ERR_CORRUPT ? ERR_NONE : e;
+}
+
 /* Segments in order; index files that have no .log go. A missing index is found by segment_load().
  */
 static enum err push_segments(struct store_log *log, struct found_list *list)
 {
+    int64_t missing = -1;
     for (size_t i = 0; i < list->count; i++) {
         struct found *f = &list->at[i];
         bool has_log = log->segment_count > 0 && log_active(log)->base == f->base;
@@ -244,7 +276,10 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
         }
         if (f->kind == KIND_LOG) {
             TRY(push_segment(log, f->base));
+            TRY(note_missing(log, missing));
+            missing = -1;
         } else if (!has_log) {
+            missing = missing < 0 && lacks_log(list, i) ? f->base : missing;
             log_warn(log->log, "store", "removed index without log", "dir=%s segment=%" PRId64,
                      log->dir, f->base);
             TRY(discard(log, f));
@@ -261,7 +296,9 @@ enum err log_load_files(struct store_log *log)
 {
     struct found_list list = {0};
     enum err e = store_fs_list(log->fs, log->dir, gather, &list);
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && list.count > 0) {
+        /* A swap's .log is renamed first, or another start would discard its renamed indexes. */
+        qsort(list.at, list.count, sizeof *list.at, compare);
         e = discard_leftovers(log, &list);
     }
     if (e == ERR_NONE) {

@@ -1,25 +1,6 @@
 /* From an offset to a place in a segment: the last appends in memory, else index and headers. */
 #include "store/log_private.h"
 
-uint32_t log_segment_floor(const struct store_log *log, int64_t offset)
-{
-    /* Most ask for the active one. */
-    uint32_t low = 0;
-    uint32_t high = log->segment_count - 1;
-    if (log->segments[high].base <= offset) {
-        return high;
-    }
-    while (low < high) {
-        uint32_t mid = (low + high + 1) / 2;
-        if (log->segments[mid].base <= offset) {
-            low = mid;
-        } else {
-            high = mid - 1;
-        }
-    }
-    return low;
-}
-
 void log_recent_clear(struct store_log *log)
 {
     log->recent_count = 0;

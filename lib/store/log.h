@@ -66,6 +66,7 @@ struct store_log_options {
     /* Perhaps no other replica has these records. In doubt recovery keeps them; otherwise it
      * truncates the log, and they are fetched again. */
     bool last_copy;
+    bool keeps_start; /* neither retention nor DeleteRecords applies to it */
     /* After an unclean stop the first flush rewrites what lies above the recovery point (again.h);
      * with flush_messages, opening does. At most so many bytes at the log's end; 0: all. */
     uint64_t unsynced_bytes_max;
@@ -290,7 +291,7 @@ struct store_flush {
     uint32_t count;
     uint32_t dir_version;
     char *dir;
-    struct buf rewrites; /* struct store_rewrite *, of some of the files */
+    struct buf rewrites; /* again.h */
     struct buf epochs;   /* the file of leader epochs, if it has to be another */
     bool sync_dir;       /* names that were made in the directory */
     bool sync_parent;    /* the directory's own name */

@@ -194,6 +194,9 @@ enum err log_go_offline(struct store_log *log, const char *what, enum err e);
 
 /* ---- segment.c ---- */
 
+/* The last segment whose base is ≤ `offset`, or the first one. */
+uint32_t log_segment_floor(const struct store_log *log, int64_t offset);
+
 /* Makes the structure, no file. The pointer is valid until the next call. */
 struct segment *segment_push(struct store_log *log, int64_t base);
 void segment_fini(struct segment *seg);
@@ -335,9 +338,6 @@ struct place {
     bool has_epoch;
 };
 
-/* The last segment whose base is ≤ `offset`, or the first one. */
-uint32_t log_segment_floor(const struct store_log *log, int64_t offset);
-
 /* The first batch whose last offset is ≥ `offset`; `*found` false: there is none. ERR_CORRUPT: a
  * damaged batch may hold the offset. */
 enum err log_locate(struct store_log *log, int64_t offset, struct place *out, bool *found) MUST_USE;
@@ -389,9 +389,12 @@ struct segment_scan {
     int64_t seen_end; /* in and out: behind the last good batch, of segments before, too */
     const struct epochs *known; /* in: what was known of epochs before, or NULL */
     int64_t limit;              /* in: the next segment's base */
+    int64_t verified_to;        /* in: a leader epoch that falls below this offset is no reason */
     int64_t next_offset;        /* behind the last good batch; the base if there is none */
     uint32_t valid_bytes;       /* where the good batches end */
     const char *reason;         /* why they end before the file does, NULL */
+    bool is_torn;               /* the reason is that the file ends inside a batch */
+    bool is_too_far;            /* the reason is the offset of an intact batch */
     bool is_sparse;             /* some offset below next_offset has no record */
     bool ahead;                 /* as the rest was written ahead, which is no reason */
 };
@@ -416,6 +419,11 @@ enum err log_trust(struct store_log *log, const struct store_log_options *option
 
 /* Builds the epoch list from all batch headers. */
 enum err log_rebuild_epochs(struct store_log *log) MUST_USE;
+
+/* ---- split.c ---- */
+
+/* Writes the parts of each oversized segment as swap files; if `*any`, load the files again. */
+enum err log_split_oversized(struct store_log *log, int64_t recovery_point, bool *any) MUST_USE;
 
 /* ---- load.c ---- */
 

@@ -7,6 +7,7 @@
 #include "store/dir.h"
 #include "store/log_private.h"
 #include "store/roll_marker.h"
+#include "store/salvage.h"
 #include "store/txn_index.h"
 
 static void free_log(struct store_log *log)
@@ -79,9 +80,16 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     log->parent_synced = options->clean && log->size > 0;
     log->dir_version += log->parent_synced ? 0 : 1;
     e = options->clean ? log_trust(log, options) : log_recover(log, options);
+    if (e == ERR_NONE) {
+        e = salvage_start(log, options);
+    }
     /* Only a log that ends in an old message format has no epochs; else their file was removed. */
     if (e == ERR_NONE && !epochs_lost && log->epochs.count == 0 && log->size > 0) {
         e = store_log_scan(log, log->end - 1, note_epoch, &epochs_lost);
+        if (store_log_find_damage(log, e) || store_log_damage(log, 0).count > 0) {
+            e = ERR_NONE;
+            epochs_lost = true;
+        }
     }
     if (e == ERR_NONE && epochs_lost && log->size > 0) {
         e = log_rebuild_epochs(log);
@@ -112,12 +120,34 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     return e == ERR_NONE ? e : store_fail_errno(why, e, "recover the log in", log->dir);
 }
 
+static enum err load_segments(struct store_log *log, const struct store_log_options *options)
+{
+    bool has_split = false;
+    TRY(log_load_files(log));
+    TRY(log_split_oversized(log, options->recovery_point, &has_split));
+    if (!has_split) {
+        return ERR_NONE;
+    }
+    for (; log->segment_count > 0; log->segment_count--) {
+        segment_fini(log_active(log));
+    }
+    log->size = 0;
+    log->gapless = false;
+    return log_load_files(log);
+}
+
 static enum err open_dir(struct store_log *log, const struct store_log_options *options,
                          struct store_error *why)
 {
     enum err e = store_fs_mkdir(log->fs, log->dir);
     if (e == ERR_EXISTS) {
-        e = log_load_files(log);
+        e = load_segments(log, options);
+    }
+    if (e == ERR_CORRUPT) {
+        return store_fail(why, e,
+                          "%s has a segment of 2 GiB or more, or an oversized one with a damaged "
+                          ".txnindex. Nothing was cut",
+                          log->dir);
     }
     if (e != ERR_NONE) {
         return store_fail_errno(why, e, "open the partition directory", log->dir);

@@ -1,8 +1,10 @@
 /* What opening a log that was not closed cleanly does: every batch from the recovery point's
- * segment on is read and checked; at the first bad one the log ends. */
+ * segment on is read and checked; salvage.h decides whether the log ends at a bad one. */
 #include "store/gaps.h"
 #include "store/log_private.h"
+#include "store/salvage.h"
 #include "store/snapshot.h"
+#include "store/txn_index.h"
 
 /* Removes the segments behind the first `keep`, the last one first, so that a crash in between
  * leaves no hole. */
@@ -75,17 +77,90 @@ static enum err finish_closed(struct store_log *log, struct segment *seg)
 
 /* Sets scan->reason if the log must end at a gap behind the closed segment. */
 static enum err check_gap(struct store_log *log, const struct store_log_options *options,
-                          const struct segment *seg, struct segment_scan *scan)
+                          struct segment *seg, struct segment_scan *scan)
 {
+    static const char reason[] = "offsets are missing behind the segment";
     enum gap_cause cause;
+    bool keeps = false;
     TRY(gap_find_cause(log, options, seg, scan, &cause));
+    TRY(salvage_keeps_gap(log, options, seg, scan->next_offset, &keeps));
     if (cause == GAP_UNKNOWN && options->last_copy) {
         log_warn(log->log, "store", "a gap in the last copy is taken for compaction",
                  "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, scan->next_offset, scan->limit);
+    } else if (cause == GAP_LOSS && keeps) {
+        segment_add_damage(seg, (struct store_damage){scan->next_offset, scan->limit, seg->size,
+                                                      seg->size, reason});
     } else if (cause != GAP_EXPLAINED) {
-        scan->reason = "offsets are missing behind the segment";
+        scan->reason = reason;
     }
     return ERR_NONE;
+}
+
+/* Scans again from the state `in`, around the damage that is kept and up to the first that is not.
+ */
+static enum err scan_damaged(struct store_log *log, const struct store_log_options *options,
+                             struct segment *seg, struct segment_scan in, struct segment_scan *scan)
+{
+    struct store_damage tail;
+    bool is_synced = false;
+    uint32_t size = seg->size;
+    TRY(salvage_keeps_gap(log, options, seg, scan->limit, &is_synced));
+    TRY(salvage_segment(log, options, seg, scan, &tail));
+    in.verified_to = is_synced ? scan->limit : log->recovery_point;
+    *scan = in;
+    epochs_cut_end(&log->epochs, seg->base);
+    seg->size = tail.reason == NULL ? size : tail.position;
+    enum err e = segment_scan(log, seg, true, scan);
+    seg->size = size;
+    scan->reason = scan->reason == NULL ? tail.reason : scan->reason;
+    return e;
+}
+
+static enum err scan_segment(struct store_log *log, const struct store_log_options *options,
+                             struct segment *seg, struct segment_scan *scan)
+{
+    struct segment_scan in = *scan;
+    bool only_zeroes = false;
+    enum err e = segment_scan(log, seg, true, scan);
+    bool is_synced = scan->next_offset < log->recovery_point;
+    if (log->contiguous || (e == ERR_NONE ? scan->reason == NULL : e != ERR_IO)) {
+        return e;
+    }
+    if (e == ERR_NONE && !is_synced) {
+        TRY(segment_ends_in_zeroes(seg, scan->valid_bytes, &only_zeroes));
+    }
+    if (only_zeroes && scan->next_offset == scan->limit) { /* preallocated; nothing is missing */
+        scan->reason = NULL;
+        return cut_file(log, seg, scan->valid_bytes);
+    }
+    /* A wrong base offset or epoch shows only in the batch after it. */
+    bool may_keep = seg->base < log->recovery_point || options->last_copy;
+    if (!may_keep || (only_zeroes && seg == log_active(log)) ||
+        (scan->is_torn && !is_synced && !options->last_copy)) {
+        return e;
+    }
+    TRY(scan_damaged(log, options, seg, in, scan));
+    return scan->reason == NULL ? ERR_NONE : e; /* nothing is truncated for an I/O error */
+}
+
+/* A damaged range at the end of what is kept counts for the log's offsets and epochs. */
+static void count_damaged_end(struct store_log *log, struct segment *seg, struct segment_scan *scan)
+{
+    while (scan->reason != NULL && seg->damage_count > 0 &&
+           seg->damage[seg->damage_count - 1].position >= scan->valid_bytes) {
+        seg->damage_count--;
+    }
+    if (seg->damage_count == 0) {
+        return;
+    }
+    int64_t end = max_i64(scan->next_offset, seg->damage[seg->damage_count - 1].to);
+    for (uint32_t i = 0; i < scan->known->count; i++) {
+        const struct epoch_entry *known = &scan->known->at[i];
+        if (known->start >= scan->next_offset && known->start < end) {
+            epochs_assign(&log->epochs, known->epoch, known->start);
+        }
+    }
+    scan->next_offset = end;
 }
 
 /* Reads the i-th segment whole; `*stop` when the log was cut there. `*seen` goes from one to the
@@ -96,7 +171,8 @@ static enum err recover_segment(struct store_log *log, const struct store_log_op
     bool is_last = i + 1 == log->segment_count;
     struct segment_scan scan = *seen;
     scan.limit = is_last ? INT64_MAX : log->segments[i + 1].base;
-    TRY(segment_scan(log, &log->segments[i], true, &scan));
+    TRY(scan_segment(log, options, &log->segments[i], &scan));
+    count_damaged_end(log, &log->segments[i], &scan);
     *seen = scan;
     log->recovery.segments_scanned++;
     log->recovery.indexes_rebuilt++;
@@ -119,6 +195,42 @@ static enum err recover_segment(struct store_log *log, const struct store_log_op
     return i + 1 < log->segment_count ? finish_closed(log, &log->segments[i]) : ERR_NONE;
 }
 
+struct kept_txns {
+    int64_t last_marker;
+    int64_t end;
+    struct txn_index summary;
+    struct buf bytes;
+};
+
+static void keep_txn(void *arg, const struct store_aborted_txn *txn)
+{
+    struct kept_txns *kept = arg;
+    if (txn == NULL || txn->last_offset <= kept->last_marker || txn->last_offset >= kept->end) {
+        kept->end = -1; /* the owner can only append entries */
+        return;
+    }
+    kept->last_marker = txn->last_offset;
+    txn_index_put(&kept->summary, txn, &kept->bytes);
+}
+
+/* Abort markers in a damaged range cannot be read again, so their entries stay. */
+static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
+{
+    char path[STORE_PATH_MAX];
+    int64_t synced = min_i64(max_i64(log->recovery_point, seg->base), log->end);
+    struct kept_txns kept = {.last_marker = max_i64(seg->base - 1, 0),
+                             .end = max_i64(synced, seg->damage[seg->damage_count - 1].to)};
+    TRY(store_snapshot_remove(log->fs, log->dir, synced + 1, INT64_MAX));
+    store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
+    enum err e = txn_index_scan(log->fs, log->dir, seg->base, keep_txn, &kept);
+    if (e == ERR_NONE) {
+        e = store_fs_write_file(log->fs, path, buf_slice(&kept.bytes), true);
+    }
+    txn_index_fini(&kept.summary);
+    buf_fini(&kept.bytes);
+    return e;
+}
+
 /* The owner writes it again when it reads the batches for its producers. So it must not be able to
  * begin behind any of them: those snapshots go first, as this may end in between. */
 static enum err remove_txn_index(struct store_log *log, struct segment *seg)
@@ -126,6 +238,9 @@ static enum err remove_txn_index(struct store_log *log, struct segment *seg)
     char path[STORE_PATH_MAX];
     if (seg->txns.file == NULL) {
         return ERR_NONE;
+    }
+    if (seg->damage_count > 0) {
+        return trim_txn_index(log, seg);
     }
     TRY(store_snapshot_remove(log->fs, log->dir, seg->base + 1, INT64_MAX));
     store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
@@ -140,21 +255,22 @@ static enum err recover_from(struct store_log *log, const struct store_log_optio
     struct segment_scan seen = {.epoch = -1, .seen_end = log->segments[first].base, .known = known};
     bool stop = false;
     for (uint32_t i = first; i < log->segment_count && !stop; i++) {
-        TRY(remove_txn_index(log, &log->segments[i]));
         TRY(recover_segment(log, options, i, &seen, &stop));
+        TRY(remove_txn_index(log, &log->segments[i]));
     }
     return ERR_NONE;
 }
 
 /* A segment that ends at the recovery point may have been the active one at that flush: all of it
- * is durable but its indexes of offsets and times. Damage in it is found by who reads it. */
+ * is durable but its indexes of offsets and times. */
 static enum err index_before(struct store_log *log, uint32_t first, int64_t recovery_point)
 {
     if (first == 0 || log->segments[first].base != recovery_point) {
         return ERR_NONE;
     }
     enum err e = segment_rebuild_indexes(log, &log->segments[first - 1]);
-    return e == ERR_CORRUPT ? ERR_NONE : e;
+    return store_log_find_damage(log, e) ? segment_rebuild_indexes(log, &log->segments[first - 1])
+                                         : e;
 }
 
 enum err log_recover(struct store_log *log, const struct store_log_options *options)
@@ -174,7 +290,7 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
 }
 
 /* The end of a log that was closed cleanly: behind the last batch of the active segment. */
-static enum err find_end(struct store_log *log)
+static enum err find_end(struct store_log *log, int64_t expected)
 {
     struct segment *seg = log_active(log);
     log->end = seg->base;
@@ -190,10 +306,12 @@ static enum err find_end(struct store_log *log)
     TRY(walk_begin(&walk, seg->file, from, seg->size));
     enum err e;
     while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
-        if (batch.last_offset >= log->end) {
-            log->end = batch.last_offset + 1;
-            last = batch;
+        if (batch.base_offset < log->end) {
+            e = ERR_CORRUPT;
+            break;
         }
+        log->end = batch.last_offset + 1;
+        last = batch;
     }
     /* If offsets and records differ in number, the batch is compacted or its header damaged. */
     bool is_dense = last.last_offset - last.base_offset + 1 == last.record_count;
@@ -201,13 +319,15 @@ static enum err find_end(struct store_log *log)
         e = batch_verify(&last, false);
     }
     walk_end(&walk);
-    return e;
+    return e == ERR_NONE && log->end != expected && expected > seg->base
+               ? salvage_last_offset(log, expected)
+               : e;
 }
 
 enum err log_trust(struct store_log *log, const struct store_log_options *options)
 {
-    enum err e = find_end(log);
-    if (e != ERR_CORRUPT) {
+    enum err e = find_end(log, options->recovery_point);
+    if (e != ERR_CORRUPT && e != ERR_IO) {
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
@@ -227,7 +347,11 @@ static bool assign_epoch_of(void *arg, const struct store_batch *batch)
 enum err log_rebuild_epochs(struct store_log *log)
 {
     log_warn(log->log, "store", "rebuilding leader epochs", "dir=%s", log->dir);
-    log->epochs.count = 0;
     log->epochs.unsynced = true;
-    return store_log_scan(log, log->segments[0].base, assign_epoch_of, log);
+    enum err e;
+    do {
+        log->epochs.count = 0;
+        e = store_log_scan(log, log->segments[0].base, assign_epoch_of, log);
+    } while (store_log_find_damage(log, e));
+    return e;
 }

@@ -62,20 +62,22 @@ enum err batch_verify(const struct store_batch *batch, bool nowait)
 }
 
 /* Finds out whether a good batch begins at `position`; `*reason` says why not. */
-static enum err examine(struct window *w, const struct segment_scan *scan, bool check_crc,
+static enum err examine(struct window *w, struct segment_scan *scan, bool check_crc,
                         struct store_batch *batch, const char **reason)
 {
     uint32_t position = scan->valid_bytes;
     struct slice head;
     TRY(view(w, position, WIRE_BATCH_HEADER, &head));
     if (store_batch_parse(head, batch) != ERR_NONE) {
-        *reason = w->file_end - position < WIRE_BATCH_HEADER ? "torn header" : "not a batch";
+        scan->is_torn = w->file_end - position < WIRE_BATCH_HEADER;
+        *reason = scan->is_torn ? "torn header" : "not a batch";
         return ERR_NONE;
     }
     batch->position = position;
     batch->file = w->file;
     bool good = true;
     if (batch->size > w->file_end - position) {
+        scan->is_torn = true;
         *reason = "torn batch";
     } else if (batch->base_offset < scan->next_offset) {
         *reason = "offset goes back";
@@ -127,7 +129,11 @@ static const char *out_of_order(const struct store_log *log, const struct segmen
     if (batch->last_offset >= scan->limit) {
         return "segments overlap";
     }
-    if (batch->leader_epoch >= 0 && batch->leader_epoch < scan->epoch) {
+    /* Kafka restarts its list of epochs where those of a partition were reset. */
+    bool was_reset = !log->contiguous && scan->known->count > 0 &&
+                     batch->base_offset <= scan->known->at[0].start;
+    if (batch->leader_epoch >= 0 && batch->leader_epoch < scan->epoch && !was_reset &&
+        batch->last_offset >= scan->verified_to) {
         return "leader epoch goes back";
     }
     return NULL;
@@ -160,6 +166,7 @@ static enum err scan_window(struct store_log *log, struct segment *seg, struct w
         struct store_batch batch;
         TRY(examine(w, out, check_crc, &batch, &out->reason));
         if (out->reason == NULL && batch.last_offset - seg->base > INT32_MAX) {
+            out->is_too_far = true;
             out->reason = "offset too far from the segment's base";
         }
         if (out->reason == NULL && check_crc) {
@@ -193,7 +200,9 @@ enum err segment_scan(struct store_log *log, struct segment *seg, bool check_crc
                                  .seen_end = out->seen_end,
                                  .known = out->known,
                                  .limit = out->limit,
+                                 .verified_to = out->verified_to,
                                  .next_offset = seg->base};
+    log->missed = seg->base;
     struct window w = {.file = seg->file, .file_end = seg->size};
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
     begin(seg);

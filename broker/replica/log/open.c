@@ -13,6 +13,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/synced.h"
 #include "metadata/way_back.h"
+#include "store/damage.h"
 
 /* Recovered logs are flushed after the start, not all at once, and within the 30 s for which Linux
  * would keep dirty pages. */
@@ -168,6 +169,19 @@ static enum err check_clean_end(struct opening *o, int64_t end)
         end, o->clean_end);
 }
 
+static enum err read_state(struct opening *o)
+{
+    struct replica_job *job = &o->job;
+    TRY(explain(o, store_log_prepare_writes(job->log), "read the active segment"));
+    /* One that is new to us may have records: of a release without topic ids, or after a crash. */
+    if (o->is_new && store_log_end_offset(job->log) == 0) {
+        return ERR_NONE;
+    }
+    return explain(o,
+                   replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms),
+                   "rebuild the producer state");
+}
+
 static enum err open_log(struct opening *o)
 {
     const struct store_fs *fs = o->job.broker->fs;
@@ -195,14 +209,12 @@ static enum err open_log(struct opening *o)
         TRY(make_dir(fs, o->path, o->topic_id, &o->why));
     }
     TRY(store_log_open(&o->options, &o->job.log, &o->why));
-    TRY(explain(o, store_log_prepare_writes(o->job.log), "read the active segment"));
     TRY(check_clean_end(o, store_log_end_offset(o->job.log)));
-    /* One that is new to us may have records: of a release without topic ids, or after a crash. */
-    if (o->is_new && store_log_end_offset(o->job.log) == 0) {
-        return ERR_NONE;
-    }
-    return explain(o, replica_producers_load(&o->job.producers, fs, o->job.log, o->job.now_ms),
-                   "rebuild the producer state");
+    enum err e;
+    do {
+        e = read_state(o);
+    } while (store_log_find_damage(o->job.log, e));
+    return e;
 }
 
 static void work(struct replica_job *job)
@@ -325,6 +337,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                       .clean = dir->clean,
                                       .gapless = !r->config.compact && r->compaction.done_to < 0 &&
                                                  (known == NULL || known->compacted < 0),
+                                      .keeps_start = !r->config.delete,
                                       .keeps_epochs = replica_is_tiered(r),
                                       .now_ms = net_wall_ms(r->broker->loop),
                                       .log = r->broker->log};
@@ -386,7 +399,7 @@ static void begin(struct replica_job *job)
     o->lacks_space = replica_lacks_space(r);
     o->awaits_replay = broker_journal_awaits_replay(job->dir);
     o->options = log_options(r, job->dir, o->path, checkpoint_in(r, job->dir));
-    o->options.last_copy = may_be_last_copy(r);
+    o->options.last_copy = may_be_last_copy(r) && o->clean_end == 0; /* see check_clean_end() */
     o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
 }
 
@@ -423,6 +436,7 @@ enum err replica_open_future(struct replica *r, const char *path, int64_t base,
     struct broker_dir *dir = broker_dir_by_path(r->broker, root);
     struct replicas_checkpoint *known = base < 0 ? checkpoint_in(r, dir) : NULL;
     struct store_log_options options = log_options(r, dir, path, known);
+    options.last_copy = base < 0 && store_log_size(r->log) == 0;
     if (base >= 0 && broker_journal_awaits_replay(dir)) {
         return store_fail(why, ERR_NO_SPACE, "the journal is not replayed yet");
     }

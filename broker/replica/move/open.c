@@ -5,6 +5,7 @@
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/replica_place.h"
+#include "store/damage.h"
 
 /* ---- making ---- */
 
@@ -292,7 +293,8 @@ static enum err settle(struct replica *r, const struct broker_dir *to, struct st
     int64_t end = store_log_end_offset(future);
     struct store_epoch_end own = store_log_epoch_end(r->log, epoch);
     bool same = store_log_size(future) == 0 || (own.epoch == epoch && own.end_offset >= end);
-    if (same && end <= r->part.log_end_offset && !may_be_outdated(r, to)) {
+    bool is_intact = store_log_damage(future, 0).count == 0;
+    if (same && is_intact && end <= r->part.log_end_offset && !may_be_outdated(r, to)) {
         return ERR_NONE;
     }
     if (store_log_size(r->log) == 0 && store_log_size(future) > 0) {

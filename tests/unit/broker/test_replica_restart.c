@@ -12,6 +12,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/batch.h"
+#include "store/damage.h"
 #include "tests/unit/broker/test_appending.h"
 
 enum { PRODUCER = 42, BATCHES = 7, TURNS_MAX = 6000 };
@@ -187,6 +188,36 @@ static void retries_are_known_after(bool clean)
     stop(&f, true);
     tear_down(&f);
 }
+
+/* Without a snapshot the producer state is rebuilt from the closed segment. */
+START_TEST(a_log_opens_although_its_producers_lie_behind_damage)
+{
+    const struct store_fs *fs = store_fs_posix();
+    struct fixture f;
+    char path[128];
+    int64_t offset;
+    int fd = -1;
+    set_up(&f);
+    struct replica *r = start(&f);
+    for (int n = 0; n < BATCHES; n++) {
+        ck_assert_int_eq(append(r, n, &offset), ERR_NONE);
+    }
+    ck_assert_int_eq(store_log_roll(r->log, 0), ERR_NONE);
+    stop(&f, true);
+    snprintf(path, sizeof path, "%s/t-0", f.dir);
+    ck_assert_int_eq(store_snapshot_remove(fs, path, 0, INT64_MAX), ERR_NONE);
+    snprintf(path, sizeof path, "%s/t-0/%020d.log", f.dir, 0);
+    ck_assert_int_eq(store_fs_open(fs, path, STORE_OPEN_WRITE, &fd), ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(fs, fd, slice_str("this is no batch header"), 0), ERR_NONE);
+    store_fs_close(fs, fd);
+    r = start(&f);
+    ck_assert_uint_eq(store_log_damage(r->log, 0).count, 1);
+    ck_assert_int_eq(append(r, BATCHES - 1, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, first_of(BATCHES - 1));
+    stop(&f, true);
+    tear_down(&f);
+}
+END_TEST
 
 /* A process that is stopped before it has the metadata: no log was opened. `epoch`: it was given
  * that one; -1: none. Returns what it told the controller of the process before it. */
@@ -585,6 +616,7 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, retries_are_known_after_a_clean_restart);
     tcase_add_test(tc, a_broker_that_is_stopped_while_it_starts_was_closed_cleanly);
+    tcase_add_test(tc, a_log_opens_although_its_producers_lie_behind_damage);
     tcase_add_test(tc, who_wrote_is_written_down_where_somebody_did);
     tcase_add_test(tc, retries_are_known_after_a_crash);
     tcase_add_test(tc, transactions_are_known_after_restarts);

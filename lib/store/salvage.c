@@ -1,0 +1,236 @@
+/* See salvage.h. */
+#include "store/salvage.h"
+
+#include "base/mem.h"
+#include "store/gaps.h"
+
+enum { SECTOR_BYTES = 512, CHUNK_BYTES = 256 << 10 };
+
+/* ---- what a lost write looks like ---- */
+
+/* Is one of the sectors of [from, to) all zeroes, or with `zero` false, is one not? The first and
+ * the last count as far as they are in the range. */
+static enum err find_sector(struct segment *seg, uint32_t from, uint32_t to, bool zero, bool *found)
+{
+    static const uint8_t zeroes[SECTOR_BYTES];
+    *found = false;
+    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    uint8_t *bytes = mem_alloc(CHUNK_BYTES);
+    enum err e = ERR_NONE;
+    while (from < to && e == ERR_NONE && !*found) {
+        uint32_t length = (uint32_t)min_size(CHUNK_BYTES - from % SECTOR_BYTES, to - from);
+        e = store_file_pread(seg->file, store_room(bytes, length), from);
+        for (size_t at = 0; e == ERR_NONE && at < length && !*found;) {
+            size_t part = min_size(SECTOR_BYTES - (from + at) % SECTOR_BYTES, length - at);
+            *found = (memcmp(bytes + at, zeroes, part) == 0) == zero;
+            at += part;
+        }
+        from += length;
+    }
+    mem_free(bytes);
+    store_file_unpin(seg->file);
+    return e;
+}
+
+enum err segment_ends_in_zeroes(struct segment *seg, uint32_t position, bool *out)
+{
+    bool has_data = false;
+    TRY(find_sector(seg, position, seg->size, false, &has_data));
+    *out = !has_data;
+    return ERR_NONE;
+}
+
+/* A sector that cannot be read is no lost write. One that also holds intact bytes was written. */
+static bool may_be_lost_write(struct segment *seg, const struct store_damage *range)
+{
+    bool found = false;
+    uint32_t to = range->end_position - range->end_position % SECTOR_BYTES;
+    return range->end_position == seg->size ||
+           (find_sector(seg, range->position, to, true, &found) == ERR_NONE && found);
+}
+
+/* ---- the decision ---- */
+
+static bool has_later_data(const struct store_log *log, const struct segment *seg)
+{
+    for (seg++; seg < log->segments + log->segment_count; seg++) {
+        if (seg->size > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err salvage_keeps_gap(const struct store_log *log, const struct store_log_options *options,
+                           const struct segment *seg, int64_t from, bool *out)
+{
+    *out = !log->contiguous && has_later_data(log, seg);
+    if (*out && from >= log->recovery_point) {
+        *out = options->last_copy;
+        TRY(*out ? gap_was_segment_synced(log, seg, out) : ERR_NONE);
+    }
+    return ERR_NONE;
+}
+
+/* Copies the end of the segment to "<offset>.log.truncated". */
+static enum err save_tail(const struct store_log *log, struct segment *seg,
+                          const struct store_damage *tail)
+{
+    char path[STORE_PATH_MAX];
+    int fd = -1;
+    store_segment_path(path, log->dir, tail->from, SEGMENT_LOG ".truncated");
+    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    uint8_t *bytes = mem_alloc(CHUNK_BYTES);
+    enum err e = store_fs_open(log->fs, path,
+                               STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd);
+    bool is_open = e == ERR_NONE;
+    for (uint32_t at = tail->position; e == ERR_NONE && at < seg->size; at += CHUNK_BYTES) {
+        struct slice part = slice_of(bytes, min_size(CHUNK_BYTES, seg->size - at));
+        e = store_file_pread(seg->file, store_room(bytes, part.len), at);
+        struct store_bulk data = {&part, 1, STORE_RESERVE_NONE};
+        e = e == ERR_NONE ? store_fs_pwrite_bulk(log->fs, fd, data, at - tail->position) : e;
+    }
+    e = e == ERR_NONE ? store_fs_sync(log->fs, fd) : e;
+    if (is_open) {
+        store_fs_close(log->fs, fd);
+    }
+    mem_free(bytes);
+    store_file_unpin(seg->file);
+    if (e != ERR_NONE) {
+        (void)!store_fs_unlink(log->fs, path);
+        return e;
+    }
+    log_warn(log->log, "store", "saved the records behind a torn write", "file=%s", path);
+    return store_fs_sync_dir(log->fs, log->dir);
+}
+
+static enum err keeps_range(const struct store_log *log, const struct store_log_options *options,
+                            struct segment *seg, const struct store_damage *range, bool *out)
+{
+    TRY(salvage_keeps_gap(log, options, seg, range->from, out));
+    if (!*out && range->end_position < seg->size) {
+        *out = range->from < log->recovery_point ||
+               (options->last_copy && !may_be_lost_write(seg, range));
+    }
+    return ERR_NONE;
+}
+
+enum err salvage_segment(struct store_log *log, const struct store_log_options *options,
+                         struct segment *seg, const struct segment_scan *scan,
+                         struct store_damage *tail)
+{
+    TRY(segment_find_damage(log, seg, scan->limit));
+    *tail = (struct store_damage){0};
+    for (uint32_t i = 0; i < seg->damage_count; i++) {
+        struct store_damage *range = &seg->damage[i];
+        bool keeps = false;
+        TRY(keeps_range(log, options, seg, range, &keeps));
+        /* The last copy must not assign synced offsets again, though nothing follows them. */
+        if (!keeps && options->last_copy && range->from < options->recovery_point &&
+            !scan->is_torn) {
+            range->to = min_i64(range->to, options->recovery_point);
+        } else if (!keeps) {
+            *tail = *range;
+            seg->damage_count = i;
+        }
+    }
+    /* Without a recovery point, the zeroes may as well be damage to synced records. */
+    bool has_records = tail->reason != NULL && (tail->end_position < seg->size || scan->is_too_far);
+    if (has_records && options->last_copy && options->recovery_point == 0) {
+        return save_tail(log, seg, tail);
+    }
+    return ERR_NONE;
+}
+
+/* ---- the two ends of the log ---- */
+
+static void note_missing_start(struct store_log *log)
+{
+    struct segment *seg = &log->segments[0];
+    segment_add_damage(seg,
+                       (struct store_damage){seg->base, seg[1].base, 0, 0, "the file is missing"});
+}
+
+/* One of an earlier start that was not repaired yet. Unlike a compacted segment it has no index. */
+static bool begins_with_placeholder(const struct store_log *log)
+{
+    char path[STORE_PATH_MAX];
+    store_segment_path(path, log->dir, log->segments[0].base, SEGMENT_INDEX);
+    return log->segment_count > 1 && log->segments[0].size == 0 && !store_fs_exists(log->fs, path);
+}
+
+enum err salvage_start(struct store_log *log, const struct store_log_options *options)
+{
+    if (!options->last_copy && !log->contiguous && begins_with_placeholder(log)) {
+        note_missing_start(log);
+        return ERR_NONE;
+    }
+    /* Retention raises the first epoch's start and the log start, but a crash can undo both. */
+    int64_t base = log->segments[0].base;
+    bool are_current = options->clean || (options->keeps_start && options->recovery_point > base);
+    if (!are_current || options->keeps_epochs || log->epochs.count == 0) {
+        return ERR_NONE;
+    }
+    int64_t start = max_i64(log->epochs.at[0].start, options->log_start_offset);
+    if (start >= base) {
+        return ERR_NONE;
+    }
+    log_warn(log->log, "store", "the first segments are missing",
+             "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, start, base);
+    if (options->last_copy) {
+        return ERR_NONE; /* its log start says truly what it has */
+    }
+    TRY(segment_create(log, start, options->now_ms));
+    struct segment seg = *log_active(log);
+    memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof seg);
+    log->segments[0] = seg;
+    note_missing_start(log);
+    return ERR_NONE;
+}
+
+enum err salvage_last_offset(struct store_log *log, int64_t end)
+{
+    struct segment *seg = log_active(log);
+    struct store_batch last = {.last_offset = seg->base - 1};
+    struct store_batch batch;
+    struct walk walk;
+    int64_t from = seg->base;
+    bool got = false;
+    TRY(walk_segment(&walk, log, seg, 0));
+    enum err e;
+    while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
+        from = last.last_offset + 1;
+        last = batch;
+    }
+    walk_end(&walk);
+    TRY(e);
+    if (last.magic == WIRE_BATCH_MAGIC && from + (last.last_offset - last.base_offset) == end - 1) {
+        segment_add_damage(
+            seg, (struct store_damage){from, end, last.position, seg->size, "wrong base offset"});
+        log->end = end;
+    }
+    return ERR_NONE;
+}
+
+/* ---- damage that a scan has met ---- */
+
+static uint64_t damaged_bytes(const struct segment *seg)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < seg->damage_count; i++) {
+        bytes += seg->damage[i].end_position - seg->damage[i].position;
+    }
+    return bytes;
+}
+
+bool store_log_find_damage(struct store_log *log, enum err e)
+{
+    if ((e != ERR_CORRUPT && e != ERR_IO) || log->contiguous || log->offline) {
+        return false;
+    }
+    uint32_t i = log_segment_floor(log, log->missed);
+    struct segment *seg = &log->segments[i];
+    uint64_t before = damaged_bytes(seg);
+    return segment_find_damage(log, seg, log_segment_end(log, i)) == ERR_NONE &&
+           damaged_bytes(seg) > before;
+}

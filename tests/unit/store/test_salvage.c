@@ -1,0 +1,300 @@
+/* Opening a log keeps the records behind damage, and valid data of other programs. */
+#include <check.h>
+#include <stdlib.h>
+
+#include "store/damage.h"
+#include "store/files_private.h"
+#include "tests/lib/log_bench.h"
+
+/* Three segments. A batch is larger than two sectors. */
+enum { RECORDS = 30, BATCHES = 5, SPAN = RECORDS * BATCHES, ACTIVE = 2 * SPAN, END = 3 * SPAN };
+enum { BIG = 1 << 20, OFFSET_AT = 5, LENGTH_AT = 9, EPOCH_AT = 13, BODY_AT = 100, ZEROES = -1 };
+
+static struct log_bench b;
+static size_t batch_bytes;
+static struct buf file;
+static char path[STORE_PATH_MAX];
+
+static const char *path_of(int64_t base, const char *suffix)
+{
+    store_segment_path(path, LOG_BENCH_DIR, base, suffix);
+    return path;
+}
+
+static void setup(void)
+{
+    log_bench_init(&b, 1);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    for (int i = 0; i < 3 * BATCHES; i++) {
+        ck_assert(i % BATCHES != 0 || store_log_roll(b.log, 1000) == ERR_NONE);
+        ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 1000 + i), ERR_NONE);
+    }
+    struct store_aborted_txn txn = {7, ACTIVE, ACTIVE + RECORDS, ACTIVE + RECORDS + 1};
+    ck_assert_int_eq(store_log_add_aborted(b.log, &txn), ERR_NONE);
+    batch_bytes = store_log_size(b.log) / BATCHES / 3;
+    log_bench_close(&b);
+}
+
+static void teardown(void)
+{
+    buf_fini(&file);
+    log_bench_fini(&b);
+}
+
+static void load(int64_t base)
+{
+    buf_reset(&file);
+    ck_assert_int_eq(store_fs_read_file(b.fs, path_of(base, ".log"), BIG, &file), ERR_NONE);
+}
+
+static void save(int64_t base)
+{
+    ck_assert_int_eq(store_fs_write_file(b.fs, path_of(base, ".log"), buf_slice(&file), true),
+                     ERR_NONE);
+}
+
+static void remove_file(int64_t base, const char *suffix)
+{
+    ck_assert_int_eq(store_fs_unlink(b.fs, path_of(base, suffix)), ERR_NONE);
+}
+
+/* Flips a bit of byte `at` in the batch at `offset`, or makes all of it ZEROES. */
+static void spoil(int64_t offset, int at)
+{
+    load(offset - offset % SPAN);
+    uint8_t *batch = file.data + (size_t)(offset % SPAN / RECORDS) * batch_bytes;
+    if (at == ZEROES) {
+        memset(batch, 0, batch_bytes);
+    } else {
+        batch[at] ^= 0x10;
+    }
+    save(offset - offset % SPAN);
+}
+
+static void open_log(bool clean)
+{
+    ck_assert_msg(log_bench_open(&b, clean) == ERR_NONE, "%s", b.why.text);
+}
+
+static enum err read_at(int64_t offset)
+{
+    struct store_read read;
+    TRY(store_log_read(b.log, &(struct store_read_query){offset, INT64_MAX, BIG, true}, &read));
+    ck_assert_uint_gt(read.length, 0);
+    ck_assert_int_eq(read.base_offset, offset);
+    store_read_done(&read);
+    return ERR_NONE;
+}
+
+static void assert_lacks_only(int64_t from, int64_t to)
+{
+    struct store_damaged_segment damaged = store_log_damage(b.log, 0);
+    ck_assert_int_eq(store_log_end_offset(b.log), END);
+    ck_assert_int_eq(store_log_latest_epoch(b.log), 1);
+    ck_assert_uint_eq(damaged.count, from < to);
+    ck_assert(from == to || (damaged.ranges->from == from && damaged.ranges->to == to));
+    for (int64_t offset = 0; offset < END; offset += RECORDS) {
+        ck_assert_int_eq(read_at(offset), offset >= from && offset < to ? ERR_CORRUPT : ERR_NONE);
+    }
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+}
+
+static void count_txn(void *arg, const struct store_aborted_txn *txn)
+{
+    *(int *)arg += txn->producer_id == 7;
+}
+
+static int aborted_count(int64_t from, int64_t to)
+{
+    int count = 0;
+    ck_assert_int_eq(store_log_aborted(b.log, from, to, count_txn, &count), ERR_NONE);
+    return count;
+}
+
+static const int spots[] = {OFFSET_AT, LENGTH_AT, EPOCH_AT, BODY_AT, ZEROES};
+
+START_TEST(damage_below_the_recovery_point_is_kept_with_its_aborted_transactions)
+{
+    spoil(ACTIVE + RECORDS, spots[_i]);
+    b.options.recovery_point = END - RECORDS;
+    open_log(false);
+    assert_lacks_only(ACTIVE + RECORDS, ACTIVE + 2 * RECORDS);
+    ck_assert_int_eq(aborted_count(0, END), 1);
+}
+END_TEST
+
+START_TEST(a_torn_end_behind_kept_damage_is_truncated)
+{
+    spoil(ACTIVE, BODY_AT);
+    spoil(END - 2 * RECORDS, ZEROES);
+    b.options.recovery_point = END - 2 * RECORDS;
+    b.options.last_copy = _i == 1;
+    open_log(false);
+    ck_assert_int_eq(store_log_end_offset(b.log), END - 2 * RECORDS);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, 1);
+}
+END_TEST
+
+START_TEST(the_last_copy_keeps_damage_without_a_recovery_point)
+{
+    int64_t offset = (_i < 5 ? SPAN : ACTIVE) + RECORDS;
+    spoil(offset, spots[_i % 5]);
+    b.options.recovery_point = 0;
+    b.options.last_copy = true;
+    open_log(false);
+    assert_lacks_only(offset, offset + RECORDS);
+}
+END_TEST
+
+START_TEST(the_last_copy_saves_what_follows_a_possibly_lost_write)
+{
+    struct buf saved = {0};
+    spoil(ACTIVE, ZEROES);
+    b.options.recovery_point = 0;
+    b.options.last_copy = true;
+    open_log(false);
+    ck_assert_int_eq(store_log_end_offset(b.log), ACTIVE);
+    ck_assert_int_eq(store_fs_read_file(b.fs, path_of(ACTIVE, ".log.truncated"), BIG, &saved),
+                     ERR_NONE);
+    ck_assert(slice_eq(buf_slice(&saved), buf_slice(&file)));
+    buf_fini(&saved);
+}
+END_TEST
+
+START_TEST(the_last_copy_keeps_its_end_after_a_clean_stop)
+{
+    spoil(END - RECORDS, _i == 0 ? ZEROES : OFFSET_AT);
+    b.options.last_copy = true;
+    open_log(true);
+    assert_lacks_only(END - RECORDS, END);
+    ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 2000), ERR_NONE);
+    ck_assert_int_eq(read_at(END), ERR_NONE);
+}
+END_TEST
+
+START_TEST(damage_that_a_rebuild_meets_is_kept)
+{
+    int64_t offset = (_i == 0 ? ACTIVE : SPAN) + RECORDS;
+    spoil(offset, ZEROES);
+    if (_i == 0) {
+        remove_file(ACTIVE, ".index");
+    } else if (_i == 1) {
+        ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/leader-epoch-checkpoint"), ERR_NONE);
+    } else {
+        b.options.recovery_point = ACTIVE; /* the indexes before it are rebuilt */
+    }
+    open_log(_i < 2);
+    assert_lacks_only(offset, offset + RECORDS);
+}
+END_TEST
+
+START_TEST(a_read_error_truncates_nothing)
+{
+    b.options.recovery_point = SPAN + RECORDS;
+    b.options.last_copy = true;
+    fault_fs_fail(b.disk, FAULT_READ, (uint32_t)_i, ERR_IO, FAULT_FOREVER);
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_IO);
+    fault_fs_heal(b.disk);
+    open_log(false);
+    assert_lacks_only(0, 0);
+}
+END_TEST
+
+START_TEST(a_missing_segment_is_a_damaged_range)
+{
+    int64_t base = _i == 0 ? 0 : SPAN;
+    remove_file(base, ".log");
+    if (_i == 2) {
+        remove_file(base, ".index");
+        b.options.recovery_point = 0;
+        b.options.gapless = true;
+        b.options.last_copy = true;
+    }
+    open_log(_i < 2);
+    if (_i == 0) {
+        log_bench_close(&b);
+        open_log(true);
+    }
+    assert_lacks_only(base, base + SPAN);
+}
+END_TEST
+
+/* ---- valid data of other programs ---- */
+
+START_TEST(preallocated_space_in_a_closed_segment_is_no_damage)
+{
+    load(0);
+    memset(buf_extend(&file, 9000), 0, 9000);
+    save(0);
+    b.options.recovery_point = 0;
+    open_log(false);
+    assert_lacks_only(0, 0);
+}
+END_TEST
+
+START_TEST(leader_epochs_that_were_reset_are_no_damage)
+{
+    for (int64_t offset = 0; offset < SPAN + RECORDS; offset += RECORDS) {
+        spoil(offset, EPOCH_AT);
+    }
+    if (_i == 0) {
+        ck_assert_int_eq(store_fs_write_file(b.fs, LOG_BENCH_DIR "/leader-epoch-checkpoint",
+                                             slice_str("0\n1\n1 180\n"), true),
+                         ERR_NONE);
+    }
+    b.options.recovery_point = _i == 0 ? 0 : ACTIVE - RECORDS;
+    open_log(false);
+    assert_lacks_only(0, 0);
+}
+END_TEST
+
+/* The first start fails at its _i-th change of the disk, and the power is cut. */
+START_TEST(an_oversized_segment_is_split)
+{
+    const int64_t far = (INT64_C(1) << 31) + END;
+    load(ACTIVE);
+    batch_put(&file, &(struct batch_spec){far, 1, 1, 2000, 40});
+    save(ACTIVE);
+    buf_reset(&file);
+    batch_put(&file, &(struct batch_spec){far + 1, 2, 1, 2000, 40});
+    save(far + 1);
+    b.options.gapless = true;
+    b.options.recovery_point = _i % 2 == 0 ? 0 : far + 3;
+    fault_fs_fail(b.disk, FAULT_RENAME | FAULT_UNLINK | FAULT_SYNC, (uint32_t)_i / 2, ERR_IO,
+                  FAULT_FOREVER);
+    if (log_bench_open(&b, false) != ERR_NONE) {
+        fault_fs_crash(b.disk, FAULT_CRASH_RANDOM);
+        open_log(false);
+    }
+    ck_assert_uint_eq(store_log_segment_count(b.log), 5);
+    ck_assert_int_eq(read_at(END - RECORDS), ERR_NONE);
+    ck_assert_int_eq(read_at(far), ERR_NONE);
+    ck_assert_int_eq(read_at(far + 1), ERR_NONE);
+    ck_assert_int_eq(aborted_count(0, far), _i % 2); /* else the owner rebuilds them */
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("salvage");
+    TCase *tc = tcase_create("salvage");
+    tcase_add_checked_fixture(tc, setup, teardown);
+    tcase_add_loop_test(tc, damage_below_the_recovery_point_is_kept_with_its_aborted_transactions,
+                        0, ARRAY_LEN(spots));
+    tcase_add_loop_test(tc, a_torn_end_behind_kept_damage_is_truncated, 0, 2);
+    tcase_add_loop_test(tc, the_last_copy_keeps_damage_without_a_recovery_point, 0, 9);
+    tcase_add_test(tc, the_last_copy_saves_what_follows_a_possibly_lost_write);
+    tcase_add_loop_test(tc, the_last_copy_keeps_its_end_after_a_clean_stop, 0, 2);
+    tcase_add_loop_test(tc, damage_that_a_rebuild_meets_is_kept, 0, 3);
+    tcase_add_loop_test(tc, a_read_error_truncates_nothing, 0, 3);
+    tcase_add_loop_test(tc, a_missing_segment_is_a_damaged_range, 0, 3);
+    tcase_add_test(tc, preallocated_space_in_a_closed_segment_is_no_damage);
+    tcase_add_loop_test(tc, leader_epochs_that_were_reset_are_no_damage, 0, 2);
+    tcase_add_loop_test(tc, an_oversized_segment_is_split, 0, 56);
+    suite_add_tcase(suite, tc);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_NORMAL);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
