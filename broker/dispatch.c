@@ -3,6 +3,7 @@
 
 #include "broker/api/api.h"
 #include "broker/console/console.h"
+#include "broker/repair/repair.h"
 #include "proto/kafka/one_way.h"
 
 /* From the oldest that librdkafka 1.x, kafka-python 2.0 and Java 2.1 send to those of Kafka 4.4.
@@ -95,6 +96,7 @@ const struct net_api broker_apis[] = {
     {WIRE_API_DESCRIBE_BROKER_STATS, 0, 0, .handle = broker_console_describe_stats},
     {WIRE_API_DESCRIBE_ARCHIVES, 0, 0, .handle = broker_api_forward},
     {WIRE_API_RESTORE_ARCHIVE, 0, 0, .handle = broker_api_forward},
+    {WIRE_API_SCRUB_LOGS, 0, 0, .handle = broker_repairs_scrub_logs},
 };
 
 const int broker_apis_count = (int)ARRAY_LEN(broker_apis);

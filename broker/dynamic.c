@@ -4,6 +4,7 @@
 #include "broker/cleaner/cleaner.h"
 #include "broker/clients/listening.h"
 #include "broker/link/lifecycle.h"
+#include "broker/repair/repair.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
@@ -129,6 +130,7 @@ void broker_dynamic_apply(struct broker *broker)
     broker_dynamic_set_rates(broker);
     broker_replicas_configure(broker, SLICE_NULL);
     broker_cleaner_configure(broker);
+    broker_repairs_configure(broker);
     if (broker_dirs_cordon(broker)) {
         broker_lifecycle_heartbeat_now(broker->lifecycle);
     }

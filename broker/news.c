@@ -9,6 +9,7 @@
 #include "broker/link/assign.h"
 #include "broker/link/isr.h"
 #include "broker/link/lifecycle.h"
+#include "broker/repair/repair.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/move/move.h"
 #include "broker/tiered/tiered.h"
@@ -57,6 +58,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         break;
     case BROKER_NEWS_READY:
         broker_fetcher_go_on(r);
+        broker_repairs_notify(r, news);
         break;
     case BROKER_NEWS_LOG:
         replica_move_changed(r);
@@ -71,6 +73,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
     case BROKER_NEWS_GOES:
         forget(r);
         broker_cleaner_forget(r);
+        broker_repairs_notify(r, news);
         break;
     case BROKER_NEWS_ISR:
         broker_isr_queue(r);
@@ -83,6 +86,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         broker_fetcher_tell_leader(r);
         break;
     case BROKER_NEWS_DAMAGE:
+        broker_repairs_notify(r, news);
         break;
     case BROKER_NEWS_HEARTBEAT:
         if (broker->lifecycle != NULL) { /* else nobody has been told anything yet */

@@ -32,6 +32,7 @@
 #include "broker/observer.h"
 #include "broker/publish.h"
 #include "broker/queues/queues.h"
+#include "broker/repair/repair.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
@@ -302,6 +303,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     server->files = store_files_share(broker_replicas_files(broker));
     broker_dirs_watch_space(broker);
     broker_cleaner_start(broker);
+    broker_repairs_start(broker);
     if (!broker_dirs_suffice(broker)) {
         return REFUSE(why, ERR_IO, "log.dirs cannot be used; the lines before say why");
     }
@@ -494,6 +496,7 @@ static void leave(void *arg)
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
     broker_cleaner_stop(&server->broker);
+    broker_repairs_stop(&server->broker);
     broker_tiered_leave(&server->broker);
     broker_replicas_close(&server->broker);
     server->stopped(server->stopped_arg);
@@ -573,6 +576,7 @@ void broker_server_free(struct broker_server *server)
     broker_fetchers_free(broker);
     broker_isr_free(broker);
     broker_cleaner_stop(broker);
+    broker_repairs_stop(broker);
     broker_tiered_stop(broker);
     broker_replicas_free(broker);
     broker_assign_free(broker->assign);

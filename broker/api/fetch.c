@@ -7,11 +7,13 @@
  * A position that cannot be found without a disk is looked up by a thread
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
  * and then makes the pass again. It does not wait so for the object store (fetch_remote.c). */
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/gap.h"
 #include "broker/replica/log/rebuild.h"
@@ -30,11 +32,24 @@ enum { READ_COMMITTED = 1 };
 
 /* ---- one partition ---- */
 
+static bool is_debugging(const struct fetch *fetch)
+{
+    return fetch->session->replica_id == REPLICA_ID_DEBUGGING;
+}
+
+/* A broker that repairs a log needs no more than it does to replicate it. */
+static bool may_replicate(const struct fetch *fetch)
+{
+    struct acl_question question = {METADATA_OPERATION_CLUSTER_ACTION, METADATA_RESOURCE_CLUSTER,
+                                    slice_str(METADATA_CLUSTER_NAME)};
+    return broker_permits(fetch->broker, fetch->req, &question, false);
+}
+
 /* Followers have been judged at the door. An id that no topic has is nobody's. */
 static enum err check_permission(const struct fetch *fetch, const struct fetch_entry *entry)
 {
     const struct broker *broker = fetch->broker;
-    if (fetch_is_follower(fetch)) {
+    if (fetch_is_follower(fetch) || (is_debugging(fetch) && may_replicate(fetch))) {
         return ERR_NONE;
     }
     struct slice name = entry->topic;
@@ -225,16 +240,7 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
         return ERR_NONE;
     }
     r->traffic->counts.failed_fetches += e != ERR_NONE;
-    if (e != ERR_NONE && replica_is_disk_error(r, e)) {
-        replica_offline(r, err_text(e));
-        return ERR_KAFKA_STORAGE_ERROR;
-    }
-    if (e == ERR_CORRUPT) {
-        log_error(r->broker->log, "replica", "log is damaged",
-                  "partition=%s-%d offset=%" PRId64 " dir=%s", r->topic, r->index,
-                  read.query.offset, store_log_dir(r->log));
-    }
-    return e;
+    return e == ERR_NONE ? e : replica_read_failed(r, read.query.offset, e);
 }
 
 /* Is this where it should read? */
@@ -242,7 +248,8 @@ static enum err check_place(const struct fetch *fetch, struct fetch_result *resu
 {
     const struct replica *r = result->replica;
     const struct fetch_entry *entry = result->entry;
-    if (!fetch_is_follower(fetch) && broker_read_replica_serves(r, &fetch->reader)) {
+    if ((is_debugging(fetch) && r->part.role == PARTITION_ROLE_FOLLOWER) ||
+        (!fetch_is_follower(fetch) && broker_read_replica_serves(r, &fetch->reader))) {
         return partition_check_epoch(&r->part, entry->current_leader_epoch);
     }
     TRY(replica_check_leader(r, entry->current_leader_epoch));
@@ -382,10 +389,22 @@ static void count_throttled(struct fetch *fetch)
     }
 }
 
+static void note_served(const struct fetch *fetch)
+{
+    for (size_t i = 0; i < fetch->count; i++) {
+        const struct fetch_result *result = &fetch->results[i];
+        if (result->read.length > 0 && !result->remote) {
+            replica_note_served(result->replica, fetch->session->replica_id, fetch->client_hash,
+                                result->entry->fetch_offset);
+        }
+    }
+}
+
 static void answer(struct fetch *fetch)
 {
     net_timer_stop(&fetch->timer);
     count_throttled(fetch);
+    note_served(fetch);
     struct wire_fetch_response response;
     wire_init(wire_response(WIRE_API_FETCH), &response);
     response.session_id = fetch->session->id;
@@ -575,6 +594,7 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
     fetch->broker_epoch = has_state ? request->replica_state.replica_epoch : -1;
     fetch->committed = !fetch_is_follower(fetch) && request->isolation_level == READ_COMMITTED;
     fetch->reader = who_reads(req);
+    fetch->client_hash = crc32c(0, req->header.client_id.data, req->header.client_id.len);
     fetch->min_bytes = request->min_bytes;
     int32_t limit =
         fetch_is_follower(fetch) ? INT32_MAX : settings_int(broker->settings, "fetch.max.bytes");

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/link/lifecycle.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
 
 enum {
@@ -106,7 +107,13 @@ static void fail(struct cleaner_round *round, enum err e)
     struct replica *r = round->replica;
     const struct log *log = r->broker->log;
     round->failed = true;
-    if (e == ERR_IO) {
+    int64_t base = store_cleaning_unreadable(round->cleaning);
+    if (base >= 0 && base >= store_log_base_offset(r->log) &&
+        replica_suspect_damage(r, base, base + 1, e)) {
+        log_warn(log, "cleaner", "segment cannot be read",
+                 "partition=%s-%d segment=%" PRId64 " error=%s", r->topic, r->index, base,
+                 err_name(e));
+    } else if (e == ERR_IO) {
         replica_offline(r, "compaction cannot read or write");
     } else if (e == ERR_NOT_FOUND) {
         log_info(log, "cleaner", "log has changed meanwhile", "partition=%s-%d", r->topic,

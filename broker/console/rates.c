@@ -10,6 +10,7 @@
 #include "broker/coordinator/groups.h"
 #include "broker/metrics/metrics.h"
 #include "broker/queues/queues.h"
+#include "broker/repair/repair.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/stats.h"
 #include "metadata/record/quote.h"
@@ -209,6 +210,7 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
         }
     }
     fill_tiers(broker, &response);
+    broker_repairs_describe(broker, &req->arena, &response);
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {

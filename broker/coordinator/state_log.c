@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/coordinator/state_records.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/append.h"
@@ -72,6 +73,17 @@ static void not_loaded(struct state_log *log, enum err e)
     }
 }
 
+/* A damaged log is loaded by the next leader, or here once it is repaired. */
+static void not_read(struct state_log *log, enum err e)
+{
+    struct replica *r = state_log_replica(log);
+    if (r != NULL && replica_suspect_damage(r, log->load_at, log->load_at + 1, e)) {
+        next_step(log, LOAD_RETRY_MS);
+    } else {
+        not_loaded(log, e);
+    }
+}
+
 /* Only as many pieces are whole in memory as there are threads. */
 static void read_piece(void *arg)
 {
@@ -101,7 +113,7 @@ static void piece_read(void *arg)
         next_step(log, 0);
     }
     if (log != NULL && e != ERR_NONE) {
-        not_loaded(log, e);
+        not_read(log, e);
     }
 }
 
@@ -188,7 +200,7 @@ static void load_some(void *arg)
     }
     enum err e = load_piece(log, r);
     if (e != ERR_NONE) {
-        not_loaded(log, e);
+        not_read(log, e);
     }
 }
 

@@ -131,6 +131,10 @@ static enum err find_batches(struct reading *reading, struct slice bytes, struct
         if (!got) {
             return ERR_NONE;
         }
+        TRY(wire_batch_check_crc(&batch));
+        if (starts->len > 0 && batch.base_offset < reading->out->end) {
+            return ERR_CORRUPT;
+        }
         buf_put(starts, &batch.bytes, sizeof batch.bytes);
         reading->out->end = wire_batch_last_offset(&batch) + 1;
     }

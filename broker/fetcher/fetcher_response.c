@@ -84,6 +84,15 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
         if (batch.base_offset < next || falls || batch.leader_epoch > r->part.state.leader_epoch) {
             return ERR_CORRUPT_MESSAGE;
         }
+        /* Only the next batch shows whether a gap is a damaged base offset. The last one is
+         * fetched again as the first, which the leader checks. */
+        size_t position = (size_t)(batch.bytes.data - records.data);
+        bool is_last = it.rest.len < WIRE_BATCH_PREFIX || wire_batch_size(it.rest) > it.rest.len;
+        if (batch.base_offset > next && is_last && position > 0 && batch.leader_epoch >= 0 &&
+            !r->config.compact) {
+            *len = position;
+            return ERR_NONE;
+        }
         epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
         next = wire_batch_last_offset(&batch) + 1;
     }

@@ -297,6 +297,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
         request.cordoned_log_dirs = (struct uuid *)(uintptr_t)cordoned.items;
         request.cordoned_log_dirs_count = (int32_t)cordoned.count;
     }
+    broker_damaged_logs_report(broker, &arena, &request);
     broker_wanted_logs_tell(&l->wanted, broker, &arena, &request);
     if (l->owes_usage && l->state == LIFECYCLE_RUNNING) {
         broker_usage_report(broker, &arena, &request);

@@ -1,7 +1,9 @@
 /* How far logs go that nobody leads; see replica_logs.h. */
 #include "broker/link/replica_logs.h"
 
+#include "base/grow.h"
 #include "base/mem.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/logdir/synced.h"
@@ -103,4 +105,19 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         }
     }
     broker_wanted_logs_fini(wanted);
+}
+
+void broker_damaged_logs_report(const struct broker *broker, struct arena *arena,
+                                struct wire_broker_heartbeat_request *request)
+{
+    LIST_EACH(node, broker_damage_list(broker))
+    {
+        const struct replica *r = LIST_ENTRY(node, struct replica_damage, node)->replica;
+        if (replica_is_damaged(r)) {
+            request->damaged_replicas =
+                GROW(arena, request->damaged_replicas, request->damaged_replicas_count);
+            request->damaged_replicas[request->damaged_replicas_count++] =
+                (struct wire_broker_heartbeat_request_damaged_replicas){r->topic_id, r->index};
+        }
+    }
 }

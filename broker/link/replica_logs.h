@@ -25,4 +25,8 @@ void broker_wanted_logs_take(struct broker_wanted_logs *wanted, struct broker *b
 void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *broker,
                              struct arena *arena, struct wire_broker_heartbeat_request *request);
 
+/* Names the replicas with damage in a heartbeat, so that others lead in their place. */
+void broker_damaged_logs_report(const struct broker *broker, struct arena *arena,
+                                struct wire_broker_heartbeat_request *request);
+
 #endif

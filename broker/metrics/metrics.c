@@ -56,6 +56,7 @@ void broker_metrics_gather(void *metrics, struct metrics_page *page)
         broker_metrics_disks,
         broker_metrics_topics,
         broker_metrics_rebuilds,
+        broker_metrics_repairs,
         broker_metrics_groups,
         broker_metrics_partitions,
         broker_metrics_clients,

@@ -22,6 +22,7 @@ void broker_metrics_partitions(struct broker_metrics *m, struct metrics_page *pa
 void broker_metrics_groups(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_share_states(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_queues(struct broker_metrics *m, struct metrics_page *page);
+void broker_metrics_repairs(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_rebuilds(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_remote_reads(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_remote_copies(struct broker_metrics *m, struct metrics_page *page);

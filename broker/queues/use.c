@@ -1,5 +1,6 @@
 /* What a session does with a share partition: attach, wait, acquire, acknowledge, leave. */
 #include "broker/queues/private.h"
+#include "broker/replica/log/damage.h"
 
 void queue_use_init(struct queue_use *use)
 {
@@ -96,11 +97,7 @@ static enum err read_headers(struct queue_partition *p, struct replica *r,
     *out = p->cold;
     p->cold = NULL;
     r->traffic->counts.failed_fetches += e != ERR_NONE;
-    if (e != ERR_NONE && replica_is_disk_error(r, e)) {
-        replica_offline(r, err_text(e));
-        return ERR_KAFKA_STORAGE_ERROR;
-    }
-    return e;
+    return e == ERR_NONE ? e : replica_read_failed(r, query.piece.offset, e);
 }
 
 static bool was_aborted(const struct store_batch *batch, const struct buf *aborted)

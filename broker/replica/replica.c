@@ -28,6 +28,11 @@ struct replica *broker_replicas_next(const struct broker *broker, size_t *at)
     return broker->replicas == NULL ? NULL : map_next(&broker->replicas->by_key, at);
 }
 
+bool broker_replicas_are_open(const struct broker *broker)
+{
+    return broker->replicas->all_open;
+}
+
 /* ---- its state ---- */
 
 const struct metadata_partition *replica_in_image(const struct replica *r)

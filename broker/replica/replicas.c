@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/aged.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -150,6 +151,7 @@ static void free_replica(struct replica *r)
     }
     traffic_leave(&r->broker->replicas->traffic, r->traffic);
     producers_fini(&r->producers);
+    replica_damage_free(r);
     mem_free(r->remote);
     mem_free(r->topic);
     mem_free(r);
@@ -586,6 +588,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->jobs_waiting);
     list_init(&replicas->jobs_left);
     list_init(&replicas->claims);
+    list_init(&replicas->damaged);
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);

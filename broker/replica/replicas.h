@@ -27,6 +27,7 @@ void broker_replicas_apply(struct broker *broker, const struct metadata_image *b
 /* Calls fn(arg) once when all logs of the first image are open, or after a while without them: the
  * rest serves as it gets ready. */
 void broker_replicas_when_open(struct broker *broker, net_fn *fn, void *arg);
+bool broker_replicas_are_open(const struct broker *broker);
 
 /* `offset` of the metadata is published here. Up to where are its partitions there, too? */
 int64_t broker_replicas_made_offset(const struct broker *broker, int64_t offset);

@@ -72,6 +72,7 @@ struct broker_replicas {
     struct list jobs;            /* struct replica_job that threads have, or checkpoints */
     struct list jobs_waiting;    /* for another log of the same name to go */
     struct list jobs_left;       /* without a replica */
+    struct list damaged;         /* struct replica_damage */
     struct list claims;          /* struct replica_claim */
     struct net_timer checkpoint_timer;
     struct list checkpoint_waits; /* struct replicas_checkpoint_wait */

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/logdir/dirs.h"
@@ -45,7 +46,7 @@ static void destroy(struct tiered_build *build)
 
 static void finish(struct tiered_build *build, enum err e)
 {
-    const struct replica *r = build->replica;
+    struct replica *r = build->replica;
     build->running = false;
     build->tiered->building--;
     net_timer_set(&build->tiered->check_timer, 0); /* another copy may go on */
@@ -56,8 +57,10 @@ static void finish(struct tiered_build *build, enum err e)
     if (e != ERR_NONE && e != ERR_BUSY) {
         log_error(r->broker->log, "tiered", "local records cannot be copied",
                   "partition=%s-%d dir=%s from=%" PRId64 " error=%s hint=\"they stay on the disk, "
-                  "with all later ones; let another replica lead\"",
+                  "with all later ones, until the log is repaired or another replica leads\"",
                   r->topic, r->index, r->dir->path, build->built.segment.base_offset, err_name(e));
+        (void)replica_suspect_damage(r, build->built.segment.base_offset,
+                                     build->built.segment.end_offset + 1, e);
     }
     build->done(build->arg, e, &build->built);
 }

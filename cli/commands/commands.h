@@ -26,6 +26,7 @@
     X(metadata_export) X(metadata_import) X(migrate_plan) X(migrate_rehearse) \
     X(migrate_run) X(migrate_copy) X(migrate_verify) \
     X(migrate_status) X(migrate_rollback) X(migrate_finalize) X(log_dump) X(log_replay) \
+    X(log_scrub) \
     X(secure_init) X(user_add) X(user_remove) X(user_list) X(token_create) X(token_renew) \
     X(token_expire) X(token_list) X(profile_add) X(profile_use) X(profile_list) X(profile_remove) \
     X(completion)

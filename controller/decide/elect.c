@@ -123,6 +123,7 @@ static bool can_lead_writes(const struct decide_input *in, const struct target *
                             int32_t broker_id)
 {
     return is_valid_leader(in, t, broker_id) &&
+           !decide_is_damaged(in, broker_id, t->change.topic->id, t->change.index) &&
            !decide_is_full(in, broker_id, directory_of(in, &t->change, broker_id));
 }
 
@@ -660,14 +661,19 @@ void decide_hand_over_full(const struct decide_input *in, int32_t broker_id, str
         metadata_partition_set(in->image, METADATA_SET_BROKER(broker_id));
     const struct metadata_partition *p;
     while ((p = metadata_partition_set_next(&it)) != NULL) {
-        if (p->leader != broker_id || p->isr_count < 2 ||
+        if (p->leader != broker_id || p->isr_count < 2) {
+            continue;
+        }
+        bool is_damaged = decide_is_damaged(in, broker_id, it.topic->id, it.index);
+        if (!is_damaged &&
             !decide_is_full(in, broker_id, metadata_directory_of(in->image, p, broker_id))) {
             continue;
         }
         struct decide_change change = begin_by_topic(in, &memo, &it, p);
         change.election = DECIDE_ELECT_WITH_SPACE;
         if (decide_change_build(in, &change, out) != NULL) {
-            out->reason = slice_str("a disk of the broker is full");
+            out->reason = slice_str(is_damaged ? "a log of the broker is damaged"
+                                               : "a disk of the broker is full");
         }
     }
 }

@@ -1,7 +1,10 @@
 /* Which log directories are full; see full.h. */
 #include "controller/decide/full.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
+#include "proto/kafka/messages.h"
 
 enum { DIRS_MAX = 64 }; /* a broker has no more */
 
@@ -23,13 +26,61 @@ void decide_full_note(struct decide_full *full, int32_t broker_id, struct metada
     }
 }
 
-void decide_full_clear(struct decide_full *full)
+struct damaged_broker {
+    int32_t id;
+    size_t count;
+    struct wire_broker_heartbeat_request_damaged_replicas replicas[]; /* sorted */
+};
+
+static int compare_replicas(const void *a, const void *b)
+{
+    const struct wire_broker_heartbeat_request_damaged_replicas *x = a;
+    const struct wire_broker_heartbeat_request_damaged_replicas *y = b;
+    if (x->partition_index != y->partition_index) {
+        return x->partition_index < y->partition_index ? -1 : 1;
+    }
+    return memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+}
+
+void decide_damaged_note(struct decide_full *full,
+                         const struct wire_broker_heartbeat_request *request)
+{
+    mem_free(map_remove(&full->damaged, MAP_KEY(request->broker_id)));
+    if (request->damaged_replicas_count > 0) {
+        size_t count = (size_t)request->damaged_replicas_count;
+        size_t size = sizeof *request->damaged_replicas;
+        struct damaged_broker *broker = mem_alloc(sizeof *broker + count * size);
+        broker->id = request->broker_id;
+        broker->count = count;
+        memcpy(broker->replicas, request->damaged_replicas, count * size);
+        qsort(broker->replicas, count, size, compare_replicas);
+        map_put(&full->damaged, MAP_KEY(broker->id), broker);
+    }
+}
+
+bool decide_is_damaged(const struct decide_input *in, int32_t broker_id, struct uuid topic_id,
+                       int32_t index)
+{
+    const struct damaged_broker *broker =
+        in->full == NULL ? NULL : map_get(&in->full->damaged, MAP_KEY(broker_id));
+    struct wire_broker_heartbeat_request_damaged_replicas key = {topic_id, index};
+    return broker != NULL &&
+           bsearch(&key, broker->replicas, broker->count, sizeof key, compare_replicas) != NULL;
+}
+
+static void free_brokers(struct map *brokers)
 {
     size_t at = 0;
-    for (void *broker; (broker = map_next(&full->by_broker, &at)) != NULL;) {
+    for (void *broker; (broker = map_next(brokers, &at)) != NULL;) {
         mem_free(broker);
     }
-    map_fini(&full->by_broker);
+    map_fini(brokers);
+}
+
+void decide_full_clear(struct decide_full *full)
+{
+    free_brokers(&full->by_broker);
+    free_brokers(&full->damaged);
     *full = (struct decide_full){0};
 }
 

@@ -225,7 +225,8 @@ void decide_heartbeat(const struct decide_input *in,
     }
     const struct metadata_broker *broker = metadata_broker(in->image, request->broker_id);
     *next = step(in, broker, request, soft, out);
-    if (request->full_log_dirs_count > 0 && *next == DECIDE_BROKER_UNFENCED && out->count == 0) {
+    bool gives_way = request->full_log_dirs_count > 0 || request->damaged_replicas_count > 0;
+    if (gives_way && *next == DECIDE_BROKER_UNFENCED && out->count == 0) {
         decide_hand_over_full(in, broker->id, out);
     }
     note_cordoned(in, broker, request, out);

@@ -69,12 +69,20 @@ static enum err begin(struct store_cleaning *c)
 /* The next batch of the segment `c->next`; `*got` false: it has no more. */
 static enum err read_batch(struct store_cleaning *c, struct wire_batch *batch, bool *got)
 {
+    c->reads = true;
     if (c->reader.file == NULL) {
         int64_t base = c->segments[c->next].base;
         TRY(clean_reader_open(&c->reader, store_file_new(c->files, &c->dir, base, SEGMENT_LOG),
                               base));
     }
     TRY(clean_reader_next(&c->reader, batch, got));
+    if (*got && wire_batch_last_offset(batch) >= c->segments[c->next + 1].base) {
+        return ERR_CORRUPT;
+    }
+    if (!*got && c->reader.size < c->segments[c->next].bytes) {
+        return ERR_CORRUPT; /* the copy would make the loss look like compaction */
+    }
+    c->reads = false;
     if (!*got) {
         clean_reader_close(&c->reader);
         c->next++;
@@ -155,7 +163,7 @@ static struct clean_output *output_of(struct store_cleaning *c)
     return &c->outputs[c->outputs_count - 1];
 }
 
-static enum err add_output(struct store_cleaning *c, int64_t base)
+enum err cleaning_add_output(struct store_cleaning *c, int64_t base)
 {
     c->outputs = mem_realloc(c->outputs, (c->outputs_count + 1) * sizeof *c->outputs);
     c->outputs_count++;
@@ -170,7 +178,7 @@ static enum err begin_group(struct store_cleaning *c)
     c->group = c->next;
     c->group_count =
         clean_group(&limits, &c->segments[c->next], c->count - c->next, c->segments[c->count].base);
-    return add_output(c, c->segments[c->group].base);
+    return cleaning_add_output(c, c->segments[c->group].base);
 }
 
 static enum err end_group(struct store_cleaning *c)
@@ -190,7 +198,7 @@ static enum err write_batch(struct store_cleaning *c, struct slice bytes)
     TRY(wire_batch_parse(bytes, &batch));
     /* What was compressed anew may be larger than it was (KAFKA-20036). */
     if (!clean_output_fits(output_of(c), &batch, c->output_bytes_max)) {
-        TRY(add_output(c, batch.base_offset));
+        TRY(cleaning_add_output(c, batch.base_offset));
     }
     c->sums.bytes_written += bytes.len;
     c->sums.records_kept += (uint64_t)batch.record_count;

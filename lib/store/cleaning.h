@@ -68,6 +68,9 @@ enum store_cleaning_state store_cleaning_state(const struct store_cleaning *c);
  * it was); another: it has bytes that are no records, and will fail again. */
 enum err store_cleaning_error(const struct store_cleaning *c);
 
+/* After a failure: the base of the segment that could not be read; -1: it was something else. */
+int64_t store_cleaning_unreadable(const struct store_cleaning *c);
+
 /* Reads and writes about so many bytes. Returns how many it was. Memory for the map of keys is
  * there from the first call on until the map is not needed any more. */
 uint64_t store_cleaning_run(struct store_cleaning *c, uint64_t bytes_max);

@@ -10,6 +10,7 @@
 struct clean_reader {
     struct store_file *file; /* NULL: none is open */
     int64_t base;            /* of the segment */
+    int64_t next_offset;     /* no later batch begins below it */
     uint32_t size;
     uint32_t position; /* of the next batch */
     struct buf made;   /* the batch, if it was of an older format */
@@ -87,6 +88,7 @@ struct store_cleaning {
     uint64_t generation;       /* of the log */
     enum clean_phase phase;
     enum err error;
+    bool reads; /* the segment `next`, right now */
     struct store_cleaning_sums sums;
 
     struct clean_segment *segments; /* of the log, the active one is the last */
@@ -106,5 +108,8 @@ struct store_cleaning {
     struct clean_output *outputs;
     size_t outputs_count;
 };
+
+/* Begins another new segment. A repair (repair.c) writes and swaps them in the same way. */
+enum err cleaning_add_output(struct store_cleaning *c, int64_t base) MUST_USE;
 
 #endif

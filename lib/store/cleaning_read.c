@@ -15,6 +15,7 @@ enum err clean_reader_open(struct clean_reader *reader, struct store_file *take_
 {
     uint64_t size = 0;
     reader->base = base;
+    reader->next_offset = 0;
     reader->position = 0;
     reader->at = 0;
     reader->len = 0;
@@ -94,6 +95,10 @@ enum err clean_reader_next(struct clean_reader *reader, struct wire_batch *batch
     }
     TRY(fill(reader, size));
     TRY(parse(reader, slice_of(reader->bytes + reader->at, size), batch));
+    if (batch->base_offset < reader->next_offset) {
+        return ERR_CORRUPT;
+    }
+    reader->next_offset = wire_batch_last_offset(batch) + 1;
     reader->at += size;
     reader->position += (uint32_t)size;
     return ERR_NONE;

@@ -111,6 +111,11 @@ enum err store_cleaning_error(const struct store_cleaning *c)
     return c->error;
 }
 
+int64_t store_cleaning_unreadable(const struct store_cleaning *c)
+{
+    return c->reads ? c->segments[c->next].base : -1;
+}
+
 int64_t store_cleaning_end(const struct store_cleaning *c)
 {
     return c->map_end;
@@ -175,6 +180,16 @@ enum err clean_output_rename(const struct store_log *log, const struct clean_out
     return ERR_NONE;
 }
 
+static bool has_output_at(const struct store_cleaning *c, int64_t base)
+{
+    for (size_t i = 0; i < c->outputs_count; i++) {
+        if (c->outputs[i].seg.base == base) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Each step is made for all files before the next begins; a start after a crash goes by that. */
 static enum err exchange_files(struct store_cleaning *c, struct store_log *log)
 {
@@ -182,7 +197,8 @@ static enum err exchange_files(struct store_cleaning *c, struct store_log *log)
         TRY(clean_output_rename(log, &c->outputs[i - 1], SUFFIX_CLEANED, SUFFIX_SWAP));
     }
     for (size_t i = 0; i < c->group_count; i++) {
-        TRY(log_trash_segment(log, c->segments[c->group + i].base, i > 0));
+        int64_t base = c->segments[c->group + i].base;
+        TRY(log_trash_segment(log, base, !has_output_at(c, base)));
     }
     for (size_t i = 0; i < c->outputs_count; i++) {
         TRY(clean_output_rename(log, &c->outputs[i], SUFFIX_SWAP, ""));

@@ -60,6 +60,9 @@ bool store_verify_is_done(const struct store_verify *v);
 int64_t store_verify_base(const struct store_verify *v);
 int64_t store_verify_end(const struct store_verify *v);
 
+/* When it is done: the offset behind its last batch or damaged range. */
+int64_t store_verify_batches_end(const struct store_verify *v);
+
 /* When it is done: is the log gapless, and has the segment shown no gap either? */
 bool store_verify_is_dense(const struct store_verify *v);
 

@@ -6,6 +6,8 @@
  *   journal.h   one sync for appends to many logs of a directory
  *   view.h      reading a log without waiting for its disk
  *   cleaning.h  compaction of a log; what is kept of it is decided in store/clean/
+ *   damage.h    finding damaged ranges, and serving what lies around them
+ *   repair.h    replacing them by the batches of another replica
  *   prefix.h    a log whose oldest records are kept elsewhere
  *   ahead.h     room that a log of many syncs writes before it is needed
  *   batch_header.h  what a scan of a log reports
@@ -28,6 +30,7 @@
 #include "store/journal.h"
 #include "store/log.h"
 #include "store/meta.h"
+#include "store/repair.h"
 #include "store/snapshot.h"
 
 #endif

@@ -1,7 +1,10 @@
 /* Finds the damaged ranges of a segment; see damage.h. */
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "store/disk_reader.h"
 #include "store/log_private.h"
+#include "store/meta.h"
 
 /* With more unreadable blocks in one segment it is the disk that has failed. */
 enum { UNREADABLE_MAX = 1024 };
@@ -217,6 +220,19 @@ static enum err open_file(struct store_verify *v)
     return e == ERR_NONE || e == ERR_BUSY ? e : ERR_IO;
 }
 
+/* Tells bad blocks from a disk that reads nothing any more. */
+static bool has_disk_failed(const struct store_verify *v)
+{
+    char path[STORE_PATH_MAX];
+    struct disk_reader other = {0};
+    snprintf(path, sizeof path, "%s/" STORE_PARTITION_META_FILE, v->dir);
+    enum err e = disk_reader_open(&other, v->fs, path, 1);
+    (void)disk_reader_view(&other, 0, 1);
+    bool failed = e == ERR_IO || other.unreadable > 0;
+    disk_reader_close(&other);
+    return failed;
+}
+
 uint64_t store_verify_run(struct store_verify *v, uint64_t bytes_max)
 {
     struct disk_reader *reader = &v->reader;
@@ -233,6 +249,7 @@ uint64_t store_verify_run(struct store_verify *v, uint64_t bytes_max)
     uint64_t bytes = reader->bytes_read - before;
     v->done = v->error != ERR_NONE || v->position >= reader->size;
     if (v->done) {
+        v->error = reader->unreadable > 0 && has_disk_failed(v) ? ERR_IO : v->error;
         finish(v);
         disk_reader_close(reader);
     }
@@ -254,6 +271,11 @@ int64_t store_verify_base(const struct store_verify *v)
 int64_t store_verify_end(const struct store_verify *v)
 {
     return v->limit;
+}
+
+int64_t store_verify_batches_end(const struct store_verify *v)
+{
+    return max_i64(v->next_offset, v->open.to);
 }
 
 bool store_verify_is_dense(const struct store_verify *v)

@@ -63,6 +63,10 @@
     ACTS("craft.log.inline.write.bytes", INT, "262144", "0..", READ_ONLY, NULL,
          "When the I/O threads of a log directory are idle, the main loop appends up to this many "
          "bytes itself, which lowers the latency of a quiet broker. 0: it never does."),
+    ACTS("craft.log.scrub.bytes.per.second", LONG, "16777216", "1024..", CLUSTER_WIDE, NULL,
+         "Read rate of a broker's scrubs, in the background and for craft log scrub."),
+    ACTS("craft.log.scrub.interval.ms", LONG, "604800000", "0..", CLUSTER_WIDE, NULL,
+         "Interval at which the background scrub begins to verify all segments. 0: never."),
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics has series for every partition; false: sums per topic, for nodes with many "
          "thousands."),

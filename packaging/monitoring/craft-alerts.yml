@@ -57,6 +57,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost a log directory"
           action: "its log names the directory and the cause; repair the disk and restart the broker"
+      - alert: CraftLogDamaged
+        expr: craft_log_unrepairable_replicas > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} damaged replicas that it cannot repair"
+          action: "craft doctor names them; bring the other replicas back into the ISR"
+      - alert: CraftDiskCorruptsData
+        expr: increase(craft_log_damaged_segments_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged segments"
+          action: "its log names the directory; check that disk, and run craft log scrub"
       - alert: CraftDiskAlmostFull
         expr: craft_log_directory_free_bytes / craft_log_directory_total_bytes < 0.1
         for: 5m

@@ -51,8 +51,7 @@ static void forget_producer(struct wire_aborted *aborted, int64_t producer)
     }
 }
 
-/* An abort marker ends the transaction of its producer. */
-static enum err take_marker(struct wire_aborted *aborted, const struct wire_batch *batch)
+enum err wire_marker_aborts(const struct wire_batch *batch, bool *aborts)
 {
     struct arena arena = {0};
     struct wire_records records;
@@ -66,11 +65,20 @@ static enum err take_marker(struct wire_aborted *aborted, const struct wire_batc
     if (e == ERR_NONE && got) {
         e = wire_control_key_decode(record.key, &type);
     }
-    if (e == ERR_NONE && got && type == WIRE_CONTROL_ABORT) {
-        forget_producer(aborted, batch->producer_id);
-    }
+    *aborts = type == WIRE_CONTROL_ABORT;
     arena_fini(&arena);
     return e;
+}
+
+/* An abort marker ends the transaction of its producer. */
+static enum err take_marker(struct wire_aborted *aborted, const struct wire_batch *batch)
+{
+    bool aborts = false;
+    TRY(wire_marker_aborts(batch, &aborts));
+    if (aborts) {
+        forget_producer(aborted, batch->producer_id);
+    }
+    return ERR_NONE;
 }
 
 enum err wire_aborted_hides(struct wire_aborted *aborted, const struct wire_batch *batch,

@@ -29,4 +29,7 @@ void wire_aborted_fini(struct wire_aborted *aborted);
 enum err wire_aborted_hides(struct wire_aborted *aborted, const struct wire_batch *batch,
                             bool *hidden) MUST_USE;
 
+/* Is the control batch an abort marker? Not if compaction has emptied it. */
+enum err wire_marker_aborts(const struct wire_batch *batch, bool *aborts) MUST_USE;
+
 #endif

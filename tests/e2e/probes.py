@@ -384,6 +384,7 @@ PROBES = [
     Probe("DescribeBrokerStats", "", CLUSTER, lambda n: {}, reveals=True),
     Probe("DescribeArchives", "", CLUSTER, lambda n: {}),
     Probe("RestoreArchive", "", CLUSTER, lambda n: dict(ArchiveId=SOME_ID)),
+    Probe("ScrubLogs", "", CLUSTER, lambda n: {}),
     Probe("DescribeQuorum", "", CLUSTER, lambda n: dict(Topics=quorum()["Topics"])),
     Probe("UpdateFeatures", "", CLUSTER, lambda n: dict(
         FeatureUpdates=[dict(Feature="group.version", MaxVersionLevel=1)])),

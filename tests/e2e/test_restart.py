@@ -137,6 +137,7 @@ def a_damaged_header_fails_a_fetch_and_is_logged_once(_: Cluster) -> None:
             return int(response["Responses"][0]["Partitions"][0]["ErrorCode"])
         wait_for(lambda: error_at(8) == 0, 30, "the broker to lead both batches")
         assert [error_at(offset) for offset in (1, 3, 4)] == [corrupt_message, corrupt_message, 0]
+    wait_for(lambda: "log is damaged" in cluster.log_text("broker-1"), 30, "the verification")
     cluster.stop()
     assert cluster.log_text("broker-1").count(f"log is damaged partition={topic}-0 offset=") == 1
 

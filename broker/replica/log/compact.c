@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
@@ -33,8 +34,9 @@ void replica_claim_end(struct broker *broker, struct replica_claim *claim)
 
 bool replica_may_compact(const struct replica *r)
 {
-    return r->config.compact && !r->compaction.impossible && r->move == NULL &&
-           !replica_is_tiered(r) && r->broker->replicas->all_open && replica_is_online(r);
+    return r->config.compact && !r->compaction.impossible && !replica_is_damaged(r) &&
+           r->move == NULL && !replica_is_tiered(r) && r->broker->replicas->all_open &&
+           replica_is_online(r);
 }
 
 struct clean_wishes replica_compact_wishes(struct replica *r)
@@ -106,6 +108,11 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
 void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning)
 {
     store_cleaning_swap(cleaning, r->log);
+    replica_empty_trash_later(r);
+}
+
+void replica_empty_trash_later(struct replica *r)
+{
     replicas_empty_later(r->broker, store_log_take_trash(r->log),
                          replica_log_setting(r, "file.delete.delay.ms"));
 }

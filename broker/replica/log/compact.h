@@ -27,6 +27,7 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
 
 /* Exchanges segments; the old files are removed after file.delete.delay.ms. */
 void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning);
+void replica_empty_trash_later(struct replica *r);
 
 /* Everything below was compacted: the checkpoint will say so. */
 void replica_compacted(struct replica *r, int64_t offset);

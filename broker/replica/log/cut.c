@@ -144,6 +144,29 @@ void replica_sync_cut_before(struct replica *r, int32_t epoch)
     }
 }
 
+static void reload_work(struct replica_job *job)
+{
+    job->result = store_log_forget_skipped(job->log);
+    if (job->result == ERR_NONE) {
+        job->result =
+            replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms);
+    }
+}
+
+static void reload_done(struct replica_job *job)
+{
+    if (has_succeeded(job)) {
+        replica_job_finish(job);
+    }
+}
+
+void replica_reload_producers(struct replica *r)
+{
+    struct cut *cut = MEM_NEW(struct cut);
+    cut->job = (struct replica_job){.work = reload_work, .done = reload_done, .free = cut_free};
+    submit(r, cut);
+}
+
 /* What a leader has a follower truncate is of an epoch before its own. */
 void replica_assume_cut(struct replica *r)
 {

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "base/mem.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas_private.h"
 
@@ -203,6 +204,7 @@ void replica_read_on_thread(struct broker *broker, net_fn *work, net_fn *done, v
 
 struct preload {
     struct replica_view_job job;
+    int64_t offset; /* of the view */
     int64_t until_ms;
     void (*loaded)(struct replica *r);
     enum err result;
@@ -215,13 +217,11 @@ static void load_timestamps(void *arg, struct store_log *copy)
     preload->result = store_log_load_timestamps(copy, preload->until_ms, &preload->whole);
 }
 
-static void not_preloaded(struct replica *r, enum err e)
+static void not_preloaded(struct replica *r, int64_t offset, enum err e)
 {
     log_warn(r->broker->log, "replica", "segment not loaded", "partition=%s-%d error=%s", r->topic,
              r->index, err_name(e));
-    if (replica_is_disk_error(r, e)) {
-        replica_offline(r, err_text(e));
-    }
+    (void)replica_suspect_damage(r, offset, offset + 1, e);
 }
 
 static void timestamps_loaded(struct replica_view_job *job, struct replica *current)
@@ -234,11 +234,12 @@ static void timestamps_loaded(struct replica_view_job *job, struct replica *curr
         r->preloading = goes_on;
     }
     if (current != NULL && preload->result != ERR_NONE) {
-        not_preloaded(current, preload->result);
+        not_preloaded(current, preload->offset, preload->result);
     } else if (r != NULL && preload->loaded != NULL && !job->broker->replicas->ending) {
         preload->loaded(r);
     }
     if (goes_on && replica_is_online(current)) {
+        preload->offset = next;
         replica_view_start(current, job, next, REPLICA_VIEW_SEGMENTS);
         return;
     }
@@ -257,6 +258,7 @@ void replica_preload(struct replica *r, int64_t offset, int64_t until_ms,
     }
     struct preload *preload = MEM_NEW(struct preload);
     preload->job = (struct replica_view_job){.read = load_timestamps, .done = timestamps_loaded};
+    preload->offset = offset;
     preload->until_ms = until_ms;
     preload->loaded = loaded;
     r->preloading = true;

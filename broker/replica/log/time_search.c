@@ -2,6 +2,7 @@
 #include "broker/replica/log/time_search.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/damage.h"
 #include "proto/kafka/batch.h"
 #include "proto/kafka/legacy.h"
 #include "proto/kafka/list_offsets.h"
@@ -102,6 +103,10 @@ static void view_searched(struct replica_view_job *job, struct replica *r)
 {
     struct time_search *search = container_of(job, struct time_search, job);
     search->counts = r != NULL;
+    if (r != NULL && search->result != ERR_NONE) {
+        int64_t offset = store_log_skip_older(r->log, search->from, search->at_least);
+        (void)replica_suspect_damage(r, offset, offset + 1, ERR_CORRUPT);
+    }
     search->ready(search->arg);
 }
 

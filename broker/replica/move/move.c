@@ -2,6 +2,7 @@
 #include "broker/replica/move/move.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/move/private.h"
@@ -210,13 +211,15 @@ static enum err follow_log(struct replica_move *move)
 
 /* ---- copying ---- */
 
+/* Up to the first that is cut off or damaged. */
 static struct slice whole_batches(struct slice bytes)
 {
     size_t end = 0;
     while (end < bytes.len) {
         struct store_batch batch;
         enum err e = store_batch_parse(slice_of(bytes.data + end, bytes.len - end), &batch);
-        if (e != ERR_NONE || batch.size > bytes.len - end) {
+        if (e != ERR_NONE || batch.size > bytes.len - end ||
+            !store_batch_is_intact(&batch, bytes.data + end)) {
             break;
         }
         end += batch.size;
@@ -231,6 +234,7 @@ static enum err copy_records(struct replica_move *move)
     move->read_failed = e != ERR_NONE;
     if (e == ERR_NONE) {
         struct slice whole = whole_batches(slice_of(bytes, move->read.length));
+        move->read_failed = whole.len == 0;
         e = whole.len == 0 ? ERR_CORRUPT : store_log_append(move->log, &whole, 1, move->now_ms);
     }
     mem_free(bytes);
@@ -338,7 +342,8 @@ static void failed(struct replica_move *move, enum err e, bool reading)
               r->index, move->view.to->path, reading ? "reading" : "writing", dir->path,
               err_name(e));
     bool disk = e == ERR_IO || e == ERR_NOT_FOUND;
-    if (!disk) {
+    int64_t offset = move->view.end_offset;
+    if ((reading && replica_suspect_damage(r, offset, offset + 1, e)) || !disk) {
         replica_move_give_up(r, false); /* no room, or a log that cannot be copied */
         replica_tell(r, BROKER_NEWS_PLACE);
     } else {

@@ -284,7 +284,7 @@ static void examine_topics(struct way *d)
 static void examine_cluster(struct doctor *d)
 {
     static void (*const subjects[])(struct doctor *) = {
-        doctor_brokers, doctor_topics,       doctor_disks,    doctor_store,
+        doctor_brokers, doctor_topics,       doctor_disks,    doctor_damage, doctor_store,
         doctor_groups,  doctor_transactions, doctor_settings, doctor_clock,
     };
     for (size_t i = 0; i < ARRAY_LEN(subjects) && d->cli->metadata != NULL; i++) {

@@ -8,6 +8,7 @@
 void doctor_brokers(struct doctor *d);
 void doctor_clock(struct doctor *d);
 void doctor_disks(struct doctor *d);
+void doctor_damage(struct doctor *d);
 void doctor_store(struct doctor *d);
 void doctor_groups(struct doctor *d);
 void doctor_transactions(struct doctor *d);

@@ -17,6 +17,9 @@ static const char *lacks_machines(struct sim_world *world)
         if (!sim_machine_is_up(&world->machines[i]) || world->machines[i].stopping) {
             return world->machines[i].name;
         }
+        if (world->machines[i].unsound) {
+            return "DamageIsRepaired: a log is still damaged";
+        }
     }
     return NULL;
 }

@@ -27,6 +27,7 @@
  *     disk M evict [all]                closed files leave the cache; all: open ones too (damage)
  *     disk M rot TEXT [at BYTE]         a bit of a file whose path holds TEXT flips; without BYTE,
  *                                       only where it can be noticed
+ *     disk M zero|shorten|remove TEXT   4 KiB of it become zeroes; it loses its end; it is gone
  *     disk M spoil TEXT                 4 KiB of it cannot be read until they are written
  *     disk M swap                       kills it, and it begins again with a new disk
  *     disk M replace                    takes it down; it comes back with a new disk when it may

@@ -140,22 +140,66 @@ static bool choose_spot(struct sim_machine *m, const struct sim_order *order, bo
     return false;
 }
 
+/* As another program would do it. */
+static bool overwrite(struct sim_machine *m, const struct sim_spot *spot, bool shortens)
+{
+    static const uint8_t zeroes[4096];
+    const struct store_fs *fs = sim_disk_store(m->disk);
+    uint64_t size = 0;
+    int fd = -1;
+    if (store_fs_open(fs, spot->path, STORE_OPEN_WRITE, &fd) != ERR_NONE) {
+        return false;
+    }
+    enum err e = store_fs_size(fs, fd, &size);
+    struct slice page = slice_of(zeroes, min_size(sizeof zeroes, size - spot->byte));
+    if (e == ERR_NONE) {
+        e = shortens ? store_fs_truncate(fs, fd, spot->byte)
+                     : store_fs_pwrite(fs, fd, page, spot->byte);
+    }
+    store_fs_close(fs, fd);
+    return e == ERR_NONE;
+}
+
+static bool strike(struct sim_machine *m, const struct sim_spot *spot, const char *how)
+{
+    if (strcmp(how, "rot") == 0) {
+        return sim_spot_rot(spot);
+    }
+    if (strcmp(how, "spoil") == 0) {
+        return sim_spot_spoil(spot);
+    }
+    sim_disk_observe(m->disk, true);
+    bool done = strcmp(how, "remove") == 0
+                    ? store_fs_unlink(sim_disk_store(m->disk), spot->path) == ERR_NONE
+                    : overwrite(m, spot, strcmp(how, "shorten") == 0);
+    sim_disk_observe(m->disk, false);
+    return done;
+}
+
+static bool is_damage(const char *what)
+{
+    return strcmp(what, "rot") == 0 || strcmp(what, "spoil") == 0 || strcmp(what, "zero") == 0 ||
+           strcmp(what, "shorten") == 0 || strcmp(what, "remove") == 0;
+}
+
 static void damage(struct sim_world *world, struct sim_machine *m, const struct sim_order *order)
 {
     bool rot = strcmp(order->argv[ARG_WHAT], "rot") == 0;
     struct sim_spot spot;
-    if (!sim_may_be_damaged(m)) {
+    bool is_placed = order->argc > ARG_TIMES && sim_must_repair(m); /* so that a copy is left */
+    if (!is_placed && !sim_may_be_damaged(m)) {
         sim_net_trace(world->net, "%s stays whole: others may need what it has", m->name);
         return;
     }
-    bool done =
-        choose_spot(m, order, rot, &spot) && (rot ? sim_spot_rot(&spot) : sim_spot_spoil(&spot));
+    bool done = choose_spot(m, order, rot, &spot) && strike(m, &spot, order->argv[ARG_WHAT]);
     if (done) {
         sim_net_trace(world->net, "%s: %s %s at %" PRIu64, m->name, order->argv[ARG_WHAT],
                       spot.path, spot.byte);
         sim_struck(m, "disk damage");
         sim_note_damage(m, spot.path);
-        sim_note_loss(m);
+        if (!sim_must_repair(m)) {
+            sim_note_loss(m);
+        }
     }
 }
 
@@ -201,7 +245,7 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         sim_disk_set_speed(m->disk, low, high);
     } else if (strcmp(what, "rate") == 0) {
         sim_disk_set_write_rate(m->disk, strtoll(value, NULL, 10));
-    } else if (strcmp(what, "rot") == 0 || strcmp(what, "spoil") == 0) {
+    } else if (is_damage(what)) {
         damage(world, m, order);
     } else if (strcmp(what, "writeback") == 0) {
         write_back(m, order);

@@ -316,7 +316,9 @@ void sim_replace_all(struct sim_world *world)
             sim_net_trace(world->net, "%s: its directory is mended", m->name);
             sim_machine_stop(m);
         }
-        if (m->unsound && world->healed_us >= 0) {
+        if (m->unsound && sim_must_repair(m)) {
+            sim_note_if_repaired(m);
+        } else if (m->unsound && world->healed_us >= 0) {
             sim_machine_replace(m);
         }
         if (m->replacing && sim_may_be_new(m, false)) {

@@ -167,9 +167,11 @@ enum err sim_fs_read(struct sim_fs *fs, int fd, struct store_room into, uint64_t
         return sim_disk_error(ERR_IO);
     }
     enum err e = sim_file_read(slot->inode, offset, into, got);
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && !disk->observed) {
         sim_fault(disk, SIM_FAULT_BAD_SECTOR);
         sim_disk_report(disk, SIM_OP_READ, slot->path, e);
+    }
+    if (e != ERR_NONE) {
         return sim_disk_error(e);
     }
     if (fs->options.read_rot != NULL && !disk->observed &&
@@ -235,7 +237,7 @@ static enum err call_pwritev(void *state, int fd, const struct slice *parts, siz
     if (slot->inode == NULL) {
         return sim_disk_error(ERR_IO);
     }
-    slot->inode->modified_ms = now_ms(disk);
+    slot->inode->modified_ms = disk->observed ? slot->inode->modified_ms : now_ms(disk);
     if (e != ERR_NONE) {
         if (!was_halted) {
             write_some(disk, slot->inode, parts, count, offset);

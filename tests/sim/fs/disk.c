@@ -148,6 +148,12 @@ void sim_disk_bypass_cache(struct sim_disk *disk, bool bypass)
     disk->bypasses_cache = bypass;
 }
 
+void sim_disk_observe_damage(struct sim_disk *disk, bool observed)
+{
+    disk->observed = observed;
+    disk->shows_damage = observed;
+}
+
 void sim_disk_observe(struct sim_disk *disk, bool observed)
 {
     disk->observed = observed;

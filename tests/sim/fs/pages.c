@@ -138,13 +138,14 @@ enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct sto
         return ERR_NONE;
     }
     size_t len = min_size(into.len, file->size - offset);
+    bool hides_damage = file->disk->observed && !file->disk->shows_damage;
     while (*got < len) {
         uint64_t at = offset + *got;
         uint64_t index = at / SIM_PAGE;
         size_t within = at % SIM_PAGE;
         size_t some = min_size(len - *got, SIM_PAGE - within);
         const struct sim_page *page = index < file->page_count ? &file->pages[index] : NULL;
-        if (page != NULL && page->bad && !file->disk->observed) {
+        if (page != NULL && page->bad && !hides_damage) {
             return ERR_IO;
         }
         bool is_stale = page != NULL && file->disk->bypasses_cache && page->state != SIM_PAGE_CLEAN;
@@ -153,7 +154,7 @@ enum err sim_file_read(const struct sim_inode *file, uint64_t offset, struct sto
         memcpy(into.data + *got, bytes + within, some);
         *got += some;
     }
-    for (uint32_t i = 0; file->disk->observed && i < file->flip_count; i++) {
+    for (uint32_t i = 0; hides_damage && i < file->flip_count; i++) {
         const struct sim_flip *flip = &file->flips[i];
         if (flip->byte >= offset && flip->byte < offset + len) {
             into.data[flip->byte - offset] ^= flip->mask;

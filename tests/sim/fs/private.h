@@ -47,6 +47,7 @@ struct sim_disk {
     int64_t write_bytes_per_s; /* 0: writes take no time */
     uint32_t halt_after;
     uint32_t halt_ops; /* the calls that count */
+    bool shows_damage;
     bool observed;
     bool bypasses_cache;
     bool halts; /* `halt_after` counts */

@@ -204,6 +204,9 @@ void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s);
  * looks who is not part of the simulation. */
 void sim_disk_observe(struct sim_disk *disk, bool observed);
 
+/* The same, but reads meet flipped bits and unreadable pages. */
+void sim_disk_observe_damage(struct sim_disk *disk, bool observed);
+
 /* The kernel writes some pages and names back by itself. */
 void sim_disk_write_back(struct sim_disk *disk);
 

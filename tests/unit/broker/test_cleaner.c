@@ -1,6 +1,8 @@
 /* When logs of a broker are compacted, and what ends a round. The rules and the files are in
  * store/test_clean_…. */
 #include "broker/cleaner/cleaner.h"
+#include "broker/repair/repair.h"
+#include "broker/replica/log/damage.h"
 
 #include <stdio.h>
 
@@ -53,6 +55,7 @@ static void turn(struct replica_fixture *f)
 static void end(struct replica_fixture *f)
 {
     broker_cleaner_stop(&f->broker);
+    broker_repairs_stop(&f->broker);
     fixture_stop(f);
 }
 
@@ -367,7 +370,9 @@ START_TEST(a_damaged_log_is_left_alone)
     store_fs_close(f.broker.fs, fd);
     uint64_t size = store_log_size(f.r->log);
     broker_cleaner_start(&f.broker);
-    UNTIL(&f, f.r->compaction.impossible);
+    f.broker.metadata_dir = "/data";
+    broker_repairs_start(&f.broker);
+    UNTIL(&f, replica_is_damaged(f.r));
     UNTIL(&f, !f.r->compaction.running);
     ck_assert(replica_is_online(f.r));
     ck_assert_uint_eq(store_log_size(f.r->log), size);

@@ -1,11 +1,14 @@
 /* The logs of coordinators: all of it is read, or nobody serves from it. */
 #include <stdlib.h>
 
+#include "base/crc32c.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/state_log.h"
+#include "broker/coordinator/state_records.h"
 #include "broker/coordinator/txns.h"
 #include "broker/link/channel.h"
 #include "broker/link/producer_ids.h"
+#include "broker/repair/repair.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 
 enum { TURNS_MAX = 1000 };
@@ -69,6 +72,8 @@ START_TEST(a_coordinator_that_cannot_read_gives_its_disk_up)
     f.r->part.high_watermark = 3;
     f.r->part.epoch_start_offset = 3;
     state_log_open(&log, f.r, &owner);
+    f.broker.metadata_dir = "/data";
+    broker_repairs_start(&f.broker);
     fault_fs_fail(f.disk, FAULT_READ, 0, ERR_IO, FAULT_FOREVER);
     for (int turns = 0; turns < TURNS_MAX && !failed; turns++) {
         net_loop_step(f.broker.loop, 10);
@@ -76,8 +81,21 @@ START_TEST(a_coordinator_that_cannot_read_gives_its_disk_up)
     ck_assert(fault_fs_struck(f.disk));
     ck_assert(failed);
     ck_assert(!loaded);
+    broker_repairs_stop(&f.broker);
     state_log_close(&log);
     fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(a_batch_that_fails_its_crc_is_not_loaded)
+{
+    struct buf bytes = {0};
+    struct state_records records;
+    struct slice batch = fixture_batch(&bytes, 0, 3);
+    bytes.data[bytes.len - 2] ^= 1; /* in the last value */
+    ck_assert_int_eq(state_records_read(&records, batch, 0, -1), ERR_CORRUPT_MESSAGE);
+    state_records_fini(&records);
+    buf_fini(&bytes);
 }
 END_TEST
 
@@ -156,6 +174,10 @@ static void append_unreadable(struct replica_fixture *f)
     struct replica_append append = {
         .kind = REPLICA_APPEND_COORDINATOR, .batches = fixture_batch(&bytes, 0, 3), .acks = 1};
     bytes.data[ATTRIBUTES_AT] |= WIRE_COMPRESSION_GZIP;
+    store_u32(bytes.data + WIRE_BATCH_CRC_FROM - sizeof(uint32_t),
+              crc32c(0, bytes.data + WIRE_BATCH_CRC_FROM, bytes.len - WIRE_BATCH_CRC_FROM));
+    f->broker.metadata_dir = "/data";
+    broker_repairs_start(&f->broker); /* which finds nothing to repair */
     ck_assert_int_eq(append_and_wait(f->r, &append), ERR_NONE);
     buf_fini(&bytes);
     f->r->part.high_watermark = 3;
@@ -177,6 +199,7 @@ START_TEST(groups_are_not_served_without_a_batch_of_their_log)
     ck_assert_int_eq(broker_groups_count(groups), 0);
     ck_assert(replica_is_online(f.r));
     broker_groups_free(groups);
+    broker_repairs_stop(&f.broker);
     fixture_stop(&f);
 }
 END_TEST
@@ -245,6 +268,7 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
     ck_assert_int_eq(init_producer_id(txns), ERR_NOT_COORDINATOR);
     ck_assert(replica_is_online(f.r));
     broker_txns_free(txns);
+    broker_repairs_stop(&f.broker);
     broker_producer_ids_free(f.broker.producer_ids);
     broker_channel_free(f.broker.channel);
     fixture_stop(&f);
@@ -257,6 +281,7 @@ int main(void)
     TCase *tc = tcase_create("loading");
     tcase_add_test(tc, a_coordinator_elected_anew_reads_all_that_is_in_its_log);
     tcase_add_test(tc, a_coordinator_that_cannot_read_gives_its_disk_up);
+    tcase_add_test(tc, a_batch_that_fails_its_crc_is_not_loaded);
     tcase_add_test(tc, groups_are_not_served_without_a_batch_of_their_log);
     tcase_add_test(tc, transactions_are_not_served_without_a_batch_of_their_log);
     tcase_add_test(tc, an_append_that_a_full_disk_refuses_is_reported_later);

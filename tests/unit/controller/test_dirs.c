@@ -194,7 +194,29 @@ START_TEST(a_full_directory_leads_when_nobody_else_can)
 }
 END_TEST
 
-UNIT_MAIN("dirs", refuses_what_it_does_not_know, the_directory_changes_and_nothing_else,
+START_TEST(a_damaged_leader_gives_way_only_to_an_intact_replica)
+{
+    struct world w;
+    set_up(&w);
+    struct uuid u = world_topic(&w, "u", "2,3");
+    struct uuid v = world_topic(&w, "v", "2,3");
+    world_beat(&w, 3, (struct beat){.damaged = u});
+    world_beat(&w, 2, (struct beat){.damaged = u});
+    ck_assert_str_eq(world_show(&w, u, 0), "2/0/0 isr=2,3");
+    world_beat(&w, 3, (struct beat){0});
+    world_beat(&w, 2, (struct beat){.damaged = u});
+    balance(&w);
+    ck_assert_str_eq(world_show(&w, u, 0), "3/1/1 isr=2,3");
+    ck_assert_int_eq(leader_of(&w, v), 2);
+    world_beat(&w, 2, (struct beat){0});
+    balance(&w);
+    ck_assert_int_eq(leader_of(&w, u), 2);
+    world_fini(&w);
+}
+END_TEST
+
+UNIT_MAIN("dirs", a_damaged_leader_gives_way_only_to_an_intact_replica,
+          refuses_what_it_does_not_know, the_directory_changes_and_nothing_else,
           a_replica_in_a_directory_that_is_gone_leaves_the_isr,
           a_directory_that_is_not_registered_again_takes_its_replicas_out,
           a_full_directory_hands_over_and_takes_nothing_back,

@@ -286,6 +286,7 @@ struct beat {
     bool want_fence;
     bool want_shut_down;
     bool cordoned;           /* its only log directory */
+    struct uuid damaged;     /* a topic whose partition 0 is; zero: none */
     const struct uuid *full; /* a directory that is; NULL: none */
     int64_t behind;          /* how far the broker is behind the log */
     int64_t shutdown_offset;
@@ -309,6 +310,10 @@ static inline enum decide_broker_state world_beat(struct world *w, int32_t id, s
     request.full_log_dirs = (struct uuid *)(uintptr_t)beat.full;
     request.full_log_dirs_count = beat.full != NULL;
     decide_full_note(&w->full, id, (struct metadata_dirs){beat.full, beat.full != NULL});
+    request.damaged_replicas =
+        &(struct wire_broker_heartbeat_request_damaged_replicas){beat.damaged, 0};
+    request.damaged_replicas_count = !uuid_is_zero(beat.damaged);
+    decide_damaged_note(&w->full, &request);
     request.cordoned_log_dirs = &dir;
     request.cordoned_log_dirs_count = beat.cordoned ? 1 : 0;
     struct decision *out = world_begin(w);

@@ -6,7 +6,8 @@
 /* A replica on a new disk is lossy until it has joined the ISR. */
 static bool has_bad_disk(const struct check_partition *p, const struct sim_machine *m)
 {
-    return m->unsound || p->replicas[m->index].joined_on_disk != m->disks_replaced;
+    return (m->unsound && !sim_must_repair(m)) ||
+           p->replicas[m->index].joined_on_disk != m->disks_replaced;
 }
 
 bool check_is_recovering(const struct check_partition *p, const struct sim_machine *m)

@@ -1,0 +1,24 @@
+/* One attempt to repair a damaged segment, with each other member of the ISR in turn.
+ *
+ *     roll ─▶ verify ─▶ flush ─▶ checkpoint ─▶ copy and fetch ─▶ swap      (store/repair.h)
+ *
+ * Both replicas are in the ISR of one leader epoch and the range is committed, so they had the same
+ * records there. The fetch is that of Kafka's debugging replica, which does not count as
+ * replication. Every replica serves it; with releases before 0.3 only the leader does. */
+#ifndef BROKER_REPAIR_ATTEMPT_H
+#define BROKER_REPAIR_ATTEMPT_H
+
+#include "broker/repair/private.h"
+
+/* Sets repairs->attempt until it has ended, and then the timer. The outcome is in r->damage->retry.
+ */
+void repair_attempt_start(struct replica *r, int64_t segment_base);
+
+/* The replica goes. */
+void repair_attempt_forget(struct broker_repairs *repairs, const struct replica *r);
+
+/* The broker stops: before and after the threads have ended. */
+void repair_attempt_cancel(struct broker_repairs *repairs);
+void repair_attempt_free(struct broker_repairs *repairs);
+
+#endif

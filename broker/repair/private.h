@@ -1,0 +1,35 @@
+/* What the files of broker/repair share. */
+#ifndef BROKER_REPAIR_PRIVATE_H
+#define BROKER_REPAIR_PRIVATE_H
+
+#include "broker/repair/repair.h"
+#include "broker/replica/log/damage.h"
+
+struct broker_repairs {
+    struct broker *broker;
+    struct net_work_queue *threads; /* NULL before the first work */
+    struct broker_peers *peers;
+    struct broker_throttle throttle; /* of all scrubs together */
+    struct broker_repair_stats stats;
+    struct net_timer timer; /* set only while a replica is suspected or damaged */
+    bool damage_changed;    /* since the scrub's file was written */
+    bool stops;
+    struct repair_check *check; /* of a suspicion */
+    struct repair_attempt *attempt;
+    struct scrub_schedule *schedule;
+    struct list requests; /* of scrub_request.c */
+};
+
+/* One each for a suspicion, a repair and the scrub. */
+enum { REPAIR_THREADS = 3 };
+
+static inline void repair_work(struct broker_repairs *repairs, net_fn *work, net_fn *done,
+                               void *arg)
+{
+    if (repairs->threads == NULL) {
+        repairs->threads = net_work_queue_new(repairs->broker->loop, "craft-scrub", REPAIR_THREADS);
+    }
+    net_work_on(repairs->threads, work, done, arg);
+}
+
+#endif

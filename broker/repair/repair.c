@@ -1,0 +1,262 @@
+/* Which suspicion is verified next, and which segment is repaired; see repair.h. */
+#include "base/mem.h"
+#include "broker/link/peers.h"
+#include "broker/repair/attempt.h"
+#include "broker/repair/check.h"
+#include "broker/repair/scrub.h"
+#include "broker/replica/log/cut.h"
+#include "proto/kafka/wire.h"
+
+enum {
+    TICK_MS = 250,
+    QUIET_MS = 60000,
+    JOIN_MS = 30000,  /* for a replica to join the ISR, before it is reported as unrepairable */
+    SETTLE_MS = 1000, /* the same for the hand-over, during which peers refuse the fetch */
+    BACKOFF_MAX_MS = 5000,
+    RETRY_BYTES_PER_MS = 2048 /* rounds that keep failing read no faster than this */
+};
+
+/* ---- suspicions ---- */
+
+static void suspicion_checked(void *arg, const struct repair_checked *result)
+{
+    struct broker_repairs *repairs = arg;
+    struct replica *r = result->replica;
+    repairs->check = NULL;
+    net_timer_set(&repairs->timer, r == NULL ? TICK_MS : 0);
+    if (r == NULL || r->damage == NULL || !r->damage->suspicion.pending) {
+        return;
+    }
+    struct replica_damage *d = r->damage;
+    d->suspicion.of_disk &= result->damage.count == 0;
+    d->suspicion.next = store_verify_end(result->verify);
+    /* A read passes the gaps of compaction, and may have failed in a later segment. */
+    if (store_verify_batches_end(result->verify) < d->suspicion.to &&
+        store_verify_base(result->verify) < store_log_active_base(r->log)) {
+        return;
+    }
+    d->suspicion.pending = false;
+    d->suspicion.quiet_until_ms = net_now_ms(r->broker->loop) + QUIET_MS;
+    if (d->suspicion.of_disk) {
+        replica_offline(r, err_text(ERR_IO));
+    }
+}
+
+/* ---- repairs ---- */
+
+/* Producer state that was loaded around a damaged range is incomplete. Only a follower can give up
+ * its log to load it again, so until then the replica counts as damaged. */
+static void finish_repair(struct replica *r)
+{
+    struct replica_damage *d = r->damage;
+    if (store_log_skipped_from(r->log) != INT64_MAX && r->part.state.replicas_count > 1) {
+        if (r->part.role == PARTITION_ROLE_FOLLOWER) {
+            replica_reload_producers(r);
+        }
+        return;
+    }
+    log_info(r->broker->log, "repair", "log is intact again", "partition=%s-%d", r->topic,
+             r->index);
+    *d = (struct replica_damage){.replica = r, .node = d->node, .suspicion = d->suspicion};
+    d->suspicion.quiet_until_ms = 0;
+    r->compaction.impossible = false;
+    r->broker->repairs->damage_changed = true;
+    r->broker->tell(r->broker, BROKER_NEWS_HEARTBEAT, NULL);
+}
+
+/* Each damaged segment has had an attempt, and some damage is left. */
+static void end_round(struct replica *r, int64_t now_ms)
+{
+    struct replica_damage *d = r->damage;
+    if (d->retry.failure != NULL && !d->unrepairable && now_ms - d->found_ms >= SETTLE_MS) {
+        d->unrepairable = true;
+        log_error(r->broker->log, "repair", "damaged log is kept and cannot be repaired now",
+                  "partition=%s-%d offset=%" PRId64 " reason=\"%s\"", r->topic, r->index,
+                  store_log_damage(r->log, 0).ranges[0].from, d->retry.failure);
+    }
+    int64_t most_ms = max_i64(BACKOFF_MAX_MS, (int64_t)d->retry.bytes / RETRY_BYTES_PER_MS);
+    d->retry.backoff_ms = min_i64(2 * d->retry.backoff_ms + TICK_MS, most_ms);
+    d->retry.at_ms = now_ms + d->retry.backoff_ms;
+    d->retry.next = 0;
+    d->retry.bytes = 0;
+    d->retry.failure = NULL;
+}
+
+static void maybe_repair(struct replica *r)
+{
+    struct replica_damage *d = r->damage;
+    int64_t now_ms = net_now_ms(r->broker->loop);
+    if (store_log_damage(r->log, 0).count == 0) {
+        finish_repair(r);
+        return;
+    }
+    if (d->retry.partition_epoch != r->part.state.partition_epoch ||
+        d->retry.log_start != store_log_start_offset(r->log)) {
+        d->retry.partition_epoch = r->part.state.partition_epoch;
+        d->retry.log_start = store_log_start_offset(r->log);
+        d->retry.at_ms = 0;
+        d->retry.backoff_ms = 0;
+        d->retry.prefix_end = 0;
+    }
+    bool joins = !partition_in_isr(&r->part, r->broker->id) && now_ms - d->found_ms < JOIN_MS;
+    if (now_ms < d->retry.at_ms || joins) {
+        return;
+    }
+    struct store_damaged_segment next = store_log_damage(r->log, d->retry.next);
+    if (next.count == 0) {
+        end_round(r, now_ms);
+    } else {
+        d->retry.next = next.end;
+        repair_attempt_start(r, next.base);
+    }
+}
+
+static void tick(void *arg)
+{
+    struct broker_repairs *repairs = arg;
+    struct list *list = broker_damage_list(repairs->broker);
+    struct list *served = NULL;
+    LIST_EACH(node, list)
+    {
+        struct replica_damage *d = LIST_ENTRY(node, struct replica_damage, node);
+        struct replica *r = d->replica;
+        if (!replica_is_online(r) || replica_is_busy(r)) {
+            continue;
+        }
+        if (d->suspicion.pending && repairs->check == NULL) {
+            repairs->check =
+                repair_check_start(r, d->suspicion.next, NULL, suspicion_checked, repairs);
+        }
+        if (d->damaged && repairs->attempt == NULL) {
+            maybe_repair(r);
+            served = repairs->attempt == NULL ? NULL : node;
+        }
+        if (!d->damaged && !d->suspicion.pending) {
+            list_remove(node);
+        } else {
+            net_timer_set(&repairs->timer, TICK_MS);
+        }
+    }
+    if (served != NULL) { /* the others come first next time */
+        list_remove(served);
+        list_add_tail(list, served);
+    }
+    if (repairs->damage_changed) {
+        repairs->damage_changed = false;
+        scrub_schedule_save(repairs->schedule);
+    }
+}
+
+/* The log was opened or truncated. */
+static void log_ready(struct broker_repairs *repairs, struct replica *r)
+{
+    if (!replica_is_online(r)) {
+        return;
+    }
+    scrub_schedule_recall(repairs->schedule, r);
+    if (!replica_is_damaged(r)) {
+        for (struct store_damaged_segment seg = store_log_damage(r->log, 0); seg.count > 0;
+             seg = store_log_damage(r->log, seg.end)) {
+            repair_report(r, &seg);
+        }
+    }
+}
+
+void broker_repairs_notify(struct replica *r, enum broker_news news)
+{
+    struct broker_repairs *repairs = r->broker->repairs;
+    if (repairs == NULL) {
+        return;
+    }
+    if (news == BROKER_NEWS_GOES) {
+        repair_attempt_forget(repairs, r);
+    } else if (news == BROKER_NEWS_READY) {
+        log_ready(repairs, r);
+    }
+    if (r->damage != NULL && !list_empty(&r->damage->node)) {
+        net_timer_set(&repairs->timer, 0);
+    }
+}
+
+/* ---- reports ---- */
+
+struct broker_repair_stats broker_repair_stats(const struct broker *broker)
+{
+    if (broker->repairs == NULL) {
+        return (struct broker_repair_stats){0};
+    }
+    struct broker_repair_stats stats = broker->repairs->stats;
+    LIST_EACH(node, broker_damage_list(broker))
+    {
+        const struct replica_damage *d = LIST_ENTRY(node, struct replica_damage, node);
+        stats.damaged_replicas += d->damaged;
+        stats.unrepairable_replicas += d->unrepairable;
+    }
+    return stats;
+}
+
+void broker_repairs_describe(const struct broker *broker, struct arena *arena,
+                             struct wire_describe_broker_stats_response *response)
+{
+    response->damaged_replicas = broker_repair_stats(broker).damaged_replicas;
+    if (response->damaged_replicas == 0) {
+        return;
+    }
+    response->damage =
+        ARENA_ARRAY(arena, (size_t)response->damaged_replicas, struct wire_damaged_range);
+    LIST_EACH(node, broker_damage_list(broker))
+    {
+        const struct replica *r = LIST_ENTRY(node, struct replica_damage, node)->replica;
+        const struct store_damage *first = replica_is_damaged(r) && replica_is_online(r)
+                                               ? store_log_damage(r->log, 0).ranges
+                                               : NULL;
+        if (first != NULL) {
+            response->damage[response->damage_count++] = scrub_describe_range(r, first, arena);
+        }
+    }
+}
+
+/* ---- start and stop ---- */
+
+void broker_repairs_start(struct broker *broker)
+{
+    struct broker_repairs *repairs = MEM_NEW(struct broker_repairs);
+    broker->repairs = repairs;
+    repairs->broker = broker;
+    repairs->peers = broker_peers_new(broker, "repair");
+    list_init(&repairs->requests);
+    net_timer_init(&repairs->timer, broker->loop, tick, repairs);
+    repairs->schedule = scrub_schedule_new(repairs);
+    broker_repairs_configure(broker);
+}
+
+void broker_repairs_configure(struct broker *broker)
+{
+    struct broker_repairs *repairs = broker->repairs;
+    if (repairs != NULL) {
+        broker_throttle_set_rate(
+            &repairs->throttle,
+            settings_long(broker->settings, "craft.log.scrub.bytes.per.second"));
+        scrub_schedule_configure(repairs->schedule);
+    }
+}
+
+void broker_repairs_stop(struct broker *broker)
+{
+    struct broker_repairs *repairs = broker->repairs;
+    if (repairs == NULL) {
+        return;
+    }
+    broker->repairs = NULL;
+    repairs->stops = true;
+    net_timer_stop(&repairs->timer);
+    repair_check_cancel(repairs->check);
+    repair_attempt_cancel(repairs);
+    scrub_requests_free(repairs);
+    scrub_schedule_stop(repairs->schedule);
+    net_work_queue_free(repairs->threads);
+    scrub_schedule_free(repairs->schedule);
+    repair_attempt_free(repairs);
+    broker_peers_free(repairs->peers);
+    mem_free(repairs);
+}

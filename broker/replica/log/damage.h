@@ -1,0 +1,79 @@
+/* Where every reader of a replica's log reports that it may be damaged.
+ *
+ * A report is only a suspicion. broker/repair verifies those segments, and what it finds decides:
+ * damaged ranges are repaired, and an I/O error that they do not explain fails the directory. */
+#ifndef BROKER_REPLICA_LOG_DAMAGE_H
+#define BROKER_REPLICA_LOG_DAMAGE_H
+
+#include "broker/replica/replica.h"
+
+/* Reading somewhere in [from, to) has failed with `e`, which may be any error. True: that is being
+ * verified, or is known damage, so a later read may succeed. */
+bool replica_suspect_damage(struct replica *r, int64_t from, int64_t to, enum err e);
+
+/* The same for a client's read. Returns the error for the client, which is a retriable one while
+ * another replica may have the records. */
+enum err replica_read_failed(struct replica *r, int64_t offset, enum err e) MUST_USE;
+
+/* Records from `offset` on were sent to a follower, or (`replica_id` < 0) to a consumer. They are
+ * sent unchecked, and no protocol reports a corrupt batch; but its reader fetches it again and
+ * again, which is a suspicion. */
+void replica_note_served(struct replica *r, int32_t replica_id, uint32_t client_hash,
+                         int64_t offset);
+
+/* The replica id of a fetch that any replica serves, as in Apache Kafka. Repairs use it. */
+enum { REPLICA_ID_DEBUGGING = -2 };
+
+/* ---- for broker/repair ---- */
+
+enum { REPLICA_READER_SLOTS = 4 };
+
+struct replica_reader {
+    int64_t offset;
+    int64_t since_ms;
+    int64_t repeats;
+};
+
+/* Created when it is first needed. */
+struct replica_damage {
+    struct replica *replica;
+    struct list node; /* in broker_damage_list() while it is suspected or damaged */
+    struct replica_reader followers[REPLICA_READER_SLOTS];
+    struct replica_reader consumers[REPLICA_READER_SLOTS];
+    struct {
+        bool pending;
+        bool of_disk; /* an I/O error was reported */
+        int64_t from;
+        int64_t to;
+        int64_t next;           /* to be verified */
+        int64_t quiet_until_ms; /* after the verification the same report is ignored so long */
+    } suspicion;
+    bool damaged;
+    bool unrepairable; /* the last repair has failed with every replica */
+    int64_t found_ms;
+    struct {
+        int64_t next; /* offset from which this round looks for a damaged segment */
+        int64_t at_ms;
+        int64_t backoff_ms;
+        uint64_t bytes;     /* read in this round */
+        int64_t prefix_end; /* for STORE_REPAIR_PREFIX; 0: not chosen yet */
+        const char *failure;
+        int32_t partition_epoch; /* a change of either ends the back-off */
+        int64_t log_start;
+    } retry;
+};
+
+static inline bool replica_is_damaged(const struct replica *r)
+{
+    return r->damage != NULL && r->damage->damaged;
+}
+
+struct list *broker_damage_list(const struct broker *broker);
+
+/* Puts the replica on that list. */
+struct replica_damage *replica_damage_enlist(struct replica *r);
+
+/* The replica goes. */
+void replica_damage_free(struct replica *r);
+
+#endif
