@@ -195,6 +195,7 @@ void sim_note_start(struct sim_machine *m)
     m->disk_faults += m->is_full ? 1 : 0;
     m->metadata_dir_failed = false;
     m->has_met_damage = false;
+    m->writeback_failed = false;
     m->other_dir_failed_us = INT64_MAX;
     for (int i = 0; i < m->damaged_count; i++) {
         if (is_shared(m->damaged[i])) {

@@ -1,7 +1,7 @@
 /* The aimed faults that a seed draws (aim.h), and the loads that lead to their states. */
 #include "tests/sim/cluster/draw_dice.h"
 
-enum { ROUNDS = 2 * SIM_AIMED_FAULTS, ROUND_MS = 4000, LAST_ROUND_MS = 6000 };
+enum { ROUNDS = 2 * SIM_AIMED_FAULTS, ROUND_MS = 4000, IDLE_AT_MS = 15000, LAST_ROUND_MS = 8000 };
 
 struct target {
     enum sim_state state;
@@ -46,12 +46,25 @@ static void aim_at_rolls(struct draw *d, enum sim_log_kind kind)
     }
 }
 
+/* Writeback fails for segments that were closed as idle before they were synced. */
+static void aim_at_idle_files(struct draw *d)
+{
+    d->now_ms = 0;
+    AT(d, 500, "load client-1 topic topic=i partitions=2");
+    AT(d, 1000, "load client-2 produce topic=i until=4000");
+    d->now_ms = between(d, IDLE_AT_MS, d->end_ms);
+    draw_failed_writeback(d, broker(d), "/i-");
+}
+
 void draw_aims(struct draw *d)
 {
     if (draw_has_topic(d, "k") && chance(d, 70)) {
         aim_at_rolls(d, SIM_LOG_COMPACTED);
     } else if (chance(d, 30)) {
         aim_at_rolls(d, d->flushed ? SIM_LOG_SYNCED : SIM_LOG_PLAIN);
+    }
+    if (d->end_ms > IDLE_AT_MS && chance(d, 30)) {
+        aim_at_idle_files(d);
     }
     /* Most of these states never come. */
     for (int64_t left = chance(d, 30) ? between(d, 4, 16) : 0; left > 0; left--) {
@@ -139,7 +152,7 @@ static void provoke(struct draw *d, struct target t)
     }
 }
 
-/* Whatever the faults have left, a compacted topic then rolls into a failed sync and a power cut.
+/* Whatever the faults have left, a compacted topic then rolls into a failed sync and power cuts.
  */
 static void last_round(struct draw *d)
 {
@@ -149,6 +162,7 @@ static void last_round(struct draw *d)
     AT(d, 500, "load client-1 produce topic=k every=30ms..100ms");
     AT(d, 1000, "aim brokers roll compacted error");
     AT(d, 1000, "aim brokers roll compacted power");
+    AT(d, 3000, "aim brokers roll compacted power");
 }
 
 void draw_aimed(struct draw *d, uint64_t number)

@@ -57,19 +57,17 @@ static void differ_between_brokers(struct draw *d)
     }
 }
 
-/* The minimum changes while an ISR shrinks, and the leader is slow to store the metadata. */
+/* The minimum changes while an ISR shrinks, and a response may overtake the metadata. */
 static void change_while_isr_shrinks(struct draw *d)
 {
     int64_t at_ms = between(d, WARM_UP_MS, d->end_ms - 4000);
     sim_scenario_set(d->s, "brokers", "replica.lag.time.max.ms=1500");
     AT(d, at_ms,
-       "load client-2 config topic=a name=min.insync.replicas values=1|2 every=100ms..600ms");
+       "load client-2 config topic=a name=min.insync.replicas values=1|2 every=50ms..200ms");
     AT(d, at_ms, "cut brokers - brokers");
     AT(d, at_ms + 4000, "mend brokers - brokers");
-    for (int i = 1; i <= d->s->brokers; i++) {
-        AT(d, at_ms + 500, "work broker-%d 200ms..800ms", i);
-        AT(d, at_ms + 4000, "work broker-%d 20us..200us", i);
-    }
+    AT(d, at_ms, "link controllers -> brokers tail 250000 1500ms");
+    AT(d, at_ms + 4000, "link controllers -> brokers default");
 }
 
 void draw_changes(struct draw *d)

@@ -78,6 +78,9 @@ void draw_blackouts(struct draw *d);
 /* one broker at a time is paused, too briefly to be fenced. */
 void draw_stalls(struct draw *d);
 
+/* Now, for the files whose paths contain `path`. */
+void draw_failed_writeback(struct draw *d, struct name name, const char *path);
+
 /* draw_load.c: producers and consumers of the topic `a`; */
 void draw_plain_load(struct draw *d);
 

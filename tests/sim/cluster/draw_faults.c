@@ -303,6 +303,23 @@ static void write_back(struct draw *d)
     AT(d, 0, "disk %s writeback", name.text);
 }
 
+/* X-DAMAGE: open files stay cached. A process would read other bytes than it wrote, before any call
+ * could have told it; that is left to damage_disk(). */
+void draw_failed_writeback(struct draw *d, struct name name, const char *path)
+{
+    AT(d, 0, "disk %s writeback %s %s", name.text, chance(d, 60) ? "fail" : "fail-unseen", path);
+    if (chance(d, 50)) {
+        AT(d, some(d, 100, 10000), "disk %s evict", name.text);
+    }
+}
+
+static void fail_writeback(struct draw *d)
+{
+    static const char *const paths[] = {"", ".log", "/a-", "index", "/__"};
+    struct name name = victim(d);
+    draw_failed_writeback(d, name, paths[between(d, 0, (int64_t)ARRAY_LEN(paths) - 1)]);
+}
+
 /* A bit rots, or a page cannot be read any more. An operator may see it, or it is found later. */
 static void damage_disk(struct draw *d)
 {
@@ -393,6 +410,7 @@ static fault_fn *const faults[] = {
     fill_disk,
     slow_disk,
     write_back,
+    fail_writeback,
     end_connections,
     jump_clock,
     drift_clock,

@@ -9,7 +9,7 @@
  *     produce  topic=NAME [every=TIMES] [batch=N] [size=N] [large=N] [codec=NAME|any]
  *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
- *              batch to each partition
+ *              batch to each partition. With until=MS it ends at that time
  *     acks1    topic=NAME [every=TIMES]    acks=1, not idempotent, without retries
  *     consume  topic=NAME [rack=NAME] [again=TIMES]   reads all partitions; with a rack, from
  *              followers too; again: starts over from offset 0

@@ -384,7 +384,7 @@ void sim_machine_start(struct sim_machine *m)
 void sim_machine_cut_power(struct sim_machine *m)
 {
     sim_note_unsynced_loss(m, "/");
-    sim_disk_crash(m->disk, prng_chance(&m->world->prng, 1, 3) ? SIM_DISK_NAMES : SIM_DISK_POWER);
+    sim_disk_crash(m->disk, prng_chance(&m->world->prng, 1, 2) ? SIM_DISK_NAMES : SIM_DISK_POWER);
 }
 
 static void after_crash(struct sim_machine *m, enum sim_crash how)

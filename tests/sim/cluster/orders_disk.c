@@ -213,6 +213,7 @@ static void write_back(struct sim_machine *m, const struct sim_order *order)
         sim_net_trace(m->world->net, "%s keeps its pages: another one has lost something", m->name);
     } else {
         const char *path = order->argc > ARG_VALUE + 1 ? order->argv[ARG_VALUE + 1] : NULL;
+        m->writeback_failed = true;
         sim_disk_fail_write_back(m->disk, path, strcmp(order->argv[ARG_VALUE], "fail-unseen") != 0);
     }
 }

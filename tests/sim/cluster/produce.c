@@ -466,14 +466,16 @@ static void tick(void *arg)
             produce(&p->partitions[i]);
         }
     }
-    if (ready && !c->world->quiet) {
+    bool has_ended =
+        sim_now_us(c->world) / SIM_MS > sim_load_int(p->worker.load, "until", INT64_MAX);
+    if (ready && !c->world->quiet && !has_ended) {
         produce(&p->partitions[prng_below(&c->prng, (uint64_t)p->partition_count)]);
     }
     net_timer_set(&p->worker.timer, sim_load_draw_ms(&p->worker, "every", "20ms..200ms"));
 }
 
-static const char *const options[] = {"topic", "every",      "batch", "size", "large",
-                                      "codec", "timestamps", "last",  NULL};
+static const char *const options[] = {"topic", "every",      "batch", "size",  "large",
+                                      "codec", "timestamps", "last",  "until", NULL};
 
 const struct sim_load_kind sim_load_produce = {
     .name = "produce",

@@ -312,7 +312,8 @@ void sim_replace_all(struct sim_world *world)
 {
     for (int i = 0; i < world->count && !world->failed; i++) {
         struct sim_machine *m = &world->machines[i];
-        if (world->healed_us >= 0 && m->kind == SIM_BROKER && !m->stopping && lacks_a_dir(m)) {
+        if (world->healed_us >= 0 && m->kind == SIM_BROKER && !m->stopping &&
+            (lacks_a_dir(m) || (m->writeback_failed && m->broker != NULL))) {
             sim_net_trace(world->net, "%s: its directory is mended", m->name);
             sim_machine_stop(m);
         }

@@ -106,7 +106,8 @@ struct sim_machine {
     int damaged_count;
 
     /* Of its process. */
-    bool has_started; /* a controller that has opened its log, or a broker that has served */
+    bool writeback_failed; /* which it may learn only at a sync a minute later */
+    bool has_started;      /* a controller that has opened its log, or a broker that has served */
     bool metadata_dir_failed;    /* or it has read damage in the metadata log */
     bool has_met_damage;         /* it has said that it cannot go on with a damaged log */
     int64_t other_dir_failed_us; /* INT64_MAX: none has */

@@ -443,6 +443,9 @@ void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine
         if (topic != NULL && !replica->is_journaled &&
             sim_is_log_unsynced(m, dir, topic->name, p->index)) {
             replica->lossy_life = m->life;
+            if (replica->life != m->life && !p->flushes) { /* recovery is still to come */
+                replica->checked_to = 0;
+            }
         } else if (!check_is_lossy(p, m)) {
             replica->spared_at = m->losses + 1;
         }

@@ -31,6 +31,7 @@ static const struct floor floors[] = {
     {"disk lost page", 20},
     {"disk torn page", 10},
     {"disk failed sync", 5},
+    {"disk failed writeback", 10},
     {"disk write error", 5},
     {"load KIP-848 offsets committed", 500},
     {"load records deleted", 50},
