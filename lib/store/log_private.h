@@ -59,7 +59,7 @@ struct segment {
     bool loaded;
     bool has_marker; /* roll_marker.h */
     bool index_synced;
-    bool cut_synced;    /* that room was taken away */
+    bool cut_synced;    /* that zeroes or batches were truncated */
     bool future_logged; /* retention has warned of a timestamp in the future */
     bool txn_index_synced;
 };

@@ -279,6 +279,11 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
     /* Room behind a segment that ends at the recovery point may be back. */
     int64_t from = recovery_point - (log->config.ahead_bytes > 0 ? 1 : 0);
     uint32_t first = log_segment_floor(log, from);
+    /* So may truncated batches, if it was not flushed after its roll. */
+    if (first > 0 && log->segments[first].base == recovery_point &&
+        log->segments[first - 1].has_marker) {
+        first--;
+    }
     TRY(index_before(log, first, recovery_point));
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);
@@ -286,6 +291,10 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
     enum err e = recover_from(log, options, first, &known);
     epochs_fini(&known);
     reserve_assume(log);
+    /* The last process may have truncated a segment, and died before it synced that. */
+    for (uint32_t i = first; i < log->segment_count; i++) {
+        log->segments[i].cut_synced = false;
+    }
     return e;
 }
 

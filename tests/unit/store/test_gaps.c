@@ -152,6 +152,32 @@ START_TEST(the_metadata_log_ends_at_any_gap)
 }
 END_TEST
 
+/* The process is killed before the truncation is synced. The bits of _i: the stored recovery point
+ * is beyond the new end, the next segment is flushed. */
+START_TEST(truncated_records_do_not_return_below_the_next_segment)
+{
+    struct log_bench b;
+    struct store_stat before;
+    struct store_stat after;
+    open_filled(&b, 1);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 2), ERR_NONE);
+    log_bench_crash(&b, FAULT_CRASH_PROCESS, _i & 1 ? 3 : 2);
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    roll(&b);
+    append_at(&b, 2);
+    ck_assert_int_eq(store_fs_stat(b.fs, FIRST ".log", &before), ERR_NONE);
+    ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
+    ck_assert((_i & 2) == 0 || store_log_flush(b.log) == ERR_NONE);
+    log_bench_crash(&b, FAULT_CRASH_LOSE, store_log_recovery_point(b.log));
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    ck_assert_int_eq(store_fs_stat(b.fs, FIRST ".log", &after), ERR_NONE);
+    ck_assert_uint_eq(after.size, before.size);
+    ck_assert_int_eq(store_log_end_offset(b.log), _i & 2 ? 3 : 2);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("gaps");
@@ -162,6 +188,7 @@ int main(void)
     tcase_add_loop_test(tc, a_gap_of_compaction_survives_kills_without_a_recovery_point, 0,
                         ARRAY_LEN(compacted));
     tcase_add_loop_test(tc, the_metadata_log_ends_at_any_gap, 0, 2);
+    tcase_add_loop_test(tc, truncated_records_do_not_return_below_the_next_segment, 0, 4);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
