@@ -121,7 +121,7 @@ bool producers_cut(struct producers *ps, int64_t end)
     bool whole = true;
     size_t at = 0;
     ps->compacted_below = min_i64(ps->compacted_below, end);
-    if (producers_txns_end(ps) > end) {
+    if (producers_txns_end(ps) > end || ps->markers_unknown_below > end) {
         return false; /* what was cut may have opened a transaction, or ended one */
     }
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {
@@ -161,7 +161,6 @@ void producer_restore(struct producers *ps, const struct producer_entry *entry, 
     if (entry->coordinator_epoch >= 0) {
         /* Where its last marker is nobody knows any more. */
         producers_extend_txns(ps, entry->snapshot_offset);
-        ps->markers_unknown_below = entry->snapshot_offset;
     }
     if (entry->txn_first_offset >= 0) {
         producer_write_txn(ps, producer, entry->txn_first_offset, last->last_offset);

@@ -122,6 +122,8 @@ static void reach_snapshot(struct reading *r)
 {
     bool is_current = r->snapshot->offset >= store_log_base_offset(r->log);
     r->reached = true;
+    /* Whatever its entries say: a producer may have expired before its marker was replicated. */
+    r->producers->markers_unknown_below = r->snapshot->offset;
     for (size_t i = 0; is_current && i < r->snapshot->count; i++) {
         restore_entry(r, &r->snapshot->entries[i]);
     }

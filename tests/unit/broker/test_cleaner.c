@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/replica/log/cut.h"
+#include "broker/replica/log/producers.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/trim.h"
 #include "tests/unit/broker/test_replica_fixture.h"
@@ -156,17 +157,16 @@ START_TEST(nobody_compacts_without_a_thread)
 }
 END_TEST
 
-/* The snapshot knows of a marker that may be above the high watermark. If the transaction's records
- * replaced older ones now, a truncation of that marker would leave consumers with neither. */
+/* A marker may be above the high watermark, also if its producer has expired. If the transaction's
+ * records replaced older ones now, a truncation of that marker would leave consumers with neither.
+ */
 START_TEST(a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated)
 {
     struct replica_fixture f;
     begin(&f);
-    const struct producer_entry entry = {
-        .last = {.producer_id = 77, .first_sequence = -1, .last_sequence = -1},
-        .txn_first_offset = -1,
-        .snapshot_offset = END + 1};
-    producer_restore(&f.r->producers, &entry, net_wall_ms(f.broker.loop));
+    struct store_snapshot empty = {.offset = END};
+    f.r->part.high_watermark = END - 1;
+    ck_assert_int_eq(replica_producers_load_from(&f.r->producers, f.r->log, &empty, 0), ERR_NONE);
     broker_cleaner_start(&f.broker);
     for (int i = 0; i < 20; i++) {
         turn(&f);
