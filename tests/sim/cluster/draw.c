@@ -131,6 +131,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {
         draw_power_cuts(&d);
+    } else if (chance(&d, 7)) { /* alone, as a restart would sync them */
+        draw_settings(&d);
+        draw_idle_files(&d);
     } else {
         draw_mix(&d);
         is_mixed = true;

@@ -46,9 +46,9 @@ static void aim_at_rolls(struct draw *d, enum sim_log_kind kind)
     }
 }
 
-/* Writeback fails for segments that were closed as idle before they were synced. */
-static void aim_at_idle_files(struct draw *d)
+void draw_idle_files(struct draw *d)
 {
+    d->end_ms = max_i64(d->end_ms, IDLE_AT_MS);
     d->now_ms = 0;
     AT(d, 500, "load client-1 topic topic=i partitions=2");
     AT(d, 1000, "load client-2 produce topic=i until=4000");
@@ -64,7 +64,7 @@ void draw_aims(struct draw *d)
         aim_at_rolls(d, d->flushed ? SIM_LOG_SYNCED : SIM_LOG_PLAIN);
     }
     if (d->end_ms > IDLE_AT_MS && chance(d, 30)) {
-        aim_at_idle_files(d);
+        draw_idle_files(d);
     }
     /* Most of these states never come. */
     for (int64_t left = chance(d, 30) ? between(d, 4, 16) : 0; left > 0; left--) {

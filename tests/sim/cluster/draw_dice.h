@@ -108,6 +108,9 @@ void draw_queue(struct draw *d);
 /* draw_aims.c: faults aimed at states of the logs drawn so far; */
 void draw_aims(struct draw *d);
 
+/* writeback fails for segments that were closed as idle before they were synced; */
+void draw_idle_files(struct draw *d);
+
 /* a whole scenario for one state of one kind of log. Consecutive numbers take all in turn. */
 void draw_aimed(struct draw *d, uint64_t number);
 
