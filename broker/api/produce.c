@@ -260,6 +260,10 @@ static void on_appended(struct replica_append *append, struct replica *r, enum e
     if (append->refusal.message != NULL) {
         tell_refusal(part->produce, part, &append->refusal);
     }
+    if (e == ERR_UNKNOWN_PRODUCER_ID) {
+        /* Without it the Java client repeats the batch instead of beginning a new epoch. */
+        part->answer->log_start_offset = r->part.log_start_offset;
+    }
     set_error(part, e == ERR_NONE ? wait_for_acks(part, r) : e);
     one_less_appending(part->produce);
 }

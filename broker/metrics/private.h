@@ -20,6 +20,7 @@ void broker_metrics_topics(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_replicas(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_partitions(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_groups(struct broker_metrics *m, struct metrics_page *page);
+void broker_metrics_producers(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_share_states(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_queues(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_repairs(struct broker_metrics *m, struct metrics_page *page);

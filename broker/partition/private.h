@@ -42,5 +42,6 @@ void producers_clear_txns(struct producers *ps);
 
 struct producer *producer_find(const struct producers *ps, int64_t id);
 struct producer *producer_find_or_add(struct producers *ps, int64_t id);
+void producer_forget(struct producers *ps, struct producer *producer);
 
 #endif

@@ -1,6 +1,7 @@
 /* Idempotent producers: the window of five batches. */
 #include "base/mem.h"
 #include "broker/partition/private.h"
+#include "broker/partition/producer_evict.h"
 
 int32_t producer_sequence_add(int32_t sequence, int32_t delta)
 {
@@ -41,6 +42,13 @@ static enum err check_sequence(const struct producer *producer, const struct pro
     return batch->first_sequence == expected ? ERR_NONE : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
+static bool is_within(const struct producer_bounds *bounds, const struct producer_batch *batch)
+{
+    return batch->producer_id < bounds->id_end && batch->producer_epoch <= bounds->epoch &&
+           !batch->transactional &&
+           (bounds->any_timestamp || batch->timestamp_ms <= bounds->timestamp_ms);
+}
+
 enum err producer_check(const struct producers *ps, const struct producer_batch *batch,
                         uint64_t guard, const struct producer_batch **known)
 {
@@ -54,6 +62,10 @@ enum err producer_check(const struct producers *ps, const struct producer_batch 
         return ERR_DUPLICATE_SEQUENCE_NUMBER;
     }
     TRY(producer_check_txn(ps, producer, batch, guard));
+    bool begins = producer == NULL || batch->producer_epoch > producer->epoch;
+    if (begins && is_within(&ps->evicted, batch)) {
+        return ERR_UNKNOWN_PRODUCER_ID;
+    }
     /* The state of an unknown one may have been lost with retention: any sequence may begin it
      * (KIP-360). */
     return producer == NULL ? ERR_NONE : check_sequence(producer, batch);
@@ -74,6 +86,9 @@ struct producer *producer_find_or_add(struct producers *ps, int64_t id)
         producer->coordinator_epoch = -1;
         producer->timestamp_ms = -1;
         map_put(&ps->by_id, MAP_KEY(producer->id), producer);
+        if (ps->limit != NULL) {
+            ps->limit->entries++;
+        }
     }
     return producer;
 }
@@ -86,6 +101,7 @@ static void add_batch(struct producer *producer, const struct producer_batch *ba
         producer->batches_count--;
     }
     producer->batches[producer->batches_count++] = *batch;
+    producer->timestamp_max_ms = max_i64(producer->timestamp_max_ms, batch->timestamp_ms);
 }
 
 void producer_append(struct producers *ps, const struct producer_batch *batch, int64_t now_ms)
@@ -104,8 +120,11 @@ void producer_append(struct producers *ps, const struct producer_batch *batch, i
     }
 }
 
-static void forget(struct producers *ps, struct producer *producer)
+void producer_forget(struct producers *ps, struct producer *producer)
 {
+    if (ps->limit != NULL) {
+        ps->limit->entries--;
+    }
     map_remove(&ps->by_id, MAP_KEY(producer->id));
     mem_free(producer);
 }
@@ -131,7 +150,7 @@ bool producers_cut(struct producers *ps, int64_t end)
         }
         if (kept == 0 && p->batches_count > 0) {
             whole = whole && is_first(&p->batches[0]);
-            forget(ps, p);
+            producer_forget(ps, p);
         } else {
             p->batches_count = kept;
         }
@@ -154,6 +173,11 @@ void producer_restore(struct producers *ps, const struct producer_entry *entry, 
     if (has_batch &&
         (last_batch(producer) == NULL || last_batch(producer)->last_offset < last->last_offset)) {
         add_batch(producer, last);
+        /* An entry has only the timestamp of the producer's last batch. */
+        producer->batches[producer->batches_count - 1].timestamps_unknown =
+            last->first_sequence != 0;
+    } else if (has_batch && producer->batches_count < PRODUCER_BATCHES) {
+        producer->batches[0].timestamps_unknown |= producer->batches[0].first_sequence != 0;
     }
     producer->timestamp_ms = last->timestamp_ms;
     producer->coordinator_epoch = entry->coordinator_epoch;
@@ -176,9 +200,12 @@ void producers_expire(struct producers *ps, int64_t before_ms)
 {
     size_t at = 0;
     producers_expire_guards(ps, before_ms);
+    if (ps->evicted.last_used_ms < before_ms) {
+        ps->evicted = (struct producer_bounds){0};
+    }
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {
         if (p->last_used_ms < before_ms && p->txn == NULL) {
-            forget(ps, p);
+            producer_forget(ps, p);
         }
     }
 }
@@ -191,7 +218,7 @@ void producers_expire_compacted(struct producers *ps, int64_t before_ms)
         bool may_lack_batches = last == NULL || last->last_offset < ps->compacted_below;
         int64_t used_ms = min_i64(p->last_used_ms, p->timestamp_ms);
         if (may_lack_batches && used_ms < before_ms && p->txn == NULL) {
-            forget(ps, p);
+            producer_forget(ps, p);
         }
     }
 }
@@ -203,10 +230,11 @@ void producers_clear(struct producers *ps)
     ps->markers_unknown_below = 0;
     ps->history_unknown = false;
     ps->unknown_below = 0;
+    ps->evicted = (struct producer_bounds){0};
     producers_expire_guards(ps, INT64_MAX);
     producers_clear_txns(ps);
     for (struct producer *p = map_next(&ps->by_id, &at); p != NULL; p = map_next(&ps->by_id, &at)) {
-        forget(ps, p);
+        producer_forget(ps, p);
     }
 }
 

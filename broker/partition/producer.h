@@ -20,6 +20,7 @@ struct producer_batch {
     int64_t producer_id;
     int16_t producer_epoch;
     bool transactional;
+    bool timestamps_unknown; /* as the producer sent them, of this batch or of those before it */
     int32_t first_sequence;
     int32_t last_sequence; /* wraps from 2^31−1 to 0 */
     int64_t first_offset;  /* ignored by producer_check() */
@@ -41,18 +42,31 @@ struct producer {
     int32_t coordinator_epoch;                       /* of its last marker; −1: none */
     struct producer_txn *txn;                        /* open; NULL: none */
     struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
-    int64_t timestamp_ms; /* of its last batch or marker, by whoever wrote that */
-    int64_t last_used_ms; /* when it appended last: the `now_ms` of that call */
+    int64_t timestamp_ms;     /* of its last batch or marker, by whoever wrote that */
+    int64_t timestamp_max_ms; /* of all its batches */
+    int64_t last_used_ms;     /* when it appended last: the `now_ms` of that call */
 };
 
+/* Upper bounds of the batches of all evicted producers; see producer_evict.h. */
+struct producer_bounds {
+    int64_t id_end; /* above every id; 0: none was evicted */
+    int16_t epoch;
+    bool any_timestamp; /* some are not known, so `timestamp_ms` excludes no batch */
+    int64_t timestamp_ms;
+    int64_t last_used_ms; /* the bounds expire as the last of these producers would have */
+};
+
+struct producer_limit;
 struct producer_txns;
 
 /* A zeroed structure is an empty one. It may be copied to another place, if the first is not used
  * any more. */
 struct producers {
-    struct map by_id;           /* struct producer, keyed by id */
-    struct map guards;          /* struct producer_guard, keyed by producer id */
-    struct producer_txns *txns; /* NULL: there never was one */
+    struct map by_id;             /* struct producer, keyed by id */
+    struct map guards;            /* struct producer_guard, keyed by producer id */
+    struct producer_txns *txns;   /* NULL: there never was one */
+    struct producer_limit *limit; /* counts `by_id`; NULL: none */
+    struct producer_bounds evicted;
     uint64_t next_guard;
     int64_t compacted_below; /* compaction has removed batches below this offset */
     /* A snapshot was loaded that does not say where its markers are: any transaction that has ended
@@ -69,7 +83,8 @@ void producers_fini(struct producers *ps);
  * ERR_NONE: yes. ERR_DUPLICATE_SEQUENCE_NUMBER: it is in the log already; `*known` is that batch
  * and the client is to be told its offsets as a success. Errors: ERR_INVALID_PRODUCER_EPOCH (a
  * newer incarnation has written), ERR_INVALID_TXN_STATE (not in a transaction that is open, or
- * outside of one that is), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER (a gap). */
+ * outside of one that is), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER (a gap), ERR_UNKNOWN_PRODUCER_ID (it
+ * may be a retry of an evicted producer). */
 enum err producer_check(const struct producers *ps, const struct producer_batch *batch,
                         uint64_t guard, const struct producer_batch **known) MUST_USE;
 

@@ -518,6 +518,11 @@ const struct histogram *broker_replicas_flushes(const struct broker *broker)
 
 /* ---- producers that have gone away ---- */
 
+const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker)
+{
+    return &broker->replicas->evictor.limit;
+}
+
 static void set_expiry_timer(struct broker *broker)
 {
     net_timer_set(&broker->replicas->expiry_timer,
@@ -592,6 +597,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);
+    broker_evictor_start(&replicas->evictor, broker, &replicas->by_key);
     replica_reads_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         if (broker->dirs->items[i]->online) {
@@ -743,6 +749,7 @@ void broker_replicas_free(struct broker *broker)
     }
     replicas_checkpoints_stop(broker);
     net_timer_stop(&replicas->expiry_timer);
+    broker_evictor_stop(&replicas->evictor);
     replicas_retention_stop(broker);
     broker_idle_files_stop(&replicas->idle_files);
     net_timer_stop(&replicas->reopen_timer);

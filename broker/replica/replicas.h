@@ -71,4 +71,7 @@ void broker_replicas_give_up_appends(struct broker *broker);
 /* Frees without closing cleanly what is still open. NULL-safe. */
 void broker_replicas_free(struct broker *broker);
 
+/* How many producers the replicas know, and how many they may. */
+const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker);
+
 #endif

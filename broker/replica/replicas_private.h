@@ -6,6 +6,7 @@
 
 #include "base/histogram.h"
 #include "base/map.h"
+#include "broker/replica/evictor.h"
 #include "broker/replica/logdir/checkpoint.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/idle_files.h"
@@ -77,6 +78,7 @@ struct broker_replicas {
     struct net_timer checkpoint_timer;
     struct list checkpoint_waits; /* struct replicas_checkpoint_wait */
     struct net_timer expiry_timer;
+    struct evictor evictor;
     struct net_timer retention_timer;
     bool retention_again; /* a log has more segments to remove: the next sweep begins at once */
     size_t retention_at;  /* how far a look for old segments has come */

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/replica/log/damage.h"
+#include "broker/partition/producer_evict.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/logdir/dirs.h"
@@ -160,19 +161,25 @@ static void on_sealed(void *arg)
 
 /* ---- what the replica knows ---- */
 
-/* The leader's own state says which producers have expired. */
+/* The leader's own state says which producers have expired or were evicted. The bounds of those
+ * that a former leader evicted stay until they expire. */
 static void drop_expired_producers(struct tiered_build *build)
 {
     struct store_snapshot *snapshot = &build->producers;
+    const struct broker *broker = build->replica->broker;
+    int64_t expired_ms =
+        net_wall_ms(broker->loop) - settings_int(broker->settings, "producer.id.expiration.ms");
     size_t kept = 0;
     for (size_t i = 0; i < snapshot->count; i++) {
         const struct store_producer_entry *entry = &snapshot->entries[i];
         if (entry->txn_first_offset >= 0 ||
+            (entry->producer_id >= PRODUCER_BOUNDS_ID && entry->timestamp >= expired_ms) ||
             producers_find(&build->replica->producers, entry->producer_id) != NULL) {
             snapshot->entries[kept++] = *entry;
         }
     }
     snapshot->count = kept;
+    replica_snapshot_add_bounds(snapshot, &build->replica->producers);
 }
 
 static void add_epochs(struct tiered_build *build)

@@ -204,6 +204,11 @@ enum err txn_shard_describe(const struct txn_shard *shard, struct slice id, stru
     return ERR_NONE;
 }
 
+size_t txn_shard_count(const struct txn_shard *shard)
+{
+    return shard->txns.count;
+}
+
 bool txn_shard_next(const struct txn_shard *shard, size_t *at, struct txn_info *out)
 {
     for (const struct txn *t; (t = map_next(&shard->txns, at)) != NULL;) {

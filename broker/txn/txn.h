@@ -220,6 +220,9 @@ struct txn_info {
 enum err txn_shard_describe(const struct txn_shard *shard, struct slice id,
                             struct txn_info *out) MUST_USE;
 
+/* The number of transactional ids in memory. */
+size_t txn_shard_count(const struct txn_shard *shard);
+
 /* All ids, one a call; start with *at = 0. False: no more. */
 bool txn_shard_next(const struct txn_shard *shard, size_t *at, struct txn_info *out);
 

@@ -72,6 +72,7 @@ struct remote_compaction *remote_compaction_new(const struct remote_compaction_o
                                       .txns = &c->txns,
                                       .producers = o->take_producers,
                                       .producers_count = o->producers_count,
+                                      .evicted = o->evicted,
                                       .high_watermark = o->range.to,
                                       .now_ms = o->now_ms,
                                       .delete_retention_ms = o->delete_retention_ms};

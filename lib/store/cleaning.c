@@ -51,6 +51,7 @@ static enum err begin(struct store_cleaning *c)
                                       .txns = &c->txns,
                                       .producers = o->take_producers,
                                       .producers_count = o->producers_count,
+                                      .evicted = o->evicted,
                                       .high_watermark = o->high_watermark,
                                       .now_ms = o->now_ms,
                                       .delete_retention_ms = o->delete_retention_ms,

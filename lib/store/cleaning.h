@@ -47,6 +47,7 @@ struct store_clean_options {
     bool replicas_lag;                     /* tombstones and markers stay, however old they are */
     struct clean_producer *take_producers; /* in any order; taken over (mem_free()) */
     size_t producers_count;
+    struct clean_evicted evicted;
     uint64_t map_bytes;    /* log.cleaner.dedupe.buffer.size of one thread */
     double map_load;       /* log.cleaner.io.buffer.load.factor */
     uint32_t buffer_bytes; /* log.cleaner.io.buffer.size of one thread; larger batches fit, too */

@@ -77,6 +77,12 @@
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "Decompress produced batches to validate their records, as Kafka does; false saves CPU "
          "time but may store a batch that no consumer can read."),
+    ACTS("craft.producer.eviction.idle.ms", INT, "600000", "0..", CLUSTER_WIDE, NULL,
+         "A producer that has written to a partition within this time is not evicted from it; keep "
+         "it above the clients' delivery.timeout.ms."),
+    ACTS("craft.producer.ids.max", INT, "1000000", "1..", CLUSTER_WIDE, NULL,
+         "Above this many producer ids, summed over its replicas, a broker evicts those idle the "
+         "longest, if for at least craft.producer.eviction.idle.ms."),
     ACTS("craft.remote.backup.passphrase", PASSWORD, NULL, NULL, READ_ONLY, NULL,
          "Encrypts the metadata backups in the object store. `craft restore` needs the same "
          "passphrase."),

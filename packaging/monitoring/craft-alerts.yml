@@ -112,6 +112,13 @@ groups:
         annotations:
           summary: "a hanging transaction blocks read_committed consumers"
           action: "craft txn abort --hanging"
+      - alert: CraftTooManyProducerIds
+        expr: kafka_server_replicamanager_produceridcount / craft_producer_ids_max > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is close to evicting idle producers, or does so already"
+          action: "find the client that keeps creating producers, or raise craft.producer.ids.max"
       - alert: CraftLoopBusy
         expr: kafka_network_socketserver_networkprocessoravgidle_percent < 0.2
         for: 5m

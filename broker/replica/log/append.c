@@ -92,6 +92,9 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
         append->part.len = 0;
         return ERR_NONE;
     }
+    if (e == ERR_UNKNOWN_PRODUCER_ID) {
+        r->producers.limit->refusals++;
+    }
     if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {
         log_debug(r->broker->log, "replica", "sequence out of order",
                   "partition=%s-%d producer=%" PRId64 " epoch=%d sequence=%d", r->topic, r->index,
@@ -106,6 +109,10 @@ static enum err check_client(struct write *w, struct replica_append *append)
     struct wire_batch batch;
     TRY(broker_validate_client_batch(r, append, w->store.now_ms, &batch));
     if (batch.producer_id >= 0 && unwritten_of(w, batch.producer_id) == NULL) {
+        /* With LogAppendTime, the first copy of a retry may have any unexpired timestamp. */
+        append->producer.timestamp_ms = r->config.log_append_time
+                                            ? w->store.now_ms - r->producers.limit->expiration_ms
+                                            : batch.max_timestamp;
         TRY(check_producer(r, append));
     }
     if (append->part.len == 0 || !broker_needs_recompression(r, &batch)) {

@@ -103,6 +103,9 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
     options->now_ms = net_wall_ms(r->broker->loop);
     options->delete_retention_ms = replica_log_setting(r, "delete.retention.ms");
     options->take_producers = active_producers(&r->producers, &options->producers_count);
+    options->evicted =
+        (struct clean_evicted){r->producers.evicted.id_end,
+                               options->now_ms - settings_int(s, "producer.id.expiration.ms")};
 }
 
 void replica_compact_swap(struct replica *r, struct store_cleaning *cleaning)

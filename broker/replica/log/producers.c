@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "broker/partition/producer_evict.h"
 #include "broker/replica/log/txn.h"
 
 enum {
@@ -22,7 +23,8 @@ struct reading {
     int64_t fresh_from;  /* batches from this offset on were written just now */
     int64_t next_offset; /* behind the last batch that was noted */
     const struct store_snapshot *snapshot;
-    bool reached; /* the snapshot: from there on transactions count */
+    bool reached;   /* the snapshot: from there on transactions count */
+    size_t trim_at; /* the number of producers at which a load trims them next */
     enum err error;
 };
 
@@ -31,6 +33,8 @@ static struct producer_batch producer_batch_of(const struct store_batch *b)
     return (struct producer_batch){.producer_id = b->producer_id,
                                    .producer_epoch = b->producer_epoch,
                                    .transactional = (b->attributes & WIRE_BATCH_TRANSACTIONAL) != 0,
+                                   .timestamps_unknown =
+                                       (b->attributes & WIRE_BATCH_LOG_APPEND_TIME) != 0,
                                    .first_sequence = b->base_sequence,
                                    .last_sequence = b->last_sequence,
                                    .first_offset = b->base_offset,
@@ -111,7 +115,20 @@ static void restore_entry(const struct reading *r, const struct store_producer_e
     if (last >= 0 && known.last.first_sequence < 0) {
         known.last.first_sequence = (int32_t)((int64_t)known.last.first_sequence + INT32_MAX + 1);
     }
-    producer_restore(r->producers, &known, written_ms(r, entry->timestamp));
+    int64_t last_used_ms = written_ms(r, entry->timestamp);
+    if (!producer_bounds_restore(&r->producers->evicted, &known, last_used_ms)) {
+        producer_restore(r->producers, &known, last_used_ms);
+    }
+}
+
+/* Whenever they have grown by a quarter, so that a load stays linear. */
+static void maybe_trim(struct reading *r)
+{
+    const struct map *by_id = &r->producers->by_id;
+    if (by_id->count >= r->trim_at) {
+        producers_trim(r->producers, r->now_ms);
+        r->trim_at = by_id->count + by_id->count / 4 + PRODUCERS_EXPIRED_KEPT;
+    }
 }
 
 /* What is open at the snapshot's offset only the snapshot knows. If records behind it are gone, its
@@ -124,8 +141,10 @@ static void reach_snapshot(struct reading *r)
     r->reached = true;
     /* Whatever its entries say: a producer may have expired before its marker was replicated. */
     r->producers->markers_unknown_below = r->snapshot->offset;
+    r->producers->evicted = (struct producer_bounds){0}; /* the snapshot has its own */
     for (size_t i = 0; is_current && i < r->snapshot->count; i++) {
         restore_entry(r, &r->snapshot->entries[i]);
+        maybe_trim(r);
     }
     producers_expire(r->producers, USED_BEFORE_SNAPSHOT_MS + 1);
 }
@@ -141,6 +160,7 @@ static bool note_scanned(void *arg, const struct store_batch *batch)
         noted.attributes &= (int16_t)~WIRE_BATCH_TRANSACTIONAL;
     }
     r->error = note(r, &noted, SLICE_NULL);
+    maybe_trim(r);
     return r->error == ERR_NONE;
 }
 
@@ -179,6 +199,7 @@ static bool has_all_batches(const struct reading *r, int64_t lowest)
 static enum err scan_from(struct reading *r, int64_t from)
 {
     r->reached = false;
+    r->trim_at = PRODUCERS_EXPIRED_KEPT;
     r->next_offset = from;
     producers_clear(r->producers);
     TRY(store_log_scan(r->log, from, note_scanned, r));
@@ -234,6 +255,7 @@ enum err replica_producers_load_from(struct producers *ps, struct store_log *log
         qsort(snapshot->entries, snapshot->count, sizeof *snapshot->entries, compare_entries);
     }
     enum err e = scan_tail(&reading);
+    producers_trim(ps, now_ms);
     ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot->offset < end;
     ps->unknown_below = snapshot->offset < base ? base : 0;
     return e;
@@ -275,6 +297,16 @@ static struct store_producer_entry entry_of(const struct producer *p, int batch)
     return entry;
 }
 
+void replica_snapshot_add_bounds(struct store_snapshot *snapshot, const struct producers *ps)
+{
+    struct producer bounds;
+    if (producer_bounds_encode(&ps->evicted, &bounds)) {
+        snapshot->entries =
+            mem_realloc(snapshot->entries, (snapshot->count + 1) * sizeof *snapshot->entries);
+        snapshot->entries[snapshot->count++] = entry_of(&bounds, -1);
+    }
+}
+
 struct store_snapshot replica_producers_snapshot(const struct producers *ps, int64_t offset,
                                                  bool all_batches)
 {
@@ -289,6 +321,7 @@ struct store_snapshot replica_producers_snapshot(const struct producers *ps, int
         }
         snapshot.entries[snapshot.count++] = entry_of(p, p->batches_count - 1);
     }
+    replica_snapshot_add_bounds(&snapshot, ps);
     return snapshot;
 }
 

@@ -22,7 +22,8 @@ enum err replica_producers_note(struct producers *ps, struct store_log *log,
                                 struct replica_appended *appended) MUST_USE;
 
 /* From the end of the log, and from the newest usable snapshot for those who are silent there. What
- * was known is forgotten. Producers age by the timestamps of their last batches. */
+ * was known is forgotten. Producers age by the timestamps of their last batches, and are trimmed
+ * meanwhile (producers_trim()). */
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,
                                 struct store_log *log, int64_t now_ms) MUST_USE;
 
@@ -43,7 +44,10 @@ struct store_snapshot replica_producers_snapshot(const struct producers *ps, int
 enum err replica_snapshot_write(const struct store_snapshot *snapshot, const struct store_fs *fs,
                                 const struct store_log *log) MUST_USE;
 
-/* Both at once. */
+/* Adds the entry that stands for the producers that `ps` has evicted, if there are any. */
+void replica_snapshot_add_bounds(struct store_snapshot *snapshot, const struct producers *ps);
+
+/* Takes a snapshot and writes it. */
 enum err replica_producers_save(const struct producers *ps, const struct store_fs *fs,
                                 const struct store_log *log, int64_t offset,
                                 bool all_batches) MUST_USE;

@@ -154,7 +154,11 @@ static bool stays_empty(const struct clean_filter *filter, const struct wire_bat
     bool is_producer_state =
         p != NULL && (p->retry_from >= 0 ? !is_marker && last >= p->retry_from
                                          : is_marker && p->epoch == batch->producer_epoch);
-    return is_producer_state || last + 1 == filter->high_watermark;
+    bool may_be_evicted = p == NULL && batch->producer_id >= 0 &&
+                          batch->producer_id < filter->evicted.id_end &&
+                          batch->max_timestamp >= filter->evicted.since_ms &&
+                          !wire_batch_has(batch, WIRE_BATCH_TRANSACTIONAL);
+    return is_producer_state || may_be_evicted || last + 1 == filter->high_watermark;
 }
 
 /* ---- writing ---- */

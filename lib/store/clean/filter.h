@@ -21,6 +21,13 @@ struct clean_producer {
     int16_t epoch;
 };
 
+/* Producers that were evicted from memory and have not expired. Any batch with a lower producer id
+ * and no older timestamp may be the last of one. */
+struct clean_evicted {
+    int64_t id_end; /* 0: none */
+    int64_t since_ms;
+};
+
 struct clean_filter {
     struct clean_map *map;
     int64_t dirty_from; /* earlier rounds have compacted everything below */
@@ -28,6 +35,7 @@ struct clean_filter {
     struct clean_txns *txns;
     const struct clean_producer *producers; /* by id */
     size_t producers_count;
+    struct clean_evicted evicted;
     int64_t high_watermark;
     int32_t leader_epoch; /* the highest of the batches before; at first 0 */
     int64_t now_ms;

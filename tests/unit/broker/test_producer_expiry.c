@@ -1,5 +1,6 @@
 /* Producers that have expired stay forgotten when a log is read again or copied, and those that
  * have not are kept whatever their timestamps say. */
+#include "broker/partition/producer_evict.h"
 #include "broker/replica/log/producers.h"
 #include "tests/lib/log_bench.h"
 #include "tests/lib/txn_batches.h"
@@ -212,7 +213,131 @@ START_TEST(behind_the_compacted_part_it_knows_retries_and_gaps)
 }
 END_TEST
 
-UNIT_MAIN("producer expiry", a_restart_does_not_bring_an_expired_producer_back,
+/* ---- eviction ---- */
+
+static void write_next(struct world *w, enum txn_batch_kind kind, int64_t id, int32_t sequence,
+                       int64_t ms)
+{
+    write_batch(w,
+                (struct txn_batch){kind, store_log_end_offset(w->bench.log), id, sequence, 0, ms});
+}
+
+static enum err offer(const struct world *w, int64_t id, int32_t sequence, int64_t ms)
+{
+    const struct producer_batch *known;
+    struct producer_batch batch = {.producer_id = id,
+                                   .first_sequence = sequence,
+                                   .last_sequence = sequence,
+                                   .timestamp_ms = ms};
+    return producer_check(&w->producers, &batch, PRODUCER_GUARD_NONE, &known);
+}
+
+START_TEST(recent_and_transactional_producers_are_not_evicted)
+{
+    struct producer_limit limit = {.entries_max = 1, .idle_ms = 10, .expiration_ms = RESTART_MS};
+    struct world w;
+    begin(&w);
+    w.producers.limit = &limit;
+    write_next(&w, TXN_BATCH_DATA, 1, 0, OLD_MS);
+    write_next(&w, TXN_BATCH_DATA, 2, 0, OLD_MS);
+    write_next(&w, TXN_BATCH_COMMIT, 2, 0, OLD_MS);
+    write_next(&w, TXN_BATCH_IDEMPOTENT, 3, 0, NEW_MS);
+    producers_trim(&w.producers, NEW_MS + 9);
+    ck_assert_int_eq(limit.entries, 3);
+    producers_trim(&w.producers, NEW_MS + 10);
+    ck_assert_ptr_null(producers_find(&w.producers, 3));
+    restart(&w, true);
+    ck_assert_int_eq(limit.entries, 2);
+    end(&w);
+    ck_assert_int_eq(limit.entries, 0);
+}
+END_TEST
+
+START_TEST(the_longest_idle_are_evicted_and_their_retries_refused)
+{
+    struct producer_limit limit = {.entries_max = 100, .expiration_ms = RESTART_MS};
+    struct world w;
+    begin(&w);
+    w.producers.limit = &limit;
+    for (int64_t id = 0; id < 200; id++) {
+        write_next(&w, TXN_BATCH_IDEMPOTENT, id, 0, OLD_MS + id * 77 % 200);
+    }
+    producers_trim(&w.producers, NEW_MS);
+    ck_assert_int_eq(limit.evictions, 110);
+    for (int restarts = 0; restarts < 3; restarts++) {
+        for (int64_t id = 0; id < 200; id++) {
+            int64_t rank = id * 77 % 200;
+            ck_assert_int_eq(offer(&w, id, 0, OLD_MS + rank),
+                             rank < 110 ? ERR_UNKNOWN_PRODUCER_ID : ERR_DUPLICATE_SEQUENCE_NUMBER);
+            ck_assert_int_eq(offer(&w, id, 1, NEW_MS), ERR_NONE);
+        }
+        restart(&w, restarts > 0);
+    }
+    ck_assert_int_eq(offer(&w, 200, 0, OLD_MS), ERR_NONE);
+    producers_expire(&w.producers, OLD_MS + 109);
+    ck_assert_int_eq(offer(&w, 0, 0, OLD_MS), ERR_UNKNOWN_PRODUCER_ID);
+    producers_expire(&w.producers, OLD_MS + 110);
+    ck_assert_int_eq(offer(&w, 0, 0, OLD_MS), ERR_NONE);
+    end(&w);
+}
+END_TEST
+
+/* The snapshot has only the second batch, whose timestamp is the lower one. */
+START_TEST(a_retry_is_refused_also_if_its_timestamp_was_not_loaded)
+{
+    struct producer_limit limit = {.entries_max = 1, .expiration_ms = RESTART_MS};
+    struct world w;
+    begin(&w);
+    w.producers.limit = &limit;
+    write_next(&w, TXN_BATCH_IDEMPOTENT, IDLE, 0, NEW_MS);
+    write_next(&w, TXN_BATCH_IDEMPOTENT, IDLE, 1, OLD_MS);
+    write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 1000000, BUSY, 0, 0, NEW_MS});
+    for (int restarts = 0; restarts < 2; restarts++) {
+        restart(&w, true);
+        ck_assert_int_eq(offer(&w, IDLE, 0, NEW_MS), ERR_UNKNOWN_PRODUCER_ID);
+    }
+    end(&w);
+}
+END_TEST
+
+/* Removals do not shrink the table of producers, so its size shows the peak. */
+START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
+{
+    enum { COUNT = 10 * PRODUCERS_EXPIRED_KEPT };
+    struct producer_limit limits[] = {
+        {.entries_max = COUNT, .expiration_ms = 1},
+        {.entries_max = PRODUCERS_EXPIRED_KEPT, .expiration_ms = RESTART_MS}};
+    struct world w;
+    begin(&w);
+    for (int64_t id = 0; id < COUNT; id++) {
+        write_next(&w, TXN_BATCH_IDEMPOTENT, id, 0, OLD_MS + id);
+    }
+    struct producers all = w.producers;
+    for (int run = 0; run < 4; run++) {
+        if (run == 2) {
+            ck_assert_int_eq(replica_producers_save(&all, w.bench.fs, w.bench.log, COUNT, false),
+                             ERR_NONE);
+        }
+        w.producers = (struct producers){.limit = &limits[run % 2]};
+        restart(&w, false);
+        ck_assert_int_le(w.producers.limit->entries, PRODUCERS_EXPIRED_KEPT);
+        ck_assert_uint_lt(w.producers.by_id.slots, all.by_id.slots);
+        for (int64_t id = 0; id < COUNT; id += 7) {
+            ck_assert_int_ne(offer(&w, id, 0, OLD_MS + id), ERR_NONE);
+        }
+        ck_assert_ptr_nonnull(producers_find(&w.producers, COUNT - 1));
+        producers_fini(&w.producers);
+    }
+    w.producers = all;
+    end(&w);
+}
+END_TEST
+
+UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
+          the_longest_idle_are_evicted_and_their_retries_refused,
+          a_retry_is_refused_also_if_its_timestamp_was_not_loaded,
+          a_load_holds_neither_expired_nor_too_many_producers,
+          a_restart_does_not_bring_an_expired_producer_back,
           a_restart_does_not_make_a_producer_younger,
           a_tiered_log_knows_retries_of_batches_that_are_no_longer_local,
           only_a_follower_that_catches_up_goes_by_timestamps,

@@ -21,6 +21,7 @@ struct world {
     size_t aborted_count;
     struct clean_producer producers[4];
     size_t producers_count;
+    struct clean_evicted evicted;
     int64_t high_watermark;
     int64_t now_ms;
     struct buf index; /* offsets of the markers that still need an entry in the .txnindex */
@@ -132,6 +133,7 @@ static int64_t clean(struct world *w, int64_t from, int64_t to)
                                   .txns = &txns,
                                   .producers = w->producers,
                                   .producers_count = w->producers_count,
+                                  .evicted = w->evicted,
                                   .high_watermark = w->high_watermark,
                                   .now_ms = w->now_ms,
                                   .delete_retention_ms =
@@ -371,6 +373,22 @@ START_TEST(so_does_every_batch_that_it_may_retry)
 }
 END_TEST
 
+START_TEST(so_do_those_of_an_evicted_producer)
+{
+    struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99, .evicted = {9, WRITTEN_MS}};
+    put(&w, (struct batch){0, 8, 0, 0, "a=1"});
+    put(&w, (struct batch){1, 9, 0, 0, "a=2"});
+    put(&w, (struct batch){2, 0, 0, 0, "a=3"});
+    clean(&w, 0, 3);
+    clean(&w, 3, 3);
+    expect(&w, "0-0\n2-2 2:a=3\n");
+    w.evicted.since_ms++;
+    clean(&w, 3, 3);
+    expect(&w, "2-2 2:a=3\n");
+    finish(&w);
+}
+END_TEST
+
 START_TEST(the_marker_with_a_producers_epoch_stays)
 {
     struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99};
@@ -563,8 +581,8 @@ END_TEST
 UNIT_MAIN("clean_filter", the_example_of_apache_kafka, the_bytes_of_apache_kafka,
           records_without_key_go, compressed_batches_stay_compressed,
           the_last_batch_of_a_producer_stays_empty, so_does_every_batch_that_it_may_retry,
-          the_marker_with_a_producers_epoch_stays, the_end_of_what_is_replicated_stays,
-          one_producer_aborts_and_commits, a_markers_key_is_no_key,
-          a_round_ends_where_the_map_is_full, a_deletion_counts_from_when_what_it_deletes_is_gone,
-          a_copied_horizon_is_set_anew, records_that_are_none_are_an_error,
-          the_longest_retention_keeps_tombstones_and_markers)
+          so_do_those_of_an_evicted_producer, the_marker_with_a_producers_epoch_stays,
+          the_end_of_what_is_replicated_stays, one_producer_aborts_and_commits,
+          a_markers_key_is_no_key, a_round_ends_where_the_map_is_full,
+          a_deletion_counts_from_when_what_it_deletes_is_gone, a_copied_horizon_is_set_anew,
+          records_that_are_none_are_an_error, the_longest_retention_keeps_tombstones_and_markers)

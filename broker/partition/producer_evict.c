@@ -1,0 +1,175 @@
+/* Eviction of idle producers; see producer_evict.h. */
+#include "broker/partition/producer_evict.h"
+
+#include "base/mem.h"
+#include "broker/partition/private.h"
+
+/* A flag in the id of the snapshot entry. The bits below it are `id_end`. */
+#define ANY_TIMESTAMP (PRODUCER_BOUNDS_ID / 2)
+
+/* ---- the bounds ---- */
+
+static void raise_bounds(struct producer_bounds *bounds, struct producer_bounds by)
+{
+    bounds->id_end = max_i64(bounds->id_end, by.id_end);
+    bounds->epoch = (int16_t)max_i64(bounds->epoch, by.epoch);
+    bounds->any_timestamp = bounds->any_timestamp || by.any_timestamp;
+    bounds->timestamp_ms = max_i64(bounds->timestamp_ms, by.timestamp_ms);
+    bounds->last_used_ms = max_i64(bounds->last_used_ms, by.last_used_ms);
+}
+
+/* Until a load reaches the snapshot, a producer has no time of last use. */
+static int64_t idle_since(const struct producer *p)
+{
+    return p->last_used_ms >= 0 ? p->last_used_ms : max_i64(p->timestamp_ms, 0);
+}
+
+static struct producer_bounds bounds_of(const struct producer *p)
+{
+    struct producer_bounds bounds = {.id_end = p->id + 1,
+                                     .epoch = p->epoch,
+                                     .timestamp_ms = p->timestamp_max_ms,
+                                     .last_used_ms = idle_since(p)};
+    for (int i = 0; i < p->batches_count; i++) {
+        bounds.any_timestamp = bounds.any_timestamp || p->batches[i].timestamps_unknown;
+    }
+    return bounds;
+}
+
+bool producer_bounds_encode(const struct producer_bounds *bounds, struct producer *out)
+{
+    *out = (struct producer){.id = PRODUCER_BOUNDS_ID |
+                                   (bounds->any_timestamp ? ANY_TIMESTAMP : 0) | bounds->id_end,
+                             .epoch = bounds->epoch,
+                             .coordinator_epoch = -1,
+                             .timestamp_ms = bounds->timestamp_ms};
+    return bounds->id_end > 0;
+}
+
+bool producer_bounds_restore(struct producer_bounds *bounds, const struct producer_entry *entry,
+                             int64_t now_ms)
+{
+    const struct producer_batch *last = &entry->last;
+    if (last->producer_id < PRODUCER_BOUNDS_ID || last->last_sequence >= 0 ||
+        entry->txn_first_offset >= 0) {
+        return false;
+    }
+    raise_bounds(bounds,
+                 (struct producer_bounds){.id_end = last->producer_id % ANY_TIMESTAMP,
+                                          .epoch = last->producer_epoch,
+                                          .any_timestamp = (last->producer_id & ANY_TIMESTAMP) != 0,
+                                          .timestamp_ms = last->timestamp_ms,
+                                          .last_used_ms = now_ms});
+    return true;
+}
+
+/* ---- choosing ---- */
+
+struct candidate {
+    int64_t key;
+    struct producer *producer;
+    struct producers *partition;
+};
+
+/* Moves the `wanted` candidates with the lowest keys to the front: a radix selection, which takes
+ * linear time whatever the keys are. They must not be negative. */
+static void select_lowest(struct candidate *items, size_t count, size_t wanted)
+{
+    uint64_t varying = 0;
+    for (size_t i = 0; i < count; i++) {
+        varying |= (uint64_t)(items[i].key ^ items[0].key);
+    }
+    size_t from = 0;
+    for (uint64_t bit = UINT64_C(1) << 62; bit != 0 && wanted < count; bit /= 2) {
+        size_t split = from;
+        for (size_t i = from; (varying & bit) != 0 && i < count; i++) {
+            struct candidate item = items[i];
+            if (((uint64_t)item.key & bit) == 0) {
+                items[i] = items[split];
+                items[split++] = item;
+            }
+        }
+        if (split < wanted) {
+            from = split;
+        } else {
+            count = split;
+        }
+    }
+}
+
+static bool is_evictable(const struct producer *p)
+{
+    return p->txn == NULL && p->coordinator_epoch < 0 && p->batches_count > 0 &&
+           !p->batches[0].transactional && p->id < ANY_TIMESTAMP - 1;
+}
+
+void producers_evict(struct producer_limit *limit, struct producers *const *partitions,
+                     size_t count, int64_t now_ms)
+{
+    int64_t entries_max = limit->entries_max;
+    int64_t excess = limit->entries - entries_max;
+    if (excess <= 0) {
+        return;
+    }
+    size_t total = 0;
+    for (size_t i = 0; i < count; i++) {
+        total += partitions[i]->by_id.count;
+    }
+    struct candidate *items = mem_zalloc(total + 1, sizeof *items);
+    int64_t latest_ms = now_ms - limit->idle_ms;
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        size_t at = 0;
+        for (struct producer *p; (p = map_next(&partitions[i]->by_id, &at)) != NULL;) {
+            if (idle_since(p) <= latest_ms && is_evictable(p)) {
+                items[found++] = (struct candidate){idle_since(p), p, partitions[i]};
+            }
+        }
+    }
+    size_t wanted = min_size(found, (size_t)(excess + entries_max / 10));
+    select_lowest(items, found, wanted);
+    for (size_t i = 0; i < wanted; i++) {
+        raise_bounds(&items[i].partition->evicted, bounds_of(items[i].producer));
+        producer_forget(items[i].partition, items[i].producer);
+    }
+    limit->evictions += (int64_t)wanted;
+    mem_free(items);
+}
+
+/* They raise the bounds too, in case one is active. But only batches with equally old timestamps
+ * are refused for that. */
+static void drop_expired(struct producers *ps, int64_t before_ms)
+{
+    struct candidate *items = mem_zalloc(ps->by_id.count, sizeof *items);
+    size_t found = 0;
+    size_t at = 0;
+    for (struct producer *p; (p = map_next(&ps->by_id, &at)) != NULL;) {
+        if (idle_since(p) < before_ms && p->txn == NULL) {
+            int64_t offset =
+                p->batches_count == 0 ? 0 : p->batches[p->batches_count - 1].last_offset;
+            items[found++] = (struct candidate){max_i64(offset, 0), p, ps};
+        }
+    }
+    size_t wanted = found - min_size(found, PRODUCERS_EXPIRED_KEPT);
+    select_lowest(items, found, wanted);
+    for (size_t i = 0; i < wanted; i++) {
+        if (is_evictable(items[i].producer)) {
+            struct producer_bounds bounds = bounds_of(items[i].producer);
+            bounds.any_timestamp = false;
+            raise_bounds(&ps->evicted, bounds);
+        }
+        producer_forget(ps, items[i].producer);
+    }
+    mem_free(items);
+}
+
+void producers_trim(struct producers *ps, int64_t now_ms)
+{
+    if (ps->limit == NULL) {
+        return;
+    }
+    if (ps->by_id.count > PRODUCERS_EXPIRED_KEPT) {
+        drop_expired(ps, now_ms - ps->limit->expiration_ms);
+    }
+    producers_evict(ps->limit, &ps, 1, now_ms);
+}
