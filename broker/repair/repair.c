@@ -50,7 +50,8 @@ static void finish_repair(struct replica *r)
 {
     struct replica_damage *d = r->damage;
     if (store_log_skipped_from(r->log) != INT64_MAX && r->part.state.replicas_count > 1) {
-        if (r->part.role == PARTITION_ROLE_FOLLOWER) {
+        if (r->part.role == PARTITION_ROLE_FOLLOWER && replica_queue_first(r) == NULL &&
+            !replica_has_uncounted(r)) {
             replica_reload_producers(r);
         }
         return;

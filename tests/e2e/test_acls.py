@@ -54,6 +54,20 @@ def an_acl_closes_a_topic_for_all_others(cluster: Cluster) -> None:
 
 
 @case
+def the_fetch_of_a_repair_needs_only_cluster_action(cluster: Cluster) -> None:
+    def error(replica_id: int) -> int:
+        with Connection("127.0.0.1", cluster.port("broker-1")) as connection:
+            response = connection.call("Fetch", 11, ReplicaId=replica_id, Topics=[
+                {"Topic": "private", "Partitions": [{"Partition": 0}]}])
+        return int(response["Responses"][0]["Partitions"][0]["ErrorCode"])
+    create_topic(cluster, "private", replicas=1)
+    acl(cluster, "add", "allow", "User:alice", "read", "topic", "private")
+    wait_for(lambda: error(-1) == READ_DENIED, 10, "it is refused")
+    assert error(-2) != READ_DENIED
+    acl(cluster, "remove", "allow", "User:alice", "read", "topic", "private")
+
+
+@case
 def batches_behind_a_denied_topic_are_judged_by_their_own_bytes(cluster: Cluster) -> None:
     for topic in "denied", "behind":
         create_topic(cluster, topic, replicas=1)

@@ -15,7 +15,7 @@ bool replica_cut(struct replica *r, int64_t offset);
 void replica_sync_cut_before(struct replica *r, int32_t epoch);
 
 /* After a repair: loads the producer state and aborted transactions that were derived around the
- * damage again. The follower is busy meanwhile. */
+ * damage again. The follower must have no append or sync under way, and is busy meanwhile. */
 void replica_reload_producers(struct replica *r);
 
 /* The log was opened after an unclean shutdown, which may have left a truncation unsynced. */

@@ -5,7 +5,7 @@
 #include "store/store.h"
 #include "tests/sim/cluster/check/check.h"
 
-enum { PATH_BYTES = 300 };
+enum { PATH_BYTES = 300, SCRUB_INTERVAL_MS_MAX = 20000 };
 
 /* The first of log.dirs, on every machine. */
 static bool is_in_metadata_dir(const char *path)
@@ -179,6 +179,21 @@ void sim_note_complaint(struct sim_machine *m, const char *log_line)
             m->has_met_damage |= strstr(log_line, field) != NULL;
         }
     }
+}
+
+bool sim_must_repair(const struct sim_machine *m)
+{
+    if (m->kind != SIM_BROKER ||
+        settings_long(m->settings, "craft.log.scrub.interval.ms") > SCRUB_INTERVAL_MS_MAX) {
+        return false;
+    }
+    for (int i = 0; i < m->damaged_count; i++) {
+        if (strstr(m->damaged[i], ".log") == NULL ||
+            strstr(m->damaged[i], "/__cluster_metadata-") != NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool sim_is_metadata_damaged(const struct sim_machine *m)

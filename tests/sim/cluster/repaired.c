@@ -4,22 +4,7 @@
 #include "store/store.h"
 #include "tests/sim/cluster/world.h"
 
-enum { SCRUB_INTERVAL_MS_MAX = 20000, PATH_BYTES = 400, FILE_BYTES_MAX = 64 << 20 };
-
-bool sim_must_repair(const struct sim_machine *m)
-{
-    if (m->kind != SIM_BROKER ||
-        settings_long(m->settings, "craft.log.scrub.interval.ms") > SCRUB_INTERVAL_MS_MAX) {
-        return false;
-    }
-    for (int i = 0; i < m->damaged_count; i++) {
-        if (strstr(m->damaged[i], ".log") == NULL ||
-            strstr(m->damaged[i], "/__cluster_metadata-") != NULL) {
-            return false;
-        }
-    }
-    return true;
-}
+enum { PATH_BYTES = 400, FILE_BYTES_MAX = 64 << 20 };
 
 /* Reads the file itself: the log's own verification is what is being tested. */
 static bool is_segment_whole(const struct store_fs *fs, const char *path, int64_t *next,

@@ -283,7 +283,7 @@ void sim_note_complaint(struct sim_machine *m, const char *log_line);
  */
 bool sim_is_log_damaged(const struct sim_machine *m, struct slice topic, int32_t index);
 
-/* G-REPAIR, in repaired.c. A broker that scrubs often enough for a run, and whose damage is all in
+/* G-REPAIR. A broker that scrubs often enough for a run, and whose damage is all in
  * segments of partitions, gets no new disk. It is sound again, and nothing is excused any more,
  * once every batch of those logs can be read; until then the cluster has not recovered. */
 bool sim_must_repair(const struct sim_machine *m);
