@@ -239,6 +239,11 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
     if (e == ERR_WOULD_BLOCK) {
         return ERR_NONE;
     }
+    if (e == ERR_NONE && replica_suspect_gap(r, read.query.offset, result->read.base_offset)) {
+        store_read_done(&result->read);
+        result->read = (struct store_read){0};
+        return ERR_KAFKA_STORAGE_ERROR;
+    }
     r->traffic->counts.failed_fetches += e != ERR_NONE;
     return e == ERR_NONE ? e : replica_read_failed(r, read.query.offset, e);
 }

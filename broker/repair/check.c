@@ -130,15 +130,15 @@ struct repair_check *repair_check_start(struct replica *r, int64_t offset,
                                         struct broker_throttle *throttle, repair_checked_fn *done,
                                         void *arg)
 {
-    bool gapless = !r->config.compact && r->compaction.done_to < 0;
     struct repair_check *check = MEM_NEW(struct repair_check);
-    *check = (struct repair_check){.repairs = r->broker->repairs,
-                                   .topic_id = r->topic_id,
-                                   .index = r->index,
-                                   .verify = store_verify_new(r->log, offset, gapless),
-                                   .throttle = throttle,
-                                   .done = done,
-                                   .arg = arg};
+    *check =
+        (struct repair_check){.repairs = r->broker->repairs,
+                              .topic_id = r->topic_id,
+                              .index = r->index,
+                              .verify = store_verify_new(r->log, offset, replica_is_gapless(r)),
+                              .throttle = throttle,
+                              .done = done,
+                              .arg = arg};
     net_timer_init(&check->pause, r->broker->loop, next_slice, check);
     next_slice(check);
     return check;

@@ -1,6 +1,7 @@
 /* A round of compaction: see cleaning.h. What the thread does. */
 #include "base/mem.h"
 #include "store/cleaning_private.h"
+#include "store/shortened.h"
 #include "store/txn_index.h"
 
 /* ---- beginning ---- */
@@ -80,7 +81,10 @@ static enum err read_batch(struct store_cleaning *c, struct wire_batch *batch, b
     if (*got && wire_batch_last_offset(batch) >= c->segments[c->next + 1].base) {
         return ERR_CORRUPT;
     }
-    if (!*got && c->reader.size < c->segments[c->next].bytes) {
+    struct segment_tail tail = {c->reader.base, c->reader.size, c->reader.next_offset,
+                                c->segments[c->next + 1].base};
+    if (!*got &&
+        (tail.size < c->segments[c->next].bytes || segment_was_shortened(c->fs, c->dir, tail))) {
         return ERR_CORRUPT; /* the copy would make the loss look like compaction */
     }
     c->reads = false;

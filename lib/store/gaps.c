@@ -3,9 +3,7 @@
 #include "store/gaps.h"
 
 #include "store/roll_marker.h"
-
-/* A gap of half of what a segment can span is taken for the reason of its roll. */
-enum { FAR_OFFSETS = 1 << 30 };
+#include "store/shortened.h"
 
 /* The last entry of an index file; zeroes if it has none or is missing. */
 static enum err read_last_entry(const struct index *index, uint8_t entry[INDEX_TIME_ENTRY])

@@ -225,7 +225,7 @@ static uint64_t damaged_bytes(const struct segment *seg)
 
 bool store_log_find_damage(struct store_log *log, enum err e)
 {
-    if ((e != ERR_CORRUPT && e != ERR_IO) || log->contiguous || log->offline) {
+    if (e == ERR_NONE || e == ERR_BUSY || e == ERR_NO_SPACE || log->contiguous || log->offline) {
         return false;
     }
     uint32_t i = log_segment_floor(log, log->missed);

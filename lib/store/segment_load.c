@@ -1,6 +1,7 @@
 /* The indexes of a segment are read when somebody first needs them, and built anew from its batches
  * when they are missing or broken. */
 #include "store/log_private.h"
+#include "store/shortened.h"
 
 enum err segment_load_newest(struct segment *seg)
 {
@@ -51,7 +52,12 @@ enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg)
 {
     struct segment_scan scan = {.epoch = -1};
     enum err e = segment_scan(log, seg, false, &scan);
-    if (e == ERR_NONE && scan.reason != NULL) {
+    /* New indexes would destroy the evidence of a loss that is not known yet. */
+    struct segment_tail tail = {seg->base, seg->size, scan.next_offset,
+                                log_segment_end(log, (uint32_t)(seg - log->segments))};
+    if (e == ERR_NONE &&
+        (scan.reason != NULL || (log->is_view && seg->damage_count == 0 &&
+                                 segment_was_shortened(log->fs, log->dir, tail)))) {
         e = ERR_CORRUPT;
     }
     if (e != ERR_NONE) {

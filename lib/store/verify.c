@@ -5,6 +5,7 @@
 #include "store/disk_reader.h"
 #include "store/log_private.h"
 #include "store/meta.h"
+#include "store/shortened.h"
 
 /* With more unreadable blocks in one segment it is the disk that has failed. */
 enum { UNREADABLE_MAX = 1024 };
@@ -200,8 +201,11 @@ static void finish(struct store_verify *v)
     if (v->position < v->found.size) {
         open_range(v, "the file ends early");
     }
-    if (v->is_closed && store_verify_is_dense(v) &&
-        max_i64(v->next_offset, v->log_start) < v->limit) {
+    struct segment_tail tail = {v->found.base, v->found.size, v->next_offset, v->limit};
+    int64_t missing = v->limit - max_i64(v->next_offset, v->log_start);
+    if (v->is_closed && missing > 0 &&
+        ((store_verify_is_dense(v) && missing < FAR_OFFSETS) ||
+         segment_was_shortened(v->fs, v->dir, tail))) {
         open_range(v, "offsets are missing");
     }
     v->position = v->found.size;

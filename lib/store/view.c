@@ -122,7 +122,8 @@ static void adopt_indexes(struct store_log *log, struct segment *seg, struct seg
     seg->last_time = from->last_time;
     seg->bytes_since_index = from->bytes_since_index;
     seg->loaded = true;
-    if (was_rebuilt) {
+    /* The old indexes of a damaged segment may be the only evidence of what it has lost. */
+    if (was_rebuilt && seg->damage_count == 0) {
         /* If they cannot be written they serve from memory. */
         enum err e = segment_store_rebuilt(log, seg);
         log_warn(log->log, "store", "rebuilt indexes", "dir=%s segment=%" PRId64 " written=%s",

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Damaged segments: found by readers and by the scrub, repaired from other replicas, or kept."""
 import json
+import os
 import pathlib
 import struct
 
@@ -56,6 +57,26 @@ def configure(cluster: Cluster, **settings: int) -> None:
 
 
 @case
+def the_background_scrub_is_throttled_and_continues_after_a_restart(cluster: Cluster) -> None:
+    """First, while all segments are small enough for this rate."""
+    def times() -> tuple[int, ...]:
+        """When the last pass began and ended."""
+        return struct.unpack_from(">qq", pathlib.Path(cluster.dir, node, ".scrub").read_bytes(), 4)
+
+    node = "broker-2"
+    topic = new_topic(cluster, "many", partitions=20, replicas=2)
+    produce_all(cluster, topic, [{"value": b"v", "partition": p} for p in range(20)])
+    configure(cluster, bytes_per_second=16384, interval_ms=1)
+    began = wait_for(lambda: times()[0], 30, "a saved position")
+    cluster.kill(node)
+    assert times() == (began, 0)
+    cluster.start(node)
+    configure(cluster, bytes_per_second=1 << 30, interval_ms=1 << 40)
+    wait_for(lambda: times()[1], 30, "the end of the pass")
+    assert times()[0] == began
+
+
+@case
 def a_stuck_reader_makes_the_leader_hand_over_and_repair(cluster: Cluster) -> None:
     topic, leader, good = filled_topic(cluster, 2)
     damage(segment(cluster, leader, topic), 7)
@@ -98,22 +119,26 @@ def the_last_copy_is_kept_and_reported(cluster: Cluster) -> None:
 
 
 @case
-def the_background_scrub_is_throttled_and_continues_after_a_restart(cluster: Cluster) -> None:
-    def times() -> tuple[int, ...]:
-        """When the last pass began and ended."""
-        return struct.unpack_from(">qq", pathlib.Path(cluster.dir, node, ".scrub").read_bytes(), 4)
-
-    node = "broker-2"
-    topic = new_topic(cluster, "many", partitions=20, replicas=2)
-    produce_all(cluster, topic, [{"value": b"v", "partition": p} for p in range(20)])
-    configure(cluster, bytes_per_second=16384, interval_ms=1)
-    began = wait_for(lambda: times()[0], 30, "a saved position")
-    cluster.kill(node)
-    assert times() == (began, 0)
-    cluster.start(node)
-    configure(cluster, bytes_per_second=1 << 30, interval_ms=1 << 40)
-    wait_for(lambda: times()[1], 30, "the end of the pass")
-    assert times()[0] == began
+def no_reader_skips_the_lost_end_of_a_segment(cluster: Cluster) -> None:
+    topics = [new_topic(cluster, policy, replicas=2, cleanup_policy=policy, segment_bytes=1 << 20)
+              for policy in ("delete", "compact")]
+    for topic in topics:
+        produce_all(cluster, topic, [{"key": b"%d" % i, "value": bytes(300000)} for i in range(10)],
+                    **{"batch.num.messages": 1})
+    cluster.stop()
+    for topic in topics:
+        for node, index in zip(cluster.brokers, (0, 1)):
+            path = sorted(segment(cluster, node, topic).parent.glob("*.log"))[index]
+            if topic == topics[0] or index == 0:
+                os.truncate(path, path.stat().st_size // 3)
+            if topic == topics[0]:
+                path.with_suffix(".index").unlink()
+    cluster.start()
+    cluster.wait_until_whole()
+    assert [m.offset() for m in read_all(cluster, topics[0])[0]] == list(range(10))
+    for topic in topics:
+        wait_for(lambda: scrub(cluster, topic) == (0, []), 30, "the repairs")
+        assert len({segment(cluster, node, topic).read_bytes() for node in cluster.brokers}) == 1
 
 
 if __name__ == "__main__":

@@ -19,6 +19,15 @@ struct cut {
     bool read;  /* what is known of producers is not whole: the log has to say it */
 };
 
+static enum err load_producers(struct replica_job *job)
+{
+    enum err e;
+    do {
+        e = replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms);
+    } while (store_log_find_damage(job->log, e));
+    return e;
+}
+
 /* On a thread. A cut takes a few batches away, as a rule: what is known of their producers loses
  * those, and the log is read only for who may have written before them. */
 static enum err cut_log(struct cut *cut)
@@ -37,7 +46,7 @@ static enum err cut_log(struct cut *cut)
         return ERR_NONE;
     }
     cut->read = true;
-    return replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms);
+    return load_producers(job);
 }
 
 static void work(struct replica_job *job)
@@ -148,8 +157,7 @@ static void reload_work(struct replica_job *job)
 {
     job->result = store_log_forget_skipped(job->log);
     if (job->result == ERR_NONE) {
-        job->result =
-            replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms);
+        job->result = load_producers(job);
     }
 }
 

@@ -90,6 +90,14 @@ enum err replica_read_failed(struct replica *r, int64_t offset, enum err e)
     return of_disk || may_heal ? ERR_KAFKA_STORAGE_ERROR : e;
 }
 
+bool replica_suspect_gap(struct replica *r, int64_t offset, int64_t found)
+{
+    return found > offset && replica_is_gapless(r) &&
+           store_log_segments_behind(r->log, offset) != store_log_segments_behind(r->log, found) &&
+           replica_suspect_damage(r, offset, offset + 1, ERR_CORRUPT) &&
+           r->damage->suspicion.pending;
+}
+
 void replica_note_served(struct replica *r, int32_t replica_id, uint32_t client_hash,
                          int64_t offset)
 {

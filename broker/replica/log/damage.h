@@ -15,6 +15,16 @@ bool replica_suspect_damage(struct replica *r, int64_t from, int64_t to, enum er
  * another replica may have the records. */
 enum err replica_read_failed(struct replica *r, int64_t offset, enum err e) MUST_USE;
 
+/* A read at `offset` has found nothing before `found`. True: the end of a segment may be lost,
+ * which is being verified; the reader must not pass it meanwhile. */
+bool replica_suspect_gap(struct replica *r, int64_t offset, int64_t found);
+
+/* Has this replica never compacted its log, nor is it to? */
+static inline bool replica_is_gapless(const struct replica *r)
+{
+    return !r->config.compact && r->compaction.done_to < 0;
+}
+
 /* Records from `offset` on were sent to a follower, or (`replica_id` < 0) to a consumer. They are
  * sent unchecked, and no protocol reports a corrupt batch; but its reader fetches it again and
  * again, which is a suspicion. */

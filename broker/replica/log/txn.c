@@ -73,7 +73,8 @@ static enum err read_from_file(const struct store_batch *batch, struct marker *o
         return ERR_CORRUPT;
     }
     TRY(store_file_pread(batch->file, (struct store_room){bytes, batch->size}, batch->position));
-    return read_marker(slice_of(bytes, batch->size), out);
+    return store_batch_is_intact(batch, bytes) ? read_marker(slice_of(bytes, batch->size), out)
+                                               : ERR_CORRUPT;
 }
 
 static struct producer_marker marker_of(const struct store_batch *batch, const struct marker *found)
