@@ -31,7 +31,8 @@ def child(body: Callable[[], int], cleanup: contextlib.ExitStack) -> int:
     for number in signal.SIGINT, signal.SIGTERM:
         signal.signal(number, stop)
     with cleanup:
-        return body()
+        status = body()
+    return status
 
 
 def run(body: Callable[[], int], cleanup: contextlib.ExitStack) -> int:

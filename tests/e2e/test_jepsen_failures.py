@@ -50,6 +50,7 @@ def a_failure_of_the_harness_is_one_line_and_unknown() -> None:
 
 @case
 def missing_programs_are_named_before_the_test() -> None:
+    shutil.rmtree(f"{DIR}/tree", ignore_errors=True)
     shutil.copytree(f"{ROOT}/jepsen", f"{DIR}/tree/jepsen")
     os.makedirs(f"{DIR}/tree/build/opt")
     os.symlink(os.path.realpath(BIN), f"{DIR}/tree/build/opt/bin")
