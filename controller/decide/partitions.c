@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "controller/decide/assignment.h"
 #include "controller/decide/placement.h"
+#include "metadata/topic_name.h"
 
 /* As many replicas as the topic's first partition has, or will have after its reassignment. */
 static int32_t replication_factor(const struct metadata_topic *topic)
@@ -26,6 +27,13 @@ static enum err check_count(const struct decide_input *in, const struct metadata
                            "The topic %.*s currently has %d partition(s); %d would not be an "
                            "increase.",
                            SLICE_ARG(topic->name), topic->partition_count, wanted->count);
+        return ERR_INVALID_PARTITIONS;
+    }
+    if (metadata_topic_is_internal(topic->name)) {
+        *why = decide_text(in->arena,
+                           "The partition count of %.*s cannot change: coordinators find their "
+                           "stored state by it.",
+                           SLICE_ARG(topic->name));
         return ERR_INVALID_PARTITIONS;
     }
     int64_t more = (int64_t)wanted->count - topic->partition_count;

@@ -418,8 +418,22 @@ START_TEST(adds_partitions)
 }
 END_TEST
 
-UNIT_MAIN("topics", refuses_names, refuses_names_that_collide,
-          collisions_are_those_of_the_normal_names, refuses_numbers, refuses_configs,
-          one_refused_topic_leaves_the_others, defaults_and_effective_configs,
+START_TEST(adds_no_partition_to_the_topic_of_a_coordinator)
+{
+    const char *names[] = {"__consumer_offsets", "__transaction_state", "__share_group_state"};
+    struct world w;
+    two_brokers(&w);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        struct uuid id = world_topic(&w, names[i], "1,2");
+        ck_assert_int_eq(grow(&w, names[i], 2, NULL), ERR_INVALID_PARTITIONS);
+        ck_assert_int_eq(metadata_topic_by_id(w.image, id)->partition_count, 1);
+    }
+    world_fini(&w);
+}
+END_TEST
+
+UNIT_MAIN("topics", adds_no_partition_to_the_topic_of_a_coordinator, refuses_names,
+          refuses_names_that_collide, collisions_are_those_of_the_normal_names, refuses_numbers,
+          refuses_configs, one_refused_topic_leaves_the_others, defaults_and_effective_configs,
           validate_only_creates_nothing, ten_thousand_partitions_in_one_request, manual_assignments,
           deletes_topics, deletes_nothing_when_it_is_forbidden_or_asked_twice, adds_partitions)
