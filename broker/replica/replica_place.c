@@ -48,11 +48,19 @@ static void set_aside(void *arg)
     mem_free(aside);
 }
 
+static int64_t checkpointed_hw(const struct replica *r, const struct broker_dir *dir)
+{
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    return replicas_checkpoint_find(dir, name.text)->high_watermark;
+}
+
 /* A crash between the two renames that end a move leaves both. The metadata know of the new one
- * since before. */
+ * since before. During a later move they name neither, and the old one has committed less. */
 static struct broker_dir *choose(struct replica *r, struct broker_dir *a, struct broker_dir *b)
 {
-    bool second = uuid_eq(b->id, replica_assigned_dir(r));
+    struct uuid assigned = replica_assigned_dir(r);
+    bool second = uuid_eq(b->id, assigned) ||
+                  (!uuid_eq(a->id, assigned) && checkpointed_hw(r, b) > checkpointed_hw(r, a));
     struct broker_dir *loser = second ? a : b;
     struct aside *aside = MEM_NEW(struct aside);
     aside->broker = r->broker;

@@ -444,6 +444,23 @@ START_TEST(a_copy_is_not_cut_down_to_a_log_that_was_lost)
 }
 END_TEST
 
+/* The second directory failed before its old log was removed, and is back during another move. */
+START_TEST(of_two_logs_that_the_metadata_do_not_name_the_newer_stays)
+{
+    const char *path = "/third/replication-offset-checkpoint";
+    int fd;
+    make(NULL);
+    leave_a_copy("/second/t-0");
+    leave_a_copy("/third/t-0");
+    ck_assert(!store_fs_open(f.broker.fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd));
+    ck_assert(!store_fs_pwrite(f.broker.fs, fd, slice_str("0\n1\nt 0 3\n"), 0));
+    store_fs_close(f.broker.fs, fd);
+    fixture_begin(&f, 0);
+    ck_assert_ptr_eq(f.r->dir, dir(THIRD));
+    stop();
+}
+END_TEST
+
 /* Where a move continues whose future log is found at the start. */
 static int64_t resumed_at(bool compact, int assigned)
 {
@@ -767,6 +784,7 @@ UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, a_copy_without_a_topi
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           a_move_that_waits_for_the_checkpoints_can_be_cancelled,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
+          of_two_logs_that_the_metadata_do_not_name_the_newer_stays,
           two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
