@@ -27,10 +27,11 @@ static void free_call(struct running_call *running)
 
 static void on_done(struct share_ask *ask, enum err e, const struct share_state *state)
 {
-    (void)state;
     const struct partition_call *part = container_of(ask, struct partition_call, ask);
     struct running_call *running = part->whole;
-    running->call.partitions[part - running->parts].error = e;
+    bool has_none = ask->call == SHARE_CALL_SUMMARY && e == ERR_NONE && state->state_epoch == 0 &&
+                    state->start_offset < 0;
+    running->call.partitions[part - running->parts].error = has_none ? ERR_NOT_FOUND : e;
     if (--running->waiting > 0) {
         return;
     }

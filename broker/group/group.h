@@ -122,7 +122,7 @@ struct group_share_partition {
 /* One call to the share coordinator for each of some partitions; there is at least one. */
 struct group_share_call {
     struct group_share_call *next;
-    enum share_call call; /* INITIALIZE or DELETE */
+    enum share_call call; /* INITIALIZE, DELETE, or SUMMARY, whose error NOT_FOUND is: no state */
     struct slice group;
     int32_t state_epoch;
     struct group_share_partition *partitions;

@@ -110,6 +110,7 @@ static void stay(struct group_change *c, const struct group_request *rq, struct 
             group_set_to_wire(&m->assigned, arena, &r->assignment->topic_partitions_count);
     }
     share_member_touch(c->s, m);
+    share_group_maybe_audit(c->s, sg);
     r->member_epoch = m->base.epoch;
     r->heartbeat_interval_ms = interval_ms(c->s, sg);
 }

@@ -163,6 +163,36 @@ static void finish(struct step *s, struct share_group *sg)
     group_change_finish(&job->outcome, job->response == NULL ? NULL : &job->request, job->response);
 }
 
+/* Lost state starts at offset 0: records are delivered again, and none is skipped. A deposed share
+ * coordinator's summary may lack state that exists, so restoring must not replace any. */
+static void finish_audit(struct step *s, struct share_group *sg)
+{
+    struct share_group_job *job = sg->job;
+    size_t lost = 0;
+    for (size_t i = 0; i < job->partitions_count; i++) {
+        const struct group_share_partition *p = &job->partitions[i];
+        if (job->restores && p->error == ERR_NONE) {
+            log_warn(s->shard->log, "group",
+                     "share state was lost; all records are delivered again",
+                     "group=%.*s topic_id=%s partition=%d", SLICE_ARG(sg->group->id),
+                     uuid_text(p->topic_id).text, p->partition);
+        } else if (!job->restores && p->error == ERR_NOT_FOUND) {
+            job->partitions[lost++] = *p;
+        }
+    }
+    release(s, sg, false);
+    if (lost == 0) {
+        group_append_discard(s, job->outcome.append);
+        return;
+    }
+    job->call = SHARE_CALL_INITIALIZE;
+    job->restores = true;
+    job->calling = false;
+    job->partitions_count = lost;
+    job->outcome.s = s;
+    share_group_job_start(job, NULL);
+}
+
 void group_shard_share_done(struct group_shard *shard, const struct group_share_call *call,
                             struct group_time now, struct group_effects *out)
 {
@@ -177,7 +207,11 @@ void group_shard_share_done(struct group_shard *shard, const struct group_share_
     for (size_t i = 0; i < job->partitions_count; i++) {
         job->partitions[i].error = call->partitions[i].error;
     }
-    finish(&s, sg);
+    if (job->call == SHARE_CALL_SUMMARY || job->restores) {
+        finish_audit(&s, sg);
+    } else {
+        finish(&s, sg);
+    }
 }
 
 /* ---- the start ---- */
@@ -240,13 +274,17 @@ void share_group_job_start(struct share_group_job *job, const struct group_reque
     ASSERT((rq == NULL) == (job->response == NULL));
     sg->job = job;
     group_timer_cancel(&s->shard->timers, &sg->maintain);
+    if (job->call == SHARE_CALL_SUMMARY) {
+        hand_out(s, job);
+        return;
+    }
     if (rq != NULL) {
         job->request = (struct group_request){
             .token = rq->token, .api_key = rq->api_key, .version = rq->version};
     }
     struct group_change intent = group_change_begin(s, sg->group->id);
     intent.g = sg->group;
-    if (job->call == SHARE_CALL_INITIALIZE) {
+    if (job->call == SHARE_CALL_INITIALIZE && !job->restores) {
         begin_initializing(job, &intent);
     }
     share_group_record_states(sg, intent.append);

@@ -1,8 +1,8 @@
 /* The work of a share group that no request asks for: forgetting deleted topics, finishing
- * deletions, and initializing the state of subscribed partitions. */
+ * deletions, initializing the state of subscribed partitions, and looking for lost state. */
 #include "broker/group/share/share.h"
 
-enum { DEAD_RECHECK_MS = 1000 };
+enum { DEAD_RECHECK_MS = 1000, AUDIT_MS = 60 * 1000 };
 
 /* True if some topic is being deleted. */
 static bool forget_deleted_topics(struct step *s, struct share_group *sg)
@@ -44,6 +44,27 @@ static void initialize(struct group_change outcome, const struct group_set *miss
                                                .partition = (int32_t)missing->at[i].index,
                                                .start_offset = known ? 0 : -1};
         }
+    }
+    share_group_job_start(job, NULL);
+}
+
+void share_group_maybe_audit(struct step *s, struct share_group *sg)
+{
+    if (sg->audit_ms == 0) {
+        sg->audit_ms = s->now.mono_ms + AUDIT_MS;
+    }
+    if (s->now.mono_ms < sg->audit_ms || sg->job != NULL || sg->initialized.count == 0) {
+        return;
+    }
+    sg->audit_ms = s->now.mono_ms + AUDIT_MS;
+    struct group_change outcome = group_change_begin(s, sg->group->id);
+    outcome.g = sg->group;
+    struct share_group_job *job =
+        share_group_job_new(outcome, SHARE_CALL_SUMMARY, sg->initialized.count);
+    for (size_t i = 0; i < sg->initialized.count; i++) {
+        job->partitions[job->partitions_count++] =
+            (struct group_share_partition){.topic_id = sg->initialized.at[i].topic,
+                                           .partition = (int32_t)sg->initialized.at[i].index};
     }
     share_group_job_start(job, NULL);
 }

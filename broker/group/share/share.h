@@ -14,7 +14,10 @@
  *
  * What a failed job or another coordinator has left unfinished is taken up by maintain.c. Each
  * initialization has a group epoch of its own as its state epoch, which fences the earlier ones and
- * the copies that partition leaders hold. */
+ * the copies that partition leaders hold.
+ *
+ * The share coordinator's log can lose state that the group lists. So a group with members reads
+ * the summaries once a minute, in a job that writes nothing, and restores what is missing. */
 #ifndef BROKER_GROUP_SHARE_SHARE_H
 #define BROKER_GROUP_SHARE_SHARE_H
 
@@ -62,9 +65,10 @@ struct share_group {
     struct group_set initialized; /* disjoint from `initializing` */
 
     /* Soft state. */
-    uint64_t metadata_seen;      /* shard->metadata_serial at the last refresh; 0: never */
-    int64_t waiting_since_ms;    /* since when subscribed partitions lack state; -1: none does */
-    int32_t used_epoch;          /* the newest that may have been given out as a state epoch */
+    uint64_t metadata_seen;   /* shard->metadata_serial at the last refresh; 0: never */
+    int64_t waiting_since_ms; /* since when subscribed partitions lack state; -1: none does */
+    int64_t audit_ms;   /* when the summaries are read next; 0: no member has been heard yet */
+    int32_t used_epoch; /* the newest that may have been given out as a state epoch */
     struct share_group_job *job; /* NULL: none runs */
     struct group_timer maintain; /* not armed while a job runs */
     int32_t retry_ms;            /* the delay after the last failed job; 0: it succeeded */
@@ -136,7 +140,8 @@ bool share_member_reconcile(struct group_change *c, struct share_member *m);
 /* ---- job.c ---- */
 
 struct share_group_job {
-    enum share_call call; /* INITIALIZE or DELETE */
+    enum share_call call; /* INITIALIZE, DELETE or SUMMARY */
+    bool restores;        /* with state epoch 0, which any other state fences */
     struct group_share_partition *partitions;
     size_t partitions_count;
     int32_t state_epoch;
@@ -163,8 +168,11 @@ void share_group_job_start(struct share_group_job *job, const struct group_reque
 /* Ends the job without an outcome; its request gets the error. */
 void share_group_job_abandon(struct step *s, struct share_group *sg, enum err error);
 
-/* ---- maintain.c: the `maintain` timer has fired ---- */
+/* ---- maintain.c ---- */
 
+/* At a heartbeat: reads the summaries, if that is due. */
+void share_group_maybe_audit(struct step *s, struct share_group *sg);
+/* The `maintain` timer has fired. */
 void share_group_maintain(struct step *s, struct share_group *sg);
 
 /* ---- heartbeat.c ---- */

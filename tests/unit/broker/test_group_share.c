@@ -251,6 +251,24 @@ START_TEST(no_call_is_made_before_its_intent_has_committed)
 END_TEST
 
 /* KAFKA-20742 */
+START_TEST(lost_state_is_restored_and_no_other_is_reset)
+{
+    settle(&a);
+    w.states[T][0].exists = false;
+    w.states[T][1].exists = false;
+    for (int ms = 0; ms < 60000; ms += INTERVAL_MS) {
+        fix_pass(f, INTERVAL_MS);
+        beat(&a);
+    }
+    fix_serve_but(&w, 0);
+    w.states[T][1].exists = true; /* its summary came from a deposed coordinator */
+    fix_serve(&w);
+    ck_assert(w.states[T][0].exists);
+    ck_assert_int_eq(w.states[T][0].start_offset, 0);
+    ck_assert_int_eq(w.states[T][1].initializations, 1);
+}
+END_TEST
+
 START_TEST(an_added_partition_starts_at_0)
 {
     settle(&a);
@@ -527,6 +545,7 @@ int main(void)
         types_do_not_mix,
         later_offsets_displace_a_skipped_group,
         no_call_is_made_before_its_intent_has_committed,
+        lost_state_is_restored_and_no_other_is_reset,
         an_added_partition_starts_at_0,
         a_retried_partition_is_not_taken_for_an_added_one,
         the_next_coordinator_initializes_with_a_higher_epoch,

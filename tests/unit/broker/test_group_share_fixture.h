@@ -24,6 +24,9 @@ static inline enum err fix_state_apply(struct fix_share *w, const struct group_s
                                        const struct group_share_partition *p)
 {
     struct fix_share_state *state = &w->states[p->topic_id.hi][p->partition];
+    if (call->call == SHARE_CALL_SUMMARY) {
+        return state->exists ? ERR_NONE : ERR_NOT_FOUND;
+    }
     if (call->call == SHARE_CALL_DELETE) {
         *state = (struct fix_share_state){0};
     } else if (state->exists && call->state_epoch < state->epoch) {
