@@ -53,6 +53,8 @@ MISTAKES = {
         "--workload append --nemesis power --durable",
     "cluster_plants/82-journal-is-recycled-without-syncs":
         "--workload append --nemesis power --durable --set craft.journal.bytes=65536",
+    "cluster_plants/160-lost-segment-end-taken-for-compaction":
+        "--workload compact --nemesis power-roll --file-system xfs --rate 40",
     "cluster_plants/19-old-leader-keeps-acknowledging": APPEND,
     "cluster_plants/20-consumers-read-to-the-log-end":
         "--workload append --nemesis partition,pause",
