@@ -18,7 +18,6 @@ from features import RECORDS
 from history import Writer
 from isolate import must, scratch
 from nemesis import FAMILIES, membership, preload, store
-from nemesis.damage import DAMAGE_WITHOUT_COPIES
 from nemesis.fault import Family, Scene
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from network import Network
@@ -156,8 +155,7 @@ class Trial:
             self.verdict.add("skipped", judge.VALID if self.options.if_possible else judge.UNKNOWN,
                              f"{len(skipped)} of {len(reasons)} kinds of faults are not possible "
                              f"here: {', '.join(skipped)}")
-        return [DAMAGE_WITHOUT_COPIES if name == "damage" and self.workload.compacts
-                else self.possible[name] for name in have]
+        return [self.possible[name] for name in have]
 
     def path(self, name: str) -> str:
         return os.path.join(self.options.directory, name)

@@ -154,6 +154,10 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
     out->log_start_offset = part->log_start_offset;
     entry->answered_hw = part->high_watermark;
     entry->answered_log_start = part->log_start_offset;
+    if (fetch_is_follower(fetch) && result->replica->config.compact) {
+        out->gaps_unsafe_below =
+            min_i64(result->replica->compaction.gaps_unsafe_below, part->log_end_offset);
+    }
     if (result->diverging) {
         out->diverging_epoch.epoch = result->diverging_end.epoch;
         out->diverging_epoch.end_offset = result->diverging_end.end_offset;

@@ -216,6 +216,9 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     struct store_clean_options options = {.range = *range, .replicas_lag = may_replicas_lag(r)};
     struct cleaner_round *round = MEM_NEW(struct cleaner_round);
     replica_compact_options(r, &options);
+    if (!may_replicas_lag(r)) {
+        r->compaction.gaps_unsafe_below = max_i64(r->compaction.gaps_unsafe_below, range->to);
+    }
     round->rounds = rounds;
     round->replica = r;
     round->began_ms = net_now_ms(r->broker->loop);

@@ -1,5 +1,6 @@
 /* A leader's answer: append what came, cut where the logs diverge, note who must be asked later. */
 #include "broker/fetcher/fetcher_private.h"
+#include "broker/fetcher/recopy.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/rebuild.h"
@@ -118,33 +119,6 @@ static enum err begin_with_batch(struct replica *r, const RESPONSE_PARTITION *an
     return ERR_NONE;
 }
 
-static bool is_being_added(const struct replica *r)
-{
-    const struct metadata_partition *p = replica_in_image(r);
-    return p != NULL && metadata_ids_contain(metadata_adding_replicas(p), r->broker->id);
-}
-
-/* A new replica of a compacted partition is copied from one leader. Replicas compact on their own,
- * and they kept no tombstones for this one before it was assigned: the last leader may have sent a
- * record whose tombstone or abort marker this one has removed. Where a new replica finds records at
- * its start, it does not know where they came from.
- *
- * A log that ends below the leader's high watermark is not counted on: it is neither in the ISR,
- * nor proposed for it, nor eligible. */
-static bool must_copy_again(struct replica *r, const RESPONSE_PARTITION *answer)
-{
-    if (!r->config.compact || r->part.log_end_offset >= answer->high_watermark) {
-        return false;
-    }
-    if (r->part.log_end_offset == replica_local_start(r)) {
-        r->copied_from = r->part.state.leader;
-    }
-    if (r->copied_from == REPLICA_COPY_UNKNOWN) {
-        return is_being_added(r);
-    }
-    return r->copied_from != REPLICA_COPY_DONE && r->copied_from != r->part.state.leader;
-}
-
 /* The leader removed the beginning of its log (DeleteRecords, retention): so do we. */
 static enum err follow_log_start(struct fetch_partition *p, int64_t leader_start)
 {
@@ -167,9 +141,7 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
      * when our log ended where the leader's begins. */
     TRY(follow_log_start(p, answer->log_start_offset));
     r->leader_hw = answer->high_watermark;
-    if (store_log_end_offset(r->log) >= r->leader_hw) {
-        r->copied_from = REPLICA_COPY_DONE;
-    }
+    fetch_note_copied(r, answer);
     replica_flush_appended(r);
     if (replica_has_uncounted(r)) {
         fetch_partition_await_sync(p); /* the next fetch tells that we have it */
@@ -331,7 +303,7 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
     } else if (answer->diverging_epoch.end_offset >= 0) {
         cut_divergence(p, answer);
         conclude(p, answer, ERR_NONE);
-    } else if (must_copy_again(r, answer)) {
+    } else if (fetch_must_copy_again(r, answer)) {
         replica_begin_anew(r, answer->log_start_offset);
     } else {
         take_records(p, answer, crcs_good);

@@ -161,6 +161,8 @@ static void flush(struct repair_attempt *a)
     } else {
         if (a->options.scope == STORE_REPAIR_PREFIX) {
             replica_compacted(r, store_log_base_offset(r->log)); /* the peer's may be dirty */
+            r->compaction.gaps_unsafe_below =
+                max_i64(r->compaction.gaps_unsafe_below, a->options.end);
         }
         enter(a, CHECKPOINTS);
         replicas_checkpoint_wait(r->dir, &a->checkpoint);

@@ -127,6 +127,9 @@ struct replica {
         int64_t done_to; /* everything below was compacted; −1: the log never was */
         bool running;    /* a thread reads the log */
         bool impossible; /* it has bytes that are no records */
+        /* A gap below it may have been a tombstone or a marker (fetcher/recopy.h). It is not
+         * stored, so it begins as the end of the log that was opened. */
+        int64_t gaps_unsafe_below;
     } compaction;
 
     /* Of log/remote.h and broker/tiered; NULL: the partition is not tiered. */

@@ -7,7 +7,6 @@ import glob
 import os
 import shutil
 import struct
-from dataclasses import replace
 from random import Random
 
 from drivers.driver import Node
@@ -108,5 +107,3 @@ def end(scene: Scene, value: Value) -> None:
 DAMAGE = Family("damage", {
     "flipped-bit": lambda scene, rng: of_kind("flipped-bit", scene, rng),
     "old-copy": lambda scene, rng: of_kind("old-copy", scene, rng)}, begin, end)
-# For topics whose tombstones expire sooner than a fault ends (X-STALE-COPY).
-DAMAGE_WITHOUT_COPIES = replace(DAMAGE, draws={"flipped-bit": DAMAGE.draws["flipped-bit"]})

@@ -3,6 +3,7 @@
 followers, and what coordinators find in their logs afterwards."""
 import glob
 import os
+import shutil
 import time
 from typing import Any
 
@@ -142,6 +143,28 @@ def a_follower_that_was_away_gets_tombstones_and_markers(cluster: Cluster) -> No
     wait_for(lambda: cluster.leader_of(topic, 0) == away, 30, f"{away} leads again")
     compact_on(cluster, topic, cluster.brokers, 4)
     assert committed_keys(cluster, topic) == {"committed"}
+    assert f"copied again partition={topic}" not in cluster.log_text(away)
+
+
+@case
+def a_replica_that_starts_with_an_old_part_is_copied_again(cluster: Cluster) -> None:
+    """As after a backup is restored, or a restart while a new disk is filled."""
+    topic = new_topic(cluster, "old", cleanup_policy="compact", delete_retention_ms=1, **QUICK)
+    node = cluster.leader_of(topic, 0)
+    produce_all(cluster, topic, [{"key": b"deleted", "value": b"deleted"}])
+    log, = glob.glob(f"{cluster.dir}/{node}*/**/{topic}-0", recursive=True)
+    backup = shutil.copytree(log, f"{cluster.dir}/{topic}-backup",
+                             ignore=shutil.ignore_patterns("*index", "*.tmp"))
+    produce_all(cluster, topic, [{"key": b"deleted", "value": None}])
+    compact_on(cluster, topic, cluster.brokers, 6)
+    cluster.kill(node)
+    shutil.rmtree(log)
+    os.rename(backup, log)
+    cluster.start(node)
+    cluster.wait_until_whole()
+    must(cluster, "partition", "elect", topic)
+    wait_for(lambda: cluster.leader_of(topic, 0) == node, 30, f"{node} leads again")
+    assert committed_keys(cluster, topic) == set()
 
 
 @case

@@ -68,6 +68,8 @@ response 0-18 flexible 12+
                 FirstOffset int64
             PreferredReadReplica int32 11+ default -1
             Records records nullable
+            # craft's own, for followers: a gap below it may have been a tombstone or a marker.
+            GapsUnsafeBelow int64 12+ tag 103 ignorable
     NodeEndpoints []struct 16+ tag 0
         NodeId int32
         Host string

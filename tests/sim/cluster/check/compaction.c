@@ -2,122 +2,11 @@
 #include "base/grow.h"
 #include "tests/sim/cluster/check/model.h"
 
-/* ---- stale copies ---- */
-
 bool check_is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
                                     int64_t seen_us)
 {
     uint32_t clocks = check_clocks(p, CHECK_REPLICA, seen_us);
     return sim_readings_since(world, clocks, seen_us).age_ms >= p->delete_retention_ms;
-}
-
-struct marker_search {
-    int64_t offset;
-    bool found;
-    struct buf bytes;
-};
-
-static bool match_marker(void *arg, const struct store_batch *batch)
-{
-    struct marker_search *s = arg;
-    struct wire_batch whole;
-    s->found = batch->base_offset == s->offset &&
-               check_read_batch(batch, &s->bytes, &whole) == ERR_NONE && whole.record_count > 0;
-    return batch->last_offset < s->offset;
-}
-
-static bool has_marker(struct sim_machine *m, struct store_log *log, int64_t offset)
-{
-    struct marker_search s = {.offset = offset};
-    check_look(m);
-    enum err e = store_log_scan(log, offset, match_marker, &s);
-    check_look_done(m);
-    buf_fini(&s.bytes);
-    return e == ERR_NONE && s.found;
-}
-
-/* Has a stale copy just gone past the marker of a transaction whose records it had kept, because
- * compaction has removed that marker? */
-static bool skips_marker(struct sim_machine *m, struct check_partition *p, struct store_log *log)
-{
-    struct check_replica *replica = &p->replicas[m->index];
-    const struct entry *entries = p->model->entries;
-    int64_t from = replica->markers_checked_to;
-    int64_t end = store_log_end_offset(log);
-    replica->markers_checked_to = end;
-    for (int64_t i = 0; from < end && i < min_i64(replica->kept_to, p->model->count); i++) {
-        int64_t marker = entries[i].marker;
-        if (marker >= max_i64(from, replica->kept_to) && marker < end &&
-            check_is_past_delete_retention(m->world, p, entries[marker].seen_us) &&
-            !has_marker(m, log, marker)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* An empty log is not stale. If its process ends before it appends, the old one may be back. */
-static void note_emptied(const struct sim_machine *m, struct check_replica *replica,
-                         const struct store_log *log)
-{
-    if (store_log_start_offset(log) == store_log_end_offset(log)) {
-        replica->was_stale_below = max_i64(replica->was_stale_below, replica->stale_below);
-        replica->stale_below = 0;
-        replica->kept_to = 0;
-        return;
-    }
-    if (replica->life != m->life) {
-        replica->stale_below = max_i64(replica->stale_below, replica->was_stale_below);
-        replica->kept_to = max_i64(replica->kept_to, replica->was_stale_below);
-    }
-    replica->was_stale_below = 0;
-}
-
-/* X-STALE-COPY: a lossy replica restarts with a part of a compacted log, and others may have
- * removed tombstones or markers from the part that it lacks. */
-static bool starts_stale(const struct sim_machine *m, const struct check_partition *p,
-                         const struct store_log *log)
-{
-    const struct check_replica *replica = &p->replicas[m->index];
-    int64_t end = store_log_end_offset(log);
-    if (!p->compacted || !check_is_lossy(p, m) || replica->life == m->life ||
-        end == store_log_start_offset(log) || end >= replica->held) {
-        return false;
-    }
-    const struct check_batch *next = check_log_find(&p->log, end);
-    return next != NULL && check_is_past_delete_retention(m->world, p, next->seen_us);
-}
-
-void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
-                           const struct broker_server_partition *view)
-{
-    struct sim_world *world = m->world;
-    struct check_replica *replica = &p->replicas[m->index];
-    const struct sim_machine *leader = sim_machine_of_node(world, view->state->state.leader);
-    int64_t end = store_log_end_offset(view->log);
-    note_emptied(m, replica, view->log);
-    if (leader != NULL && end < p->replicas[leader->index].stale_below) { /* it will copy them */
-        replica->stale_below =
-            max_i64(replica->stale_below, p->replicas[leader->index].stale_below);
-    }
-    if (starts_stale(m, p, view->log)) {
-        sim_tally(world->report, "stale copies", 1);
-        replica->stale_below = max_i64(replica->stale_below, end);
-        replica->kept_to = end;
-        replica->markers_checked_to = end;
-    }
-    /* Without the marker, the records of a transaction get another outcome, or none. A
-     * coordinator's log has no model, and is read only where it leads (X-LOST-COORDINATOR). */
-    bool is_loaded = replica->stale_below > 0 && view->state->role == PARTITION_ROLE_LEADER;
-    if (p->model == NULL ? is_loaded : skips_marker(m, p, view->log)) {
-        check_give_up(world->checks, p, CHECK_LOST, "X-STALE-COPY");
-    }
-}
-
-/* Every replica serves the remote part, and may recall it. */
-static int64_t stale_below(const struct sim_machine *m, const struct check_partition *p)
-{
-    return max_i64(p->replicas[m->index].stale_below, p->tiering.stale_below);
 }
 
 /* ---- producers ---- */
@@ -151,7 +40,7 @@ static bool may_seem_active(const struct sim_machine *m, const struct check_part
 
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
  * follower that has copied such a batch forgets the producer, by its age, before it leads. That
- * takes clocks that agree, and a batch that is not of a stale copy (X-STALE-COPY). */
+ * takes clocks that agree. */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
                            const struct broker_server_partition *view)
 {
@@ -171,7 +60,7 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
         }
         if (readings_since_sent(world, p, last->last_offset).age_ms <
                 world->producer_expiration_ms ||
-            (known_offset >= stale_below(m, p) && !may_seem_active(m, p, known, known_offset))) {
+            !may_seem_active(m, p, known, known_offset)) {
             sim_fail(world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
                      view->topic, view->index, last->producer_id, last->last_offset);
@@ -294,7 +183,7 @@ static const char *judge(const struct sim_machine *m, const struct check_partiti
     if (e->marker > 0 && !present[e->marker]) {
         return "CompactionForgets: a record has outlived the marker of its transaction";
     }
-    if (e->kind != KIND_COMMITTED || offset < stale_below(m, p)) {
+    if (e->kind != KIND_COMMITTED) {
         return NULL;
     }
     int64_t newest = p->model->newest[e->record.key];

@@ -160,7 +160,7 @@ static enum err find_outcome(const struct walk *w, const struct wire_batch *batc
     int64_t sent_us;
     TRY(check_read_sent_us(batch, &sent_us));
     if (w->partition->compacted && check_is_past_delete_retention(world, w->partition, sent_us)) {
-        return ERR_NONE; /* X-STALE-COPY: it may have outlived its marker */
+        return ERR_NONE; /* X-UNCLEAN, X-ALL-LOSSY: it may have outlived its marker */
     }
     const struct marker *marker = marker_of(w, batch);
     if (marker != NULL) {

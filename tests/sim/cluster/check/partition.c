@@ -166,7 +166,6 @@ static bool may_be_shorter(const struct reading *r)
 
 static void check_ends(struct reading *r)
 {
-    check_note_stale_copy(r->m, r->partition, r->view);
     if (r->partition->standing != CHECK_KEPT) {
         return;
     }
@@ -185,7 +184,6 @@ static void check_ends(struct reading *r)
     }
     check_log_start(r->checks, r->m, r->partition, r->view);
     r->replica->life = r->m->life;
-    r->replica->held = max_i64(r->replica->held, store_log_end_offset(r->view->log));
 }
 
 void check_partition_event(struct sim_checks *checks, struct sim_machine *m)

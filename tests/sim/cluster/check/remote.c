@@ -197,8 +197,6 @@ void check_pointer(struct sim_checks *checks, const struct metadata_image *befor
     if (check_state_of(checks, p) == NULL) {
         return; /* its topic was deleted in the same batch */
     }
-    p->tiering.stale_below =
-        max_i64(p->tiering.stale_below, p->replicas[p->last_leader->index].stale_below);
     if (is_fenced(before, p, &old)) {
         bad(checks, p, "PointerIsOfTheLeader: a former leader has changed it", old.end_offset);
     }

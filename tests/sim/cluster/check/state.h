@@ -80,16 +80,11 @@ struct check_replica {
     uint32_t spared_at;      /* the same, after the last loss that found it whole and synced */
     uint32_t lossy_life;     /* of the last process that may have lost unsynced records of it */
     bool is_journaled;       /* the journal has every record that its segments have not synced */
-    int64_t held;            /* the highest log end, on any of the broker's disks */
     int64_t checked_to;
-    int64_t synced_to;       /* its recovery point, when check_synced() last read up to it */
-    int64_t stale_below;     /* X-STALE-COPY: records below it may have outlived their tombstones */
-    int64_t was_stale_below; /* before its log was emptied */
-    int64_t kept_to;         /* the log end with which it last started stale */
-    int64_t markers_checked_to; /* of the transactions that were open there */
-    bool left;                  /* it was no replica for a while: its log may be another one */
-    bool had_gap;     /* its log has begun above a pointer's end since it was last shortened */
-    bool established; /* it has been a candidate since it was last assigned */
+    int64_t synced_to; /* its recovery point, when check_synced() last read up to it */
+    bool left;         /* it was no replica for a while: its log may be another one */
+    bool had_gap;      /* its log has begun above a pointer's end since it was last shortened */
+    bool established;  /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
     int64_t role_until_us[CHECK_ROLES]; /* 0: it never had it; INT64_MAX: it has it now */
@@ -117,7 +112,6 @@ struct check_tiering {
     bool may_discard;       /* `discards` has held at some time since the last pointer */
     int64_t goal;           /* to be copied in the end */
     int64_t ever_copied_to; /* the highest end of any remote part */
-    int64_t stale_below;    /* the highest of the leaders that have changed the remote part */
 };
 
 /* One partition of one topic. */
@@ -371,10 +365,6 @@ enum err check_model_add(struct sim_world *world, struct check_model *model,
 /* May a replica have seen delete.retention.ms pass since then? */
 bool check_is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
                                     int64_t seen_us);
-
-/* X-STALE-COPY. Before the replica's `life` is noted. */
-void check_note_stale_copy(struct sim_machine *m, struct check_partition *p,
-                           const struct broker_server_partition *view);
 
 /* Of a replica that has everything: would it take the next batch of each producer? */
 void check_model_producers(struct sim_machine *m, const struct check_partition *p,
