@@ -48,7 +48,8 @@ def address(node: Node) -> str:
 
 
 def mark_end(broker: Node) -> int:
-    return int.from_bytes(Path(broker.path, ".metadata-mark").read_bytes()[:8], "big")
+    mark = Path(broker.path, ".metadata-mark")
+    return int.from_bytes(mark.read_bytes()[:8], "big") if mark.exists() else 0
 
 
 def create_topic(broker: Node) -> None:
