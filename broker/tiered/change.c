@@ -230,6 +230,10 @@ static enum err prepare(struct tiered_change *change)
     if (change->edit.kind == TIERED_EDIT_RAISE_START) {
         raise_start(change);
     } else if (change->edit.kind == TIERED_EDIT_DROP_ALL) {
+        const struct tiered_leader *leader = change->leader;
+        if (change == leader->trim.change && !leader->replica->remote->config.discard) {
+            return ERR_BUSY; /* the setting was taken back while this waited */
+        }
         make_empty(change, replica_remote_part(change->leader->replica) == NULL
                                ? 0
                                : pointer->start_offset);
