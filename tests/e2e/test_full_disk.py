@@ -463,7 +463,7 @@ def failed_writeback(kind: str) -> None:
         os.mkdir(backing.path)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MKFS[kind][0] + 1}m", "tmpfs",
                         backing.path], check=True)
-        site.callback(subprocess.run, ["umount", "--lazy", backing.path], check=True)
+        site.callback(subprocess.check_call, ["umount", "--lazy", backing.path])
         disk = site.enter_context(mounted(kind, backing.path + "/disk"))
         subprocess.run(["fallocate", "-l", f"{MKFS[kind][0]}M", disk.path + ".img"], check=True)
         subprocess.run(["fstrim", disk.path], check=True)

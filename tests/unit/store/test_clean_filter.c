@@ -144,7 +144,7 @@ static int64_t clean(struct world *w, int64_t from, int64_t to)
     buf_reset(&w->index);
     for (;;) {
         struct wire_batch batch;
-        struct clean_kept kept = {SLICE_NULL, NULL};
+        struct clean_kept kept = {.bytes = SLICE_NULL};
         struct buf out = {0};
         bool got;
         ck_assert_int_eq(wire_batch_next(&it, &batch, &got), ERR_NONE);
