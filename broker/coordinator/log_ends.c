@@ -3,17 +3,14 @@
 
 #include "base/mem.h"
 #include "broker/coordinator/groups.h"
-#include "broker/link/peers.h"
+#include "broker/link/outbox.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/messages.h"
 
 enum {
     LOOK_MS = 5000,
     SOON_MS = 50,
-    LOOKS_KEPT = 12,       /* for whoever has asked, and may ask again */
-    ASK_TIMEOUT_MS = 4000, /* over before the next look */
-    ASK_VERSION = 5,
-    ASKED_MAX = 1000, /* partitions of a request */
+    LOOKS_KEPT = 12, /* for whoever has asked, and may ask again */
     CONSUMER = -1
 };
 
@@ -22,6 +19,7 @@ struct watched {
     struct buf key; /* index, name */
     uint64_t look;  /* the last one that it is of interest for */
     struct log_end end;
+    struct outbox_item item;
 };
 
 struct broker_log_ends {
@@ -29,14 +27,7 @@ struct broker_log_ends {
     struct map partitions; /* struct watched */
     struct net_timer timer;
     uint64_t look;
-    struct list questions; /* struct question */
-};
-
-/* To one leader, under way. */
-struct question {
-    struct list node;
-    struct broker_log_ends *ends;
-    struct net_call *call;
+    struct outbox *outbox;
 };
 
 static void put_key(struct buf *key, struct slice topic, int32_t partition)
@@ -76,6 +67,7 @@ const struct log_end *broker_log_end(const struct broker_log_ends *ends, struct 
 static void forget(struct broker_log_ends *ends, struct watched *watched)
 {
     map_remove(&ends->partitions, buf_slice(&watched->key));
+    outbox_remove(&watched->item);
     buf_fini(&watched->key);
     mem_free(watched);
 }
@@ -130,17 +122,11 @@ static void watch_all(struct broker_log_ends *ends)
 
 /* ---- questions ---- */
 
-static void end_question(struct question *question)
+/* What has failed waits for the next look. */
+static void apply(void *owner, struct outbox_batch *batch, enum err e, const void *response)
 {
-    list_remove(&question->node);
-    mem_free(question);
-}
-
-static void on_answer(void *arg, enum err e, const void *response, struct net_response *raw)
-{
-    (void)raw;
-    struct question *question = arg;
-    struct broker_log_ends *ends = question->ends;
+    (void)batch;
+    struct broker_log_ends *ends = owner;
     const struct wire_list_offsets_response *answer = response;
     int64_t now_ms = net_now_ms(ends->broker->loop);
     for (int t = 0; e == ERR_NONE && t < answer->topics_count; t++) {
@@ -152,68 +138,33 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
             }
         }
     }
-    end_question(question);
 }
 
-/* What one leader is to be asked. */
-struct asked {
-    struct list node;
-    int32_t leader;
-    int32_t count;
-    struct wire_list_offsets_request_topics *topics; /* one partition each */
-};
-
-static void ask(struct broker_log_ends *ends, const struct asked *asked)
+/* One `topics` entry for each partition. */
+static const void *build(void *owner, struct outbox_batch *batch)
 {
-    struct wire_list_offsets_request request;
-    wire_init(wire_request(WIRE_API_LIST_OFFSETS), &request);
-    request.replica_id = CONSUMER;
-    request.topics = asked->topics;
-    request.topics_count = asked->count;
-    struct question *question = MEM_NEW(struct question);
-    question->ends = ends;
-    list_add_tail(&ends->questions, &question->node);
-    question->call = broker_peers_call(ends->broker->peers, asked->leader,
-                                       &(struct net_call_args){.api = WIRE_API_LIST_OFFSETS,
-                                                               .version = ASK_VERSION,
-                                                               .request = &request,
-                                                               .timeout_ms = ASK_TIMEOUT_MS,
-                                                               .done = on_answer,
-                                                               .arg = question});
-    if (question->call == NULL) {
-        end_question(question);
+    (void)owner;
+    struct arena *arena = &batch->arena;
+    struct wire_list_offsets_request *request = wire_new(wire_request(batch->api), arena);
+    request->replica_id = CONSUMER;
+    request->topics = wire_new_array(&wire_msg_list_offsets_request_topics, arena, batch->capacity);
+    for (struct outbox_item *item; (item = outbox_next(batch)) != NULL;) {
+        const struct watched *watched = container_of(item, struct watched, item);
+        struct wire_list_offsets_request_topics *topic = &request->topics[request->topics_count++];
+        outbox_take(batch, item);
+        topic->name = topic_of(watched);
+        topic->partitions = wire_new(&wire_msg_list_offsets_request_topics_partitions, arena);
+        topic->partitions_count = 1;
+        topic->partitions[0].partition_index = index_of(watched);
+        topic->partitions[0].timestamp = WIRE_OFFSETS_LATEST;
     }
+    return request;
 }
 
-static struct asked *asked_of(struct list *all, int32_t leader, struct arena *arena)
+static void route(void *owner, struct outbox_item *item)
 {
-    LIST_EACH(node, all)
-    {
-        struct asked *asked = LIST_ENTRY(node, struct asked, node);
-        if (asked->leader == leader && asked->count < ASKED_MAX) {
-            return asked;
-        }
-    }
-    struct asked *asked = ARENA_NEW(arena, struct asked);
-    asked->leader = leader;
-    asked->topics = wire_new_array(&wire_msg_list_offsets_request_topics, arena, ASKED_MAX);
-    list_add_tail(all, &asked->node);
-    return asked;
-}
-
-static void add_partition(struct asked *asked, const struct watched *watched, struct arena *arena)
-{
-    struct wire_list_offsets_request_topics *topic = &asked->topics[asked->count++];
-    topic->name = topic_of(watched);
-    topic->partitions = wire_new_array(&wire_msg_list_offsets_request_topics_partitions, arena, 1);
-    topic->partitions_count = 1;
-    topic->partitions[0].partition_index = index_of(watched);
-    topic->partitions[0].timestamp = WIRE_OFFSETS_LATEST;
-}
-
-static void look_at(struct broker_log_ends *ends, struct watched *watched, struct list *asked,
-                    struct arena *arena)
-{
+    struct broker_log_ends *ends = owner;
+    struct watched *watched = container_of(item, struct watched, item);
     struct broker *broker = ends->broker;
     const struct metadata_topic *topic = metadata_topic_by_name(broker->image, topic_of(watched));
     if (topic == NULL || index_of(watched) >= topic->partition_count) {
@@ -224,28 +175,33 @@ static void look_at(struct broker_log_ends *ends, struct watched *watched, struc
     if (leader == broker->id && r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
         log_end_note(&watched->end, r->part.high_watermark, net_now_ms(broker->loop));
     } else if (leader >= 0 && leader != broker->id) {
-        add_partition(asked_of(asked, leader, arena), watched, arena);
+        outbox_queue(ends->outbox, item, leader);
     }
 }
+
+static const struct outbox_type list_offsets = {
+    .api = WIRE_API_LIST_OFFSETS,
+    .version = 5,
+    .timeout_ms = 4000, /* over before the next look */
+    .backoff_max_ms = LOOK_MS,
+    .batch_max = 1000,
+    .in_flight_max = 8, /* what a broker handles of one connection at a time */
+    .idle_in_flight = true,
+    .route = route,
+    .build = build,
+    .apply = apply,
+};
 
 static void look(void *arg)
 {
     struct broker_log_ends *ends = arg;
-    struct arena arena = {0};
-    struct list asked;
-    list_init(&asked);
     if (ends->broker->image != NULL) {
         watch_all(ends);
     }
     size_t at = 0;
     for (struct watched *watched; (watched = map_next(&ends->partitions, &at)) != NULL;) {
-        look_at(ends, watched, &asked, &arena);
+        outbox_add(ends->outbox, &watched->item);
     }
-    LIST_EACH(node, &asked)
-    {
-        ask(ends, LIST_ENTRY(node, struct asked, node));
-    }
-    arena_fini(&arena);
     net_timer_set(&ends->timer, LOOK_MS);
 }
 
@@ -255,7 +211,7 @@ struct broker_log_ends *broker_log_ends_new(struct broker *broker)
 {
     struct broker_log_ends *ends = MEM_NEW(struct broker_log_ends);
     ends->broker = broker;
-    list_init(&ends->questions);
+    ends->outbox = outbox_new(broker, broker->peers, &list_offsets, ends);
     net_timer_init(&ends->timer, broker->loop, look, ends);
     net_timer_set(&ends->timer, 0);
     return ends;
@@ -267,12 +223,7 @@ void broker_log_ends_free(struct broker_log_ends *ends)
         return;
     }
     net_timer_stop(&ends->timer);
-    LIST_EACH(node, &ends->questions)
-    {
-        struct question *question = LIST_ENTRY(node, struct question, node);
-        net_call_cancel(question->call);
-        end_question(question);
-    }
+    outbox_free(ends->outbox);
     size_t at = 0;
     for (struct watched *watched; (watched = map_next(&ends->partitions, &at)) != NULL;) {
         forget(ends, watched);

@@ -8,39 +8,22 @@
 
 #include "base/mem.h"
 #include "broker/coordinator/share_states.h"
-#include "broker/link/peers.h"
+#include "broker/link/outbox.h"
 #include "broker/share_state/messages.h"
 #include "broker/share_state/ranges.h"
 #include "metadata/features/levels.h"
 #include "metadata/record/format.h"
 
-enum {
-    REQUEST_TIMEOUT_MS = 10000, /* twice what a coordinator waits for its replicas by default */
-    IN_FLIGHT_MAX = 8,          /* what a broker handles of one connection at a time */
-    REQUEST_ASKS_MAX = 1000,
-    REQUEST_RANGES_MAX = 10000, /* a request ends with the call that takes it beyond this */
-    RETRY_MIN_MS = 20,
-    RETRY_MAX_MS = 1000,
-};
+enum { REQUEST_RANGES_MAX = 10000 }; /* a request ends with the call that takes it beyond this */
 
 struct broker_share_asks {
     struct broker *broker;
     struct broker_peers *peers;
-    struct map by_broker; /* struct coordinator */
-    struct list open;     /* every struct share_ask that is not done */
+    struct outbox *outbox;
+    struct list open; /* every struct share_ask that is not done */
 };
 
-/* Another broker. */
-struct coordinator {
-    struct broker_share_asks *asks;
-    int32_t broker_id;
-    struct list waiting;   /* struct share_ask */
-    struct list in_flight; /* struct request */
-    int in_flight_count;
-    bool is_deferred;
-};
-
-/* A partition of a request. Writes of one key and the same epochs share one. */
+/* A partition of a request or response. Writes of one key and the same epochs share one. */
 struct part {
     struct share_item item;
     struct share_ranges ranges;
@@ -48,24 +31,6 @@ struct part {
         struct uuid topic_id;
         int64_t partition;
     } id;
-};
-
-struct request {
-    struct list node;
-    struct coordinator *to;
-    enum share_call call;
-    struct net_call *net_call;
-    struct arena arena;
-    struct map parts; /* struct part, by its id */
-    struct carried *first;
-    struct carried *last;
-};
-
-/* A call in a request. */
-struct carried {
-    struct carried *next;
-    struct share_ask *ask; /* NULL: cancelled */
-    struct part *part;
 };
 
 /* ---- outcomes ---- */
@@ -79,17 +44,6 @@ static bool is_retriable(const struct share_ask *ask, enum err e)
            e == ERR_NOT_COORDINATOR || e == ERR_REQUEST_TIMED_OUT || e == ERR_NETWORK_EXCEPTION;
 }
 
-static int64_t age_ms(const struct share_ask *ask)
-{
-    return net_now_ms(ask->asks->broker->loop) - ask->began_ms;
-}
-
-/* The pause grows with the time that the call has taken. */
-static void retry_later(struct share_ask *ask)
-{
-    net_timer_set(&ask->timer, min_i64(RETRY_MIN_MS + age_ms(ask) / 4, RETRY_MAX_MS));
-}
-
 static void finish(struct share_ask *ask, enum err e, const struct share_state *state)
 {
     broker_share_ask_cancel(ask);
@@ -100,7 +54,7 @@ static void handle_reply(struct share_ask *ask, enum err e, const struct share_s
 {
     ask->slot = NULL;
     if (is_retriable(ask, e)) {
-        retry_later(ask);
+        outbox_retry(ask->asks->outbox, &ask->item);
     } else {
         finish(ask, e, state);
     }
@@ -133,138 +87,110 @@ static void call_local(struct share_ask *ask, int32_t partition)
         ask->slot = &call->ask;
     } else {
         mem_free(call);
-        retry_later(ask);
+        outbox_retry(ask->asks->outbox, &ask->item);
     }
 }
 
 /* ---- other brokers ---- */
 
-static void send_waiting(void *arg);
-
-static void want_send(struct coordinator *to)
-{
-    if (!to->is_deferred && !list_empty(&to->waiting)) {
-        to->is_deferred = true;
-        net_defer(to->asks->broker->loop, send_waiting, to);
-    }
-}
-
-static void request_free(struct request *request)
-{
-    size_t at = 0;
-    for (struct part *part; (part = map_next(&request->parts, &at)) != NULL;) {
-        share_ranges_fini(&part->ranges);
-    }
-    list_remove(&request->node);
-    request->to->in_flight_count--;
-    map_fini(&request->parts);
-    arena_fini(&request->arena);
-    mem_free(request);
-}
-
-static struct part *find_part(const struct request *request, struct share_key key)
+static struct part *find_part(const struct map *parts, struct share_key key)
 {
     struct part wanted = {.id = {key.topic_id, key.partition}};
-    return map_get(&request->parts, MAP_KEY(wanted.id));
+    return map_get(parts, MAP_KEY(wanted.id));
 }
 
-/* A partition that the response lacks keeps COORDINATOR_NOT_AVAILABLE. */
-static void read_response(struct request *request, const void *response)
+static struct part *add_part(struct map *parts, struct share_item item, struct arena *arena)
 {
-    size_t count;
-    const struct share_item *items = share_items_of(wire_response(share_call_api(request->call)),
-                                                    response, &request->arena, &count);
-    for (size_t i = 0; i < count; i++) {
-        struct part *part = find_part(request, items[i].key);
-        const struct share_state *state = &items[i].state;
-        if (part == NULL || !share_ranges_are_valid(state->ranges, state->ranges_count)) {
-            continue;
-        }
-        share_ranges_fini(&part->ranges);
-        share_ranges_merge(&part->ranges, state->ranges, state->ranges_count, state->start_offset);
-        part->item = items[i];
-        part->item.state.ranges = part->ranges.items;
-        part->item.state.ranges_count = part->ranges.count;
-    }
-}
-
-static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
-{
-    (void)raw;
-    struct request *request = arg;
-    struct coordinator *to = request->to;
-    for (const struct carried *c = request->first; c != NULL; c = c->next) {
-        c->part->item.error = ERR_COORDINATOR_NOT_AVAILABLE;
-        c->part->item.state = SHARE_STATE_NONE;
-    }
-    if (e == ERR_NONE) {
-        read_response(request, response);
-    }
-    for (const struct carried *c = request->first; c != NULL; c = c->next) {
-        if (c->ask != NULL) {
-            handle_reply(c->ask, c->part->item.error, &c->part->item.state);
-        }
-    }
-    request_free(request);
-    while (e != ERR_NONE &&
-           !list_empty(&to->waiting)) { /* they may have a new coordinator by now */
-        struct share_ask *ask = LIST_ENTRY(to->waiting.next, struct share_ask, node);
-        list_remove(&ask->node);
-        retry_later(ask);
-    }
-    want_send(to);
-}
-
-/* The part that carries the call; NULL: the key has one that cannot. */
-static struct part *join_part(struct request *request, const struct share_ask *ask)
-{
-    const struct share_state *state = &ask->state;
-    struct part *part = find_part(request, ask->key);
-    if (part == NULL) {
-        part = ARENA_NEW(&request->arena, struct part);
-        *part = (struct part){.item = {.key = ask->key, .state = *state},
-                              .id = {ask->key.topic_id, ask->key.partition}};
-        map_put(&request->parts, MAP_KEY(part->id), part);
-    } else if (ask->call != SHARE_CALL_WRITE ||
-               state->state_epoch != part->item.state.state_epoch ||
-               state->leader_epoch != part->item.state.leader_epoch) {
-        return NULL;
-    }
-    if (ask->call == SHARE_CALL_WRITE) {
-        share_state_advance(&part->item.state, state);
-        share_ranges_merge(&part->ranges, state->ranges, state->ranges_count, 0);
-    }
-    part->item.state.ranges = part->ranges.items;
-    part->item.state.ranges_count = part->ranges.count;
+    struct part *part = ARENA_NEW(arena, struct part);
+    *part = (struct part){.item = item, .id = {item.key.topic_id, item.key.partition}};
+    part->item.state.ranges_count = 0;
+    map_put(parts, MAP_KEY(part->id), part);
     return part;
 }
 
-/* Takes the first call that waits, and those that can travel with it. */
-static void gather(struct request *request)
+static void merge_ranges(struct part *part, const struct share_state *state, int64_t start_offset)
 {
-    const struct share_ask *first = LIST_ENTRY(request->to->waiting.next, struct share_ask, node);
-    size_t asks_count = 0;
-    size_t ranges_count = 0;
-    request->call = first->call;
-    LIST_EACH(node, &request->to->waiting)
-    {
-        struct share_ask *ask = LIST_ENTRY(node, struct share_ask, node);
-        bool fits = ask->call == first->call && slice_cmp(ask->key.group, first->key.group) == 0;
-        struct part *part = fits ? join_part(request, ask) : NULL;
-        if (part == NULL) {
-            continue;
-        }
-        struct carried *carried = ARENA_NEW(&request->arena, struct carried);
-        *carried = (struct carried){.ask = ask, .part = part};
-        *(request->first == NULL ? &request->first : &request->last->next) = carried;
-        request->last = carried;
-        ask->slot = &carried->ask;
-        list_remove(node);
-        ranges_count += ask->state.ranges_count;
-        if (++asks_count == REQUEST_ASKS_MAX || ranges_count >= REQUEST_RANGES_MAX) {
-            break;
+    share_ranges_merge(&part->ranges, state->ranges, state->ranges_count, start_offset);
+    part->item.state.ranges = part->ranges.items;
+    part->item.state.ranges_count = part->ranges.count;
+}
+
+static void free_parts(struct map *parts)
+{
+    size_t at = 0;
+    for (struct part *part; (part = map_next(parts, &at)) != NULL;) {
+        share_ranges_fini(&part->ranges);
+    }
+    map_fini(parts);
+}
+
+static void read_response(struct outbox_batch *batch, const void *response, struct map *parts)
+{
+    size_t count;
+    const struct share_item *items =
+        share_items_of(wire_response(batch->api), response, &batch->arena, &count);
+    for (size_t i = 0; i < count; i++) {
+        const struct share_state *state = &items[i].state;
+        if (find_part(parts, items[i].key) == NULL &&
+            share_ranges_are_valid(state->ranges, state->ranges_count)) {
+            merge_ranges(add_part(parts, items[i], &batch->arena), state, state->start_offset);
         }
     }
+}
+
+static void apply(void *owner, struct outbox_batch *batch, enum err e, const void *response)
+{
+    struct broker_share_asks *asks = owner;
+    struct map parts = {0};
+    if (e == ERR_NONE) {
+        read_response(batch, response, &parts);
+    }
+    for (struct outbox_item *item; (item = outbox_pop(batch)) != NULL;) {
+        struct share_ask *ask = container_of(item, struct share_ask, item);
+        const struct part *part = find_part(&parts, ask->key);
+        if (part == NULL) {
+            outbox_retry(asks->outbox, item);
+        } else {
+            handle_reply(ask, part->item.error, &part->item.state);
+        }
+    }
+    free_parts(&parts);
+}
+
+/* False: the key has a part that cannot carry the call. */
+static bool join_part(struct map *parts, const struct share_ask *ask, struct arena *arena)
+{
+    const struct share_state *state = &ask->state;
+    struct part *part = find_part(parts, ask->key);
+    if (part == NULL) {
+        part = add_part(parts, (struct share_item){.key = ask->key, .state = *state}, arena);
+    } else if (ask->call != SHARE_CALL_WRITE ||
+               state->state_epoch != part->item.state.state_epoch ||
+               state->leader_epoch != part->item.state.leader_epoch) {
+        return false;
+    }
+    if (ask->call == SHARE_CALL_WRITE) {
+        share_state_advance(&part->item.state, state);
+        merge_ranges(part, state, 0);
+    }
+    return true;
+}
+
+/* Takes the first call that waits, and those that can travel with it. */
+static enum share_call gather(struct outbox_batch *batch, struct map *parts)
+{
+    struct outbox_item *item = outbox_next(batch);
+    const struct share_ask *first = container_of(item, struct share_ask, item);
+    for (size_t ranges = 0; item != NULL && ranges < REQUEST_RANGES_MAX;
+         item = outbox_next(batch)) {
+        const struct share_ask *ask = container_of(item, struct share_ask, item);
+        bool fits = ask->call == first->call && slice_cmp(ask->key.group, first->key.group) == 0;
+        if (fits && join_part(parts, ask, &batch->arena)) {
+            outbox_take(batch, item);
+            ranges += ask->state.ranges_count;
+        }
+    }
+    return first->call;
 }
 
 /* Apache Kafka keeps one list of partitions for each topic id. */
@@ -276,92 +202,70 @@ static int compare_topics(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-static void send_request(struct request *request)
+static const void *build(void *owner, struct outbox_batch *batch)
 {
-    struct broker_share_asks *asks = request->to->asks;
-    struct share_item *items =
-        ARENA_ARRAY(&request->arena, request->parts.count, struct share_item);
+    (void)owner;
+    struct map parts = {0};
+    batch->api = share_call_api(gather(batch, &parts));
+    batch->version = wire_version_max(wire_request(batch->api));
+    struct share_item *items = ARENA_ARRAY(&batch->arena, parts.count, struct share_item);
     size_t count = 0;
     size_t at = 0;
-    for (const struct part *part; (part = map_next(&request->parts, &at)) != NULL;) {
+    for (const struct part *part; (part = map_next(&parts, &at)) != NULL;) {
         items[count++] = part->item;
     }
     qsort(items, count, sizeof *items, compare_topics);
-    const struct wire_message *m = wire_request(share_call_api(request->call));
-    struct net_call_args args = {.api = share_call_api(request->call),
-                                 .version = wire_version_max(m),
-                                 .request = share_message_of(m, items, count, &request->arena),
-                                 .timeout_ms = REQUEST_TIMEOUT_MS,
-                                 .done = on_response,
-                                 .arg = request};
-    request->net_call = broker_peers_call(asks->peers, request->to->broker_id, &args);
-    if (request->net_call == NULL) {
-        on_response(request, ERR_CLOSED, NULL, NULL);
-    }
-}
-
-static void send_waiting(void *arg)
-{
-    struct coordinator *to = arg;
-    to->is_deferred = false;
-    while (!list_empty(&to->waiting) && to->in_flight_count < IN_FLIGHT_MAX) {
-        struct request *request = MEM_NEW(struct request);
-        request->to = to;
-        list_add_tail(&to->in_flight, &request->node);
-        to->in_flight_count++;
-        gather(request);
-        send_request(request);
-    }
-}
-
-static void call_remote(struct share_ask *ask, int32_t broker_id)
-{
-    struct coordinator *to = map_get(&ask->asks->by_broker, MAP_KEY(broker_id));
-    if (to == NULL) {
-        to = MEM_NEW(struct coordinator);
-        to->asks = ask->asks;
-        to->broker_id = broker_id;
-        list_init(&to->waiting);
-        list_init(&to->in_flight);
-        map_put(&ask->asks->by_broker, MAP_KEY(to->broker_id), to);
-    }
-    list_add_tail(&to->waiting, &ask->node);
-    net_timer_set(&ask->timer, SHARE_ASK_TIMEOUT_MS - age_ms(ask));
-    want_send(to);
+    const void *request = share_message_of(wire_request(batch->api), items, count, &batch->arena);
+    free_parts(&parts);
+    return request;
 }
 
 /* ---- calls ---- */
 
-static void attempt(struct share_ask *ask)
+static void time_out(void *ask)
 {
-    struct broker *broker = ask->asks->broker;
+    finish(ask, ERR_COORDINATOR_NOT_AVAILABLE, &SHARE_STATE_NONE);
+}
+
+static void route(void *owner, struct outbox_item *item)
+{
+    struct broker_share_asks *asks = owner;
+    struct broker *broker = asks->broker;
+    struct share_ask *ask = container_of(item, struct share_ask, item);
+    int64_t left_ms = item->added_ms + SHARE_ASK_TIMEOUT_MS - net_now_ms(broker->loop);
+    if (left_ms <= 0) {
+        time_out(ask);
+        return;
+    }
     int32_t partition = broker_share_states_partition(broker->share_states, ask->key);
     if (partition < 0) {
         broker_share_states_create_topic(broker);
-        retry_later(ask);
+        outbox_retry(asks->outbox, item);
         return;
     }
     const struct metadata_topic *topic =
         metadata_topic_by_name(broker->image, slice_str(SHARE_STATE_TOPIC));
     int32_t leader = metadata_partition(topic, partition)->leader;
     if (leader == broker->id) {
+        net_timer_stop(&ask->timer); /* the shard has its own timeout */
         call_local(ask, partition);
     } else if (leader >= 0) {
-        call_remote(ask, leader);
+        net_timer_set(&ask->timer, left_ms);
+        outbox_queue(asks->outbox, item, leader);
     } else {
-        retry_later(ask);
+        outbox_retry(asks->outbox, item);
     }
 }
 
-static void on_timer(void *arg)
-{
-    struct share_ask *ask = arg;
-    if (age_ms(ask) < SHARE_ASK_TIMEOUT_MS) {
-        attempt(ask);
-    } else {
-        finish(ask, ERR_COORDINATOR_NOT_AVAILABLE, &SHARE_STATE_NONE);
-    }
-}
+static const struct outbox_type share_calls = {
+    .timeout_ms = 10000, /* twice what a coordinator waits for its replicas by default */
+    .backoff_max_ms = 1000,
+    .batch_max = 1000,
+    .in_flight_max = 8, /* what a broker handles of one connection at a time */
+    .route = route,
+    .build = build,
+    .apply = apply,
+};
 
 void broker_share_ask(struct broker *broker, struct share_ask *ask)
 {
@@ -369,11 +273,9 @@ void broker_share_ask(struct broker *broker, struct share_ask *ask)
            share_ranges_are_valid(ask->state.ranges, ask->state.ranges_count));
     ask->asks = broker->share_asks;
     ask->slot = NULL;
-    ask->began_ms = net_now_ms(broker->loop);
-    list_init(&ask->node);
     list_add_tail(&ask->asks->open, &ask->open);
-    net_timer_init(&ask->timer, broker->loop, on_timer, ask);
-    attempt(ask);
+    net_timer_init(&ask->timer, broker->loop, time_out, ask);
+    outbox_add(ask->asks->outbox, &ask->item);
 }
 
 void broker_share_ask_cancel(struct share_ask *ask)
@@ -384,7 +286,7 @@ void broker_share_ask_cancel(struct share_ask *ask)
     if (ask->slot != NULL) {
         *ask->slot = NULL;
     }
-    list_remove(&ask->node);
+    outbox_remove(&ask->item);
     list_remove(&ask->open);
     net_timer_stop(&ask->timer);
     ask->slot = NULL;
@@ -399,6 +301,7 @@ struct broker_share_asks *broker_share_asks_new(struct broker *broker)
     asks->broker = broker;
     list_init(&asks->open);
     asks->peers = broker_peers_new(broker, "share-state");
+    asks->outbox = outbox_new(broker, asks->peers, &share_calls, asks);
     return asks;
 }
 
@@ -411,19 +314,7 @@ void broker_share_asks_free(struct broker_share_asks *asks)
         finish(LIST_ENTRY(asks->open.next, struct share_ask, open), ERR_COORDINATOR_NOT_AVAILABLE,
                &SHARE_STATE_NONE);
     }
-    size_t at = 0;
-    for (struct coordinator *to; (to = map_next(&asks->by_broker, &at)) != NULL;) {
-        ASSERT(list_empty(&to->waiting));
-        LIST_EACH(node, &to->in_flight)
-        {
-            struct request *request = LIST_ENTRY(node, struct request, node);
-            net_call_cancel(request->net_call);
-            request_free(request);
-        }
-        net_undefer(asks->broker->loop, send_waiting, to);
-        mem_free(to);
-    }
-    map_fini(&asks->by_broker);
+    outbox_free(asks->outbox);
     broker_peers_free(asks->peers);
     mem_free(asks);
 }

@@ -12,6 +12,7 @@
 #define BROKER_COORDINATOR_SHARE_ASK_H
 
 #include "broker/broker.h"
+#include "broker/outbox_item.h"
 #include "proto/kafka/share_state.h"
 
 /* A call is retried while its coordinator is missing, loading, moving or out of reach, for so long.
@@ -30,11 +31,10 @@ struct share_ask {
      * whatever else another broker says. */
     void (*done)(struct share_ask *ask, enum err e, const struct share_state *state);
     /* private */
-    struct list node;
+    struct outbox_item item;
     struct list open;
-    struct share_ask **slot; /* where the request that carries it points to it */
-    int64_t began_ms;
-    struct net_timer timer; /* the next attempt, or the timeout of a call to another broker */
+    struct share_ask **slot; /* where a call to this broker points to it */
+    struct net_timer timer;  /* the timeout of a call to another broker */
     struct broker_share_asks *asks;
 };
 

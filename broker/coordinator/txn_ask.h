@@ -5,6 +5,7 @@
 #define BROKER_TXN_ASK_H
 
 #include "broker/broker.h"
+#include "broker/outbox_item.h"
 #include "broker/txn/partitions.h"
 
 /* The owner keeps it, and what it points to, until `done` or broker_txn_ask_cancel(). */
@@ -17,11 +18,7 @@ struct txn_ask {
     enum err *errors; /* one for each partition: the coordinator's word */
     size_t count;     /* at least 1 */
     void (*done)(struct txn_ask *ask);
-    /* private */
-    struct list node;
-    struct txn_coordinator *at;
-    int64_t began_ms;
-    struct net_timer again;
+    struct outbox_item item; /* private; zeroed at first */
 };
 
 struct broker_txn_asks *broker_txn_asks_new(struct broker *broker);

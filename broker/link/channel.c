@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "broker/link/lifecycle.h"
 #include "raft/node/node.h"
-#include "proto/kafka/wire.h"
+#include "proto/kafka/field.h"
 
 enum { CHANNEL_LINES = 3, CHANNEL_RETRY_MS = 20 };
 
@@ -69,6 +69,15 @@ static void retry_later(struct channel_call *call)
     net_timer_set(&call->timer, min_i64(CHANNEL_RETRY_MS, max_i64(0, time_left(call))));
 }
 
+static bool is_not_controller(const struct channel_call *call, const void *response)
+{
+    if (call->not_controller != NULL) {
+        return call->not_controller(response);
+    }
+    const int16_t *code = wire_field_at(wire_response(call->api), response, "ErrorCode");
+    return *code == ERR_NOT_CONTROLLER;
+}
+
 static void take_response(struct channel_call *call, struct net_response *raw)
 {
     struct arena arena = {0};
@@ -76,7 +85,7 @@ static void take_response(struct channel_call *call, struct net_response *raw)
     void *response = wire_new(m, &arena);
     enum err e =
         wire_decode(m, net_response_version(raw), net_response_body(raw), &arena, response);
-    if (e == ERR_NONE && call->not_controller(response)) {
+    if (e == ERR_NONE && is_not_controller(call, response)) {
         retry_later(call);
     } else {
         call_end(call, e, e == ERR_NONE ? response : NULL, raw);

@@ -23,7 +23,8 @@ struct broker_channel_call {
     const void *request; /* struct wire_…_request; encoded before the call returns */
     int64_t timeout_ms;  /* retries included */
     /* Looks at the response: true if it says that this is not the active controller; then it is
-     * found again and the request is sent again within the deadline. */
+     * found again and the request is sent again within the deadline. NULL: its ErrorCode says so.
+     */
     bool (*not_controller)(const void *response);
     bool once; /* a closed connection ends it: the request may have arrived, or arrive yet */
     net_call_done *done; /* once; ERR_TIMED_OUT when the deadline passes, ERR_CLOSED at the end */

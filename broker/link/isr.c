@@ -2,71 +2,26 @@
 #include "broker/link/isr.h"
 
 #include "base/mem.h"
-#include "broker/link/channel.h"
+#include "broker/link/outbox.h"
 #include "broker/replica/replicas.h"
 #include "proto/kafka/messages.h"
 
-enum {
-    ISR_REQUEST_TIMEOUT_MS = 5000,
-    ISR_RETRY_MS = 50,    /* after an error that time mends */
-    ISR_BATCH_MAX = 1000, /* partitions in a request: bounds it and the controller's operation */
-    ALTER_PARTITION_VERSION = 3
-};
-
-/* A partition of the request in flight. The replica is looked up again when the answer comes: it
- * may have gone. */
-struct isr_sent {
-    struct uuid topic_id;
-    int32_t index;
-    int32_t leader_epoch;
-};
+#define TOPIC struct wire_alter_partition_request_topics
 
 struct broker_isr {
     struct broker *broker;
-    struct list queue; /* struct replica.in_isr_queue */
-    bool flush_deferred;
-    bool in_flight;
-    struct isr_sent sent[ISR_BATCH_MAX];
-    int sent_count;
-    struct net_timer retry_timer;
+    struct outbox *outbox; /* struct replica.isr_item */
     struct net_timer lag_timer;
 };
 
-static void flush(void *arg);
-
-static void want_flush(struct broker_isr *isr)
-{
-    if (!isr->flush_deferred && !isr->in_flight && !net_timer_is_set(&isr->retry_timer) &&
-        !list_empty(&isr->queue)) {
-        isr->flush_deferred = true;
-        net_defer(isr->broker->loop, flush, isr);
-    }
-}
-
 void broker_isr_queue(struct replica *r)
 {
-    struct broker_isr *isr = r->broker->isr;
-    if (list_empty(&r->in_isr_queue)) {
-        list_add_tail(&isr->queue, &r->in_isr_queue);
-    }
-    want_flush(isr);
+    outbox_add(r->broker->isr->outbox, &r->isr_item);
 }
 
 void broker_isr_forget(struct replica *r)
 {
-    list_remove(&r->in_isr_queue);
-}
-
-static void retry_now(void *arg)
-{
-    want_flush(arg);
-}
-
-static void retry_later(struct broker_isr *isr)
-{
-    if (!net_timer_is_set(&isr->retry_timer)) {
-        net_timer_set(&isr->retry_timer, ISR_RETRY_MS);
-    }
+    outbox_remove(&r->isr_item);
 }
 
 /* ---- the answer ---- */
@@ -87,12 +42,13 @@ answered_state(const struct replica *r,
     return state;
 }
 
-static void take_answer(struct broker_isr *isr, const struct isr_sent *sent, enum err error,
+static void take_answer(struct broker_isr *isr, const TOPIC *sent, enum err error,
                         const struct wire_alter_partition_response_topics_partitions *p)
 {
-    struct replica *r = broker_replica(isr->broker, sent->topic_id, sent->index);
+    struct replica *r =
+        broker_replica(isr->broker, sent->topic_id, sent->partitions[0].partition_index);
     if (r == NULL || !r->part.proposal_in_flight ||
-        r->part.proposal.leader_epoch != sent->leader_epoch) {
+        r->part.proposal.leader_epoch != sent->partitions[0].leader_epoch) {
         return;
     }
     struct partition_effects effects;
@@ -108,20 +64,18 @@ static void take_answer(struct broker_isr *isr, const struct isr_sent *sent, enu
     replica_obey(r, &effects);
     replica_state_changed(r);
     if (outcome == PARTITION_ISR_RETRY) {
-        list_remove(&r->in_isr_queue);
-        list_add_tail(&isr->queue, &r->in_isr_queue);
-        retry_later(isr);
+        outbox_retry(isr->outbox, &r->isr_item);
     }
 }
 
 static const struct wire_alter_partition_response_topics_partitions *
-find_answer(const struct wire_alter_partition_response *response, const struct isr_sent *sent)
+find_answer(const struct wire_alter_partition_response *response, const TOPIC *sent)
 {
     for (int t = 0; t < response->topics_count; t++) {
         const struct wire_alter_partition_response_topics *topic = &response->topics[t];
         for (int i = 0; uuid_eq(topic->topic_id, sent->topic_id) && i < topic->partitions_count;
              i++) {
-            if (topic->partitions[i].partition_index == sent->index) {
+            if (topic->partitions[i].partition_index == sent->partitions[0].partition_index) {
                 return &topic->partitions[i];
             }
         }
@@ -129,32 +83,21 @@ find_answer(const struct wire_alter_partition_response *response, const struct i
     return NULL;
 }
 
-static void on_answer(void *arg, enum err e, const void *response, struct net_response *raw)
+static void apply(void *owner, struct outbox_batch *batch, enum err e, const void *response)
 {
-    (void)raw;
-    struct broker_isr *isr = arg;
+    const struct wire_alter_partition_request *request = batch->request;
     const struct wire_alter_partition_response *answer = response;
-    isr->in_flight = false;
     if (e == ERR_NONE) {
         e = (enum err)answer->error_code;
     }
-    for (int i = 0; i < isr->sent_count; i++) {
+    for (int i = 0; i < request->topics_count; i++) {
         const struct wire_alter_partition_response_topics_partitions *p =
-            e == ERR_NONE ? find_answer(answer, &isr->sent[i]) : NULL;
+            e == ERR_NONE ? find_answer(answer, &request->topics[i]) : NULL;
         enum err error = e != ERR_NONE ? e
                          : p == NULL   ? ERR_UNKNOWN_SERVER_ERROR
                                        : (enum err)p->error_code;
-
-        take_answer(isr, &isr->sent[i], error, p);
+        take_answer(owner, &request->topics[i], error, p);
     }
-    isr->sent_count = 0;
-    want_flush(isr);
-}
-
-static bool not_controller(const void *response)
-{
-    return ((const struct wire_alter_partition_response *)response)->error_code ==
-           ERR_NOT_CONTROLLER;
 }
 
 /* ---- the request ---- */
@@ -189,59 +132,46 @@ static bool proposal_of(struct replica *r, struct partition_proposal *out)
 
 /* Builds the request from the queue; one `topics` entry a partition, which is what the protocol
  * allows and what keeps this simple. */
-static void fill_request(struct broker_isr *isr, struct arena *arena,
-                         struct wire_alter_partition_request *request)
+static const void *build(void *owner, struct outbox_batch *batch)
 {
+    struct broker_isr *isr = owner;
+    struct arena *arena = &batch->arena;
+    struct wire_alter_partition_request *request = wire_new(wire_request(batch->api), arena);
     request->broker_id = isr->broker->id;
     request->broker_epoch = isr->broker->epoch;
-    request->topics = arena_array(arena, ISR_BATCH_MAX, sizeof request->topics[0]);
-    while (!list_empty(&isr->queue) && isr->sent_count < ISR_BATCH_MAX) {
-        struct replica *r = LIST_ENTRY(isr->queue.next, struct replica, in_isr_queue);
-        list_remove(&r->in_isr_queue);
+    request->topics = ARENA_ARRAY(arena, (size_t)batch->capacity, TOPIC);
+    for (struct outbox_item *item; (item = outbox_next(batch)) != NULL;) {
+        struct replica *r = container_of(item, struct replica, isr_item);
         struct partition_proposal proposal;
         if (!proposal_of(r, &proposal)) {
+            outbox_remove(item);
             continue;
         }
-        struct wire_alter_partition_request_topics *topic =
-            &request->topics[request->topics_count++];
+        outbox_take(batch, item);
+        TOPIC *topic = &request->topics[request->topics_count++];
         topic->topic_id = r->topic_id;
         topic->partitions = arena_array(arena, 1, sizeof topic->partitions[0]);
         topic->partitions_count = 1;
         fill_partition(r, &proposal, &topic->partitions[0], arena);
-        isr->sent[isr->sent_count++] =
-            (struct isr_sent){r->topic_id, r->index, proposal.leader_epoch};
         log_debug(isr->broker->log, "isr", "proposing",
                   "partition=%s-%d isr_count=%d partition_epoch=%d", r->topic, r->index,
                   proposal.isr_count, proposal.partition_epoch);
     }
+    return request;
 }
 
-static void flush(void *arg)
-{
-    struct broker_isr *isr = arg;
-    isr->flush_deferred = false;
-    if (isr->in_flight || isr->broker->epoch < 0) {
-        return;
-    }
-    ASSERT(isr->sent_count == 0);
-    struct arena arena = {0};
-    struct wire_alter_partition_request request = {0};
-    fill_request(isr, &arena, &request);
-    if (isr->sent_count > 0) {
-        isr->in_flight = true;
-        struct broker_channel_call call = {.line = BROKER_CHANNEL_REQUESTS,
-                                           .api = WIRE_API_ALTER_PARTITION,
-                                           .version = ALTER_PARTITION_VERSION,
-                                           .request = &request,
-                                           .timeout_ms = ISR_REQUEST_TIMEOUT_MS,
-                                           .not_controller = not_controller,
-                                           .once = true, /* the core wants to know of each copy */
-                                           .done = on_answer,
-                                           .arg = isr};
-        broker_channel_send(isr->broker->channel, &call);
-    }
-    arena_fini(&arena);
-}
+static const struct outbox_type alter_partition = {
+    .api = WIRE_API_ALTER_PARTITION,
+    .version = 3,
+    .timeout_ms = 5000,
+    .backoff_max_ms = 50,
+    .batch_max = 1000, /* bounds the controller's operation */
+    .in_flight_max = 1,
+    .idle_in_flight = true,
+    .once = true, /* the partition must know of each copy that may still arrive */
+    .build = build,
+    .apply = apply,
+};
 
 /* ---- laggards ---- */
 
@@ -269,8 +199,7 @@ void broker_isr_start(struct broker *broker)
 {
     struct broker_isr *isr = MEM_NEW(struct broker_isr);
     isr->broker = broker;
-    list_init(&isr->queue);
-    net_timer_init(&isr->retry_timer, broker->loop, retry_now, isr);
+    isr->outbox = outbox_new(broker, NULL, &alter_partition, isr);
     net_timer_init(&isr->lag_timer, broker->loop, check_lag, isr);
     broker->isr = isr;
     net_timer_set(&isr->lag_timer, settings_long(broker->settings, "replica.lag.time.max.ms") / 2);
@@ -282,15 +211,8 @@ void broker_isr_free(struct broker *broker)
     if (isr == NULL) {
         return;
     }
-    if (isr->in_flight) {
-        broker_channel_cancel(broker->channel, isr);
-    }
-    while (!list_empty(&isr->queue)) {
-        list_remove(isr->queue.next);
-    }
-    net_timer_stop(&isr->retry_timer);
+    outbox_free(isr->outbox);
     net_timer_stop(&isr->lag_timer);
-    net_undefer(broker->loop, flush, isr);
     mem_free(isr);
     broker->isr = NULL;
 }

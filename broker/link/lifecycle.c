@@ -74,12 +74,6 @@ static int64_t call_timeout(const struct broker_lifecycle *l)
 
 /* ---- registration ---- */
 
-static bool registration_not_controller(const void *response)
-{
-    return ((const struct wire_broker_registration_response *)response)->error_code ==
-           ERR_NOT_CONTROLLER;
-}
-
 static const char *hint_of(enum err e)
 {
     switch ((int)e) {
@@ -167,7 +161,6 @@ static void register_broker(struct broker_lifecycle *l)
                                        .version = REGISTRATION_VERSION,
                                        .request = &request,
                                        .timeout_ms = call_timeout(l),
-                                       .not_controller = registration_not_controller,
                                        .done = on_registered,
                                        .arg = l};
     l->in_flight = true;
@@ -176,12 +169,6 @@ static void register_broker(struct broker_lifecycle *l)
 }
 
 /* ---- heartbeats ---- */
-
-static bool heartbeat_not_controller(const void *response)
-{
-    return ((const struct wire_broker_heartbeat_response *)response)->error_code ==
-           ERR_NOT_CONTROLLER;
-}
 
 static void end_shutdown(struct broker_lifecycle *l)
 {
@@ -308,7 +295,6 @@ static void send_heartbeat(struct broker_lifecycle *l)
                                            tells ? HEARTBEAT_VERSION_CORDONED : HEARTBEAT_VERSION,
                                        .request = &request,
                                        .timeout_ms = call_timeout(l),
-                                       .not_controller = heartbeat_not_controller,
                                        .done = on_heartbeat,
                                        .arg = l};
     l->in_flight = true;

@@ -58,12 +58,6 @@ static void answer_waiting(struct broker_producer_ids *ids, enum err e)
     }
 }
 
-static bool not_controller(const void *response)
-{
-    return ((const struct wire_allocate_producer_ids_response *)response)->error_code ==
-           ERR_NOT_CONTROLLER;
-}
-
 static void allocate(struct broker_producer_ids *ids);
 
 static void on_block(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -104,7 +98,6 @@ static void allocate(struct broker_producer_ids *ids)
                                        .version = ALLOCATE_VERSION,
                                        .request = &request,
                                        .timeout_ms = ALLOCATE_TIMEOUT_MS,
-                                       .not_controller = not_controller,
                                        .done = on_block,
                                        .arg = ids};
     ids->in_flight = true;

@@ -4,13 +4,13 @@
 #ifndef BROKER_LINK_REMOTE_H
 #define BROKER_LINK_REMOTE_H
 
-#include "base/list.h"
 #include "broker/broker.h"
+#include "broker/outbox_item.h"
 #include "metadata/remote.h"
 
 struct broker_remote;
 
-/* Embedded in its owner, who calls list_init(&commit->node) first. */
+/* Embedded in its owner, with the private fields zeroed. */
 struct broker_remote_commit {
     struct uuid topic_id;
     int32_t index;
@@ -20,8 +20,8 @@ struct broker_remote_commit {
      * has refused it (controller/decide/remote.h). An earlier copy of it may have been accepted and
      * replaced since, which only the image tells. */
     void (*done)(struct broker_remote_commit *commit, enum err e);
-    struct list node; /* private */
-    int32_t position; /* private: in the request in flight */
+    struct outbox_item item; /* private */
+    int32_t position;        /* private: in the request in flight */
 };
 
 struct broker_remote *broker_remote_new(struct broker *broker);

@@ -34,6 +34,7 @@
 
 #include "base/list.h"
 #include "broker/broker.h"
+#include "broker/outbox_item.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/producer.h"
 #include "broker/replica/traffic.h"
@@ -105,8 +106,8 @@ struct replica {
         struct list data;   /* struct replica_wait */
         struct list starts; /* struct replica_low */
     } waiting;
-    struct list in_isr_queue; /* of broker/link/isr.c; alone: not queued */
-    int isr_counted;          /* size of the ISR that the last change was counted from */
+    struct outbox_item isr_item; /* of broker/link/isr.c */
+    int isr_counted;             /* size of the ISR that the last change was counted from */
 
     /* As a follower. */
     int32_t copied_from; /* the leader that a new log is copied from, or REPLICA_COPY_… */
@@ -150,7 +151,7 @@ struct replica {
 
     /* Of broker/link/assign.c, which tells the controller the directory. */
     struct {
-        struct list node; /* alone: not queued */
+        struct outbox_item item;
         struct uuid sent; /* the last time; zero: none was */
         bool answered;    /* the controller has decided on it */
         bool moved;       /* a move has begun while the metadata named its source or target */

@@ -83,8 +83,6 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     list_init(&r->waiting.writes);
     list_init(&r->waiting.data);
     list_init(&r->waiting.starts);
-    list_init(&r->in_isr_queue);
-    list_init(&r->assign.node);
     list_init(&r->in_commit_queue);
     list_init(&r->in_commit);
     r->traffic = traffic_join(&broker->replicas->traffic, c->topic_id, r->topic);

@@ -296,7 +296,6 @@ static void send_pointer(struct tiered_change *change)
         leader->changes.drops_bytes += change->edit.segments[i].bytes;
     }
     r->remote->committing = true;
-    list_init(&leader->changes.sent.node);
     broker_remote_commit(leader->tiered->link, &leader->changes.sent);
 }
 

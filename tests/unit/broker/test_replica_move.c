@@ -353,7 +353,7 @@ END_TEST
 
 static bool is_to_be_told(void)
 {
-    return !list_empty(&f.r->assign.node);
+    return !outbox_item_is_idle(&f.r->assign.item);
 }
 
 static void first_disk_fails(void)

@@ -223,7 +223,7 @@ START_TEST(retries_end)
 
     struct call *late = ask(SHARE_CALL_DELETE, "g", WORK_ID, (struct share_state){0});
     receive(SHARE_CALL_DELETE);
-    late->ask.began_ms -= SHARE_ASK_TIMEOUT_MS;
+    late->ask.item.added_ms -= SHARE_ASK_TIMEOUT_MS;
     respond(ERR_NOT_COORDINATOR);
     FIX_UNTIL(&t.net, late->done);
     ck_assert_int_eq(late->error, ERR_COORDINATOR_NOT_AVAILABLE);
