@@ -40,7 +40,7 @@ LIBRARY = {
 # real system can come into a simulation, which would not be the same the next time.
 SIMULATED = {
     "tests/sim/net": ["inet_ntop", "inet_pton"],
-    "tests/sim/fs": [],
+    "tests/sim/fs": ["pthread_mutex_lock", "pthread_mutex_unlock"],
 }
 
 # What lib/base/ has for the others.

@@ -1,8 +1,8 @@
 # The programs that tests consist of.
 
-# tests/lib: what several test programs use; linked as far as it is called.
+# tests/lib and the simulated disk: what several test programs use; linked as far as it is called.
 TESTLIB_SOURCES := $(sort $(wildcard tests/lib/*.c))
-TESTLIB := $(if $(TESTLIB_SOURCES),$(O)/lib/tests-lib.a)
+TESTLIB := $(O)/lib/tests-lib.a $(call lib_of,tests/sim/fs)
 $(O)/lib/tests-lib.a: $(patsubst %.c,$(O)/obj/%.o,$(TESTLIB_SOURCES))
 	@mkdir -p $(@D); rm -f $@
 	@$(AR) rcs $@ $^
@@ -17,7 +17,6 @@ endef
 # Under tests/unit a folder has its name without lib/ or tests/.
 short = $(patsubst lib/%,%,$(patsubst tests/%,%,$(1)))
 $(foreach f,$(FOLDERS) house sim/house,$(eval $(call unit_rules,$(f),$(call short,$(f)))))
-$(O)/tests/unit/objects/test_store: $(call lib_of,tests/sim/fs)
 
 # Some of net's run on the simulated system, too: on_sim_*.
 ON_SIM_SOURCES := tests/unit/sim/net/on_sim.c

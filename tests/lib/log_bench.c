@@ -4,8 +4,8 @@
 void log_bench_init(struct log_bench *b, uint64_t seed)
 {
     *b = (struct log_bench){0};
-    b->disk = fault_fs_new(seed);
-    b->fs = fault_fs_store(b->disk);
+    b->disk = sim_disk_new_standalone(seed);
+    b->fs = sim_disk_store(b->disk);
     b->files = store_files_new(b->fs, 4);
     b->options = (struct store_log_options){
         .files = b->files, .dir = LOG_BENCH_DIR, .config = STORE_LOG_CONFIG_DEFAULT};
@@ -22,7 +22,7 @@ void log_bench_fini(struct log_bench *b)
 {
     store_log_abandon(b->log);
     store_files_free(b->files);
-    fault_fs_free(b->disk);
+    sim_disk_free(b->disk);
 }
 
 enum err log_bench_open(struct log_bench *b, bool clean)
@@ -41,13 +41,13 @@ void log_bench_close(struct log_bench *b)
     b->log = NULL;
 }
 
-void log_bench_crash(struct log_bench *b, enum fault_crash how, int64_t recovery_point)
+void log_bench_crash(struct log_bench *b, enum sim_disk_crash how, int64_t recovery_point)
 {
     b->options.log_start_offset = store_log_start_offset(b->log);
     store_log_abandon(b->log);
     b->log = NULL;
     store_files_free(b->files);
-    fault_fs_crash(b->disk, how);
+    sim_disk_crash(b->disk, how);
     b->files = store_files_new(b->fs, 4);
     b->options.files = b->files;
     b->options.recovery_point = recovery_point;

@@ -4,12 +4,12 @@
 
 #include "store/store.h"
 #include "tests/lib/batches.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 #define LOG_BENCH_DIR "/data/topic-0"
 
 struct log_bench {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     const struct store_fs *fs;
     struct store_files *files;
     struct store_log *log; /* NULL: closed */
@@ -26,7 +26,7 @@ enum err log_bench_open(struct log_bench *b, bool clean) MUST_USE;
 void log_bench_close(struct log_bench *b); /* must succeed */
 
 /* Crash, and open again as after one: with `recovery_point` from the checkpoint. */
-void log_bench_crash(struct log_bench *b, enum fault_crash how, int64_t recovery_point);
+void log_bench_crash(struct log_bench *b, enum sim_disk_crash how, int64_t recovery_point);
 
 /* Appends one batch at LEO with the epoch and timestamp. */
 enum err log_bench_append(struct log_bench *b, int32_t records, int32_t epoch,

@@ -11,7 +11,7 @@ enum { FD_FIRST = 1 << 20 };
 static int64_t now_ms(const struct sim_disk *disk)
 {
     const struct sim_fs_options *o = &disk->fs->options;
-    return o->wall_ms == NULL ? 0 : o->wall_ms(o->arg);
+    return o->wall_ms == NULL ? disk->now_ms : o->wall_ms(o->arg);
 }
 
 static void announce(const struct sim_disk *disk, struct sim_change change)
@@ -113,6 +113,7 @@ static struct sim_fd *fd_find(struct sim_fs *fs, int fd)
 
 static enum err call_open(void *state, const char *path, uint32_t flags, int *fd)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct slice last;
     TRY(sim_disk_pass(disk, SIM_OP_OPEN, path));
@@ -142,6 +143,7 @@ static enum err call_open(void *state, const char *path, uint32_t flags, int *fd
 
 static void call_close(void *state, int fd)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     struct sim_inode *inode = slot->inode;
@@ -184,6 +186,7 @@ enum err sim_fs_read(struct sim_fs *fs, int fd, struct store_room into, uint64_t
 static enum err call_pread(void *state, int fd, struct store_room into, uint64_t offset,
                            size_t *got)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     return sim_fs_read(disk->fs, fd, into, offset, got);
 }
@@ -191,10 +194,11 @@ static enum err call_pread(void *state, int fd, struct store_room into, uint64_t
 /* Nothing is cached of a slow disk, and of a fast one now and then something is missing. */
 static enum err call_pread_nowait(void *state, int fd, struct store_room into, uint64_t offset)
 {
+    SIM_DISK_LOCK(state);
     enum { COLD_ONE_IN = 8 };
     struct sim_disk *disk = state;
     size_t got = 0;
-    if (disk->us_max > 0 || prng_chance(&disk->prng, 1, COLD_ONE_IN)) {
+    if (disk->us_max > 0 || (!disk->fs->standalone && prng_chance(&disk->prng, 1, COLD_ONE_IN))) {
         return ERR_WOULD_BLOCK;
     }
     TRY(sim_fs_read(disk->fs, fd, into, offset, &got));
@@ -230,6 +234,7 @@ static void throttle(struct sim_disk *disk, size_t bytes)
 static enum err call_pwritev(void *state, int fd, const struct slice *parts, size_t count,
                              uint64_t offset)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     bool was_halted = disk->halted;
@@ -271,6 +276,7 @@ static enum err collect_error(struct sim_fd *slot)
 
 static enum err call_sync(void *state, int fd)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     bool was_halted = disk->halted;
@@ -292,6 +298,7 @@ static enum err call_sync(void *state, int fd)
 
 static void *call_watch(void *state, int fd)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd of = *fd_find(disk->fs, fd);
     if (of.inode == NULL) {
@@ -306,6 +313,7 @@ static void *call_watch(void *state, int fd)
 
 static enum err call_watch_check(void *state, void *watch)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, (int)(intptr_t)watch);
     return slot->inode == NULL ? sim_disk_error(ERR_IO) : collect_error(slot);
@@ -313,11 +321,13 @@ static enum err call_watch_check(void *state, void *watch)
 
 static void call_unwatch(void *state, void *watch)
 {
+    SIM_DISK_LOCK(state);
     call_close(state, (int)(intptr_t)watch);
 }
 
 static enum err call_truncate(void *state, int fd, uint64_t size)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     TRY(sim_disk_pass(disk, SIM_OP_TRUNCATE, slot->path));
@@ -332,6 +342,7 @@ static enum err call_truncate(void *state, int fd, uint64_t size)
 
 static enum err call_size(void *state, int fd, uint64_t *size)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     if (slot->inode == NULL) {
@@ -343,6 +354,7 @@ static enum err call_size(void *state, int fd, uint64_t *size)
 
 static enum err call_set_modified(void *state, int fd, int64_t modified_ms)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct sim_fd *slot = fd_find(disk->fs, fd);
     if (slot->inode == NULL) {
@@ -354,6 +366,7 @@ static enum err call_set_modified(void *state, int fd, int64_t modified_ms)
 
 static enum err call_stat(void *state, const char *path, struct store_stat *out)
 {
+    SIM_DISK_LOCK(state);
     struct sim_inode *inode = NULL;
     TRY(find(state, path, &inode));
     *out = (struct store_stat){inode->size, inode->modified_ms, inode->is_dir};
@@ -362,6 +375,7 @@ static enum err call_stat(void *state, const char *path, struct store_stat *out)
 
 static enum err call_rename(void *state, const char *from, const char *to)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct slice old_name;
     struct slice new_name;
@@ -420,16 +434,19 @@ static enum err remove_inode(struct sim_disk *disk, const char *path, bool is_di
 
 static enum err call_unlink(void *state, const char *path)
 {
+    SIM_DISK_LOCK(state);
     return remove_inode(state, path, false);
 }
 
 static enum err call_rmdir(void *state, const char *path)
 {
+    SIM_DISK_LOCK(state);
     return remove_inode(state, path, true);
 }
 
 static enum err call_mkdir(void *state, const char *path)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     struct slice last;
     TRY(sim_disk_pass(disk, SIM_OP_MKDIR, path));
@@ -449,6 +466,7 @@ static enum err call_mkdir(void *state, const char *path)
 /* In no order, as promised: it begins anywhere. */
 static enum err call_list(void *state, const char *path, store_list_fn *each, void *arg)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     TRY(sim_disk_pass(disk, SIM_OP_LIST, path));
     struct sim_inode *dir = NULL;
@@ -472,6 +490,7 @@ static enum err call_list(void *state, const char *path, store_list_fn *each, vo
 
 static enum err call_sync_dir(void *state, const char *path)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     TRY(sim_disk_pass(disk, SIM_OP_SYNC_DIR, path));
     struct sim_inode *dir = NULL;
@@ -482,6 +501,7 @@ static enum err call_sync_dir(void *state, const char *path)
 
 static enum err call_lock(void *state, const char *path, int *fd)
 {
+    SIM_DISK_LOCK(state);
     struct sim_disk *disk = state;
     TRY(call_open(state, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, fd));
     struct sim_fd *slot = fd_find(disk->fs, *fd);
@@ -497,6 +517,7 @@ static enum err call_lock(void *state, const char *path, int *fd)
 
 static enum err call_space(void *state, const char *path, struct store_space *out)
 {
+    SIM_DISK_LOCK(state);
     enum { DISK_PAGES = 1 << 28 }; /* 1 TiB where no end was set */
     struct sim_disk *disk = state;
     struct sim_inode *at = NULL;
@@ -509,6 +530,7 @@ static enum err call_space(void *state, const char *path, struct store_space *ou
 
 static enum err call_allocate(void *state, int fd, uint64_t from, uint64_t to)
 {
+    SIM_DISK_LOCK(state);
     static const uint8_t zeroes[SIM_PAGE];
     struct sim_disk *disk = state;
     struct sim_inode *file = fd_find(disk->fs, fd)->inode;

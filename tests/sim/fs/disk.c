@@ -72,6 +72,14 @@ struct sim_disk *sim_disk_new(struct sim_fs *fs, uint64_t seed)
     return disk;
 }
 
+struct sim_disk *sim_disk_new_standalone(uint64_t seed)
+{
+    struct sim_fs *fs = sim_fs_new(&(struct sim_fs_options){0});
+    fs->standalone = true;
+    fs->mutex = (pthread_mutex_t)PTHREAD_RECURSIVE_MUTEX_INITIALIZER_NP;
+    return sim_disk_new(fs, seed);
+}
+
 /* Descriptors of processes that are gone. */
 static void forget_fds(struct sim_disk *disk)
 {
@@ -104,6 +112,9 @@ void sim_disk_free(struct sim_disk *disk)
     }
     sim_rules_clear(disk);
     sim_inode_unref(disk->root);
+    if (disk->fs->standalone) {
+        sim_fs_free(disk->fs);
+    }
     mem_free(disk);
 }
 
@@ -112,8 +123,15 @@ const struct store_fs *sim_disk_store(struct sim_disk *disk)
     return &disk->store;
 }
 
+void sim_disk_set_time(struct sim_disk *disk, int64_t now_ms)
+{
+    SIM_DISK_LOCK(disk);
+    disk->now_ms = now_ms;
+}
+
 uint32_t sim_disk_open_count(const struct sim_disk *disk)
 {
+    SIM_DISK_LOCK(disk);
     return disk->open_count;
 }
 
@@ -124,6 +142,7 @@ uint64_t sim_disk_used(const struct sim_disk *disk)
 
 void sim_disk_heal(struct sim_disk *disk)
 {
+    SIM_DISK_LOCK(disk);
     sim_rules_clear(disk);
     disk->halts = false;
     disk->pages_max = UINT64_MAX;
@@ -341,6 +360,7 @@ static void cut_power(struct sim_inode *inode, void *arg)
 
 void sim_disk_crash(struct sim_disk *disk, enum sim_disk_crash how)
 {
+    SIM_DISK_LOCK(disk);
     if (disk->halted) {
         sim_fault(disk, SIM_FAULT_HALTED);
     }

@@ -2,6 +2,8 @@
 #ifndef TESTS_SIM_FS_PRIVATE_H
 #define TESTS_SIM_FS_PRIVATE_H
 
+#include <pthread.h>
+
 #include "base/list.h"
 #include "tests/sim/fs/sim_fs.h"
 
@@ -20,6 +22,8 @@ struct sim_fd {
 
 struct sim_fs {
     struct sim_fs_options options;
+    bool standalone;       /* it has one disk, which owns it */
+    pthread_mutex_t mutex; /* if standalone; recursive, as a listing calls back */
     struct sim_fd *fds;
     uint32_t fd_count;
     uint32_t fd_used;
@@ -40,6 +44,8 @@ struct sim_disk {
     uint32_t open_count;
     struct sim_rule rules[SIM_RULES_MAX];
     uint64_t struck;
+    uint64_t calls[SIM_OP_COUNT];
+    int64_t now_ms;
     int64_t us_min;
     int64_t us_max;
     const char *slow_path;     /* NULL: any */
@@ -55,6 +61,25 @@ struct sim_disk {
     void (*on_halted)(void *arg);
     void *on_halted_arg;
 };
+
+static inline struct sim_fs *sim_disk_lock(const struct sim_disk *disk)
+{
+    if (disk->fs->standalone) {
+        pthread_mutex_lock(&disk->fs->mutex);
+    }
+    return disk->fs;
+}
+
+static inline void sim_fs_unlock(struct sim_fs *const *fs)
+{
+    if ((*fs)->standalone) {
+        pthread_mutex_unlock(&(*fs)->mutex);
+    }
+}
+
+/* Excludes other threads until the end of the block. */
+#define SIM_DISK_LOCK(disk) \
+    struct sim_fs *locked __attribute__((cleanup(sim_fs_unlock), unused)) = sim_disk_lock(disk)
 
 /* Sets errno to what `e` stands for. */
 enum err sim_disk_error(enum err e);

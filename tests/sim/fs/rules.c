@@ -50,6 +50,7 @@ bool sim_fs_point_at(const struct sim_fs *fs, size_t at, struct sim_fs_point *ou
 
 bool sim_disk_fail(struct sim_disk *disk, const struct sim_rule *rule)
 {
+    SIM_DISK_LOCK(disk);
     for (int i = 0; i < SIM_RULES_MAX; i++) {
         struct sim_rule *place = &disk->rules[i];
         if (place->times == 0) {
@@ -70,8 +71,28 @@ void sim_rules_clear(struct sim_disk *disk)
     }
 }
 
+void sim_disk_set_rule(struct sim_disk *disk, uint32_t ops, uint32_t after, enum err error,
+                       uint32_t times)
+{
+    SIM_DISK_LOCK(disk);
+    sim_rules_clear(disk);
+    disk->rules[0] = (struct sim_rule){.ops = ops, .after = after, .times = times, .error = error};
+    disk->struck = 0;
+}
+
+uint64_t sim_disk_calls(const struct sim_disk *disk, uint32_t ops)
+{
+    SIM_DISK_LOCK(disk);
+    uint64_t calls = 0;
+    for (int i = 0; i < SIM_OP_COUNT; i++) {
+        calls += (ops & (1u << i)) != 0 ? disk->calls[i] : 0;
+    }
+    return calls;
+}
+
 uint64_t sim_disk_struck(const struct sim_disk *disk)
 {
+    SIM_DISK_LOCK(disk);
     return disk->struck;
 }
 
@@ -156,6 +177,7 @@ enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path)
     if (disk->observed) {
         return ERR_NONE;
     }
+    disk->calls[__builtin_ctz(op)]++;
     spend(disk, op, path);
     const struct sim_fs_options *o = &disk->fs->options;
     if (o->calling != NULL && !disk->halted && (op & SIM_OPS_CHANGING) != 0) {

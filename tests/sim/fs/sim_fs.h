@@ -1,4 +1,4 @@
-/* tests/sim/fs/: the disks of a simulated cluster, in memory, behind store/fs.h.
+/* tests/sim/fs/: the disks of simulations and unit tests, in memory, behind store/fs.h.
  *
  * A `struct sim_fs` is what all hosts of a world share: one space of file descriptors and one count
  * of the faults. Each host has a `struct sim_disk`, which it sees as a whole file system:
@@ -9,6 +9,11 @@
  *     sim_disk_fail(disk, &(struct sim_rule){.ops = SIM_OP_SYNC, .times = 1, .error = ERR_IO});
  *     sim_disk_halt_after(disk, 17);      // the host dies in its 17th change of the disk from now
  *     … free the server; sim_disk_crash(disk, SIM_DISK_POWER); … start a new one
+ *
+ * A unit test needs only a disk:
+ *
+ *     struct sim_disk *disk = sim_disk_new_standalone(seed);
+ *     sim_disk_set_rule(disk, SIM_OP_WRITE, 3, ERR_NO_SPACE, 1);    // the 4th write from now
  *
  * What a power cut leaves. Bytes wait in pages of 4 KiB until sync, and the disk may have got to
  * any of them before, in sectors of 512 bytes: each page is as it was synced, as it was written
@@ -24,7 +29,7 @@
  * evicted.
  *
  * Everything random comes from the disk's seed. Nothing here depends on addresses, so that a
- * simulation replays. One thread at a time; no globals. */
+ * simulation replays. One thread at a time, except on a standalone disk; no globals. */
 #ifndef TESTS_SIM_FS_SIM_FS_H
 #define TESTS_SIM_FS_SIM_FS_H
 
@@ -132,8 +137,19 @@ void sim_fs_fault_add(struct sim_fs *fs, enum sim_disk_fault fault, uint64_t tim
 /* ---- one host's disk ---- */
 
 struct sim_disk *sim_disk_new(struct sim_fs *fs, uint64_t seed);
+
+/* A disk with a world of its own, which is freed with it. All its pages are cached. Threads may use
+ * its store while the test sets rules, heals it or reads its counters. */
+struct sim_disk *sim_disk_new_standalone(uint64_t seed);
+
 void sim_disk_free(struct sim_disk *disk);
 const struct store_fs *sim_disk_store(struct sim_disk *disk);
+
+/* The modification time of files that change from now on, in a world without `wall_ms`. */
+void sim_disk_set_time(struct sim_disk *disk, int64_t now_ms);
+
+/* How many calls of kinds `ops` were made, including those that failed. */
+uint64_t sim_disk_calls(const struct sim_disk *disk, uint32_t ops);
 
 /* How many descriptors are open, those of processes that crashed excepted. */
 uint32_t sim_disk_open_count(const struct sim_disk *disk);
@@ -158,7 +174,11 @@ struct sim_rule {
 /* False: there are SIM_RULES_MAX rules already. A rule that has run out makes room. */
 bool sim_disk_fail(struct sim_disk *disk, const struct sim_rule *rule);
 
-/* How many calls rules have failed since the beginning. */
+/* Replaces all rules with one for any path, and resets sim_disk_struck(). */
+void sim_disk_set_rule(struct sim_disk *disk, uint32_t ops, uint32_t after, enum err error,
+                       uint32_t times);
+
+/* How many calls have failed by a rule, or with a writeback error. */
 uint64_t sim_disk_struck(const struct sim_disk *disk);
 
 /* Takes all rules and halts to come back, makes room and makes the disk fast again; bad sectors

@@ -386,9 +386,9 @@ START_TEST(a_full_disk_ends_the_round_and_no_more)
     struct replica_fixture f;
     begin(&f);
     broker_cleaner_start(&f.broker);
-    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 3);
-    UNTIL(&f, fault_fs_struck(f.disk));
-    fault_fs_heal(f.disk);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 3);
+    UNTIL(&f, sim_disk_struck(f.disk));
+    sim_disk_heal(f.disk);
     UNTIL(&f, f.r->compaction.done_to == END);
     assert_compact(&f);
     end(&f);

@@ -13,7 +13,7 @@
 /* The process has no descriptor left to open the directory with for its sync. */
 static void fail_next_flush(struct replica_fixture *f)
 {
-    fault_fs_fail(f->disk, FAULT_SYNC_DIR, 0, ERR_BUSY, 1);
+    sim_disk_set_rule(f->disk, SIM_OP_SYNC_DIR, 0, ERR_BUSY, 1);
 }
 
 START_TEST(a_record_is_stored_once_when_its_flush_has_to_wait)
@@ -29,7 +29,7 @@ START_TEST(a_record_is_stored_once_when_its_flush_has_to_wait)
     ck_assert_int_eq(offset, 0);
     ck_assert_int_eq(store_log_end_offset(f.r->log), 3);
     fixture_settle(&f);
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     ck_assert_int_eq(f.r->part.log_end_offset, 3);
     ck_assert_int_eq(store_log_recovery_point(f.r->log), 3);
     ck_assert_int_eq(fixture_produce(&f, 3, 3, &offset), ERR_NONE);
@@ -46,7 +46,7 @@ START_TEST(a_follower_goes_on_when_a_flush_has_to_wait)
     fail_next_flush(&f);
     fixture_replicate(&f, 0, 3, 0);
     fixture_settle(&f);
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     ck_assert_int_eq(f.r->part.log_end_offset, 3);
     fixture_replicate(&f, 3, 3, 0);
     fixture_settle(&f);
@@ -102,14 +102,14 @@ START_TEST(a_broker_that_stops_in_a_cut_writes_nothing_wrong_down)
     fixture_start(&f, FIXTURE_OTHER, NULL);
     fixture_replicate(&f, 0, 3, 0);
     fixture_replicate(&f, 3, 3, 0);
-    fault_fs_fail(f.disk, FAULT_LIST, 0, ERR_BUSY, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_LIST, 0, ERR_BUSY, SIM_FOR_EVER);
     ck_assert(replica_cut(f.r, 3));
-    for (int turns = 0; turns < TURNS_MAX && !fault_fs_struck(f.disk); turns++) {
+    for (int turns = 0; turns < TURNS_MAX && !sim_disk_struck(f.disk); turns++) {
         net_loop_step(f.broker.loop, 10);
     }
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     broker_replicas_close(&f.broker);
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     ck_assert_int_eq(store_snapshot_load(f.broker.fs, "/data/t-0", 3, &snapshot), ERR_NONE);
     ck_assert_int_eq(snapshot.offset, -1);
     fixture_stop(&f);
@@ -122,7 +122,7 @@ START_TEST(a_broker_begins_when_there_are_descriptors_to_look_at_its_disk)
     int64_t offset;
     fixture_make(&f, FIXTURE_ME, NULL);
     fixture_begin(&f, 2);
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
     fixture_stop(&f);
 }
@@ -184,16 +184,16 @@ START_TEST(a_marker_waits_for_room_to_tell_readers_of_it)
                                   .guard = PRODUCER_GUARD_ANY};
     ck_assert_int_eq(append_and_wait(f.r, &data), ERR_NONE);
     /* There is room for the marker, and then for nothing. */
-    fault_fs_fail(f.disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 1, ERR_NO_SPACE, SIM_FOR_EVER);
     for (int i = 0; i < 3; i++) {
         ck_assert_int_eq(append_marker_and_wait(f.r, &abort_marker, &end), ERR_KAFKA_STORAGE_ERROR);
-        ck_assert(fault_fs_struck(f.disk));
+        ck_assert(sim_disk_struck(f.disk));
         ck_assert(replica_is_online(f.r));
         ck_assert_int_eq(store_log_end_offset(f.r->log), 1);
         ck_assert_int_eq(producers_first_unstable(&f.r->producers), 0);
-        fault_fs_fail(f.disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
+        sim_disk_set_rule(f.disk, SIM_OP_WRITE, 1, ERR_NO_SPACE, SIM_FOR_EVER);
     }
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     ck_assert_int_eq(append_marker_and_wait(f.r, &abort_marker, &end), ERR_NONE);
     ck_assert_int_eq(end, 2);
     ck_assert_int_eq(aborted(&f), 1);
@@ -307,13 +307,13 @@ START_TEST(a_follower_asks_for_a_marker_again_that_it_has_no_room_for)
 {
     struct replica_fixture f;
     fixture_start(&f, FIXTURE_OTHER, NULL);
-    fault_fs_fail(f.disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 1, ERR_NO_SPACE, SIM_FOR_EVER);
     replicate_txn(&f, 0);
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     ck_assert(replica_is_online(f.r));
     ck_assert_int_eq(f.r->part.log_end_offset, 1); /* what came before the marker stays */
     ck_assert_int_eq(store_log_end_offset(f.r->log), 1);
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     struct fetch_partition *p = f.r->fetcher_state;
     for (int turns = 0; turns < 1000 && !fetch_partition_may_ask(p); turns++) {
         net_loop_step(f.broker.loop, 10);

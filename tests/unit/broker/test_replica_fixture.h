@@ -11,14 +11,14 @@
 #include "broker/news.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "proto/kafka/batch.h"
 #include "tests/unit/broker/test_appending.h"
 
 enum { FIXTURE_ME = 1, FIXTURE_OTHER = 2, FIXTURE_PRODUCER = 42, FIXTURE_EPOCH = 3 };
 
 struct replica_fixture {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     struct settings *settings;
     struct broker broker;
     struct replica *r;
@@ -78,7 +78,7 @@ static void fixture_settle(struct replica_fixture *f)
 static void fixture_make(struct replica_fixture *f, int32_t leader, const char *setting)
 {
     struct buf message = {0};
-    *f = (struct replica_fixture){.disk = fault_fs_new(1), .settings = settings_new()};
+    *f = (struct replica_fixture){.disk = sim_disk_new_standalone(1), .settings = settings_new()};
     ck_assert_int_eq(setting == NULL ? ERR_NONE : settings_set_pair(f->settings, setting, &message),
                      ERR_NONE);
     /* Tests hold up or fail single flushes; test_replica_journal.c turns the journal on. */
@@ -88,7 +88,7 @@ static void fixture_make(struct replica_fixture *f, int32_t leader, const char *
     *b = (struct broker){.settings = f->settings,
                          .given = f->settings,
                          .loop = net_loop_new(NULL),
-                         .fs = fault_fs_store(f->disk),
+                         .fs = sim_disk_store(f->disk),
                          .id = FIXTURE_ME,
                          .epoch = 5,
                          .failed = fixture_failed,
@@ -108,7 +108,7 @@ static void fixture_begin(struct replica_fixture *f, uint32_t lists_busy)
     broker_isr_start(b);
     broker_replicas_start(b);
     if (lists_busy > 0) {
-        fault_fs_fail(f->disk, FAULT_LIST, 0, ERR_BUSY, lists_busy);
+        sim_disk_set_rule(f->disk, SIM_OP_LIST, 0, ERR_BUSY, lists_busy);
     }
     broker_replicas_apply(b, before, b->image);
     metadata_image_unref(before);
@@ -134,7 +134,7 @@ static void fixture_stop(struct replica_fixture *f)
     metadata_image_unref(b->image);
     net_loop_free(b->loop);
     settings_free(f->settings);
-    fault_fs_free(f->disk);
+    sim_disk_free(f->disk);
 }
 
 /* A batch of so many records of the producer, as a client sends it. */

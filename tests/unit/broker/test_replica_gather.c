@@ -75,7 +75,7 @@ START_TEST(a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
     for (size_t i = 0; i < ARRAY_LEN(q); i++) {
         fixture_batch(&q[i].bytes, 0, 1);
     }
-    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     queue(&q[0], REPLICA_APPEND_COORDINATOR);
     replica_roll(f.r, NULL);
     queue(&q[1], REPLICA_APPEND_COORDINATOR);

@@ -187,7 +187,7 @@ END_TEST
 START_TEST(a_failed_commit_takes_the_directory_offline)
 {
     start_journaled(FIXTURE_ME);
-    fault_fs_fail(f.disk, FAULT_SYNC, 0, ERR_IO, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     append();
     STEP_UNTIL(f.r->log == NULL);
     ck_assert(!f.r->dir->online);
@@ -202,7 +202,7 @@ END_TEST
 START_TEST(a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
 {
     start_journaled(FIXTURE_ME);
-    fault_fs_fail(f.disk, FAULT_SYNC, 0, ERR_IO, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     apply(metadata_image_new(slice_str("cluster")));
     STEP_UNTIL(list_empty(&f.broker.replicas->jobs_left));
     ck_assert(!f.broker.dirs->items[0]->online);

@@ -31,7 +31,7 @@ static void begin_without_space(void)
     broker_fetchers_start(&f.broker);
     broker_isr_start(&f.broker);
     broker_replicas_start(&f.broker);
-    fault_fs_fail(f.disk, FAULT_MKDIR, 0, ERR_NO_SPACE, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_MKDIR, 0, ERR_NO_SPACE, SIM_FOR_EVER);
     broker_replicas_apply(&f.broker, before, f.broker.image);
     metadata_image_unref(before);
     f.r = broker_replica(&f.broker, fixture_topic, 0);

@@ -329,12 +329,12 @@ static void retire_the_old_log(void (*before)(void), void (*after)(void))
 
 static void no_room_for_a_name(void)
 {
-    fault_fs_fail(f.disk, FAULT_RENAME, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_RENAME, 0, ERR_NO_SPACE, 1);
 }
 
 static void cut_the_power(void)
 {
-    fault_fs_crash(f.disk, FAULT_CRASH_LOSE);
+    sim_disk_crash(f.disk, SIM_DISK_LOSE);
 }
 
 START_TEST(the_old_log_leaves_a_full_disk)
@@ -758,9 +758,9 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
         net_loop_step(f.broker.loop, 10);
     }
     /* The truncation cuts the file, then lacks a descriptor and waits to be repeated. */
-    fault_fs_fail(f.disk, FAULT_LIST, 0, ERR_BUSY, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_LIST, 0, ERR_BUSY, SIM_FOR_EVER);
     ck_assert(replica_cut(f.r, RECORDS));
-    for (int turns = 0; turns < TURNS_MAX && !fault_fs_struck(f.disk); turns++) {
+    for (int turns = 0; turns < TURNS_MAX && !sim_disk_struck(f.disk); turns++) {
         net_loop_step(f.broker.loop, 10);
     }
     sem_post(&mover.released);
@@ -769,7 +769,7 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
     }
     ck_assert_ptr_nonnull(f.r->move);
     ck_assert_int_eq(f.r->move->result, ERR_CORRUPT);
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     for (int turns = 0; turns < TURNS_MAX && !wants(SECOND); turns++) {
         net_loop_step(f.broker.loop, 10);
     }

@@ -121,9 +121,9 @@ START_TEST(aborted_transactions_are_prefetched)
     read.aborted = &aborted;
     start(&f, NULL);
     look_up(&f, &read);
-    uint64_t reads = fault_fs_calls(f.disk, FAULT_READ);
+    uint64_t reads = sim_disk_calls(f.disk, SIM_OP_READ);
     look_up(&f, &read);
-    ck_assert_uint_gt(fault_fs_calls(f.disk, FAULT_READ), reads);
+    ck_assert_uint_gt(sim_disk_calls(f.disk, SIM_OP_READ), reads);
     ck_assert_int_eq(disk.reads_on_loop, 0);
     assert_reads_from(&f, &read, 10);
     ck_assert_uint_eq(aborted.len, sizeof(struct store_aborted_txn));
@@ -171,11 +171,11 @@ START_TEST(an_error_of_the_thread_reaches_the_reader)
     struct replica_read read = read_at(10);
     struct store_read out;
     start(&f, NULL);
-    fault_fs_fail(f.disk, FAULT_READ, 0, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_READ, 0, ERR_IO, SIM_FOR_EVER);
     look_up(&f, &read);
     ck_assert_int_eq(replica_read(f.r, &read, &out), ERR_IO);
     replica_lookup_free(read.lookup);
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     fixture_stop(&f);
 }
 END_TEST

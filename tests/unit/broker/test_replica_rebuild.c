@@ -224,7 +224,7 @@ START_TEST(a_rebuild_waits_for_space)
 {
     start("follower.fetch.last.tiered.offset.enable=true");
     tier();
-    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     rebuild_with(&footer);
     ck_assert_int_eq(f.r->traffic->counts.rebuild_errors, 1);
     check_restarted(0);

@@ -188,7 +188,7 @@ START_TEST(a_full_disk_leaves_no_hole_in_a_producer_s_sequence)
 {
     start(FIXTURE_ME);
     expect(submit(0), ERR_NONE, 0);
-    fault_fs_fail(f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     struct sent *refused = submit(RECORDS);
     struct sent *next = submit(2 * RECORDS);
     expect(refused, ERR_KAFKA_STORAGE_ERROR, -1);

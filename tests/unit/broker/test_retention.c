@@ -194,13 +194,14 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
 {
     struct replica_fixture f;
     follow(&f, NULL);
-    fault_fs_fail(f.disk, FAULT_WRITE | FAULT_OPEN | FAULT_RENAME, 0, ERR_NO_SPACE, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE | SIM_OP_OPEN | SIM_OP_RENAME, 0, ERR_NO_SPACE,
+                      SIM_FOR_EVER);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, (SEGMENTS - 1) * RECORDS);
     ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000000.log"));
     ck_assert(replica_is_online(f.r));
-    fault_fs_heal(f.disk);
+    sim_disk_heal(f.disk);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);

@@ -74,11 +74,11 @@ START_TEST(a_coordinator_that_cannot_read_gives_its_disk_up)
     state_log_open(&log, f.r, &owner);
     f.broker.metadata_dir = "/data";
     broker_repairs_start(&f.broker);
-    fault_fs_fail(f.disk, FAULT_READ, 0, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(f.disk, SIM_OP_READ, 0, ERR_IO, SIM_FOR_EVER);
     for (int turns = 0; turns < TURNS_MAX && !failed; turns++) {
         net_loop_step(f.broker.loop, 10);
     }
-    ck_assert(fault_fs_struck(f.disk));
+    ck_assert(sim_disk_struck(f.disk));
     ck_assert(failed);
     ck_assert(!loaded);
     broker_repairs_stop(&f.broker);
@@ -136,7 +136,7 @@ static void start_writing(void)
 START_TEST(an_append_that_a_full_disk_refuses_is_reported_later)
 {
     start_writing();
-    fault_fs_fail(writing.f.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(writing.f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     queue_append(0);
     ck_assert_int_eq(writing.reported, 0);
     wait_for_writes(writing.f.r);

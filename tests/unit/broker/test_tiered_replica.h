@@ -139,7 +139,7 @@ static inline void restart(bool cleanly)
     broker_isr_free(b);
     broker_replicas_free(b);
     broker_dirs_free(b);
-    fault_fs_crash(f.disk, cleanly ? FAULT_CRASH_PROCESS : FAULT_CRASH_LOSE);
+    sim_disk_crash(f.disk, cleanly ? SIM_DISK_KILL : SIM_DISK_LOSE);
     cluster.epoch++;
     metadata_image_unref(b->image);
     b->image = make_image();

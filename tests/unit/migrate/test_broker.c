@@ -1,5 +1,5 @@
 /* The settings file and the directories of a broker, as Apache Kafka leaves them. */
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "tests/lib/znodes.h"
 #include "tests/unit/unit.h"
 
@@ -18,7 +18,7 @@ static const struct znode_row cluster[] = {
     {0}};
 
 struct fixture {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     const struct store_fs *fs;
     struct znodes z;
     struct migrate_findings findings;
@@ -38,8 +38,8 @@ static void make(const struct fixture *f, const char *path)
 /* Broker 1 has t-0, and t-1 is not in sync there. */
 static struct fixture begin(const char *settings)
 {
-    struct fixture f = {.disk = fault_fs_new(1), .z = znodes_read(cluster)};
-    f.fs = fault_fs_store(f.disk);
+    struct fixture f = {.disk = sim_disk_new_standalone(1), .z = znodes_read(cluster)};
+    f.fs = sim_disk_store(f.disk);
     make(&f, "/d");
     make(&f, "/d/t-0");
     put(&f, "/d/meta.properties", "#\nbroker.id=1\nversion=0\ncluster.id=1Q5dovxRSKKneSW-mWyJbw\n");
@@ -61,7 +61,7 @@ static void end(struct fixture *f)
     migrate_broker_fini(&f->broker);
     migrate_findings_fini(&f->findings);
     znodes_fini(&f->z);
-    fault_fs_free(f->disk);
+    sim_disk_free(f->disk);
 }
 
 static void check_says(const struct fixture *f, const char *about, const char *says)

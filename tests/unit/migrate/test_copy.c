@@ -1,6 +1,6 @@
 /* A copy that is interrupted anywhere, by a power cut, is whole after the next one, and no
  * controller can start with less. */
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "tests/lib/znodes.h"
 #include "tests/unit/unit.h"
 
@@ -74,14 +74,14 @@ static void check_whole(const struct store_fs *fs, const struct metadata_image *
 /* Fails from the n-th call on; false: there were not that many. */
 static bool interrupt(const struct metadata_image *image, uint32_t n)
 {
-    struct fault_fs *disk = fault_fs_new(n);
-    const struct store_fs *fs = fault_fs_store(disk);
+    struct sim_disk *disk = sim_disk_new_standalone(n);
+    const struct store_fs *fs = sim_disk_store(disk);
     struct buf why = {0};
-    fault_fs_fail(disk, FAULT_ALL, n, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(disk, SIM_OP_ALL, n, ERR_IO, SIM_FOR_EVER);
     enum err e = copy(fs, image, &why);
-    bool struck = fault_fs_struck(disk);
+    bool struck = sim_disk_struck(disk);
     ck_assert_msg(struck || e == ERR_NONE, "%.*s", SLICE_ARG(buf_slice(&why)));
-    fault_fs_crash(disk, FAULT_CRASH_RANDOM);
+    sim_disk_crash(disk, SIM_DISK_POWER);
     if (store_fs_exists(fs, DIR "/" STORE_META_FILE)) {
         check_whole(fs, image); /* a controller can start there */
     }
@@ -90,7 +90,7 @@ static bool interrupt(const struct metadata_image *image, uint32_t n)
     ck_assert_msg(e == ERR_NONE, "call %u: %.*s", n, SLICE_ARG(buf_slice(&why)));
     check_whole(fs, image);
     buf_fini(&why);
-    fault_fs_free(disk);
+    sim_disk_free(disk);
     return struck;
 }
 
@@ -118,22 +118,22 @@ START_TEST(the_state_is_the_old_or_the_new_one)
     bool struck = true;
     after.stage = MIGRATE_COPIED;
     for (uint32_t n = 0; struck; n++) {
-        struct fault_fs *disk = fault_fs_new(n);
-        const struct store_fs *fs = fault_fs_store(disk);
+        struct sim_disk *disk = sim_disk_new_standalone(n);
+        const struct store_fs *fs = sim_disk_store(disk);
         struct migrate_state found;
         struct arena arena = {0};
         struct buf why = {0};
         ck_assert_int_eq(migrate_state_write(fs, "/s", &before, &why), ERR_NONE);
-        fault_fs_fail(disk, FAULT_ALL, n, ERR_IO, FAULT_FOREVER);
+        sim_disk_set_rule(disk, SIM_OP_ALL, n, ERR_IO, SIM_FOR_EVER);
         enum err e = migrate_state_write(fs, "/s", &after, &why);
-        struck = fault_fs_struck(disk);
-        fault_fs_crash(disk, FAULT_CRASH_RANDOM);
+        struck = sim_disk_struck(disk);
+        sim_disk_crash(disk, SIM_DISK_POWER);
         ck_assert_int_eq(migrate_state_read(fs, "/s", &arena, &found, &why), ERR_NONE);
         ck_assert(found.stage == MIGRATE_COPIED || (e != ERR_NONE && found.stage == before.stage));
         ck_assert(found.broker_count == 2 && slice_eq_str(found.brokers[1], "/b"));
         buf_fini(&why);
         arena_fini(&arena);
-        fault_fs_free(disk);
+        sim_disk_free(disk);
     }
 }
 END_TEST

@@ -58,7 +58,7 @@ static void write_file(struct log_bench *b, int64_t base, uint64_t at, struct sl
     store_fs_close(b->fs, fd);
 }
 
-static void reopen(struct log_bench *b, enum fault_crash how, int64_t recovery_point)
+static void reopen(struct log_bench *b, enum sim_disk_crash how, int64_t recovery_point)
 {
     log_bench_crash(b, how, recovery_point);
     enum err e = log_bench_open(b, false);
@@ -148,7 +148,7 @@ START_TEST(a_truncation_takes_the_room_along)
     ck_assert_uint_eq(file_size(&b, 0), store_log_size(b.log));
     fill(&b, 1);
     ck_assert_uint_gt(file_size(&b, 0), store_log_size(b.log));
-    reopen(&b, FAULT_CRASH_PROCESS, 0);
+    reopen(&b, SIM_DISK_KILL, 0);
     check_uncut(&b, 15);
     log_bench_fini(&b);
 }
@@ -167,7 +167,7 @@ START_TEST(a_close_or_a_stop_takes_it_away)
     size = store_log_size(b.log);
     log_bench_close(&b);
     store_files_free(b.files);
-    fault_fs_crash(b.disk, FAULT_CRASH_LOSE);
+    sim_disk_crash(b.disk, SIM_DISK_LOSE);
     b.files = store_files_new(b.fs, 4);
     b.options.files = b.files;
     ck_assert_uint_eq(file_size(&b, 0), size);
@@ -187,7 +187,7 @@ START_TEST(a_start_takes_room_for_no_damage)
     open_with_room(&b, 1);
     fill(&b, 7);
     log_bench_read_all(&b, 0, &live);
-    reopen(&b, FAULT_CRASH_PROCESS, 0);
+    reopen(&b, SIM_DISK_KILL, 0);
     check_uncut(&b, 21);
     ck_assert_uint_eq(file_size(&b, 0), live.len);
     log_bench_read_all(&b, 0, &back);
@@ -207,7 +207,7 @@ START_TEST(zeroes_without_a_mark_are_room_too)
     open_with_room(&b, 1);
     fill(&b, 7);
     uint64_t size = store_log_size(b.log);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     static const uint8_t none[STORE_AHEAD_MARK];
     write_file(&b, 0, size, slice_of(none, sizeof none));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
@@ -221,7 +221,7 @@ START_TEST(who_writes_no_room_cuts_it_and_says_so)
     struct log_bench b;
     open_with_room(&b, 1);
     fill(&b, 7);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     b.options.config.ahead_bytes = 0;
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), 21);
@@ -240,7 +240,7 @@ START_TEST(a_batch_torn_in_the_room_is_cut)
     uint64_t before = store_log_size(b.log);
     fill(&b, 1);
     size_t batch = store_log_size(b.log) - before;
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     read_file(&b, 0, &whole);
     for (size_t lost = 0; lost < batch; lost++) {
         uint8_t byte = 0;
@@ -283,7 +283,7 @@ START_TEST(room_between_segments_hides_nothing)
     /* _i 0: the recovery point is where the first segment ends. 1: it is unknown. */
     int64_t point = _i == 0 ? store_log_recovery_point(b.log) : 0;
     ck_assert_int_eq(point, _i == 0 ? 15 : 0);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, point);
+    log_bench_crash(&b, SIM_DISK_KILL, point);
     write_file(&b, 0, size, slice_of(bytes.data + size, bytes.len - size));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     check_uncut(&b, 30);
@@ -307,7 +307,7 @@ START_TEST(a_flush_keeps_the_cut_of_a_roll)
     ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
     fill(&b, 5);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, 30);
+    log_bench_crash(&b, SIM_DISK_LOSE, 30);
     ck_assert_uint_eq(file_size(&b, 0), size);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     check_uncut(&b, 30);
@@ -321,12 +321,12 @@ START_TEST(without_space_for_room_the_append_succeeds)
 {
     struct log_bench b;
     open_with_room(&b, 1);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     fill(&b, 3);
-    ck_assert(fault_fs_struck(b.disk));
+    ck_assert(sim_disk_struck(b.disk));
     ck_assert_uint_eq(file_size(&b, 0), store_log_size(b.log));
     ck_assert_int_eq(store_log_end_offset(b.log), 9);
-    reopen(&b, FAULT_CRASH_PROCESS, 0);
+    reopen(&b, SIM_DISK_KILL, 0);
     check_uncut(&b, 9);
     fill(&b, 1);
     ck_assert_uint_gt(file_size(&b, 0), store_log_size(b.log));
@@ -339,12 +339,12 @@ START_TEST(a_failed_append_in_the_room_is_taken_back)
     struct log_bench b;
     open_with_room(&b, 1);
     fill(&b, 3);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_IO, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_IO, 1);
     ck_assert_int_eq(log_bench_append(&b, 3, 1, 1000), ERR_IO);
     ck_assert_int_eq(store_log_end_offset(b.log), 9);
     ck_assert_uint_eq(file_size(&b, 0), store_log_size(b.log));
     fill(&b, 2);
-    reopen(&b, FAULT_CRASH_PROCESS, 0);
+    reopen(&b, SIM_DISK_KILL, 0);
     check_uncut(&b, 15);
     log_bench_fini(&b);
 }

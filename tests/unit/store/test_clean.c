@@ -6,13 +6,13 @@
 
 #include "base/mem.h"
 #include "store/store.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "tests/unit/unit.h"
 
 enum { WRITTEN_MS = 5000, NOW_MS = 9000 };
 
 struct world {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     struct store_files *files;
     struct store_log *log;
     uint32_t output_bytes_max; /* 0: as it is */
@@ -22,7 +22,7 @@ struct world {
 static void open_log(struct world *w)
 {
     struct store_error why = {""};
-    w->files = store_files_new(fault_fs_store(w->disk), 16);
+    w->files = store_files_new(sim_disk_store(w->disk), 16);
     struct store_log_options options = {
         .files = w->files, .dir = "/t-0", .config = STORE_LOG_CONFIG_DEFAULT, .now_ms = WRITTEN_MS};
     ck_assert_msg(store_log_open(&options, &w->log, &why) == ERR_NONE, "%s", why.text);
@@ -30,8 +30,8 @@ static void open_log(struct world *w)
 
 static struct world begin(void)
 {
-    struct world w = {.disk = fault_fs_new(1)};
-    fault_fs_set_time(w.disk, WRITTEN_MS);
+    struct world w = {.disk = sim_disk_new_standalone(1)};
+    sim_disk_set_time(w.disk, WRITTEN_MS);
     open_log(&w);
     return w;
 }
@@ -40,7 +40,7 @@ static void end(struct world *w)
 {
     store_log_abandon(w->log);
     store_files_free(w->files);
-    fault_fs_free(w->disk);
+    sim_disk_free(w->disk);
 }
 
 /* A record with a value of so many bytes; NULL: without a key. */
@@ -77,7 +77,7 @@ static void clean(struct world *w)
                                           .map_bytes = 1 << 20,
                                           .map_load = 0.9,
                                           .buffer_bytes = 256};
-    fault_fs_set_time(w->disk, NOW_MS);
+    sim_disk_set_time(w->disk, NOW_MS);
     ck_assert_int_eq(store_log_clean_range(w->log, &wishes, &options.range), ERR_NONE);
     struct store_cleaning *c = store_cleaning_new(w->log, &options);
     c->output_bytes_max = w->output_bytes_max > 0 ? w->output_bytes_max : c->output_bytes_max;
@@ -102,7 +102,7 @@ static struct store_stat stat_file(const struct world *w, const char *name)
     struct store_stat st = {0};
     char path[128];
     snprintf(path, sizeof path, "/t-0/%s", name);
-    ck_assert_int_eq(store_fs_stat(fault_fs_store(w->disk), path, &st), ERR_NONE);
+    ck_assert_int_eq(store_fs_stat(sim_disk_store(w->disk), path, &st), ERR_NONE);
     return st;
 }
 
@@ -184,7 +184,7 @@ START_TEST(a_group_may_need_several_segments)
     }
     store_log_abandon(w.log);
     store_files_free(w.files);
-    fault_fs_crash(w.disk, FAULT_CRASH_PROCESS);
+    sim_disk_crash(w.disk, SIM_DISK_KILL);
     open_log(&w);
     ck_assert_uint_eq(store_log_segment_count(w.log), 5);
     ck_assert_int_eq(store_log_end_offset(w.log), 10);
@@ -288,7 +288,7 @@ START_TEST(old_files_have_names_of_their_own)
     store_files_free(w.files);
     open_log(&w);
     struct store_names names;
-    ck_assert_int_eq(store_fs_names(fault_fs_store(w.disk), "/t-0", &names), ERR_NONE);
+    ck_assert_int_eq(store_fs_names(sim_disk_store(w.disk), "/t-0", &names), ERR_NONE);
     for (size_t i = 0; i < names.count; i++) {
         ck_assert_msg(strstr(names.at[i], ".deleted") == NULL, "%s is left", names.at[i]);
     }
@@ -350,7 +350,7 @@ START_TEST(epochs_begin_where_they_did_after_a_crash)
     ck_assert_int_eq(next_batch(&w, 3), 4);
     store_log_abandon(w.log);
     store_files_free(w.files);
-    fault_fs_crash(w.disk, FAULT_CRASH_PROCESS);
+    sim_disk_crash(w.disk, SIM_DISK_KILL);
     open_log(&w);
     for (int32_t epoch = 1; epoch <= 2; epoch++) {
         struct store_epoch_end end = store_log_epoch_end(w.log, epoch);
@@ -385,14 +385,14 @@ START_TEST(an_exchange_that_fails_loses_nothing)
         while (store_cleaning_state(c) == STORE_CLEANING_WORKS) {
             store_cleaning_run(c, 1);
         }
-        fault_fs_fail(w.disk, FAULT_RENAME, after, ERR_IO, 1);
+        sim_disk_set_rule(w.disk, SIM_OP_RENAME, after, ERR_IO, 1);
         store_cleaning_swap(c, w.log);
-        ck_assert(fault_fs_struck(w.disk) == (store_cleaning_state(c) == STORE_CLEANING_FAILED));
+        ck_assert(sim_disk_struck(w.disk) == (store_cleaning_state(c) == STORE_CLEANING_FAILED));
         ck_assert_int_eq(store_cleaning_discard(c), ERR_NONE);
         store_cleaning_free(c);
         store_log_abandon(w.log);
         store_files_free(w.files);
-        fault_fs_crash(w.disk, FAULT_CRASH_PROCESS);
+        sim_disk_crash(w.disk, SIM_DISK_KILL);
         open_log(&w);
         ck_assert_int_eq(store_log_end_offset(w.log), RECORDS);
         for (int i = 0; i < RECORDS; i++) {

@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 #include "tests/unit/unit.h"
 
 enum { RECORDS_MAX = 2000, KEYS = 24, PRODUCERS = 3, RETENTION_MS = 50, RUNS = 6 };
@@ -30,7 +30,7 @@ struct txn {
 
 struct world {
     struct prng p;
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     struct store_files *files;
     struct store_log *log;
     struct record records[RECORDS_MAX];
@@ -48,7 +48,7 @@ struct world {
 static void open_log(struct world *w)
 {
     struct store_error why = {""};
-    w->files = store_files_new(fault_fs_store(w->disk), 16);
+    w->files = store_files_new(sim_disk_store(w->disk), 16);
     struct store_log_options options = {.files = w->files,
                                         .dir = "/t-0",
                                         .config = STORE_LOG_CONFIG_DEFAULT,
@@ -374,7 +374,7 @@ static bool clean(struct world *w)
 static void crash(struct world *w)
 {
     close_files(w);
-    fault_fs_crash(w->disk, (enum fault_crash)prng_below(&w->p, 3));
+    sim_disk_crash(w->disk, (enum sim_disk_crash)prng_below(&w->p, 3));
     w->crashes++;
     open_log(w);
     ck_assert_int_eq(store_log_end_offset(w->log), w->end);
@@ -385,7 +385,7 @@ static void crash(struct world *w)
 
 static void init(struct world *w, uint64_t seed)
 {
-    *w = (struct world){.disk = fault_fs_new(seed), .cleaned_to = -1, .now_ms = 1000000};
+    *w = (struct world){.disk = sim_disk_new_standalone(seed), .cleaned_to = -1, .now_ms = 1000000};
     prng_init(&w->p, seed);
     for (int i = 0; i < PRODUCERS; i++) {
         w->txns[i].first_offset = -1;
@@ -396,7 +396,7 @@ static void init(struct world *w, uint64_t seed)
 static void fini(struct world *w)
 {
     close_files(w);
-    fault_fs_free(w->disk);
+    sim_disk_free(w->disk);
 }
 
 static void run(uint64_t seed)
@@ -409,7 +409,8 @@ static void run(uint64_t seed)
         bool fails = prng_chance(&w->p, 1, 2);
         if (fails) {
             enum err e = prng_chance(&w->p, 1, 3) ? ERR_NO_SPACE : ERR_IO;
-            fault_fs_fail(w->disk, FAULT_ALL, (uint32_t)prng_below(&w->p, 300), e, FAULT_FOREVER);
+            sim_disk_set_rule(w->disk, SIM_OP_ALL, (uint32_t)prng_below(&w->p, 300), e,
+                              SIM_FOR_EVER);
         }
         bool done = clean(w);
         if (fails) {
@@ -443,17 +444,17 @@ START_TEST(a_crash_at_any_point_loses_nothing)
     bool struck = true;
     uint32_t points = 0;
     for (uint32_t after = 0; struck; after++) {
-        for (int how = FAULT_CRASH_PROCESS; how <= FAULT_CRASH_RANDOM; how++) {
+        for (int how = SIM_DISK_KILL; how <= SIM_DISK_POWER; how++) {
             struct world *w = MEM_NEW(struct world);
             init(w, 7);
             write_much(w);
             write_much(w);
             flush(w);
-            fault_fs_fail(w->disk, FAULT_ALL, after, ERR_IO, FAULT_FOREVER);
+            sim_disk_set_rule(w->disk, SIM_OP_ALL, after, ERR_IO, SIM_FOR_EVER);
             (void)clean(w);
-            struck = fault_fs_struck(w->disk);
+            struck = sim_disk_struck(w->disk);
             close_files(w);
-            fault_fs_crash(w->disk, (enum fault_crash)how);
+            sim_disk_crash(w->disk, (enum sim_disk_crash)how);
             open_log(w);
             ck_assert_int_eq(store_log_end_offset(w->log), w->end);
             check(w);

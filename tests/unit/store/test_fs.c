@@ -158,11 +158,11 @@ START_TEST(pinned_files_stay_open_and_others_make_room)
     }
     ck_assert_uint_eq(store_files_open_count(b.files), 4);
     /* The last ones are still open, the first is opened again. */
-    uint64_t opens = fault_fs_calls(b.disk, FAULT_OPEN);
+    uint64_t opens = sim_disk_calls(b.disk, SIM_OP_OPEN);
     ck_assert_int_eq(store_file_pin(files[9], STORE_OPEN_WRITE), ERR_NONE);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_OPEN), opens);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_OPEN), opens);
     ck_assert_int_eq(store_file_pin(files[0], STORE_OPEN_WRITE), ERR_NONE);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_OPEN), opens + 1);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_OPEN), opens + 1);
     store_file_unpin(files[9]);
     for (int i = 0; i < 10; i++) {
         store_file_drop(files[i]);
@@ -170,7 +170,7 @@ START_TEST(pinned_files_stay_open_and_others_make_room)
     /* Dropped, but pinned. */
     ck_assert_uint_eq(store_files_open_count(b.files), 1);
     store_file_unpin(files[0]);
-    ck_assert_uint_eq(fault_fs_open_count(b.disk), 0);
+    ck_assert_uint_eq(sim_disk_open_count(b.disk), 0);
     log_bench_fini(&b);
 }
 END_TEST
@@ -198,9 +198,9 @@ START_TEST(files_that_nobody_uses_are_closed_in_time)
     ck_assert_uint_eq(store_files_open_count(b.files), 3);
     ck_assert(!store_files_close_idle(b.files, 9));
     ck_assert_uint_eq(store_files_open_count(b.files), 2);
-    uint64_t opens = fault_fs_calls(b.disk, FAULT_OPEN);
+    uint64_t opens = sim_disk_calls(b.disk, SIM_OP_OPEN);
     ck_assert_int_eq(store_file_pin(files[2], STORE_OPEN_WRITE), ERR_NONE);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_OPEN), opens);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_OPEN), opens);
     store_file_unpin(files[2]);
     store_file_unpin(files[0]);
     ck_assert(!store_files_close_idle(b.files, 9));
@@ -225,10 +225,10 @@ START_TEST(without_descriptors_idle_files_are_closed)
         files[i] = store_file_new(b.files, &data, i, ".log");
     }
     ck_assert_int_eq(store_file_pin(files[0], create), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_OPEN, 0, ERR_BUSY, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_OPEN, 0, ERR_BUSY, 1);
     ck_assert_int_eq(store_file_pin(files[1], create), ERR_BUSY);
     store_file_unpin(files[0]);
-    fault_fs_fail(b.disk, FAULT_OPEN, 0, ERR_BUSY, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_OPEN, 0, ERR_BUSY, 1);
     ck_assert_int_eq(store_file_pin(files[1], create), ERR_NONE);
     ck_assert_uint_eq(store_files_open_count(b.files), 1);
     store_file_unpin(files[1]);

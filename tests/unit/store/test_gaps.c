@@ -22,7 +22,7 @@ static void append_at(struct log_bench *b, int64_t offset)
 
 static void roll(struct log_bench *b)
 {
-    fault_fs_set_time(b->disk, 5000);
+    sim_disk_set_time(b->disk, 5000);
     ck_assert_int_eq(store_log_roll(b->log, 1000), ERR_NONE);
 }
 
@@ -36,7 +36,7 @@ static void open_filled(struct log_bench *b, int64_t step)
     }
 }
 
-static int64_t recovered_end(struct log_bench *b, enum fault_crash how)
+static int64_t recovered_end(struct log_bench *b, enum sim_disk_crash how)
 {
     log_bench_crash(b, how, 0);
     ck_assert_msg(log_bench_open(b, false) == ERR_NONE, "%s", b->why.text);
@@ -59,7 +59,7 @@ START_TEST(the_log_ends_where_an_unsynced_segment_lost_its_end)
     ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
     b.options.last_copy = (_i & 2) != 0;
     b.options.cleaned_to = _i & 8 ? FAR_OFFSET : 0;
-    ck_assert_int_eq(recovered_end(&b, FAULT_CRASH_LOSE), synced);
+    ck_assert_int_eq(recovered_end(&b, SIM_DISK_LOSE), synced);
     ck_assert_uint_eq(store_log_segment_count(b.log), 1);
     log_bench_fini(&b);
 }
@@ -73,7 +73,7 @@ START_TEST(a_segment_that_was_never_written_back_ends_the_log_also_without_a_mar
     ck_assert_int_eq(store_fs_unlink(b.fs, FIRST ".unsynced"), ERR_NONE);
     ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
     ck_assert_int_eq(store_fs_sync_dir(b.fs, "/data"), ERR_NONE);
-    ck_assert_int_eq(recovered_end(&b, FAULT_CRASH_LOSE), 0);
+    ck_assert_int_eq(recovered_end(&b, SIM_DISK_LOSE), 0);
     ck_assert_uint_eq(store_log_recovery(b.log)->segments_deleted, 1);
     log_bench_fini(&b);
 }
@@ -95,7 +95,7 @@ START_TEST(a_gap_that_the_roll_left_survives_a_kill)
     }
     ck_assert(store_fs_exists(b.fs, FIRST ".unsynced") == !(_i & 2));
     b.options.gapless = true;
-    ck_assert_int_eq(recovered_end(&b, FAULT_CRASH_PROCESS), last + 1);
+    ck_assert_int_eq(recovered_end(&b, SIM_DISK_KILL), last + 1);
     log_bench_fini(&b);
 }
 END_TEST
@@ -135,8 +135,8 @@ START_TEST(a_gap_of_compaction_survives_kills_without_a_recovery_point)
     b.options.gapless = compacted[_i].gapless;
     b.options.last_copy = compacted[_i].last_copy;
     for (int i = 0; i < 2; i++) {
-        fault_fs_set_time(b.disk, 9000 + i);
-        ck_assert_int_eq(recovered_end(&b, FAULT_CRASH_PROCESS), compacted[_i].end);
+        sim_disk_set_time(b.disk, 9000 + i);
+        ck_assert_int_eq(recovered_end(&b, SIM_DISK_KILL), compacted[_i].end);
     }
     log_bench_fini(&b);
 }
@@ -147,7 +147,7 @@ START_TEST(the_metadata_log_ends_at_any_gap)
     struct log_bench b;
     open_compacted(&b, _i == 0 ? 5 : 1, _i == 0 ? 11 : 0);
     b.options.contiguous = true;
-    ck_assert_int_eq(recovered_end(&b, FAULT_CRASH_PROCESS), _i == 0 ? 1 : 0);
+    ck_assert_int_eq(recovered_end(&b, SIM_DISK_KILL), _i == 0 ? 1 : 0);
     log_bench_fini(&b);
 }
 END_TEST
@@ -162,14 +162,14 @@ START_TEST(truncated_records_do_not_return_below_the_next_segment)
     open_filled(&b, 1);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_to(b.log, 2), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, _i & 1 ? 3 : 2);
+    log_bench_crash(&b, SIM_DISK_KILL, _i & 1 ? 3 : 2);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     roll(&b);
     append_at(&b, 2);
     ck_assert_int_eq(store_fs_stat(b.fs, FIRST ".log", &before), ERR_NONE);
     ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
     ck_assert((_i & 2) == 0 || store_log_flush(b.log) == ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, store_log_recovery_point(b.log));
+    log_bench_crash(&b, SIM_DISK_LOSE, store_log_recovery_point(b.log));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_fs_stat(b.fs, FIRST ".log", &after), ERR_NONE);
     ck_assert_uint_eq(after.size, before.size);

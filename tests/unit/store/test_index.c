@@ -7,23 +7,23 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 enum { BYTES_MAX = 64 << 10 };
 
 static const char *const dir = "/d";
 
 struct bench {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     struct store_files *files;
     struct index index;
 };
 
 static void setup(struct bench *b, uint64_t seed)
 {
-    b->disk = fault_fs_new(seed);
-    b->files = store_files_new(fault_fs_store(b->disk), 2);
-    ck_assert_int_eq(store_fs_mkdir(fault_fs_store(b->disk), dir), ERR_NONE);
+    b->disk = sim_disk_new_standalone(seed);
+    b->files = store_files_new(sim_disk_store(b->disk), 2);
+    ck_assert_int_eq(store_fs_mkdir(sim_disk_store(b->disk), dir), ERR_NONE);
     index_init(&b->index, store_file_new(b->files, &dir, 7, ".index"), INDEX_OFFSET_ENTRY);
 }
 
@@ -31,7 +31,7 @@ static void teardown(struct bench *b)
 {
     index_fini(&b->index);
     store_files_free(b->files);
-    fault_fs_free(b->disk);
+    sim_disk_free(b->disk);
 }
 
 static void add(struct index *x, uint32_t key, uint32_t value)
@@ -57,7 +57,7 @@ static void write_raw(struct bench *b, size_t size, uint32_t last_position)
     store_u32(bytes, 5);
     store_u32(bytes + 4, 100);
     store_u32(bytes + 12, last_position);
-    ck_assert_int_eq(store_fs_write_file(fault_fs_store(b->disk), "/d/00000000000000000007.index",
+    ck_assert_int_eq(store_fs_write_file(sim_disk_store(b->disk), "/d/00000000000000000007.index",
                                          slice_of(bytes, size), false),
                      ERR_NONE);
 }
@@ -140,7 +140,7 @@ START_TEST(searches_agree_with_brute_force)
 
     /* The file has these entries and nothing else. */
     struct store_stat st;
-    ck_assert_int_eq(store_fs_stat(fault_fs_store(b.disk), "/d/00000000000000000007.index", &st),
+    ck_assert_int_eq(store_fs_stat(sim_disk_store(b.disk), "/d/00000000000000000007.index", &st),
                      ERR_NONE);
     ck_assert_uint_eq(st.size, count * INDEX_OFFSET_ENTRY);
     index_fini(&b.index);
@@ -161,14 +161,14 @@ START_TEST(is_extended_while_written_and_cut_at_the_end)
     index_clear(&b.index);
     for (uint32_t i = 1; i <= INDEX_TAIL_MAX; i++) {
         ck_assert_int_eq(index_maybe_write(&b.index, 1003), ERR_NONE);
-        ck_assert(!store_fs_exists(fault_fs_store(b.disk), path));
+        ck_assert(!store_fs_exists(sim_disk_store(b.disk), path));
         add(&b.index, i, i);
     }
     ck_assert_int_eq(index_maybe_write(&b.index, 1003), ERR_NONE);
-    ck_assert_int_eq(store_fs_stat(fault_fs_store(b.disk), path, &st), ERR_NONE);
+    ck_assert_int_eq(store_fs_stat(sim_disk_store(b.disk), path, &st), ERR_NONE);
     ck_assert_uint_eq(st.size, 1000);
     ck_assert_int_eq(index_finish(&b.index), ERR_NONE);
-    ck_assert_int_eq(store_fs_stat(fault_fs_store(b.disk), path, &st), ERR_NONE);
+    ck_assert_int_eq(store_fs_stat(sim_disk_store(b.disk), path, &st), ERR_NONE);
     ck_assert_uint_eq(st.size, INDEX_TAIL_MAX * INDEX_OFFSET_ENTRY);
     teardown(&b);
 }
@@ -182,7 +182,7 @@ START_TEST(a_full_disk_loses_no_entry)
     for (uint32_t i = 1; i <= 100; i++) {
         add(&b.index, i, i);
     }
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(index_maybe_write(&b.index, BYTES_MAX), ERR_NO_SPACE);
     ck_assert_uint_eq(index_count(&b.index), 100);
     ck_assert_int_eq(index_finish(&b.index), ERR_NONE);

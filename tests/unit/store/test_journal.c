@@ -6,25 +6,25 @@
 START_TEST(one_write_and_one_sync_make_all_logs_durable)
 {
     struct world *w = world_with_commits(0);
-    uint64_t syncs = fault_fs_calls(w->disk, FAULT_SYNC);
+    uint64_t syncs = sim_disk_calls(w->disk, SIM_OP_SYNC);
     for (int i = 0; i < LOGS; i++) {
         OK(append(&w->at[i]));
         OK(store_journal_stage(w->journal, w->at[i].log, TOPIC_ID));
         ck_assert(store_log_flush_due(w->at[i].log));
     }
-    uint64_t writes = fault_fs_calls(w->disk, FAULT_WRITE);
+    uint64_t writes = sim_disk_calls(w->disk, SIM_OP_WRITE);
     ck_assert(store_journal_commit_begin(w->journal));
     OK(append(&w->at[0])); /* too late for this commit */
     store_journal_commit_run(w->journal);
     OK(store_journal_commit_done(w->journal));
-    ck_assert_uint_eq(fault_fs_calls(w->disk, FAULT_SYNC), syncs + 1);
-    ck_assert_uint_eq(fault_fs_calls(w->disk, FAULT_WRITE), writes + 2);
+    ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_SYNC), syncs + 1);
+    ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_WRITE), writes + 2);
     for (int i = 0; i < LOGS; i++) {
         ck_assert_int_eq(store_log_durable_offset(w->at[i].log), 2);
         ck_assert_int_eq(store_log_recovery_point(w->at[i].log), 1);
     }
     note_acked(w);
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert_uint_eq(w->replay.entries, LOGS);
     ck_assert_uint_eq(w->replay.segments, LOGS);
     check_no_journal(w);
@@ -54,7 +54,7 @@ START_TEST(a_log_needs_a_flush_after_open_roll_and_truncation)
     OK(append(p));
     OK(flush(w, p));
     ck_assert(store_journal_accepts(w->journal, p->log));
-    fault_fs_fail(w->disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(append(p), ERR_NO_SPACE);
     ck_assert(!store_journal_accepts(w->journal, p->log));
     OK(append(p));
@@ -64,7 +64,7 @@ START_TEST(a_log_needs_a_flush_after_open_roll_and_truncation)
     struct slice part = buf_slice(&bytes);
     struct store_write write = {.parts = &part, .count = 1};
     OK(store_log_write_begin(p->log, &write));
-    fault_fs_fail(w->disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     store_write_run(&write);
     ck_assert_int_eq(store_log_write_done(p->log, &write), ERR_NO_SPACE);
     ck_assert(!store_journal_accepts(w->journal, p->log));
@@ -100,7 +100,7 @@ START_TEST(the_file_keeps_its_size_and_waits_for_the_checkpoint)
     ck_assert_uint_ge(store_journal_stats(w->journal).checkpoints, 8);
     OK(store_fs_stat(w->fs, JOURNAL, &st));
     ck_assert_uint_eq(st.size, JOURNAL_BYTES);
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     world_free(w);
 }
 END_TEST
@@ -110,9 +110,9 @@ START_TEST(a_close_leaves_only_kafkas_files)
     struct world *w = world_with_commits(3);
     ck_assert(is_marked(w));
     OK(store_journal_close(w->journal));
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     check_no_journal(w);
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert(!w->replay.found);
     world_free(w);
 }
@@ -147,14 +147,14 @@ END_TEST
 START_TEST(a_failed_sync_is_final)
 {
     struct world *w = world_with_commits(2);
-    fault_fs_fail(w->disk, FAULT_SYNC, 0, _i == 0 ? ERR_IO : ERR_NO_SPACE, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_SYNC, 0, _i == 0 ? ERR_IO : ERR_NO_SPACE, 1);
     ck_assert_int_eq(append_to_all(w), ERR_IO);
     ck_assert_ptr_nonnull(strstr(store_journal_error(w->journal), "cannot sync " JOURNAL));
     ck_assert_int_eq(store_log_durable_offset(w->at[0].log), 3);
     ck_assert(!store_journal_accepts(w->journal, w->at[0].log));
     ck_assert_int_eq(store_journal_close(w->journal), ERR_IO);
     ck_assert(is_marked(w));
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     world_free(w);
 }
 END_TEST
@@ -163,13 +163,13 @@ END_TEST
 START_TEST(entries_stay_when_a_segment_cannot_be_synced)
 {
     struct world *w = world_with_commits(2);
-    fault_fs_fail(w->disk, FAULT_SYNC, 0, ERR_IO, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     if (_i == 1) {
         ck_assert_int_eq(store_log_flush(w->at[0].log), ERR_IO);
     }
     ck_assert_int_eq(release(w, &w->at[0]), ERR_IO);
     ck_assert(!store_journal_commit_begin(w->journal));
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert_uint_eq(w->replay.entries, 2 * (uint64_t)LOGS);
     world_free(w);
 }
@@ -178,7 +178,7 @@ END_TEST
 START_TEST(without_space_for_the_file_logs_are_flushed)
 {
     struct world *w = world_new(1, 1 << 20);
-    fault_fs_fail(w->disk, FAULT_WRITE, (uint32_t)_i, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_WRITE, (uint32_t)_i, ERR_NO_SPACE, 1);
     ck_assert_int_eq(create_file(w), ERR_NO_SPACE);
     check_no_journal(w);
     OK(append_to_all(w));
@@ -186,7 +186,7 @@ START_TEST(without_space_for_the_file_logs_are_flushed)
     ck_assert_int_eq(w->at[0].acked, 2);
     OK(create_file(w));
     OK(append_to_all(w));
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert_uint_eq(w->replay.entries, LOGS);
     world_free(w);
 }
@@ -197,12 +197,12 @@ START_TEST(without_space_for_a_commit_the_file_is_removed)
     struct world *w = world_with_commits(2);
     OK(append(&w->at[0]));
     OK(stage(w, &w->at[0]));
-    fault_fs_fail(w->disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(commit(w), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_durable_offset(w->at[0].log), 3);
     OK(release(w, &w->at[0]));
     check_no_journal(w);
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     world_free(w);
 }
 END_TEST
@@ -210,11 +210,11 @@ END_TEST
 START_TEST(a_replay_without_space_can_be_repeated)
 {
     struct world *w = world_with_commits(4);
-    crash(w, FAULT_CRASH_LOSE);
-    fault_fs_fail(w->disk, FAULT_WRITE, 1, ERR_NO_SPACE, FAULT_FOREVER);
+    crash(w, SIM_DISK_LOSE);
+    sim_disk_set_rule(w->disk, SIM_OP_WRITE, 1, ERR_NO_SPACE, SIM_FOR_EVER);
     ck_assert_int_eq(start(w), ERR_NO_SPACE);
     ck_assert(is_marked(w));
-    restart(w, FAULT_CRASH_RANDOM);
+    restart(w, SIM_DISK_POWER);
     world_free(w);
 }
 END_TEST
@@ -228,7 +228,7 @@ START_TEST(a_torn_last_commit_is_ignored)
     for (int i = 0; i < LOGS; i++) {
         w->at[i].acked--;
     }
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert(!w->replay.damaged);
     ck_assert_int_eq(store_log_end_offset(w->at[0].log), 3);
     world_free(w);
@@ -244,17 +244,17 @@ START_TEST(damage_before_the_last_commit_stops_the_replay)
     OK(append_to_all(w));
     OK(append_to_all(w));
     flip_byte(w, places[_i]);
-    crash(w, FAULT_CRASH_LOSE);
-    uint64_t writes = fault_fs_calls(w->disk, FAULT_WRITE);
+    crash(w, SIM_DISK_LOSE);
+    uint64_t writes = sim_disk_calls(w->disk, SIM_OP_WRITE);
     ck_assert_int_eq(start(w), ERR_CORRUPT);
     ck_assert_ptr_nonnull(strstr(w->why.text, "damaged"));
     ck_assert_ptr_nonnull(strstr(w->why.text, "craft log replay --skip-damage " ROOT));
-    ck_assert_uint_eq(fault_fs_calls(w->disk, FAULT_WRITE), writes);
+    ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_WRITE), writes);
     w->replay.skip_damage = true;
     for (int i = 0; i < LOGS; i++) {
         w->at[i].acked = max_i64(_i, 1); /* what precedes the damage */
     }
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert(w->replay.damaged);
     check_no_journal(w);
     world_free(w);
@@ -264,7 +264,7 @@ END_TEST
 START_TEST(a_missing_file_stops_the_replay)
 {
     struct world *w = world_with_commits(1);
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     OK(store_fs_unlink(w->fs, JOURNAL));
     ck_assert_int_eq(start(w), ERR_CORRUPT);
     ck_assert_ptr_nonnull(strstr(w->why.text, JOURNAL " is missing"));
@@ -277,7 +277,7 @@ START_TEST(a_file_that_has_lost_its_mark_is_kept)
 {
     struct store_meta meta;
     struct world *w = world_with_commits(_i);
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     OK(store_meta_read(w->fs, ROOT, &meta, NULL));
     meta.has_journal = false;
     OK(store_meta_write(w->fs, ROOT, &meta, NULL));
@@ -286,7 +286,7 @@ START_TEST(a_file_that_has_lost_its_mark_is_kept)
         check_refused(w, "meta.properties was replaced");
         w->replay.skip_damage = true;
     }
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert(!store_fs_exists(w->fs, JOURNAL));
     world_free(w);
 }
@@ -302,7 +302,7 @@ START_TEST(damage_to_the_last_commit_revives_no_entries)
     OK(flush(w, &w->at[0]));
     uint32_t commits = (uint32_t)store_journal_stats(w->journal).commits - 3;
     flip_byte(w, commit_offset(2, commits - 1));
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     ck_assert_uint_eq(w->replay.entries, 0);
     world_free(w);
 }
@@ -324,11 +324,11 @@ END_TEST
 START_TEST(an_unreadable_block_is_damage_that_can_be_skipped)
 {
     struct world *w = world_with_commits(3);
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     OK(store_fs_write_file(w->fs, ROOT "/" STORE_SYNCED_LOGS_FILE, slice_str("x"), true));
-    fault_fs_fail(w->disk, FAULT_READ, 5, ERR_IO, 1); /* in the half that is not used */
+    sim_disk_set_rule(w->disk, SIM_OP_READ, 5, ERR_IO, 1); /* in the half that is not used */
     check_refused(w, "cannot be read at byte");
-    fault_fs_fail(w->disk, FAULT_READ, 5, ERR_IO, 1);
+    sim_disk_set_rule(w->disk, SIM_OP_READ, 5, ERR_IO, 1);
     w->replay.skip_damage = true;
     OK(start(w));
     check_logs(w);
@@ -343,7 +343,7 @@ START_TEST(a_moved_partition_is_restored_where_it_is)
 {
     static const char *const roots[] = {ROOT, "/other", NULL};
     struct world *w = world_with_commits(3);
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     OK(store_fs_mkdir(w->fs, "/other"));
     OK(store_fs_rename(w->fs, w->at[0].dir, "/other/topic-0"));
     snprintf(w->at[0].dir, sizeof w->at[0].dir, "/other/topic-0");
@@ -375,7 +375,7 @@ START_TEST(another_copy_of_a_partition_is_never_written)
     struct world *w = world_with_commits(3);
     struct buf copy = {0};
     struct buf after = {0};
-    crash(w, FAULT_CRASH_LOSE);
+    crash(w, SIM_DISK_LOSE);
     OK(store_fs_unlink(w->fs, SEGMENT));
     if (copies[_i].offsets != NULL) {
         for (const char *at = copies[_i].offsets; *at != '\0'; at++) {
@@ -395,7 +395,7 @@ START_TEST(another_copy_of_a_partition_is_never_written)
     ck_assert(after.len == copy.len &&
               (copy.len == 0 || memcmp(after.data, copy.data, copy.len) == 0));
     w->at[0].acked = 0;
-    restart(w, FAULT_CRASH_LOSE);
+    restart(w, SIM_DISK_LOSE);
     buf_fini(&copy);
     buf_fini(&after);
     world_free(w);
@@ -482,11 +482,11 @@ START_TEST(a_power_cut_at_any_operation_loses_nothing_acknowledged)
     bool struck = true;
     for (uint32_t n = 0; struck; n++) {
         struct world *w = world_new(n, 4 << 10);
-        fault_fs_fail(w->disk, CHANGES, n, ERR_IO, FAULT_FOREVER);
+        sim_disk_set_rule(w->disk, CHANGES, n, ERR_IO, SIM_FOR_EVER);
         enum err e = run_life(w, (uint64_t)_i);
-        struck = fault_fs_struck(w->disk);
+        struck = sim_disk_struck(w->disk);
         ck_assert(struck || e == ERR_NONE);
-        restart(w, (n + (uint32_t)_i) % 2 == 0 ? FAULT_CRASH_RANDOM : FAULT_CRASH_LOSE);
+        restart(w, (n + (uint32_t)_i) % 2 == 0 ? SIM_DISK_POWER : SIM_DISK_LOSE);
         replayed += w->replay.entries;
         check_no_journal(w);
         world_free(w);
@@ -498,21 +498,20 @@ END_TEST
 /* A kill leaves unsynced bytes in the page cache, which a later power cut takes. */
 START_TEST(a_replay_may_be_interrupted_at_any_operation)
 {
-    static const enum fault_crash kinds[] = {FAULT_CRASH_PROCESS, FAULT_CRASH_LOSE,
-                                             FAULT_CRASH_RANDOM};
+    static const enum sim_disk_crash kinds[] = {SIM_DISK_KILL, SIM_DISK_LOSE, SIM_DISK_POWER};
     bool struck = true;
     for (uint32_t n = 0; struck; n++) {
         struct world *w = world_with_commits(3);
         store_journal_request_checkpoint(w->journal);
         OK(append_to_all(w));
         crash(w, kinds[_i % 3]);
-        fault_fs_fail(w->disk, CHANGES, n, ERR_IO, FAULT_FOREVER);
+        sim_disk_set_rule(w->disk, CHANGES, n, ERR_IO, SIM_FOR_EVER);
         enum err e = store_journal_replay(w->fs, ROOT, &w->replay, NULL);
-        struck = fault_fs_struck(w->disk);
+        struck = sim_disk_struck(w->disk);
         ck_assert(struck || e == ERR_NONE);
         crash(w, kinds[_i / 3]);
         OK(store_journal_replay(w->fs, ROOT, &w->replay, NULL));
-        restart(w, FAULT_CRASH_LOSE);
+        restart(w, SIM_DISK_LOSE);
         world_free(w);
     }
 }

@@ -13,7 +13,7 @@
 #include "store/journal_file.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 #define ROOT "/data"
 #define JOURNAL ROOT "/" STORE_JOURNAL_FILE
@@ -26,8 +26,8 @@ enum {
     JOURNAL_BYTES = 100 << 10,
     OFFSETS_MAX = 2000,
     FAR = 1 << 30,
-    CHANGES = FAULT_WRITE | FAULT_SYNC | FAULT_TRUNCATE | FAULT_RENAME | FAULT_UNLINK |
-              FAULT_MKDIR | FAULT_SYNC_DIR | FAULT_OPEN,
+    CHANGES = SIM_OP_WRITE | SIM_OP_SYNC | SIM_OP_TRUNCATE | SIM_OP_RENAME | SIM_OP_UNLINK |
+              SIM_OP_MKDIR | SIM_OP_SYNC_DIR | SIM_OP_OPEN,
 };
 
 /* A log, and what its owner knows of it. Every batch has one record. */
@@ -43,7 +43,7 @@ struct partition {
 };
 
 struct world {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     const struct store_fs *fs;
     struct store_files *files;
     struct store_journal *journal;
@@ -90,10 +90,10 @@ static inline void drop_all(struct world *w)
     store_files_free(w->files);
 }
 
-static inline void crash(struct world *w, enum fault_crash how)
+static inline void crash(struct world *w, enum sim_disk_crash how)
 {
     drop_all(w);
-    fault_fs_crash(w->disk, how);
+    sim_disk_crash(w->disk, how);
     w->files = store_files_new(w->fs, 8);
 }
 
@@ -202,8 +202,8 @@ static inline enum err create_file(struct world *w)
 static inline struct world *world_new(uint64_t seed, int32_t segment_bytes)
 {
     struct world *w = MEM_NEW(struct world);
-    w->disk = fault_fs_new(seed);
-    w->fs = fault_fs_store(w->disk);
+    w->disk = sim_disk_new_standalone(seed);
+    w->fs = sim_disk_store(w->disk);
     w->files = store_files_new(w->fs, 8);
     w->segment_bytes = segment_bytes;
     struct store_meta meta = {.version = 1, .node_id = 1, .cluster_id = "c"};
@@ -232,8 +232,8 @@ static inline struct world *world_with_commits(int commits)
 static inline void world_free(struct world *w)
 {
     drop_all(w);
-    ck_assert_uint_eq(fault_fs_open_count(w->disk), 0);
-    fault_fs_free(w->disk);
+    ck_assert_uint_eq(sim_disk_open_count(w->disk), 0);
+    sim_disk_free(w->disk);
     mem_free(w);
 }
 
@@ -261,7 +261,7 @@ static inline void check_logs(struct world *w)
     }
 }
 
-static inline void restart(struct world *w, enum fault_crash how)
+static inline void restart(struct world *w, enum sim_disk_crash how)
 {
     crash(w, how);
     enum err e = start(w);
@@ -304,10 +304,10 @@ static inline uint64_t commit_offset(uint64_t generation, uint32_t index)
 
 static inline void check_refused(struct world *w, const char *reason)
 {
-    uint64_t writes = fault_fs_calls(w->disk, FAULT_WRITE);
+    uint64_t writes = sim_disk_calls(w->disk, SIM_OP_WRITE);
     ck_assert_int_eq(start(w), ERR_CORRUPT);
     ck_assert_msg(strstr(w->why.text, reason) != NULL, "%s", w->why.text);
-    ck_assert_uint_eq(fault_fs_calls(w->disk, FAULT_WRITE), writes);
+    ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_WRITE), writes);
     ck_assert(store_fs_exists(w->fs, JOURNAL));
 }
 

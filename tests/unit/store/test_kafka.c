@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "store/store.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 #define FIXTURES "tests/unit/store/fixtures/kafka-3.9.1"
 
@@ -13,7 +13,7 @@ static const char *const partitions[] = {"clicks.v1-1", "customers-0", "payments
 static const int64_t ends[] = {2997, 2242, 147};
 
 struct bench {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     const struct store_fs *fs;
     struct store_files *files;
     struct store_error why;
@@ -70,8 +70,8 @@ static void copy_dir(struct bench *b, const char *name)
 
 static struct bench setup(const char *dir)
 {
-    struct bench b = {.disk = fault_fs_new(1)};
-    b.fs = fault_fs_store(b.disk);
+    struct bench b = {.disk = sim_disk_new_standalone(1)};
+    b.fs = sim_disk_store(b.disk);
     b.files = store_files_new(b.fs, 8);
     copy_dir(&b, dir);
     return b;
@@ -80,7 +80,7 @@ static struct bench setup(const char *dir)
 static void teardown(struct bench *b)
 {
     store_files_free(b->files);
-    fault_fs_free(b->disk);
+    sim_disk_free(b->disk);
 }
 
 /* ---- comparing with the originals ---- */

@@ -231,7 +231,7 @@ START_TEST(offsets_too_far_for_an_index_roll)
     open_new(&b);
     int64_t far = (INT64_C(1) << 31) + 10;
     fill(&b, 1);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(append_at(&b, far), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_end_offset(b.log), 3);
     ck_assert_int_eq(append_at(&b, far), ERR_NONE);
@@ -266,9 +266,9 @@ START_TEST(one_append_may_fill_many_segments)
     struct slice parts[2] = {slice_of(bytes.data, bytes.len / 2),
                              slice_of(bytes.data + bytes.len / 2, bytes.len / 2)};
     /* When the 30th write fails, the 29 before are taken back. */
-    fault_fs_fail(b.disk, FAULT_WRITE, 29, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 29, ERR_NO_SPACE, 1);
     ck_assert_int_eq(store_log_append(b.log, parts, 2, 0), ERR_NO_SPACE);
-    ck_assert(fault_fs_struck(b.disk));
+    ck_assert(sim_disk_struck(b.disk));
     ck_assert_int_eq(store_log_end_offset(b.log), 0);
     ck_assert_uint_eq(store_log_segment_count(b.log), 1);
 

@@ -107,7 +107,7 @@ static void do_reopen(struct model *m)
     if (clean) {
         log_bench_close(&m->b);
     } else {
-        log_bench_crash(&m->b, FAULT_CRASH_PROCESS, point);
+        log_bench_crash(&m->b, SIM_DISK_KILL, point);
     }
     ck_assert_int_eq(log_bench_open(&m->b, clean), ERR_NONE);
     ck_assert_int_eq(store_log_recovery(m->b.log)->cut_offset, -1);

@@ -45,7 +45,7 @@ START_TEST(a_renamed_log_goes_on)
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
     int64_t end = store_log_end_offset(b.log);
     b.options.dir = "/data/other-0";
-    log_bench_crash(&b, FAULT_CRASH_LOSE, end);
+    log_bench_crash(&b, SIM_DISK_LOSE, end);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), end);
     buf_fini(&before);
@@ -60,14 +60,14 @@ START_TEST(names_are_durable_without_the_records)
     struct store_flush flush;
     open_new(&b);
     fill(&b, 10);
-    uint64_t syncs = fault_fs_calls(b.disk, FAULT_SYNC);
+    uint64_t syncs = sim_disk_calls(b.disk, SIM_OP_SYNC);
     ck_assert_int_eq(store_log_flush_names_begin(b.log, &flush), ERR_NONE);
     fill(&b, 10);
     store_flush_run(&flush);
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NONE);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_SYNC), syncs);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_SYNC), syncs);
     ck_assert_int_eq(store_log_recovery_point(b.log), 0);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, 0);
+    log_bench_crash(&b, SIM_DISK_LOSE, 0);
     ck_assert(store_fs_exists(b.fs, LOG_BENCH_DIR));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), 0);
@@ -75,7 +75,7 @@ START_TEST(names_are_durable_without_the_records)
     fill(&b, 10);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
     int64_t end = store_log_end_offset(b.log);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, end);
+    log_bench_crash(&b, SIM_DISK_LOSE, end);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), end);
     log_bench_fini(&b);
@@ -92,7 +92,7 @@ START_TEST(descriptors_stay_below_the_cap)
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     fill(&b, 100);
     ck_assert_uint_le(store_files_open_count(b.files), 4);
-    ck_assert_uint_eq(fault_fs_open_count(b.disk), store_files_open_count(b.files));
+    ck_assert_uint_eq(sim_disk_open_count(b.disk), store_files_open_count(b.files));
     log_bench_fini(&b);
 }
 END_TEST
@@ -106,11 +106,11 @@ START_TEST(an_idle_log_is_small_and_closes_without_a_write)
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     ck_assert_uint_le(store_log_memory(b.log), 2048);
     store_log_assign_epoch(b.log, 7);
-    uint64_t writes = fault_fs_calls(b.disk, FAULT_WRITE);
-    uint64_t syncs = fault_fs_calls(b.disk, FAULT_SYNC) + fault_fs_calls(b.disk, FAULT_SYNC_DIR);
+    uint64_t writes = sim_disk_calls(b.disk, SIM_OP_WRITE);
+    uint64_t syncs = sim_disk_calls(b.disk, SIM_OP_SYNC) + sim_disk_calls(b.disk, SIM_OP_SYNC_DIR);
     log_bench_close(&b);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_WRITE), writes);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_SYNC) + fault_fs_calls(b.disk, FAULT_SYNC_DIR),
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_WRITE), writes);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_SYNC) + sim_disk_calls(b.disk, SIM_OP_SYNC_DIR),
                       syncs);
     log_bench_fini(&b);
 }
@@ -122,14 +122,14 @@ START_TEST(tailing_reads_do_not_touch_the_disk)
     struct store_read read;
     open_new(&b);
     fill(&b, 20);
-    uint64_t reads = fault_fs_calls(b.disk, FAULT_READ);
+    uint64_t reads = sim_disk_calls(b.disk, SIM_OP_READ);
     for (int64_t offset = 30; offset < 60; offset++) {
         struct store_read_query query = {offset, 57, FAR, true};
         ck_assert_int_eq(store_log_read(b.log, &query, &read), ERR_NONE);
         ck_assert_int_eq(read.base_offset, offset >= 57 ? offset : offset / 3 * 3);
         store_read_done(&read);
     }
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_READ), reads);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_READ), reads);
     log_bench_fini(&b);
 }
 END_TEST
@@ -144,10 +144,10 @@ START_TEST(a_cut_without_descriptors_is_made_later)
             b.options.config.segment_bytes = 1000;
             ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
             fill(&b, 50);
-            fault_fs_fail(b.disk, FAULT_OPEN | FAULT_LIST, after, ERR_BUSY, 100);
+            sim_disk_set_rule(b.disk, SIM_OP_OPEN | SIM_OP_LIST, after, ERR_BUSY, 100);
             enum err e =
                 whole ? store_log_truncate_fully(b.log, 70) : store_log_truncate_to(b.log, 70);
-            fault_fs_heal(b.disk);
+            sim_disk_heal(b.disk);
             ck_assert(e == ERR_NONE || e == ERR_BUSY);
             ck_assert(!store_log_is_offline(b.log));
             ck_assert_int_eq(whole ? store_log_truncate_fully(b.log, 70)
@@ -220,7 +220,7 @@ START_TEST(an_epoch_led_without_a_write_leaves_no_trace)
         check_epoch_end(&b, 5, -1, -1);
         ck_assert_int_eq(store_log_epoch_at(b.log, 50), 4);
         ck_assert_int_eq(store_log_epoch_at(b.log, 49), 3);
-        log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+        log_bench_crash(&b, SIM_DISK_KILL, 0);
         ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     }
     log_bench_fini(&b);
@@ -299,8 +299,8 @@ static int64_t aborted(struct log_bench *b, int64_t from, int64_t to)
 /* Everything that makes the caller wait for the disk. */
 static uint64_t waits(const struct log_bench *b)
 {
-    return fault_fs_calls(b->disk, FAULT_SYNC) + fault_fs_calls(b->disk, FAULT_SYNC_DIR) +
-           fault_fs_calls(b->disk, FAULT_RENAME);
+    return sim_disk_calls(b->disk, SIM_OP_SYNC) + sim_disk_calls(b->disk, SIM_OP_SYNC_DIR) +
+           sim_disk_calls(b->disk, SIM_OP_RENAME);
 }
 
 START_TEST(only_a_flush_waits_for_the_disk)
@@ -321,7 +321,7 @@ START_TEST(only_a_flush_waits_for_the_disk)
     ck_assert_uint_gt(waits(&b), before);
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NONE);
     ck_assert_int_eq(store_log_recovery_point(b.log), 105);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, 105);
+    log_bench_crash(&b, SIM_DISK_LOSE, 105);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     check_epoch_end(&b, 6, 6, 105);
     ck_assert_uint_eq(store_log_epoch_count(b.log), 1);
@@ -336,14 +336,14 @@ START_TEST(without_room_for_the_epochs_a_flush_is_tried_again)
     open_new(&b);
     fill(&b, 3);
     ck_assert_int_eq(store_log_flush_begin(b.log, &flush), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     store_flush_run(&flush);
-    ck_assert(fault_fs_struck(b.disk));
+    ck_assert(sim_disk_struck(b.disk));
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_recovery_point(b.log), 0);
     int64_t end = store_log_end_offset(b.log);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, end);
+    log_bench_crash(&b, SIM_DISK_LOSE, end);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), end);
     ck_assert_uint_eq(store_log_epoch_count(b.log), 1);
@@ -365,13 +365,13 @@ START_TEST(a_flush_does_not_rely_on_epochs_that_an_earlier_one_failed_to_write)
     ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
     ck_assert_int_eq(log_bench_append(&b, 3, 2, 1000), ERR_NONE);
     ck_assert_int_eq(store_log_flush_begin(b.log, &second), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     store_flush_run(&first);
     store_flush_run(&second);
     ck_assert_int_eq(store_log_flush_done(b.log, &first), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_flush_done(b.log, &second), ERR_NONE);
     ck_assert_int_eq(store_log_durable_offset(b.log), 9);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, store_log_recovery_point(b.log));
+    log_bench_crash(&b, SIM_DISK_LOSE, store_log_recovery_point(b.log));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     check_epoch_end(&b, 1, 1, 3);
     log_bench_fini(&b);
@@ -408,9 +408,9 @@ START_TEST(an_aborted_transaction_is_noted_without_a_free_descriptor)
     open_new(&b);
     fill(&b, 20);
     struct store_aborted_txn txn = {1, 3, 10, 11};
-    fault_fs_fail(b.disk, FAULT_OPEN, 0, ERR_BUSY, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_OPEN, 0, ERR_BUSY, 1);
     ck_assert_int_eq(store_log_add_aborted(b.log, &txn), ERR_NONE);
-    ck_assert(fault_fs_struck(b.disk));
+    ck_assert(sim_disk_struck(b.disk));
     ck_assert_int_eq(aborted(&b, 0, 60), 1);
     log_bench_fini(&b);
 }

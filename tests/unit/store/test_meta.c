@@ -5,18 +5,18 @@
 
 #include "base/mem.h"
 #include "store/store.h"
-#include "tests/lib/fault_fs.h"
+#include "tests/sim/fs/sim_fs.h"
 
 struct bench {
-    struct fault_fs *disk;
+    struct sim_disk *disk;
     const struct store_fs *fs;
     struct store_error why;
 };
 
 static struct bench setup(void)
 {
-    struct bench b = {.disk = fault_fs_new(1)};
-    b.fs = fault_fs_store(b.disk);
+    struct bench b = {.disk = sim_disk_new_standalone(1)};
+    b.fs = sim_disk_store(b.disk);
     ck_assert_int_eq(store_fs_mkdir(b.fs, "/d"), ERR_NONE);
     return b;
 }
@@ -65,7 +65,7 @@ START_TEST(bad_meta_properties_are_explained)
     }
     struct store_meta meta;
     ck_assert_int_eq(store_meta_read(b.fs, "/other", &meta, &b.why), ERR_NOT_FOUND);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -91,7 +91,7 @@ START_TEST(meta_of_zookeeper_mode_keeps_its_version)
     ck_assert_str_eq(uuid_text(meta.directory_id).text, "Qs7EXfAMRZ-7V9JqZzPHOA");
     ck_assert_str_eq(meta.other, "foo.bar: baz\n");
     store_meta_fini(&meta);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -106,7 +106,7 @@ START_TEST(a_lock_has_one_holder)
     store_fs_close(b.fs, first);
     ck_assert_int_eq(store_lock(b.fs, "/d", &second, &b.why), ERR_NONE);
     store_fs_close(b.fs, second);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -125,7 +125,7 @@ START_TEST(partition_metadata)
     struct uuid back;
     ck_assert_int_eq(store_partition_meta_read(b.fs, "/d", &back, &b.why), ERR_NONE);
     ck_assert(uuid_eq(id, back));
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -139,23 +139,23 @@ START_TEST(the_clean_mark_counts_once)
     ck_assert_int_eq(epoch, -1);
     ck_assert_int_eq(store_clean_mark_put(b.fs, "/d", 41), ERR_NONE);
     expect(&b, "/d/.kafka_cleanshutdown", "{\"version\":0,\"brokerEpoch\":41}");
-    fault_fs_crash(b.disk, FAULT_CRASH_LOSE);
+    sim_disk_crash(b.disk, SIM_DISK_LOSE);
     ck_assert(!store_fs_exists(b.fs, "/d")); /* the directory itself was never synced */
     ck_assert_int_eq(store_fs_mkdir(b.fs, "/d"), ERR_NONE);
     ck_assert_int_eq(store_fs_sync_dir(b.fs, "/"), ERR_NONE);
     ck_assert_int_eq(store_clean_mark_put(b.fs, "/d", 41), ERR_NONE);
-    fault_fs_crash(b.disk, FAULT_CRASH_LOSE);
+    sim_disk_crash(b.disk, SIM_DISK_LOSE);
     ck_assert_int_eq(store_clean_mark_take(b.fs, "/d", &clean, &epoch), ERR_NONE);
     ck_assert(clean);
     ck_assert_int_eq(epoch, 41);
-    fault_fs_crash(b.disk, FAULT_CRASH_LOSE);
+    sim_disk_crash(b.disk, SIM_DISK_LOSE);
     ck_assert_int_eq(store_clean_mark_take(b.fs, "/d", &clean, &epoch), ERR_NONE);
     ck_assert(!clean);
     put(&b, "/d/.kafka_cleanshutdown", "");
     ck_assert_int_eq(store_clean_mark_take(b.fs, "/d", &clean, &epoch), ERR_NONE);
     ck_assert(clean);
     ck_assert_int_eq(epoch, -1);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -189,7 +189,7 @@ START_TEST(bad_checkpoints_are_explained)
         ck_assert_int_eq(store_checkpoint_read(b.fs, "/d/c", sum_entry, &sum, &b.why), ERR_CORRUPT);
         ck_assert_ptr_nonnull(strstr(b.why.text, "/d/c"));
     }
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -208,13 +208,13 @@ START_TEST(checkpoints_round_trip)
 
     /* A failed write leaves the old one. */
     store_checkpoint_add(&c, slice_str("more"), 1, 1);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(store_checkpoint_write(b.fs, "/d/c", &c, &b.why), ERR_NO_SPACE);
     ck_assert_ptr_nonnull(strstr(b.why.text, "make room"));
     expect(&b, "/d/c", "0\n2\norders 3 17\na.b-c_d 0 5\n");
     ck_assert(!store_fs_exists(b.fs, "/d/c.tmp"));
     store_checkpoint_fini(&c);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -301,7 +301,7 @@ START_TEST(scan_lists_directories_in_order)
     ck_assert(slice_eq_str(buf_slice(&got), "/d/alpha-1=0 /d/lost+found=4 /d/zeta-0=0 "));
     ck_assert_int_eq(store_dir_scan(b.fs, "/e", join, &got), ERR_NOT_FOUND);
     buf_fini(&got);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -339,7 +339,7 @@ START_TEST(the_newest_whole_snapshot_is_loaded)
     ck_assert_int_eq(store_snapshot_load(b.fs, "/d", 1000, &s), ERR_NONE);
     ck_assert_int_eq(s.offset, 10);
     mem_free(s.entries);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 
@@ -360,7 +360,7 @@ START_TEST(a_snapshot_with_any_bit_flipped_is_corrupt)
         whole.data[i] ^= 4;
     }
     buf_fini(&whole);
-    fault_fs_free(b.disk);
+    sim_disk_free(b.disk);
 }
 END_TEST
 

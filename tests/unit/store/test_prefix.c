@@ -6,7 +6,7 @@
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 
-enum { SEEDS = 8, RECORDS = 3, END = 90, CHANGES = FAULT_ALL & ~(FAULT_READ | FAULT_LIST) };
+enum { SEEDS = 8, RECORDS = 3, END = 90, CHANGES = SIM_OP_ALL & ~(SIM_OP_READ | SIM_OP_LIST) };
 
 static const struct store_epoch epochs[] = {{1, 0}, {4, 30}, {6, 60}};
 static const struct store_producer_entry producer = {.producer_id = 42, .txn_first_offset = 27};
@@ -66,7 +66,7 @@ START_TEST(epochs_outlive_their_segments_as_far_as_asked)
     fill_lineage(&b);
     ck_assert_int_eq(store_log_set_start(b.log, 75), ERR_NONE);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, END);
+    log_bench_crash(&b, SIM_DISK_LOSE, END);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     check_epochs(b.log);
     store_log_keep_epochs(b.log, 40);
@@ -87,7 +87,7 @@ START_TEST(old_epochs_are_dropped_if_the_file_may_lack_some)
     ck_assert_int_eq(store_log_roll(b.log, 0), ERR_NONE);
     fill_to(&b, END, 6);
     ck_assert_int_eq(store_log_set_start(b.log, 60), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 30);
+    log_bench_crash(&b, SIM_DISK_KILL, 30);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_epoch_at(b.log, 59), -1);
     ck_assert_int_eq(store_log_epoch_at(b.log, 60), 6);
@@ -110,9 +110,9 @@ static bool restart_and_crash(uint64_t seed, uint32_t calls)
     ck_assert_int_eq(store_snapshot_sync(b.fs, LOG_BENCH_DIR, END), ERR_NONE);
     fill_to(&b, END + 9, 2);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    fault_fs_fail(b.disk, CHANGES, calls, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, CHANGES, calls, ERR_IO, SIM_FOR_EVER);
     bool done = store_log_restart(b.log, &prefix) == ERR_NONE;
-    log_bench_crash(&b, seed == 1 ? FAULT_CRASH_PROCESS : FAULT_CRASH_RANDOM, done ? END : END + 9);
+    log_bench_crash(&b, seed == 1 ? SIM_DISK_KILL : SIM_DISK_POWER, done ? END : END + 9);
     b.options.log_start_offset = 0;
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     bool is_new = store_log_start_offset(b.log) == END;
@@ -242,10 +242,10 @@ static bool prepend_and_crash(uint64_t seed, uint32_t calls)
 {
     struct recall r;
     recall_init(&r, seed);
-    fault_fs_fail(r.b.disk, CHANGES, calls, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(r.b.disk, CHANGES, calls, ERR_IO, SIM_FOR_EVER);
     bool done = prepend_segment(&r, 30) == ERR_NONE && prepend_segment(&r, 0) == ERR_NONE &&
                 store_log_flush(r.b.log) == ERR_NONE;
-    log_bench_crash(&r.b, seed == 1 ? FAULT_CRASH_PROCESS : FAULT_CRASH_RANDOM, END);
+    log_bench_crash(&r.b, seed == 1 ? SIM_DISK_KILL : SIM_DISK_POWER, END);
     r.b.options.log_start_offset = 0;
     ck_assert_int_eq(log_bench_open(&r.b, false), ERR_NONE);
     ck_assert(!done || store_log_start_offset(r.b.log) == 0);
@@ -292,10 +292,10 @@ START_TEST(a_full_disk_leaves_the_log_as_it_was)
     struct recall r;
     recall_init(&r, 1);
     for (uint32_t calls = 0; store_log_start_offset(r.b.log) == 60; calls++) {
-        fault_fs_fail(r.b.disk, FAULT_WRITE, calls, ERR_NO_SPACE, FAULT_FOREVER);
+        sim_disk_set_rule(r.b.disk, SIM_OP_WRITE, calls, ERR_NO_SPACE, SIM_FOR_EVER);
         enum err e = prepend_segment(&r, 30);
-        ck_assert_int_eq(e, fault_fs_struck(r.b.disk) ? ERR_NO_SPACE : ERR_NONE);
-        fault_fs_heal(r.b.disk);
+        ck_assert_int_eq(e, sim_disk_struck(r.b.disk) ? ERR_NO_SPACE : ERR_NONE);
+        sim_disk_heal(r.b.disk);
         check_no_leftovers(&r.b);
         check_recalled(&r);
     }

@@ -45,7 +45,7 @@ START_TEST(a_tail_torn_at_any_byte_is_cut)
     fill(&b, 4);
     uint64_t size = store_log_size(b.log);
     uint64_t batch = size / 4;
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     for (uint64_t cut = 1; cut < batch; cut++) {
         cut_file(&b, size - cut);
         ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
@@ -58,7 +58,7 @@ START_TEST(a_tail_torn_at_any_byte_is_cut)
         /* The log goes on where it was cut. */
         ck_assert_int_eq(log_bench_append(&b, 3, 1, 1003), ERR_NONE);
         ck_assert_uint_eq(store_log_size(b.log), size);
-        log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+        log_bench_crash(&b, SIM_DISK_KILL, 0);
     }
     log_bench_fini(&b);
 }
@@ -73,7 +73,7 @@ START_TEST(a_flipped_bit_anywhere_is_found)
     open_new(&b, 1);
     fill(&b, 3);
     uint64_t batch = store_log_size(b.log) / 3;
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(store_fs_open(b.fs, segment_path(), STORE_OPEN_WRITE, &fd), ERR_NONE);
     struct buf whole = {0};
     ck_assert_int_eq(store_fs_read_file(b.fs, segment_path(), FAR, &whole), ERR_NONE);
@@ -109,7 +109,7 @@ START_TEST(segments_behind_the_cut_go)
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     fill(&b, 40);
     uint32_t segments = store_log_segment_count(b.log);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     cut_file(&b, 300);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), 3);
@@ -133,7 +133,7 @@ START_TEST(what_was_promised_is_not_cut)
     b.options.config.segment_bytes = 1000;
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     fill(&b, 20);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(store_fs_open(b.fs, segment_path(), STORE_OPEN_WRITE, &fd), ERR_NONE);
     ck_assert_int_eq(store_fs_pread(b.fs, fd, store_room(&byte, 1), 500, &got), ERR_NONE);
     byte ^= 1;
@@ -171,9 +171,9 @@ START_TEST(a_power_cut_while_it_is_emptied_looks_like_no_damage)
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     fill(&b, 20);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_ALL, (uint32_t)_i, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, SIM_OP_ALL, (uint32_t)_i, ERR_IO, SIM_FOR_EVER);
     (void)!store_log_truncate_fully(b.log, 50); /* inside of a batch */
-    log_bench_crash(&b, FAULT_CRASH_RANDOM, 0);
+    log_bench_crash(&b, SIM_DISK_POWER, 0);
     b.options.promised_end = 50;
     ck_assert_msg(log_bench_open(&b, false) == ERR_NONE, "%s", b.why.text);
     log_bench_fini(&b);
@@ -191,7 +191,7 @@ START_TEST(below_the_recovery_point_nothing_is_read)
     fill(&b, 1);
     int64_t point = store_log_recovery_point(b.log);
     ck_assert_int_eq(point, 120);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, point);
+    log_bench_crash(&b, SIM_DISK_LOSE, point);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_uint_eq(store_log_recovery(b.log)->segments_scanned, 1);
     ck_assert_int_eq(store_log_end_offset(b.log), 120);
@@ -210,7 +210,7 @@ START_TEST(the_segment_that_ends_at_the_recovery_point_gets_new_indexes)
     fill(&b, 1);
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
     ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, store_log_recovery_point(b.log));
+    log_bench_crash(&b, SIM_DISK_KILL, store_log_recovery_point(b.log));
     ck_assert_int_eq(store_fs_write_file(b.fs, LOG_BENCH_DIR "/00000000000000000000.timeindex",
                                          slice_of(zeroes, sizeof zeroes), false),
                      ERR_NONE);
@@ -294,10 +294,10 @@ START_TEST(a_recovery_cut_short_leaves_no_snapshot_without_its_index)
     fill(&b, 10);
     ck_assert_int_eq(store_log_add_aborted(b.log, &txn), ERR_NONE);
     ck_assert_int_eq(store_snapshot_write(b.fs, LOG_BENCH_DIR, 30, NULL, 0), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
-    fault_fs_fail(b.disk, FAULT_UNLINK, (uint32_t)_i, ERR_IO, 1);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
+    sim_disk_set_rule(b.disk, SIM_OP_UNLINK, (uint32_t)_i, ERR_IO, 1);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_IO);
-    fault_fs_heal(b.disk);
+    sim_disk_heal(b.disk);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_snapshot_load(b.fs, LOG_BENCH_DIR, FAR, &snapshot), ERR_NONE);
     ck_assert_int_eq(snapshot.offset, -1);
@@ -326,8 +326,7 @@ START_TEST(a_snapshot_of_what_was_cut_does_not_come_back)
     if (_i == 1) {
         ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
     }
-    log_bench_crash(&b, _i == 1 ? FAULT_CRASH_LOSE : FAULT_CRASH_PROCESS,
-                    store_log_recovery_point(b.log));
+    log_bench_crash(&b, _i == 1 ? SIM_DISK_LOSE : SIM_DISK_KILL, store_log_recovery_point(b.log));
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_snapshot_load(b.fs, LOG_BENCH_DIR, FAR, &snapshot), ERR_NONE);
     ck_assert_int_eq(snapshot.offset, -1);
@@ -347,22 +346,22 @@ START_TEST(a_full_disk_at_any_write_loses_nothing)
     b.options.config.segment_bytes = 2000;
     b.options.config.index_interval_bytes = 0;
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
-    uint32_t kinds = FAULT_WRITE | FAULT_OPEN;
-    fault_fs_fail(b.disk, kinds, (uint32_t)_i, _i % 2 == 0 ? ERR_NO_SPACE : ERR_IO, 1);
-    for (int i = 0; i < 60 && !fault_fs_struck(b.disk); i++) {
+    uint32_t kinds = SIM_OP_WRITE | SIM_OP_OPEN;
+    sim_disk_set_rule(b.disk, kinds, (uint32_t)_i, _i % 2 == 0 ? ERR_NO_SPACE : ERR_IO, 1);
+    for (int i = 0; i < 60 && !sim_disk_struck(b.disk); i++) {
         int64_t end = store_log_end_offset(b.log);
         uint64_t size = store_log_size(b.log);
         enum err e = log_bench_append(&b, 3, 1 + i / 10, 1000 + i);
         ck_assert_int_eq(store_log_end_offset(b.log), e == ERR_NONE ? end + 3 : end);
         ck_assert(e == ERR_NONE || store_log_size(b.log) == size);
     }
-    ck_assert(fault_fs_struck(b.disk));
+    ck_assert(sim_disk_struck(b.disk));
     ck_assert(!store_log_is_offline(b.log));
     fill(&b, 20);
     log_bench_read_all(&b, 0, &before);
     ck_assert_uint_eq(before.len, store_log_size(b.log));
     int64_t end = store_log_end_offset(b.log);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), end);
     log_bench_read_all(&b, 0, &after);
@@ -379,10 +378,10 @@ START_TEST(a_write_that_cannot_be_taken_back_puts_the_log_offline)
     struct store_read read;
     open_new(&b, 1);
     fill(&b, 3);
-    fault_fs_fail(b.disk, FAULT_WRITE | FAULT_TRUNCATE, 0, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE | SIM_OP_TRUNCATE, 0, ERR_IO, SIM_FOR_EVER);
     ck_assert_int_eq(log_bench_append(&b, 3, 1, 1), ERR_IO);
     ck_assert(store_log_is_offline(b.log));
-    fault_fs_heal(b.disk);
+    sim_disk_heal(b.disk);
     /* Not as if nothing had happened. */
     struct store_read_query query = {0, 3, FAR, true};
     ck_assert_int_eq(log_bench_append(&b, 3, 1, 1), ERR_IO);
@@ -404,16 +403,16 @@ START_TEST(a_failed_sync_is_never_tried_again)
     struct store_flush flush;
     open_new(&b, 1);
     fill(&b, 3);
-    fault_fs_fail(b.disk, _i == 0 ? FAULT_SYNC : FAULT_SYNC_DIR, 0, ERR_IO, 1);
+    sim_disk_set_rule(b.disk, _i == 0 ? SIM_OP_SYNC : SIM_OP_SYNC_DIR, 0, ERR_IO, 1);
     ck_assert_int_eq(store_log_flush_begin(b.log, &flush), ERR_NONE);
     store_flush_run(&flush);
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_IO);
     ck_assert_int_eq(store_log_recovery_point(b.log), 0);
     ck_assert(store_log_is_offline(b.log));
-    uint64_t syncs = fault_fs_calls(b.disk, FAULT_SYNC);
+    uint64_t syncs = sim_disk_calls(b.disk, SIM_OP_SYNC);
     ck_assert_int_eq(store_log_flush(b.log), ERR_IO);
     ck_assert_int_eq(store_log_close(b.log), ERR_IO);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_SYNC), syncs);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_SYNC), syncs);
     b.log = NULL;
     log_bench_fini(&b);
 }
@@ -536,7 +535,7 @@ static void step(struct world *w)
         note_durable(w);
         w->point = w->flushed;
     } else {
-        log_bench_crash(&w->b, FAULT_CRASH_RANDOM, w->point);
+        log_bench_crash(&w->b, SIM_DISK_POWER, w->point);
         enum err e = log_bench_open(&w->b, false);
         ck_assert_msg(e == ERR_NONE, "%s", w->b.why.text);
         check_promise(w);

@@ -146,7 +146,7 @@ START_TEST(what_a_killed_process_set_aside_is_given_back)
     uint64_t size = store_log_size(b.log);
     ck_assert_uint_gt(disk.to, size);
     b.fs = &disk.fs;
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     struct store_read read;
     ck_assert_int_eq(store_log_read(b.log, &(struct store_read_query){0, 100, 1, true}, &read),

@@ -192,9 +192,9 @@ START_TEST(a_read_error_truncates_nothing)
 {
     b.options.recovery_point = SPAN + RECORDS;
     b.options.last_copy = true;
-    fault_fs_fail(b.disk, FAULT_READ, (uint32_t)_i, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, SIM_OP_READ, (uint32_t)_i, ERR_IO, SIM_FOR_EVER);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_IO);
-    fault_fs_heal(b.disk);
+    sim_disk_heal(b.disk);
     open_log(false);
     assert_lacks_only(0, 0);
 }
@@ -260,10 +260,10 @@ START_TEST(an_oversized_segment_is_split)
     save(far + 1);
     b.options.gapless = true;
     b.options.recovery_point = _i % 2 == 0 ? 0 : far + 3;
-    fault_fs_fail(b.disk, FAULT_RENAME | FAULT_UNLINK | FAULT_SYNC, (uint32_t)_i / 2, ERR_IO,
-                  FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, SIM_OP_RENAME | SIM_OP_UNLINK | SIM_OP_SYNC, (uint32_t)_i / 2, ERR_IO,
+                      SIM_FOR_EVER);
     if (log_bench_open(&b, false) != ERR_NONE) {
-        fault_fs_crash(b.disk, FAULT_CRASH_RANDOM);
+        sim_disk_crash(b.disk, SIM_DISK_POWER);
         open_log(false);
     }
     ck_assert_uint_eq(store_log_segment_count(b.log), 5);

@@ -10,7 +10,7 @@ static void write_late(struct log_bench *b, int64_t timestamp)
 {
     struct buf bytes = {0};
     ck_assert_int_eq(log_bench_open(b, true), ERR_NONE);
-    fault_fs_set_time(b->disk, WRITTEN_MS);
+    sim_disk_set_time(b->disk, WRITTEN_MS);
     batch_put(&bytes, &(struct batch_spec){0, 1, 0, timestamp, 40});
     struct slice part = buf_slice(&bytes);
     ck_assert_int_eq(store_log_append(b->log, &part, 1, WRITTEN_MS), ERR_NONE);

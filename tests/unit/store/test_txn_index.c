@@ -82,11 +82,11 @@ START_TEST(an_append_reads_nothing)
     add(&b, short_txn(0));
     log_bench_close(&b);
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
-    uint64_t reads = fault_fs_calls(b.disk, FAULT_READ);
+    uint64_t reads = sim_disk_calls(b.disk, SIM_OP_READ);
     for (int64_t n = 0; n < 1000; n++) {
         add(&b, short_txn(n));
     }
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_READ), reads);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_READ), reads);
     ck_assert_uint_eq(count_aborted(&b, 0, 2000), 1000);
     log_bench_fini(&b);
 }
@@ -107,12 +107,12 @@ START_TEST(a_fetch_reads_only_the_blocks_that_concern_it)
     add(&b, (struct store_aborted_txn){8, 0, end - 5, end - 4});
     damage_entry(&b, 0);
     damage_entry(&b, MANY * 3 / 4);
-    uint64_t reads = fault_fs_calls(b.disk, FAULT_READ);
+    uint64_t reads = sim_disk_calls(b.disk, SIM_OP_READ);
     ck_assert_uint_eq(count_aborted(&b, MANY, MANY + 10), 6);
-    ck_assert_uint_le(fault_fs_calls(b.disk, FAULT_READ), reads + 3);
-    reads = fault_fs_calls(b.disk, FAULT_READ);
+    ck_assert_uint_le(sim_disk_calls(b.disk, SIM_OP_READ), reads + 3);
+    reads = sim_disk_calls(b.disk, SIM_OP_READ);
     ck_assert_uint_eq(count_aborted(&b, end - 4, end), 0);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_READ), reads);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_READ), reads);
     log_bench_fini(&b);
 }
 END_TEST

@@ -53,18 +53,18 @@ START_TEST(nothing_is_opened_or_loaded_without_waiting)
 {
     struct log_bench b;
     start(&b);
-    uint64_t calls = fault_fs_calls(b.disk, FAULT_ALL);
+    uint64_t calls = sim_disk_calls(b.disk, SIM_OP_ALL);
     ck_assert_int_eq(read_nowait(&b, 100), ERR_WOULD_BLOCK);
     struct finding f = {.query = {100, END, 1, true}};
     struct store_view *view = store_log_view(b.log, 100, 1);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_ALL), calls);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_ALL), calls);
     store_view_run(view, find, &f);
 
     struct store_read read;
-    calls = fault_fs_calls(b.disk, FAULT_READ);
+    calls = sim_disk_calls(b.disk, SIM_OP_READ);
     ck_assert(store_log_view_done(b.log, view));
     ck_assert_int_eq(store_log_read_span(b.log, &f.span, &f.query, &read), ERR_NONE);
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_READ), calls);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_READ), calls);
     store_read_done(&read);
     ck_assert_int_eq(read_nowait(&b, 130), ERR_NONE);
     store_view_free(view);
@@ -117,16 +117,16 @@ START_TEST(a_missing_index_is_rebuilt_by_the_view_and_written_by_the_log)
     ck_assert_int_eq(f.result, ERR_NONE);
     ck_assert_int_eq(f.span.base_offset, 99);
     ck_assert(!store_fs_exists(b.fs, FIRST_INDEX));
-    uint64_t reads = fault_fs_calls(b.disk, FAULT_READ);
+    uint64_t reads = sim_disk_calls(b.disk, SIM_OP_READ);
     ck_assert(store_log_view_done(b.log, view));
-    ck_assert_uint_eq(fault_fs_calls(b.disk, FAULT_READ), reads);
+    ck_assert_uint_eq(sim_disk_calls(b.disk, SIM_OP_READ), reads);
     ck_assert(store_view_is_current(view, b.log));
     ck_assert(!store_log_view_done(b.log, second));
     store_view_free(view);
     store_view_free(second);
 
     ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
-    log_bench_crash(&b, FAULT_CRASH_LOSE, END);
+    log_bench_crash(&b, SIM_DISK_LOSE, END);
     struct store_stat index;
     ck_assert_int_eq(store_fs_stat(b.fs, FIRST_INDEX, &index), ERR_NONE);
     ck_assert_uint_gt(index.size, 0);

@@ -62,7 +62,7 @@ START_TEST(a_segment_behind_a_large_gap_does_not_stay_empty)
     start();
     ck_assert_int_eq(store_log_roll(b.log, NOW_MS), ERR_NONE);
     ck_assert_int_eq(begin_at(far), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     store_write_run(&step);
     ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_active_base(b.log), RECORDS);
@@ -76,7 +76,7 @@ START_TEST(a_segment_behind_a_large_gap_does_not_stay_empty)
 }
 END_TEST
 
-enum { CHANGES = FAULT_OPEN | FAULT_READ | FAULT_WRITE | FAULT_TRUNCATE };
+enum { CHANGES = SIM_OP_OPEN | SIM_OP_READ | SIM_OP_WRITE | SIM_OP_TRUNCATE };
 
 /* Writes the next batch as an abort marker. Any file call of the owner's steps would fail. */
 static enum err write_abort(uint32_t calls_before_failure)
@@ -87,14 +87,14 @@ static enum err write_abort(uint32_t calls_before_failure)
     batch_put(&bytes, &(struct batch_spec){end, RECORDS, 1, NOW_MS, 20});
     part = buf_slice(&bytes);
     step = (struct store_write){.parts = &part, .count = 1, .aborted = &txn, .now_ms = NOW_MS};
-    fault_fs_fail(b.disk, CHANGES, 0, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, CHANGES, 0, ERR_IO, SIM_FOR_EVER);
     ck_assert_int_eq(store_log_write_begin(b.log, &step), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_OPEN | FAULT_WRITE, calls_before_failure, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_OPEN | SIM_OP_WRITE, calls_before_failure, ERR_NO_SPACE, 1);
     store_write_run(&step);
-    fault_fs_fail(b.disk, CHANGES, 0, ERR_IO, FAULT_FOREVER);
+    sim_disk_set_rule(b.disk, CHANGES, 0, ERR_IO, SIM_FOR_EVER);
     enum err e = store_log_write_done(b.log, &step);
-    ck_assert(!fault_fs_struck(b.disk));
-    fault_fs_heal(b.disk);
+    ck_assert(!sim_disk_struck(b.disk));
+    sim_disk_heal(b.disk);
     return e;
 }
 
@@ -133,7 +133,7 @@ START_TEST(a_write_that_fails_is_taken_back)
     uint64_t size = store_log_size(b.log);
     struct store_stat stat;
     ck_assert_int_eq(begin_at(RECORDS), ERR_NONE);
-    fault_fs_fail(b.disk, FAULT_WRITE, 0, ERR_NO_SPACE, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     store_write_run(&step);
     ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_NO_SPACE);
     ck_assert_int_eq(store_log_end_offset(b.log), RECORDS);
@@ -151,7 +151,7 @@ START_TEST(a_log_that_went_offline_meanwhile_does_not_take_it)
 {
     start();
     write_next();
-    fault_fs_fail(b.disk, FAULT_SYNC, 0, ERR_IO, 1);
+    sim_disk_set_rule(b.disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     ck_assert_int_eq(store_log_flush(b.log), ERR_IO);
     ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_IO);
     ck_assert_int_eq(store_log_end_offset(b.log), RECORDS);
@@ -202,7 +202,7 @@ START_TEST(segments_roll_and_outlive_the_process)
         ck_assert_int_eq(store_log_write_done(b.log, &step), ERR_NONE);
     }
     int64_t end = store_log_end_offset(b.log);
-    log_bench_crash(&b, FAULT_CRASH_PROCESS, 0);
+    log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
     ck_assert_int_eq(store_log_end_offset(b.log), end);
     ck_assert(log_ends_with_the_write(end - RECORDS));

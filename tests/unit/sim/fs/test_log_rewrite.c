@@ -12,45 +12,25 @@ enum { BATCHES = 100, RECORDS = 100, END = BATCHES * RECORDS };
 static const char *const paths[] = {FIRST ".log", FIRST ".index", FIRST ".timeindex",
                                     LOG_BENCH_DIR "/leader-epoch-checkpoint"};
 
-/* The bench's log is on a simulated disk, which drops pages as Linux does. */
 static struct log_bench b;
-static struct sim_fs *world;
-static struct sim_disk *disk;
-
-static void use_disk(void)
-{
-    b.fs = sim_disk_store(disk);
-    b.files = store_files_new(b.fs, 4);
-    b.options.files = b.files;
-}
 
 static void restart(bool power_cut)
 {
-    b.options.recovery_point = store_log_recovery_point(b.log);
-    store_log_abandon(b.log);
-    b.log = NULL;
-    store_files_free(b.files);
-    sim_disk_crash(disk, power_cut ? SIM_DISK_POWER : SIM_DISK_KILL);
-    use_disk();
+    log_bench_crash(&b, power_cut ? SIM_DISK_POWER : SIM_DISK_KILL,
+                    store_log_recovery_point(b.log));
     ck_assert_msg(log_bench_open(&b, false) == ERR_NONE, "%s", b.why.text);
 }
 
 static void fail_once(enum sim_op op, const char *path, enum err e)
 {
     ck_assert(
-        sim_disk_fail(disk, &(struct sim_rule){.ops = op, .times = 1, .error = e, .path = path}));
+        sim_disk_fail(b.disk, &(struct sim_rule){.ops = op, .times = 1, .error = e, .path = path}));
 }
 
 static void fail_sync_and_restart(const char *path, uint64_t seed)
 {
     log_bench_init(&b, seed);
-    world = sim_fs_new(&(struct sim_fs_options){0});
-    disk = sim_disk_new(world, seed);
-    store_files_free(b.files);
-    use_disk();
     b.options.config.segment_bytes = 1 << 20;
-    ck_assert_int_eq(store_fs_mkdir(b.fs, "/data"), ERR_NONE);
-    ck_assert_int_eq(store_fs_sync_dir(b.fs, "/"), ERR_NONE);
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     for (int i = 0; i < BATCHES; i++) {
         ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 1000 + i), ERR_NONE);
@@ -66,8 +46,6 @@ static void fail_sync_and_restart(const char *path, uint64_t seed)
 static void teardown(void)
 {
     log_bench_fini(&b);
-    sim_disk_free(disk);
-    sim_fs_free(world);
 }
 
 /* Takes the first disk from `seed` on whose cache keeps all pages. */
