@@ -105,9 +105,8 @@ struct broker {
     bool metadata_dir_is_data; /* it is one of log.dirs */
     const struct metadata_listener *listeners;
     int listeners_count;
-    const char *inter_broker_listener;     /* whose addresses brokers use among themselves */
-    struct daemon_secure *secure;          /* TLS of its listeners, and how it dials others */
-    struct daemon_logins *logins;          /* who may log in at its listeners */
+    const char *inter_broker_listener; /* whose addresses brokers use among themselves */
+    struct daemon_front *front;
     const struct net_security *to_brokers; /* how it dials them */
     const struct net_security *to_controllers;
     int64_t epoch; /* broker epoch given at registration; −1 before */
@@ -135,14 +134,11 @@ struct broker {
     const struct metadata_image *image; /* never NULL once started */
     int64_t metadata_offset; /* of the last record replayed, published or not; −1: none */
 
-    struct node *node; /* observer of the metadata log */
-    struct net_budget *budget;
-    struct net_budget *follower_budget;
+    struct node *node;           /* observer of the metadata log */
     struct net_offload *offload; /* may be NULL */
     struct acl_guard *guard;     /* who may do what; permit.h */
     struct daemon_door *door;
     struct daemon_alterer *alterer; /* tries changes of settings */
-    struct net_server *server;
 
     struct broker_channel *channel;
     struct broker_lifecycle *lifecycle;

@@ -39,17 +39,12 @@
 #include "broker/replica/logdir/synced.h"
 #include "broker/tiered/tiered.h"
 #include "broker/waiting.h"
-#include "daemon/door.h"
-#include "daemon/logins.h"
+#include "daemon/front.h"
 #include "daemon/own_controller.h"
 #include "daemon/pages.h"
-#include "daemon/secure.h"
 #include "raft/node/history.h"
 
 enum {
-    /* All requests that are being received or handled; room for five full-sized batches of each of
-     * a hundred busy producers. */
-    REQUEST_BYTES_TOTAL = 512 << 20,
     /* A broker that leads nothing any more stays so long to tell its clients who leads now: newer
      * ones learn it from the answer to their next Produce (KIP-951). They should try again, 100 ms
      * later, when its connections are closed. */
@@ -64,7 +59,7 @@ struct broker_server {
     struct store_fs metadata_fs; /* that of the options, with the disk reserves */
     struct broker_observer *observer;
     struct broker_cluster_id *cluster_id; /* the query for it, where no directory has it */
-    struct daemon_door door;
+    struct daemon_front front;
     struct daemon_alterer alterer;
     struct net_timer settings_retry;
     struct buf settings_problem; /* the last one that was logged */
@@ -147,17 +142,6 @@ static const struct metadata_image *newest_image(void *arg)
     return ((struct broker *)arg)->image;
 }
 
-/* Who may do what. */
-static enum err guard_door(struct broker_server *server, struct buf *why)
-{
-    struct broker *broker = &server->broker;
-    struct daemon_door_options options = {
-        .elsewhere = broker_api_is_forwarded, .image = newest_image, .arg = broker};
-    broker->guard = &server->door.guard;
-    broker->door = &server->door;
-    return daemon_door_guard(&server->door, broker->settings, &options, why);
-}
-
 static enum err try_change(void *arg, const struct daemon_trial *trial, struct buf *why)
 {
     const struct broker_server *server = container_of(arg, struct broker_server, broker);
@@ -187,32 +171,6 @@ static void init_alterer(struct broker_server *server)
     broker->alterer = &server->alterer;
 }
 
-/* Followers only fetch: room for a million partitions to be named at once. */
-enum { FOLLOWER_BYTES_TOTAL = 128 << 20 };
-
-static struct net_server *new_net_server(struct broker_server *server)
-{
-    struct broker *broker = &server->broker;
-    int64_t budget = settings_long(broker->settings, "queued.max.request.bytes");
-    budget = budget > 0 ? budget : REQUEST_BYTES_TOTAL;
-    broker->budget = net_budget_new(budget);
-    broker->follower_budget = net_budget_new(min_i64(budget, FOLLOWER_BYTES_TOTAL));
-    struct net_server_options options = {
-        .log = broker->log,
-        .apis = broker_apis,
-        .api_count = broker_apis_count,
-        .arg = broker,
-        .door = &server->door.net,
-        .budget = broker->budget,
-        .node_budget = broker->follower_budget,
-        .offload = broker->offload,
-        .prepare = broker_prepare,
-        .loops = server->options.socket_loops,
-        .loop_count = server->options.socket_loop_count,
-        .request_bytes_max = settings_int(broker->settings, "socket.request.max.bytes")};
-    return net_server_new(&options);
-}
-
 /* ---- what others may know ---- */
 
 static enum err open_pages(struct broker_server *server, struct buf *why)
@@ -224,7 +182,7 @@ static enum err open_pages(struct broker_server *server, struct buf *why)
     struct daemon_pages_options options = {.loop = broker->loop,
                                            .log = broker->log,
                                            .settings = broker->settings,
-                                           .secure = broker->secure,
+                                           .secure = broker->front->secure,
                                            .gather = broker_metrics_gather,
                                            .unready = broker_metrics_unready,
                                            .arg = server->metrics,
@@ -264,20 +222,34 @@ static void new_parts(struct broker *broker)
     broker->assign = broker_assign_new(broker);
 }
 
-static enum err read_security(struct broker_server *server, struct buf *why)
+static enum err open_front(struct broker_server *server, struct buf *why)
 {
     struct broker *broker = &server->broker;
     char **controllers =
         settings_list(broker->settings, "controller.listener.names", &server->arena);
-    broker->secure = daemon_secure_new(broker->loop, broker->log, broker->settings);
-    broker->logins = daemon_logins_new(&(struct daemon_logins_options){.loop = broker->loop,
-                                                                       .log = broker->log,
-                                                                       .settings = broker->settings,
-                                                                       .image = newest_image,
-                                                                       .arg = broker});
-    TRY(daemon_secure_client(broker->secure, broker->inter_broker_listener, &broker->to_brokers,
-                             why));
-    return daemon_secure_client(broker->secure,
+    struct daemon_front_options options = {
+        .loop = broker->loop,
+        .settings = broker->settings,
+        .server = {.log = broker->log,
+                   .apis = broker_apis,
+                   .api_count = broker_apis_count,
+                   .arg = broker,
+                   .prepare = broker_prepare,
+                   .loops = server->options.socket_loops,
+                   .loop_count = server->options.socket_loop_count,
+                   .offload = broker->offload},
+        .door = {.elsewhere = broker_api_is_forwarded, .image = newest_image},
+        .users = newest_image};
+    broker->front = &server->front;
+    broker->door = &server->front.door;
+    broker->guard = &broker->door->guard;
+    TRY(daemon_front_init(broker->front, &options, why));
+    if (server->options.own_controller != NULL) {
+        broker->door->times = server->options.own_controller->times;
+    }
+    TRY(daemon_secure_client(broker->front->secure, broker->inter_broker_listener,
+                             &broker->to_brokers, why));
+    return daemon_secure_client(broker->front->secure,
                                 controllers[0] == NULL ? "CONTROLLER" : controllers[0],
                                 &broker->to_controllers, why);
 }
@@ -288,7 +260,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     const struct broker_server_options *options = &server->options;
     TRY(read_identity(server, why));
     TRY(broker_listening_read(broker, why));
-    TRY(read_security(server, why));
+    TRY(open_front(server, why));
     TRY(open_dirs(server, why));
     TRY(broker_dirs_check_cordoned(broker, broker->settings, why));
     broker_dirs_cordon(broker);
@@ -307,13 +279,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     if (!broker_dirs_suffice(broker)) {
         return REFUSE(why, ERR_IO, "log.dirs cannot be used; the lines before say why");
     }
-    daemon_door_init(&server->door, broker->loop, broker->log);
-    if (options->own_controller != NULL) {
-        server->door.times = options->own_controller->times;
-    }
-    TRY(guard_door(server, why));
     init_alterer(server);
-    broker->server = new_net_server(server);
     TRY(broker_listening_bind(broker, why));
     return daemon_pages_wanted(broker->settings) ? open_pages(server, why) : ERR_NONE;
 }
@@ -585,14 +551,9 @@ void broker_server_free(struct broker_server *server)
     broker_lifecycle_free(broker->lifecycle);
     broker_channel_free(broker->channel);
     broker_publisher_free(broker->publisher);
-    net_server_free(broker->server);
+    daemon_front_fini(&server->front);
     broker_codecs_free(broker->codecs);
     store_files_free(server->files);
-    daemon_door_fini(&server->door);
-    net_budget_free(broker->budget);
-    net_budget_free(broker->follower_budget);
-    daemon_logins_free(broker->logins);
-    daemon_secure_free(broker->secure);
     settings_free(broker->dynamic);
     broker_dirs_free(broker);
     arena_fini(&server->arena);

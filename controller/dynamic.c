@@ -57,14 +57,15 @@ static void apply(void *arg)
     bool failed = providers_resolve_dynamic(dynamic->settings, given,
                                             before == NULL ? given : before, &why) != ERR_NONE;
     if (dynamic->has_caught_up) {
-        daemon_secure_renew(s->secure, dynamic->settings);
+        daemon_secure_renew(s->front.secure, dynamic->settings);
     } else {
         size_t told = why.len;
-        bool is_unusable = daemon_secure_restart(s->secure, dynamic->settings, &why) != ERR_NONE;
+        bool is_unusable =
+            daemon_secure_restart(s->front.secure, dynamic->settings, &why) != ERR_NONE;
         why.len = failed ? told : why.len; /* the first reason is enough */
         failed = failed || is_unusable;
     }
-    daemon_logins_renew(s->logins, dynamic->settings);
+    daemon_logins_renew(s->front.logins, dynamic->settings);
     if (failed && dynamic->has_caught_up) {
         log_error(s->options.log, "controller", "a dynamic setting keeps its previous value",
                   "reason=\"%.*s\"", SLICE_ARG(buf_slice(&why)));
@@ -150,7 +151,7 @@ enum err controller_dynamic_try(void *server, const struct daemon_trial *trial, 
             TRY(daemon_logins_try(trial->settings, l->name, why));
         }
     }
-    return daemon_secure_try(s->secure, trial, NULL, why);
+    return daemon_secure_try(s->front.secure, trial, NULL, why);
 }
 
 /* Can this node's settings for a listener of that name reach the endpoint? */
@@ -162,11 +163,11 @@ static bool find_security(struct controller_server *s, const struct metadata_end
     struct arena arena = {0};
     struct buf ignored = {0};
     *out = NULL;
-    bool fits =
-        protocol == METADATA_PLAINTEXT ||
-        (daemon_secure_client(s->secure, arena_str(&arena, at->name), out, &ignored) == ERR_NONE &&
-         ((*out)->tls != NULL) == metadata_protocol_has_tls(protocol) &&
-         ((*out)->login != NULL) == metadata_protocol_has_sasl(protocol));
+    bool fits = protocol == METADATA_PLAINTEXT ||
+                (daemon_secure_client(s->front.secure, arena_str(&arena, at->name), out,
+                                      &ignored) == ERR_NONE &&
+                 ((*out)->tls != NULL) == metadata_protocol_has_tls(protocol) &&
+                 ((*out)->login != NULL) == metadata_protocol_has_sasl(protocol));
     buf_fini(&ignored);
     arena_fini(&arena);
     return fits;

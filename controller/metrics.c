@@ -27,7 +27,7 @@ void controller_metrics_init(struct controller_metrics *m, struct controller_ser
 {
     m->server = server;
     daemon_metrics_init(&m->node, server->options.loop);
-    m->node.door = &server->door;
+    m->node.door = &server->front.door;
     m->node.node = server->node;
     m->node.commits = &m->commits;
 }
@@ -75,7 +75,7 @@ static void gather_listeners(struct controller_metrics *m, struct metrics_page *
     const struct controller_server *s = m->server;
     struct metrics_sheet *sheet = daemon_metrics_listeners(page);
     for (int i = 0; i < s->config.listener_count && i < CONTROLLER_LISTENERS_RATED; i++) {
-        daemon_metrics_listener(sheet, s->config.listeners[i].name, s->listeners[i],
+        daemon_metrics_listener(sheet, s->config.listeners[i].name, s->front.listeners[i],
                                 &m->listeners[i], net_now_ms(s->options.loop));
     }
 }
@@ -98,7 +98,7 @@ static void gather_channel(const struct controller_metrics *m, struct metrics_pa
     double *row = metrics_row(metrics_sheet(page, channel, ARRAY_LEN(channel)));
     memset(row, 0, ARRAY_LEN(channel) * sizeof *row);
     for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
-        const struct daemon_door_count *count = daemon_door_count(&m->server->door, apis[i]);
+        const struct daemon_door_count *count = daemon_door_count(&m->server->front.door, apis[i]);
         row[REQUESTS] += (double)count->requests;
         row[ANSWERS] += (double)count->answered;
         row[BYTES_IN] += (double)count->bytes_in;

@@ -7,7 +7,6 @@
 #include "controller/api/api.h"
 #include "controller/api/dispatch.h"
 #include "controller/server_struct.h"
-#include "daemon/limits.h"
 #include "raft/node/change.h"
 
 /* ---- the log, as the controller sees it ---- */
@@ -208,7 +207,7 @@ static const struct net_security *broker_security(void *arg, const struct metada
     struct buf why = {0};
     char *name = slice_dup_str(at->name);
     if (metadata_protocol_has_tls((enum metadata_security_protocol)at->security_protocol) &&
-        daemon_secure_client(s->secure, name, &security, &why) != ERR_NONE) {
+        daemon_secure_client(s->front.secure, name, &security, &why) != ERR_NONE) {
         log_debug(s->options.log, "controller", "brokers cannot be dialled",
                   "listener=%s reason=\"%.*s\"", name, SLICE_ARG(buf_slice(&why)));
     }
@@ -312,65 +311,36 @@ static const struct metadata_image *image_now(void *arg)
     return s->leader_id < 0 ? NULL : controller_committed(s->controller);
 }
 
-static enum err listen_on(struct controller_server *s, struct metadata_listener *l,
-                          struct net_listener **out, struct buf *why)
-{
-    const struct settings *settings = s->options.settings;
-    struct net_listener_options options = {
-        .name = l->name,
-        .host = l->bind.host,
-        .port = l->bind.port,
-        .server = s->net,
-        .limits = daemon_limits_of_listener(settings, l->name),
-        .idle_ms = settings_long(settings, "connections.max.idle.ms"),
-        .send_buffer_bytes = settings_int(settings, "socket.send.buffer.bytes"),
-        .receive_buffer_bytes = settings_int(settings, "socket.receive.buffer.bytes"),
-    };
-    TRY(daemon_secure_listener(s->secure, l->name, &options.tls, why));
-    TRY(daemon_logins_listener(s->logins, l->name, &options.login, why));
-    struct net_error problem = {{0}};
-    enum err e = net_listen(s->options.loop, &options, out, &problem);
-    if (e != ERR_NONE) {
-        buf_printf(why, "listeners: %s", problem.text);
-        return e;
-    }
-    l->bind.port = net_listener_port(*out);
-    if (l->advertised.port == 0) {
-        l->advertised.port = l->bind.port;
-    }
-    log_info(s->options.log, "controller", "listening",
-             "listener=%s host=%s port=%d advertised=%s:%d", l->name,
-             l->bind.host[0] == '\0' ? "*" : l->bind.host, l->bind.port, l->advertised.host,
-             l->advertised.port);
-    return ERR_NONE;
-}
-
 static const struct metadata_image *committed_image(void *arg)
 {
     struct controller_server *s = arg;
     return controller_committed(s->controller);
 }
 
+static enum err make_front(struct controller_server *s, struct buf *why)
+{
+    struct net_api apis[WIRE_API_SLOTS];
+    int count = controller_api_fill(apis);
+    struct daemon_front_options options = {
+        .loop = s->options.loop,
+        .settings = s->options.settings,
+        .server = {.log = s->options.log, .apis = apis, .api_count = count, .arg = s},
+        .door = {.on_controller = true, .image = committed_image},
+        .users = image_now};
+    TRY(daemon_front_init(&s->front, &options, why));
+    return daemon_secure_client(s->front.secure, s->config.listeners[0].name, &s->security, why);
+}
+
 static enum err make_listeners(struct controller_server *s, struct buf *why)
 {
-    int count = controller_api_count();
-    s->apis = mem_zalloc((size_t)count, sizeof *s->apis);
-    controller_api_fill(s->apis);
-    daemon_door_init(&s->door, s->options.loop, s->options.log);
-    struct daemon_door_options who = {.on_controller = true, .image = committed_image, .arg = s};
-    TRY(daemon_door_guard(&s->door, s->options.settings, &who, why));
-    s->net = net_server_new(&(struct net_server_options){
-        .log = s->options.log,
-        .apis = s->apis,
-        .api_count = count,
-        .arg = s,
-        .door = &s->door.net,
-        .request_bytes_max = settings_int(s->options.settings, "socket.request.max.bytes"),
-    });
-    TRY(daemon_limits_apply(s->net, s->options.settings, why));
-    s->listeners = mem_zalloc((size_t)s->config.listener_count, sizeof(struct net_listener *));
+    TRY(daemon_front_listen(&s->front, s->options.settings, s->config.listeners,
+                            s->config.listener_count, why));
     for (int i = 0; i < s->config.listener_count; i++) {
-        TRY(listen_on(s, &s->config.listeners[i], &s->listeners[i], why));
+        const struct metadata_listener *l = &s->config.listeners[i];
+        log_info(s->options.log, "controller", "listening",
+                 "listener=%s host=%s port=%d advertised=%s:%d", l->name,
+                 l->bind.host[0] == '\0' ? "*" : l->bind.host, l->bind.port, l->advertised.host,
+                 l->advertised.port);
     }
     return ERR_NONE;
 }
@@ -461,7 +431,7 @@ static enum err make_pages(struct controller_server *s, struct buf *why)
     struct daemon_pages_options options = {.loop = s->options.loop,
                                            .log = s->options.log,
                                            .settings = s->options.settings,
-                                           .secure = s->secure,
+                                           .secure = s->front.secure,
                                            .gather = controller_metrics_gather,
                                            .unready = controller_metrics_unready,
                                            .arg = &s->metrics};
@@ -482,63 +452,42 @@ static void advertise(struct controller_server *s)
     node_advertise(s->node, listeners, count);
 }
 
+static enum err make_all(struct controller_server *s, struct buf *why)
+{
+    TRY(controller_config_read(&s->config, s->options.settings, why));
+    TRY(controller_config_read_meta(&s->config, s->options.fs, why));
+    TRY(make_front(s, why));
+    make_controller(s);
+    controller_dynamic_init(&s->dynamic, s);
+    TRY(make_node(s, why));
+    TRY(make_archive(s, why));
+    watch_space(s);
+    TRY(make_listeners(s, why));
+    TRY(make_pages(s, why));
+    advertise(s);
+    make_registration(s);
+    return ERR_NONE;
+}
+
 enum err controller_server_new(const struct controller_server_options *options,
                                struct controller_server **out, struct buf *why)
 {
     struct controller_server *s = MEM_NEW(struct controller_server);
     s->options = *options;
     s->leader_id = -1;
-    *out = NULL;
-    enum err e = controller_config_read(&s->config, options->settings, why);
+    enum err e = make_all(s, why);
     if (e != ERR_NONE) {
-        goto out;
+        controller_server_free(s);
+        s = NULL;
     }
-    e = controller_config_read_meta(&s->config, options->fs, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    s->secure = daemon_secure_new(options->loop, options->log, options->settings);
-    s->logins = daemon_logins_new(&(struct daemon_logins_options){.loop = options->loop,
-                                                                  .log = options->log,
-                                                                  .settings = options->settings,
-                                                                  .image = image_now,
-                                                                  .arg = s});
-    e = daemon_secure_client(s->secure, s->config.listeners[0].name, &s->security, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    make_controller(s);
-    controller_dynamic_init(&s->dynamic, s);
-    e = make_node(s, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    e = make_archive(s, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    watch_space(s);
-    e = make_listeners(s, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    e = make_pages(s, why);
-    if (e != ERR_NONE) {
-        goto out;
-    }
-    advertise(s);
-    make_registration(s);
     *out = s;
-    s = NULL;
-out:
-    controller_server_free(s);
     return e;
 }
 
 struct daemon_own_controller controller_server_own(struct controller_server *server)
 {
     return (struct daemon_own_controller){.node = server->node,
-                                          .times = server->door.times,
+                                          .times = server->front.door.times,
                                           .gather = controller_metrics_gather,
                                           .unready = controller_metrics_unready,
                                           .arg = &server->metrics,
@@ -584,17 +533,9 @@ void controller_server_free(struct controller_server *server)
         controller_balancer_free(server->balancer);
     }
     controller_archive_free(server->archive);
-    for (int i = 0; server->listeners != NULL && i < server->config.listener_count; i++) {
-        net_listener_free(server->listeners[i]);
-    }
+    daemon_front_fini(&server->front);
     decide_full_clear(&server->full);
-    mem_free(server->listeners);
     token_index_fini(&server->tokens);
-    net_server_free(server->net);
-    daemon_door_fini(&server->door);
-    mem_free(server->apis);
-    daemon_logins_free(server->logins);
-    daemon_secure_free(server->secure);
     controller_dynamic_fini(&server->dynamic);
     controller_config_fini(&server->config);
     mem_free(server);

@@ -15,10 +15,8 @@
 #include "controller/server.h"
 #include "controller/api/settle.h"
 #include "controller/liveness/survivors.h"
-#include "daemon/door.h"
-#include "daemon/logins.h"
+#include "daemon/front.h"
 #include "daemon/pages.h"
-#include "daemon/secure.h"
 #include "daemon/snapshots.h"
 #include "daemon/space.h"
 #include "net/net.h"
@@ -33,13 +31,8 @@ struct controller_server {
     const char *reserve_dirs[2];
     struct daemon_space *space; /* NULL: the broker in this process watches the directory */
     struct daemon_snapshots snapshots;
-    struct daemon_door door;
-    struct daemon_logins *logins;
-    struct daemon_secure *secure;
+    struct daemon_front front;
     const struct net_security *security; /* towards the other controllers */
-    struct net_server *net;
-    struct net_api *apis;
-    struct net_listener **listeners; /* one per config.listeners */
     struct heartbeats heartbeats;
     struct decide_full full;
     struct settle settle;

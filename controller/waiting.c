@@ -7,12 +7,9 @@
 #include "controller/stored_copy.h"
 #include "daemon/daemon.h"
 #include "daemon/format_state.h"
-#include "daemon/limits.h"
-#include "daemon/logins.h"
+#include "daemon/front.h"
 #include "daemon/migration.h"
 #include "daemon/pages.h"
-#include "daemon/secure.h"
-#include "security/acl/authorizer.h"
 
 #define CLUSTER_SETTING "craft.migration.cluster.id"
 
@@ -24,12 +21,8 @@ struct controller_waiting {
     struct controller_config config;
     struct stored_copy copy;
     int lock;
-    struct daemon_secure *secure;
-    struct daemon_logins *logins;
-    struct acl_authorizer *authorizer; /* NULL: everybody may */
+    struct daemon_front front;
     struct daemon_pages *pages;
-    struct net_server *net;
-    struct net_listener **listeners;
     struct net_timer check;
 };
 
@@ -84,7 +77,8 @@ static enum err authorize(const struct controller_waiting *w, const struct net_r
                                 slice_str(net_conn_peer_host(req->conn))};
     struct acl_question question = {METADATA_OPERATION_CLUSTER_ACTION, METADATA_RESOURCE_CLUSTER,
                                     slice_str(METADATA_CLUSTER_NAME)};
-    if (w->authorizer == NULL || acl_may(w->authorizer, NULL, &client, &question)) {
+    struct acl_authorizer *authorizer = w->front.door.guard.authorizer;
+    if (authorizer == NULL || acl_may(authorizer, NULL, &client, &question)) {
         return ERR_NONE;
     }
     buf_printf(why, "%s is not in super.users", net_conn_principal(req->conn));
@@ -132,50 +126,31 @@ static const struct metadata_image *no_image(void *arg)
     return NULL;
 }
 
-static enum err listen_on(struct controller_waiting *w, const struct metadata_listener *l,
-                          struct net_listener **out, struct buf *why)
+/* A denial by the front end would be a response, and to other nodes this one must seem down. */
+static bool handler_authorizes(int16_t api)
 {
-    struct net_error problem = {{0}};
-    struct net_listener_options options = {
-        .name = l->name,
-        .host = l->bind.host,
-        .port = l->bind.port,
-        .server = w->net,
-        .limits = daemon_limits_of_listener(w->options.settings, l->name),
-        .idle_ms = settings_long(w->options.settings, "connections.max.idle.ms")};
-    TRY(daemon_secure_listener(w->secure, l->name, &options.tls, why));
-    TRY(daemon_logins_listener(w->logins, l->name, &options.login, why));
-    enum err e = net_listen(w->options.loop, &options, out, &problem);
-    if (e != ERR_NONE) {
-        buf_printf(why, "listeners: %s", problem.text);
-    }
-    return e;
+    (void)api;
+    return true;
 }
 
 /* It advertises all APIs, because peers tell craft from Apache Kafka by them. */
 static enum err open_listeners(struct controller_waiting *w, struct buf *why)
 {
     const struct settings *settings = w->options.settings;
-    int count = controller_api_count();
-    struct net_api *apis = ARENA_ARRAY(&w->config.arena, (size_t)count, struct net_api);
-    controller_api_fill(apis);
+    struct net_api apis[WIRE_API_SLOTS];
+    int count = controller_api_fill(apis);
     for (int i = 0; i < count; i++) {
         apis[i].handle = handle;
     }
-    TRY(acl_authorizer_new(settings, &w->authorizer, why));
-    w->net = net_server_new(&(struct net_server_options){
-        .log = w->options.log,
-        .apis = apis,
-        .api_count = count,
-        .arg = w,
-        .request_bytes_max = settings_int(settings, "socket.request.max.bytes")});
-    TRY(daemon_limits_apply(w->net, settings, why));
-    w->listeners =
-        ARENA_ARRAY(&w->config.arena, (size_t)w->config.listener_count, struct net_listener *);
-    for (int i = 0; i < w->config.listener_count; i++) {
-        TRY(listen_on(w, &w->config.listeners[i], &w->listeners[i], why));
-    }
-    return ERR_NONE;
+    struct daemon_front_options options = {
+        .loop = w->options.loop,
+        .settings = settings,
+        .server = {.log = w->options.log, .apis = apis, .api_count = count, .arg = w},
+        .door = {.on_controller = true, .elsewhere = handler_authorizes, .image = no_image},
+        .users = no_image};
+    TRY(daemon_front_init(&w->front, &options, why));
+    return daemon_front_listen(&w->front, settings, w->config.listeners, w->config.listener_count,
+                               why);
 }
 
 static void no_metrics(void *arg, struct metrics_page *page)
@@ -195,7 +170,7 @@ static enum err open_pages(struct controller_waiting *w, struct buf *why)
     struct daemon_pages_options options = {.loop = w->options.loop,
                                            .log = w->options.log,
                                            .settings = w->options.settings,
-                                           .secure = w->secure,
+                                           .secure = w->front.secure,
                                            .gather = no_metrics,
                                            .unready = unready};
     return daemon_pages_wanted(options.settings) ? daemon_pages_new(&options, &w->pages, why)
@@ -244,11 +219,6 @@ enum err controller_waiting_new(const struct controller_server_options *options,
     w->options = *options;
     w->formatted = formatted;
     w->lock = -1;
-    w->secure = daemon_secure_new(options->loop, options->log, options->settings);
-    w->logins = daemon_logins_new(&(struct daemon_logins_options){.loop = options->loop,
-                                                                  .log = options->log,
-                                                                  .settings = options->settings,
-                                                                  .image = no_image});
     net_timer_init(&w->check, options->loop, on_check, w);
     enum err e = open_all(w, why);
     if (e != ERR_NONE) {
@@ -256,7 +226,7 @@ enum err controller_waiting_new(const struct controller_server_options *options,
         return e;
     }
     log_info(options->log, "controller", "waiting for the copy", "cluster=%.*s port=%d",
-             SLICE_ARG(w->copy.cluster_id), net_listener_port(w->listeners[0]));
+             SLICE_ARG(w->copy.cluster_id), net_listener_port(w->front.listeners[0]));
     net_timer_set(&w->check, CHECK_MS);
     *out = w;
     return ERR_NONE;
@@ -269,13 +239,7 @@ void controller_waiting_free(struct controller_waiting *waiting)
     }
     net_timer_stop(&waiting->check);
     daemon_pages_free(waiting->pages);
-    for (int i = 0; waiting->listeners != NULL && i < waiting->config.listener_count; i++) {
-        net_listener_free(waiting->listeners[i]);
-    }
-    net_server_free(waiting->net);
-    acl_authorizer_free(waiting->authorizer);
-    daemon_logins_free(waiting->logins);
-    daemon_secure_free(waiting->secure);
+    daemon_front_fini(&waiting->front);
     if (waiting->lock >= 0) {
         store_fs_close(waiting->options.fs, waiting->lock);
     }

@@ -3,13 +3,12 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "daemon/front.h"
 #include "daemon/limits.h"
-#include "daemon/logins.h"
-#include "daemon/secure.h"
 #include "daemon/trial.h"
 #include "metadata/settings/rows.h"
 
-enum { LISTENERS_MAX = 8, BACKLOG = 1024 };
+enum { LISTENERS_MAX = 8 };
 
 struct broker_listening {
     struct arena arena; /* what was read from the settings */
@@ -107,75 +106,62 @@ enum err broker_listening_read(struct broker *broker, struct buf *why)
 
 /* ---- sockets ---- */
 
-/* The listener of the nodes goes first, if there is another one to make room. */
-static struct net_connection_limits limits_of(const struct broker *broker,
-                                              const struct broker_listening *all,
-                                              const struct metadata_listener *l)
+static void set_limits(struct broker *broker)
 {
-    struct net_connection_limits limits = daemon_limits_of_listener(broker->settings, l->name);
-    limits.goes_first = all->count > 1 && strcmp(l->name, all->inter_broker) == 0;
-    return limits;
-}
-
-/* Some of Kafka's defaults count only where somebody has chosen them. A backlog of 50 is too short
- * for those who come back to a broker that has begun again: whoever finds no place asks again after
- * a second. Buffers of 100 KB cut a large batch into ten reads, and keep the system from fitting
- * them to the link. */
-static enum err bind_socket(struct broker *broker, const struct broker_listening *all,
-                            const struct metadata_listener *l, struct net_listener **out,
-                            struct buf *why)
-{
-    const struct settings *settings = broker->settings;
-    struct net_listener_options options = {
-        .name = l->name,
-        .host = l->bind.host,
-        .port = l->bind.port,
-        .server = broker->server,
-        .paused = true, /* until unfenced: before, this broker could only mislead clients */
-        .limits = limits_of(broker, all, l),
-        .backlog = settings_int_or(settings, "socket.listen.backlog.size", BACKLOG),
-        .idle_ms = settings_long(settings, "connections.max.idle.ms"),
-        /* Not Kafka's default of 100 KB: with the system's autotuning, fetches are 30 % faster. */
-        .send_buffer_bytes = settings_int_or(settings, "socket.send.buffer.bytes", 0),
-        .receive_buffer_bytes = settings_int_or(settings, "socket.receive.buffer.bytes", 0)};
-    TRY(daemon_secure_listener(broker->secure, l->name, &options.tls, why));
-    TRY(daemon_logins_listener(broker->logins, l->name, &options.login, why));
-    ASSERT((options.tls != NULL) == metadata_protocol_has_tls(l->protocol));
-    ASSERT((options.login != NULL) == metadata_protocol_has_sasl(l->protocol));
-    struct net_error error;
-    enum err e = net_listen(broker->loop, &options, out, &error);
-    if (e != ERR_NONE) {
-        buf_put_str(why, error.text);
+    const struct broker_listening *l = broker->listening;
+    struct buf why = {0};
+    bool failed = daemon_limits_apply(broker->front->server, broker->settings, &why) != ERR_NONE;
+    for (int i = 0; i < l->count; i++) {
+        struct net_connection_limits limits =
+            daemon_limits_of_listener(broker->settings, l->listeners[i].name);
+        /* The listener of the nodes goes first, if there is another one to make room. */
+        limits.goes_first = l->count > 1 && strcmp(l->listeners[i].name, l->inter_broker) == 0;
+        struct net_error error;
+        if (l->sockets[i] != NULL &&
+            net_listener_set_limits(l->sockets[i], &limits, &error) != ERR_NONE) {
+            buf_printf(&why, "%s%s: %s", failed ? "; " : "", l->listeners[i].name, error.text);
+            failed = true;
+        }
     }
-    return e;
-}
-
-/* A port that the system chose is the one to tell. */
-static void settle_port(struct broker *broker, struct metadata_listener *l,
-                        const struct net_listener *socket)
-{
-    if (l->advertised.port == 0) {
-        l->advertised.port = net_listener_port(socket);
+    if (failed) {
+        log_error(broker->log, "server", "a limit of connections is left out", "reason=\"%.*s\"",
+                  SLICE_ARG(buf_slice(&why)));
     }
-    log_info(broker->log, "server", "listening", "listener=%s at=%s:%d advertised=%s:%d", l->name,
-             l->bind.host, net_listener_port(socket), l->advertised.host, l->advertised.port);
+    buf_fini(&why);
 }
 
+/* A listener that cannot be bound stays without a socket until the next change. */
 enum err broker_listening_bind(struct broker *broker, struct buf *why)
 {
-    struct broker_listening *l = broker->listening;
-    TRY(daemon_limits_apply(broker->server, broker->settings, why));
-    for (int i = 0; i < l->count; i++) {
-        TRY(bind_socket(broker, l, &l->listeners[i], &l->sockets[i], why));
-        settle_port(broker, &l->listeners[i], l->sockets[i]);
+    struct broker_listening *all = broker->listening;
+    enum err result = ERR_NONE;
+    for (int i = 0; i < all->count; i++) {
+        struct metadata_listener *l = &all->listeners[i];
+        if (all->sockets[i] != NULL) {
+            continue;
+        }
+        size_t told = why->len;
+        enum err e = daemon_front_bind(broker->front, broker->settings, l, &all->sockets[i], why);
+        if (e != ERR_NONE) {
+            why->len = result == ERR_NONE ? why->len : told; /* the first reason is enough */
+            result = result == ERR_NONE ? e : result;
+            continue;
+        }
+        log_info(broker->log, "server", "listening", "listener=%s at=%s:%d advertised=%s:%d",
+                 l->name, l->bind.host, net_listener_port(all->sockets[i]), l->advertised.host,
+                 l->advertised.port);
+        if (all->open) {
+            net_listener_open(all->sockets[i]);
+        }
     }
-    return ERR_NONE;
+    return result;
 }
 
 void broker_listening_open(struct broker *broker)
 {
     struct broker_listening *l = broker->listening;
     l->open = true;
+    set_limits(broker);
     for (int i = 0; i < l->count; i++) {
         if (l->sockets[i] != NULL) {
             net_listener_open(l->sockets[i]);
@@ -346,7 +332,7 @@ static enum err try_port(const struct broker *broker, const struct broker_listen
     struct net_listener_options options = {.name = l->name,
                                            .host = l->bind.host,
                                            .port = is_ours ? 0 : l->bind.port,
-                                           .server = broker->server,
+                                           .server = broker->front->server,
                                            .paused = true};
     struct net_error error;
     enum err e = net_listen(broker->loop, &options, probe, &error);
@@ -388,8 +374,8 @@ static enum err try_new_ones(const struct broker *broker, const struct settings 
 
 static void release(struct broker *broker, const char *listener)
 {
-    daemon_secure_release_listener(broker->secure, listener);
-    daemon_logins_release(broker->logins, listener);
+    daemon_secure_release_listener(broker->front->secure, listener);
+    daemon_logins_release(broker->front->logins, listener);
 }
 
 /* `next` takes the place of the present listeners and the sockets that fit; the others are closed.
@@ -425,49 +411,6 @@ static bool adopt(struct broker *broker, struct broker_listening *next)
     return changed;
 }
 
-/* A listener that cannot be bound stays without a socket until the next change. */
-static enum err bind_new_ones(struct broker *broker, struct buf *why)
-{
-    struct broker_listening *l = broker->listening;
-    enum err result = ERR_NONE;
-    for (int i = 0; i < l->count; i++) {
-        if (l->sockets[i] != NULL) {
-            continue;
-        }
-        enum err e = bind_socket(broker, l, &l->listeners[i], &l->sockets[i], why);
-        if (e != ERR_NONE) {
-            result = e;
-            continue;
-        }
-        settle_port(broker, &l->listeners[i], l->sockets[i]);
-        if (l->open) {
-            net_listener_open(l->sockets[i]);
-        }
-    }
-    return result;
-}
-
-static void set_limits(struct broker *broker)
-{
-    const struct broker_listening *l = broker->listening;
-    struct buf why = {0};
-    bool failed = daemon_limits_apply(broker->server, broker->settings, &why) != ERR_NONE;
-    for (int i = 0; i < l->count; i++) {
-        struct net_connection_limits limits = limits_of(broker, l, &l->listeners[i]);
-        struct net_error error;
-        if (l->sockets[i] != NULL &&
-            net_listener_set_limits(l->sockets[i], &limits, &error) != ERR_NONE) {
-            buf_printf(&why, "%s%s: %s", failed ? "; " : "", l->listeners[i].name, error.text);
-            failed = true;
-        }
-    }
-    if (failed) {
-        log_error(broker->log, "server", "a limit of connections is left out", "reason=\"%.*s\"",
-                  SLICE_ARG(buf_slice(&why)));
-    }
-    buf_fini(&why);
-}
-
 static enum err read_and_try(const struct broker *broker, const struct settings *settings,
                              struct broker_listening *next, struct buf *why)
 {
@@ -483,9 +426,9 @@ bool broker_listening_update(struct broker *broker)
     bool is_closed = broker->listening->closed;
     enum err e = is_closed ? ERR_CLOSED : read_and_try(broker, broker->settings, &next, &why);
     bool changed = e == ERR_NONE && adopt(broker, &next);
-    daemon_secure_renew(broker->secure, broker->settings);
-    daemon_logins_renew(broker->logins, broker->settings);
-    if (e == ERR_NONE && bind_new_ones(broker, &why) != ERR_NONE) {
+    daemon_secure_renew(broker->front->secure, broker->settings);
+    daemon_logins_renew(broker->front->logins, broker->settings);
+    if (e == ERR_NONE && broker_listening_bind(broker, &why) != ERR_NONE) {
         log_error(broker->log, "server", "a listener cannot be opened", "reason=\"%.*s\"",
                   SLICE_ARG(buf_slice(&why)));
     } else if (e != ERR_NONE && !is_closed) {
@@ -509,20 +452,20 @@ static enum err restart(struct broker *broker, struct broker_listening *next, bo
     for (int i = 0; i < l->count; i++) {
         release(broker, l->listeners[i].name);
     }
-    daemon_secure_release_client(broker->secure, l->inter_broker);
-    daemon_logins_renew(broker->logins, broker->settings);
-    TRY(daemon_secure_restart(broker->secure, broker->settings, why));
-    TRY(daemon_secure_client(broker->secure, l->inter_broker, &broker->to_brokers, why));
+    daemon_secure_release_client(broker->front->secure, l->inter_broker);
+    daemon_logins_renew(broker->front->logins, broker->settings);
+    TRY(daemon_secure_restart(broker->front->secure, broker->settings, why));
+    TRY(daemon_secure_client(broker->front->secure, l->inter_broker, &broker->to_brokers, why));
     TRY(read_next(broker, broker->settings, next, why));
     *changed = adopt(broker, next);
     for (int i = 0; i < l->count; i++) {
         /* A socket that is kept has these pointers already. */
         struct tls *tls;
         const struct net_login *login;
-        TRY(daemon_secure_listener(broker->secure, l->listeners[i].name, &tls, why));
-        TRY(daemon_logins_listener(broker->logins, l->listeners[i].name, &login, why));
+        TRY(daemon_secure_listener(broker->front->secure, l->listeners[i].name, &tls, why));
+        TRY(daemon_logins_listener(broker->front->logins, l->listeners[i].name, &login, why));
     }
-    return bind_new_ones(broker, why);
+    return broker_listening_bind(broker, why);
 }
 
 enum err broker_listening_restart(struct broker *broker, bool *changed, struct buf *why)
@@ -558,7 +501,7 @@ static enum err try_staying(const struct broker *broker, const struct broker_lis
             TRY(daemon_logins_try(trial->settings, l->name, why));
         }
     }
-    return daemon_secure_try(broker->secure, trial, leaving, why);
+    return daemon_secure_try(broker->front->secure, trial, leaving, why);
 }
 
 enum err broker_listening_try(const struct broker *broker, const struct daemon_trial *trial,

@@ -15,7 +15,7 @@ struct daemon_trial;
 /* Reads and checks the settings. Errors: ERR_CONFIG. */
 enum err broker_listening_read(struct broker *broker, struct buf *why) MUST_USE;
 
-/* Binds the sockets; nothing is accepted yet. Errors: as net_listen(). */
+/* Binds the missing sockets; they accept nothing before the next call. Errors: as net_listen(). */
 enum err broker_listening_bind(struct broker *broker, struct buf *why) MUST_USE;
 
 /* Accepts connections from now on. */

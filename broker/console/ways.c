@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "daemon/logins.h"
+#include "daemon/front.h"
 #include "metadata/settings/settings.h"
 #include "net/http/http_request.h"
 #include "security/sasl/secret.h"
@@ -63,7 +63,7 @@ const struct net_login *console_way_listener(const struct broker *broker, const 
     }
     const struct net_login *login = NULL;
     struct buf why = {0};
-    enum err e = daemon_logins_listener(broker->logins, listener, &login, &why);
+    enum err e = daemon_logins_listener(broker->front->logins, listener, &login, &why);
     buf_fini(&why);
     return e == ERR_NONE ? login : NULL;
 }

@@ -13,7 +13,7 @@ struct broker_metrics *broker_metrics_new(struct broker *broker,
     m->broker = broker;
     m->controller = controller;
     daemon_metrics_init(&m->node, broker->loop);
-    m->node.server = broker->server;
+    m->node.server = broker->front->server;
     m->node.door = broker->door;
     m->node.node = broker->node;
     m->log_ends = broker_log_ends_new(broker);

@@ -7,7 +7,7 @@
 
 static bool is_off(const struct rpc *rpc)
 {
-    return !daemon_door_is_guarded(&rpc->server->door);
+    return !daemon_door_is_guarded(&rpc->server->front.door);
 }
 
 void controller_serve_describe_acls(struct rpc *rpc)

@@ -1,4 +1,4 @@
-/* The APIs that a controller serves, with their versions. */
+/* The APIs that a controller serves. */
 #ifndef CONTROLLER_API_API_H
 #define CONTROLLER_API_API_H
 
@@ -7,9 +7,8 @@
 /* The row of that API, or NULL. */
 const struct rpc_api *controller_api_find(int16_t key);
 
-/* The table in the form of net/ with controller_api_count() rows; the argument of its handlers is
- * the struct controller_server. */
-int controller_api_count(void);
-void controller_api_fill(struct net_api *out);
+/* Writes the table for the front end, and returns its length. The argument of its handlers is the
+ * struct controller_server. */
+int controller_api_fill(struct net_api *out);
 
 #endif

@@ -33,7 +33,7 @@ static enum err for_client(enum err e)
 static void tell_changes(const struct rpc *rpc)
 {
     for (size_t i = 0; i < rpc->op.decision.count; i++) {
-        daemon_audit_changed(&rpc->server->door.audit, &rpc->op.cause,
+        daemon_audit_changed(&rpc->server->front.door.audit, &rpc->op.cause,
                              &rpc->op.decision.records[i]);
     }
 }
@@ -48,7 +48,7 @@ static void done(struct controller_op *op, enum err e)
     if (rpc->api->after != NULL) {
         rpc->api->after(rpc, e);
     }
-    if (e == ERR_NONE && daemon_door_is_guarded(&rpc->server->door)) {
+    if (e == ERR_NONE && daemon_door_is_guarded(&rpc->server->front.door)) {
         tell_changes(rpc);
     }
     bool waits = rpc->api->settle_ms != NULL && op->decision.count > 0;

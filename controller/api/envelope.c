@@ -64,7 +64,7 @@ static enum err open_envelope(struct rpc *outer, struct rpc *inner)
         return ERR_INVALID_REQUEST;
     }
     if (inner->header.api_version < inner->api->min_version ||
-        inner->header.api_version > inner->api->max_version) {
+        inner->header.api_version > wire_api(inner->api->key)->version_max) {
         return ERR_UNSUPPORTED_VERSION;
     }
     const struct wire_message *message = wire_request(inner->header.api_key);
@@ -107,7 +107,7 @@ void controller_serve_envelope(struct rpc *outer)
         return;
     }
     const struct wire_envelope_request *envelope = outer->body;
-    inner->door = &outer->server->door;
+    inner->door = &outer->server->front.door;
     inner->since_us =
         daemon_door_enter(inner->door, inner->header.api_key, envelope->request_data.len);
     if (!daemon_door_is_guarded(inner->door) || may_enter(inner)) {

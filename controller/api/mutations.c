@@ -34,7 +34,7 @@ static int32_t take(struct rpc *rpc, const struct metadata_image *image, int64_t
                                        .client_id = rpc->header.client_id,
                                        .partitions = partitions,
                                        .is_done = is_done};
-    return daemon_throttle_mutation_ms(&rpc->server->door.throttle, image, &mutation);
+    return daemon_throttle_mutation_ms(&rpc->server->front.door.throttle, image, &mutation);
 }
 
 static void tell_delay(const struct rpc *rpc, void *response, int32_t delay_ms)

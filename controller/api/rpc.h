@@ -20,11 +20,10 @@ struct decide_backup;
 /* One line of the table of APIs (api.c). */
 struct rpc_api {
     int16_t key;
-    int16_t min_version;
-    int16_t max_version;
-    bool forwarded;   /* may come inside an Envelope */
-    bool unconfirmed; /* as in struct controller_op */
-    bool itemized;    /* errors stand only beside the items asked for */
+    int16_t min_version; /* served from here to the newest version of the schema */
+    bool forwarded;      /* may come inside an Envelope */
+    bool unconfirmed;    /* as in struct controller_op */
+    bool itemized;       /* errors stand only beside the items asked for */
 
     /* The broker or controller that asks on its own account, from the body; NULL: clients ask. */
     int32_t (*asker)(const void *body);

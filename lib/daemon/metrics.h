@@ -7,7 +7,7 @@
 #define DAEMON_METRICS_H
 
 #include "base/metrics.h"
-#include "daemon/door.h"
+#include "daemon/front.h"
 
 struct node;
 

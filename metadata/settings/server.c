@@ -430,8 +430,8 @@ const struct setting settings_server_rows[] = {
          "A partition forgets a producer that has not written for this long."),
     KNOWN("producer.purgatory.purge.interval.requests", INT, "1000", NULL, READ_ONLY, NULL),
     ACTS("queued.max.request.bytes", LONG, "-1", NULL, READ_ONLY, NULL,
-         "Bytes of queued requests at which the server stops reading; -1: 512 MiB. Followers have "
-         "a separate pool of the same size, at most 128 MiB."),
+         "Bytes of queued requests at which the server stops reading; -1: 512 MiB. Other nodes "
+         "have a separate pool of the same size, at most 128 MiB."),
     KNOWN("queued.max.requests", INT, "500", "1..", READ_ONLY, NULL),
     ACTS("quota.window.num", INT, "11", "1..", READ_ONLY, NULL,
          "Number of samples in the window of client quotas; at most 32 are used."),
@@ -610,15 +610,13 @@ const struct setting settings_server_rows[] = {
     LATER("socket.connection.setup.timeout.ms", LONG, "10000", NULL, READ_ONLY, NULL,
           "How long a connection to another server may take to open."),
     ACTS("socket.listen.backlog.size", INT, "50", "1..", READ_ONLY, NULL,
-         "Length of the listen backlog; on brokers 1024 if not set."),
+         "Length of the listen backlog; 1024 if not set."),
     ACTS("socket.receive.buffer.bytes", INT, "102400", NULL, READ_ONLY, NULL,
-         "Receive buffer of an accepted connection; -1, or unset on a broker, uses the system "
-         "default."),
+         "Receive buffer of an accepted connection; -1 or unset uses the system default."),
     ACTS("socket.request.max.bytes", INT, "104857600", "1..", READ_ONLY, NULL,
          "Largest request that is read."),
     ACTS("socket.send.buffer.bytes", INT, "102400", NULL, READ_ONLY, NULL,
-         "Send buffer of an accepted connection; -1, or unset on a broker, uses the system "
-         "default."),
+         "Send buffer of an accepted connection; -1 or unset uses the system default."),
     ACTS("ssl.allow.dn.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "A renewed certificate of a listener may have another subject."),
     ACTS("ssl.allow.san.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,

@@ -155,6 +155,7 @@ struct net_server_options {
     struct net_offload *offload;    /* for nodes; outlives the server; may be NULL */
     struct net_budget *budget;      /* frames and what they decode to; NULL: unbounded */
     struct net_budget *node_budget; /* the same for nodes: net_conn_is_a_node() */
+    bool admits_tiny_frames;        /* requests of up to 4 KiB are read even if `budget` is full */
     int32_t request_bytes_max;      /* socket.request.max.bytes; default 100 MiB */
     int in_flight_max;              /* requests of one connection being handled; default 8 */
     size_t output_bytes_max;  /* encoded responses queued before reading pauses; default 4 MiB */

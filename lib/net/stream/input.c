@@ -88,6 +88,12 @@ static void hold(struct stream *s, struct frame_buf *buf, const uint8_t *bytes, 
     in->held_len = len;
 }
 
+/* Any other frame then stops after its first bytes, and waits for memory as a large one does. */
+static bool admits_only_tiny(const struct stream *s)
+{
+    return s->limits->admits_tiny_frames && !budget_has_room(s->limits->budget);
+}
+
 /* Hands over the frames in `len` bytes at `bytes`, which lie in `buf`, and keeps the rest. */
 static void hand_over(struct stream *s, struct frame_buf *buf, const uint8_t *bytes, size_t len)
 {
@@ -105,7 +111,7 @@ static void hand_over(struct stream *s, struct frame_buf *buf, const uint8_t *by
         }
         bytes += FRAME_SIZE_BYTES;
         len -= FRAME_SIZE_BYTES;
-        in->large = size > FRAME_LARGE_BYTES;
+        in->large = size > (admits_only_tiny(s) ? FRAME_TINY_BYTES : FRAME_LARGE_BYTES);
         if (len < (size_t)size) {
             begin_frame(s, (size_t)size, bytes, len);
             return;
@@ -196,7 +202,7 @@ static void count_part(struct stream *s, size_t bytes)
 
 static bool reads_little(const struct stream *s)
 {
-    return s->in.large || s->limits->short_reads;
+    return s->in.large || s->limits->short_reads || admits_only_tiny(s);
 }
 
 /* Reads on into the frame in progress, and a look at what follows it if that may begin. */

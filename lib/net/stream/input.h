@@ -5,6 +5,7 @@
 #include "net/stream/stream_struct.h"
 
 enum {
+    FRAME_TINY_BYTES = 4096,       /* a full budget may still admit these */
     FRAME_LARGE_BYTES = 64 << 10,  /* from here on frames are read into their own buffers */
     FRAME_START_BYTES = 4 << 20,   /* a buffer begins with so much, whatever size is announced */
     FRAME_GROWTH = 4,              /* and has so many times what came */

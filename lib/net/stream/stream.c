@@ -344,7 +344,7 @@ static bool has_room(struct stream *s)
 {
     struct net_budget *budget = s->limits->budget;
     if (s->in.buf == NULL) {
-        return budget_has_room(budget);
+        return s->limits->admits_tiny_frames || budget_has_room(budget);
     }
     if (!s->in.large || s->in.pass != NULL || budget_has_room_inside(budget)) {
         return true;

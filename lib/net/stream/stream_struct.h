@@ -21,6 +21,7 @@ struct stream_counters {
 struct stream_limits {
     int64_t frame_bytes_max;
     struct net_budget *budget; /* NULL: none */
+    bool admits_tiny_frames;   /* FRAME_TINY_BYTES */
     int64_t idle_ms;           /* <= 0: never; the same for the next two */
     int64_t frame_timeout_ms;  /* first to last byte of a frame, and again for each MiB come; also
                                   between two bytes */

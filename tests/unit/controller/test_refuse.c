@@ -30,7 +30,7 @@ START_TEST(every_api_can_refuse)
     int checked = 0;
     for (int16_t key = 0; key < INT8_MAX; key++) {
         const struct rpc_api *api = controller_api_find(key);
-        for (int16_t v = 0; api != NULL && v <= api->max_version; v++) {
+        for (int16_t v = 0; api != NULL && v <= wire_api(key)->version_max; v++) {
             const struct wire_message *m = wire_response(key);
             if (v < api->min_version) {
                 continue;

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "broker/dispatch.h"
 #include "controller/api/api.h"
+#include "daemon/front.h"
 #include "security/acl/needs.h"
 #include "tests/unit/unit.h"
 #include "proto/kafka/table.h"
@@ -60,7 +61,7 @@ static void put_served(struct buf *out, const struct net_api *api)
     if (api == NULL) {
         buf_put_str(out, " |");
     } else {
-        put_range(out, api->min_version, api->max_version);
+        put_range(out, api->min_version, daemon_api_max_version(api));
     }
 }
 
@@ -75,9 +76,8 @@ static void put_flexible(struct buf *out, int16_t flexible)
 
 static void put_apis(struct buf *out)
 {
-    int count = controller_api_count();
-    struct net_api *controller = mem_zalloc((size_t)count, sizeof *controller);
-    controller_api_fill(controller);
+    struct net_api controller[WIRE_API_SLOTS];
+    int count = controller_api_fill(controller);
     for (int slot = 0; slot < WIRE_API_SLOTS; slot++) {
         const struct wire_api_info *api = wire_api_at(slot);
         int16_t key = api->key;
@@ -88,7 +88,6 @@ static void put_apis(struct buf *out)
         put_served(out, find(controller, count, key));
         buf_put_str(out, "\n");
     }
-    mem_free(controller);
 }
 
 static void put_structures(struct buf *out)
@@ -149,10 +148,9 @@ END_TEST
 /* Nothing is served that ACLs say nothing of. */
 START_TEST(every_api_needs_something)
 {
-    int count = controller_api_count();
-    struct net_api *controller = mem_zalloc((size_t)count, sizeof *controller);
+    struct net_api controller[WIRE_API_SLOTS];
+    int count = controller_api_fill(controller);
     size_t rows;
-    controller_api_fill(controller);
     for (int i = 0; i < count; i++) {
         acl_needs_of(controller[i].key, &rows);
         ck_assert_msg(rows > 0, "%s", wire_api(controller[i].key)->name);
@@ -161,7 +159,6 @@ START_TEST(every_api_needs_something)
         acl_needs_of(broker_apis[i].key, &rows);
         ck_assert_msg(rows > 0, "%s", wire_api(broker_apis[i].key)->name);
     }
-    mem_free(controller);
 }
 END_TEST
 
