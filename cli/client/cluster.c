@@ -82,6 +82,16 @@ void cluster_ask_brokers(struct cli *cli)
     cluster_ask(cli, &SLICE_NULL, 0);
 }
 
+bool cluster_has_broker(const struct cli *cli, int64_t id)
+{
+    for (int32_t i = 0; cli->metadata != NULL && i < cli->metadata->brokers_count; i++) {
+        if (cli->metadata->brokers[i].node_id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err cluster_learn_nodes(struct cli *cli)
 {
     if (!client_asks_controllers(cli)) {

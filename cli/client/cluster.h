@@ -30,6 +30,9 @@ void cluster_ask_brokers(struct cli *cli);
  * client_call(). */
 enum err cluster_learn_nodes(struct cli *cli) MUST_USE;
 
+/* Was it a live broker in the last metadata? */
+bool cluster_has_broker(const struct cli *cli, int64_t id);
+
 /* What was answered last; NULL: it was not asked for, or there is none. */
 const struct wire_metadata_response_topics *cluster_find(const struct cli *cli, struct slice name);
 const struct wire_metadata_response_topics_partitions *

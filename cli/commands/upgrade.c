@@ -8,22 +8,12 @@ static void add_step(struct cli *cli, const char *what, int32_t node, const char
     TABLE_ROW(&cli->out, (int64_t)steps + 1, what, table_cell_known(node), then);
 }
 
-static bool is_broker(const struct cli *cli, int32_t id)
-{
-    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        if (cli->metadata->brokers[i].node_id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void add_controller(struct cli *cli, int32_t id)
 {
     static const char quorum[] = "wait until `craft quorum status` finds nothing wrong";
     static const char both[] = "wait until `craft quorum status` finds nothing wrong and no "
                                "partition is under-replicated";
-    bool is_both = is_broker(cli, id);
+    bool is_both = cluster_has_broker(cli, id);
     add_step(cli, is_both ? "restart broker and controller" : "restart controller", id,
              is_both ? both : quorum);
 }

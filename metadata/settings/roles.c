@@ -33,6 +33,7 @@ static const struct {
     {"craft.remote.backup.", SETTINGS_CONTROLLER},
     {"craft.remote.cache.", SETTINGS_BROKER},
     {"craft.remote.deleted.", SETTINGS_CONTROLLER},
+    {"craft.throttle.", SETTINGS_CONTROLLER},
     {"craft.unclean.", SETTINGS_CONTROLLER},
     {"delegation.token.expiry.", SETTINGS_CONTROLLER},
     {"delegation.token.max.", SETTINGS_CONTROLLER},

@@ -142,6 +142,8 @@
     ACTS("craft.sasl.oauthbearer.unsecured", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "OAUTHBEARER accepts only unsigned tokens, so any client can claim any identity. For "
          "development only."),
+    ACTS("craft.throttle.undo", LIST, "", NULL, CLUSTER_WIDE, NULL,
+         "Set by craft's commands: the throttles of their reassignments, and the values before."),
     ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
          "When every eligible replica of a partition has crashed, the controller waits this long "
          "for replicas that are still down before it elects the longest log."),

@@ -15,6 +15,7 @@ from lib import (BIN, DIR, Cluster, admin, case, create_topic, main, produce_all
                  wait_for)
 from load import Load
 from moves import raw, wait_until_known
+from raw import BROKER, TOPIC
 from relay import relay
 from wire import APIS
 
@@ -168,6 +169,79 @@ def an_interrupted_move_goes_on_or_is_given_up(cluster: Cluster) -> None:
     found = cluster.metadata(topic).partitions
     assert {p: found[p].replicas for p in found} == target
     assert all(len(messages) == 1 for messages in read_all(cluster, topic).values())
+
+
+RATE, LIST = "leader.replication.throttled.rate", "leader.replication.throttled.replicas"
+
+
+def stored_throttles(cluster: Cluster, *topics: str) -> dict[tuple[str, str], str]:
+    """Of these topics and of brokers 1 and 2, with the undo log."""
+    client = admin(cluster)
+    asked = [*(ConfigResource("topic", t) for t in topics),
+             *(ConfigResource("broker", b) for b in "12")]
+    return {(resource.name, name): entry.value for resource in asked
+            for name, entry in client.describe_configs([resource])[resource].result(20).items()
+            if "throttle" in name and not entry.is_default}
+
+
+@case
+def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
+    topic, starred = filled(cluster, 2, [1]), filled(cluster, 1, [1])
+    own = {(topic, LIST): "1:1", (starred, LIST): "*", ("1", RATE): "77000000"}
+
+    def store(resource: str, name: str, value: str | None) -> None:
+        with raw(cluster) as asker:
+            asker.set_config(BROKER if name == RATE else TOPIC, resource, name, value)
+
+    def expect(wanted: dict[tuple[str, str], str]) -> None:
+        wait_for(lambda: stored_throttles(cluster, topic, starred) == wanted, 10, str(wanted))
+
+    def to(broker: int, *topics: str) -> str:
+        return write({"version": 1, "partitions": [
+            {"topic": t, "partition": 0, "replicas": [broker]} for t in topics]})
+
+    def tool(path: str, *words: str) -> None:
+        subprocess.run(["kafka-reassign-partitions", "--bootstrap-server", cluster.bootstrap,
+                        "--reassignment-json-file", path, *words],
+                       executable=BIN + "/craft", check=True, capture_output=True, timeout=60)
+
+    for key, value in own.items():
+        store(*key, value)
+    for words in (["apply", to(2, topic)], ["cancel"],
+                  ["apply", to(1, topic, starred), "--throttle", "99000000"]):
+        at(cluster, "rebalance", *words)
+        expect(own)
+
+    # A running move keeps its throttle, whatever else begins or ends.
+    cluster.stop("broker-3")
+    stuck = [BIN + "/craft", "rebalance", "apply", to(3, topic), "--throttle", "88000000",
+             "--bootstrap-server", cluster.address("broker-1")]
+    with subprocess.Popen(stuck, stderr=subprocess.PIPE, text=True) as run:
+        assert run.stderr is not None
+        line = run.stderr.readline()
+        run.kill()
+    assert "0 of 1 partitions" in line, line
+    tool(to(2, starred), "--execute", "--additional", "--throttle", "99000000")
+    at(cluster, "rebalance", "apply", to(2, starred))
+    during = stored_throttles(cluster, topic)
+    assert (during[topic, LIST], during["1", RATE]) == ("1:1,0:1", "99000000"), during
+    own["2", RATE] = "66000000"
+    store("2", RATE, own["2", RATE])
+    cluster.start("broker-3")
+    wait_until_known(cluster, topic, {0: [3]})
+    at(cluster, "rebalance", "apply", to(3, topic))
+    expect(own)
+
+    tool(to(1, topic), "--execute", "--throttle", "99000000")
+    wait_until_known(cluster, topic, {0: [1]})
+    for _ in range(2):
+        tool(to(1, topic), "--verify")
+        expect(own)
+
+    store(topic, LIST, "0:1")  # as the tool of Apache Kafka leaves it
+    tool(to(1, topic), "--verify")
+    expect({(starred, LIST): "*"})
+    store(starred, LIST, None)
 
 
 METADATA, LIST_MOVES = APIS["Metadata"].key, APIS["ListPartitionReassignments"].key

@@ -44,7 +44,8 @@ enum err configs_describe(struct cli *cli, const char *about,
     for (int32_t i = 0; i < question->count; i++) {
         request.resources[i].resource_type = question->resources[i].type;
         request.resources[i].resource_name = question->resources[i].name;
-        request.resources[i].configuration_keys_count = -1; /* all */
+        request.resources[i].configuration_keys = question->only;
+        request.resources[i].configuration_keys_count = question->only == NULL ? -1 : 1;
     }
     int32_t node = question->count == 0 ? ASK_ACTIVE : node_for(question->resources);
     if (node >= 0 && !client_has_node(cli, node)) {
@@ -69,7 +70,7 @@ void configs_add(struct configs_changes *changes, struct slice name, struct slic
 
 /* Brokers of Kafka take the settings of a broker from itself only; one that is not there may be
  * changed nevertheless, by anybody of ours. A logger is set by its node alone. */
-void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes)
+static enum err try_alter(struct cli *cli, const char *about, const struct configs_changes *changes)
 {
     struct wire_incremental_alter_configs_request_resources resource = {
         .resource_type = changes->resource.type,
@@ -80,17 +81,48 @@ void configs_alter(struct cli *cli, const char *about, const struct configs_chan
         .resources = &resource, .resources_count = 1, .validate_only = changes->validate_only};
     struct client_call call = {node_for(&changes->resource), WIRE_API_INCREMENTAL_ALTER_CONFIGS,
                                ALTER_VERSION, &request, 0};
-    enum err e = ERR_NONE;
     bool is_logger = changes->resource.type == METADATA_CONFIG_BROKER_LOGGER;
     bool asks_active = client_asks_controllers(cli) && !is_logger;
     if (call.node >= 0 && !asks_active && !client_has_node(cli, call.node)) {
-        e = cluster_learn_nodes(cli);
+        TRY(cluster_learn_nodes(cli));
     }
-    ask_need(cli, about, e);
     if (asks_active || !client_has_node(cli, call.node)) {
         call.node = ASK_ACTIVE;
     }
-    (void)ask_cluster(cli, about, &call);
+    const void *response;
+    return ask_try(cli, about, &call, &response);
+}
+
+void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes)
+{
+    ask_need(cli, about, try_alter(cli, about, changes));
+}
+
+enum err configs_change(struct cli *cli, struct configs_key key, int8_t op, struct slice value)
+{
+    struct configs_changes changes = {.resource = {key.type, slice_str(key.resource)}};
+    configs_add(&changes, slice_str(key.name), value, &cli->arena);
+    changes.items[0].config_operation = op;
+    return try_alter(cli, key.name, &changes);
+}
+
+enum err configs_get(struct cli *cli, struct configs_key key, struct slice *out)
+{
+    struct configs_resource resource = {key.type, slice_str(key.resource)};
+    struct slice name = slice_str(key.name);
+    const struct wire_describe_configs_response *response;
+    int source = key.type == METADATA_CONFIG_TOPIC ? SETTINGS_SOURCE_TOPIC
+                 : resource.name.len > 0           ? SETTINGS_SOURCE_BROKER
+                                                   : SETTINGS_SOURCE_CLUSTER;
+    *out = slice_str("");
+    TRY(configs_describe(cli, key.name, &(struct configs_question){&resource, 1, .only = &name},
+                         &response));
+    const struct wire_describe_configs_response_results *found = response->results;
+    if (found->configs_count == 1 && found->configs->config_source == source &&
+        found->configs->value.len > 0) {
+        *out = arena_dup(&cli->arena, found->configs->value);
+    }
+    return ERR_NONE;
 }
 
 /* Version 0 lists nothing but subscriptions. */

@@ -3,6 +3,7 @@
 #define CLI_CLIENT_ADMIN_CONFIGS_H
 
 #include "cli/client/cluster.h"
+#include "metadata/settings/config_change.h"
 #include "metadata/settings/settings.h"
 
 struct configs_resource {
@@ -15,6 +16,7 @@ struct configs_question {
     int32_t count;
     bool with_synonyms;
     bool with_documentation;
+    struct slice *only; /* the name of one setting; NULL: all */
 };
 
 /* All settings of the resources, which must not be of different brokers: those of a broker are
@@ -40,6 +42,20 @@ void configs_add(struct configs_changes *changes, struct slice name, struct slic
 
 /* All or nothing; or the command ends. `about` names the resource. */
 void configs_alter(struct cli *cli, const char *about, const struct configs_changes *changes);
+
+/* One setting of a topic, a broker, or "": all brokers. */
+struct configs_key {
+    int8_t type;
+    const char *resource;
+    const char *name;
+};
+
+/* The value that is stored for the resource itself; empty: none. Errors: of configs_describe(). */
+enum err configs_get(struct cli *cli, struct configs_key key, struct slice *out) MUST_USE;
+
+/* `op` is an enum metadata_config_op. Errors: of ask_try(). */
+enum err configs_change(struct cli *cli, struct configs_key key, int8_t op,
+                        struct slice value) MUST_USE;
 
 /* The names of the client metrics subscriptions (KIP-714), in the broker's order, with NULL at the
  * end; or the command ends. */

@@ -18,6 +18,13 @@ enum err reassignments_list(struct cli *cli,
     return e;
 }
 
+const struct wire_list_partition_reassignments_response *reassignments_need(struct cli *cli)
+{
+    const struct wire_list_partition_reassignments_response *moves;
+    ask_need(cli, NULL, reassignments_list(cli, &moves));
+    return moves;
+}
+
 bool reassignments_find(const struct wire_list_partition_reassignments_response *response,
                         struct slice topic, int32_t partition, struct reassignment_move *out)
 {

@@ -15,6 +15,9 @@ struct broker_ids {
 enum err reassignments_list(struct cli *cli,
                             const struct wire_list_partition_reassignments_response **out) MUST_USE;
 
+/* The same, or the command ends. */
+const struct wire_list_partition_reassignments_response *reassignments_need(struct cli *cli);
+
 /* A move under way. */
 struct reassignment_move {
     struct broker_ids replicas; /* all, those that leave included */

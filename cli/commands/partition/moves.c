@@ -127,9 +127,7 @@ static void status(struct cli *cli)
     bool waits = cli_has(cli, "wait");
     struct status s;
     for (;;) {
-        s = (struct status){0};
-        enum err e = reassignments_list(cli, &s.moves);
-        ask_need(cli, NULL, e);
+        s = (struct status){.moves = reassignments_need(cli)};
         if (file->count > 0) {
             cluster_ask(cli, parts_topics(file, &cli->arena), file->count);
         }
@@ -180,10 +178,7 @@ static void cancel(struct cli *cli)
 {
     struct parts *parts = cli->state;
     if (cli_has(cli, "all")) {
-        const struct wire_list_partition_reassignments_response *moves;
-        enum err e = reassignments_list(cli, &moves);
-        ask_need(cli, NULL, e);
-        *parts = reassignments_parts(moves, &cli->arena);
+        *parts = reassignments_parts(reassignments_need(cli), &cli->arena);
     }
     for (int32_t i = 0; i < parts->count; i++) {
         parts->items[i].replicas = NULL;

@@ -18,16 +18,6 @@ static bool is_listed(const struct cli *cli, const char *option, int32_t id)
     return false;
 }
 
-static bool is_broker(const struct cli *cli, int64_t id)
-{
-    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        if (cli->metadata->brokers[i].node_id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Lists of ids. */
 static void check_ids(struct cli *cli, const char *option, bool must_serve)
 {
@@ -37,8 +27,8 @@ static void check_ids(struct cli *cli, const char *option, bool must_serve)
     while (args_item(&rest, ',', &item)) {
         cli_require(cli, args_parse_number(item, &id), "--%s takes ids of brokers, not \"%.*s\"",
                     option, SLICE_ARG(item));
-        cli_require(cli, !must_serve || is_broker(cli, id), "broker %" PRId64 " does not serve",
-                    id);
+        cli_require(cli, !must_serve || cluster_has_broker(cli, id),
+                    "broker %" PRId64 " does not serve", id);
     }
 }
 

@@ -1,11 +1,11 @@
 /* craft rebalance apply, cancel: a plan is carried out, or given up. */
 #include <stdio.h>
 
+#include "cli/client/admin/throttle.h"
 #include "cli/formats/partition_file.h"
 #include "cli/commands/rebalance/carry.h"
 #include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/plan.h"
-#include "cli/commands/rebalance/throttle.h"
 
 /* ---- apply ---- */
 
@@ -35,6 +35,7 @@ static void apply(struct cli *cli)
         plan_take(cli, &survey);
         *moves = survey_moves(cli, &survey);
     }
+    throttle_release(cli, SLICE_NULL); /* of an interrupted run */
     drained_undo_for(cli, moves);
     carry_out(cli, moves, has_file ? REASSIGNMENTS_MAY_RESIZE : REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     if (!cli->has_failed) {
@@ -62,11 +63,7 @@ const struct cli_verb cli_rebalance_apply = {
 
 static void cancel(struct cli *cli)
 {
-    const struct wire_list_partition_reassignments_response *response;
-    enum err e = reassignments_list(cli, &response);
-    if (e != ERR_NONE) {
-        ask_fail(cli, NULL, e);
-    }
+    const struct wire_list_partition_reassignments_response *response = reassignments_need(cli);
     struct parts moves = reassignments_parts(response, &cli->arena);
     if (moves.count > 0) {
         reassignments_alter(cli, &moves, REASSIGNMENTS_MAY_RESIZE);
@@ -76,7 +73,10 @@ static void cancel(struct cli *cli)
         cancelled += moves.items[i].error == ERR_NONE;
     }
     carry_complain(cli, &moves, ERR_NO_REASSIGNMENT_IN_PROGRESS); /* it has ended meanwhile */
-    throttle_clear(cli);
+    if (throttle_is_foreign(cli, &moves)) {
+        cli_say(cli, "throttles that are not in craft.throttle.undo stay");
+    }
+    throttle_release(cli, SLICE_NULL);
     drained_undo_cancelled(cli, response, &moves);
     printf("%" PRId32 " moves are given up, throttles are taken away\n", cancelled);
 }

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "cli/client/admin/election.h"
+#include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/arrival.h"
-#include "cli/commands/rebalance/throttle.h"
 
 enum { BATCH_USUAL = 20, PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 1000 };
 
@@ -91,13 +91,19 @@ static bool is_on_its_way(const struct wire_list_partition_reassignments_respons
 
 static const struct wire_list_partition_reassignments_response *ask_moves(struct cli *cli)
 {
-    const struct wire_list_partition_reassignments_response *moves;
     client_restart_clock(cli); /* --timeout is for an answer, not for all moves */
-    enum err e = reassignments_list(cli, &moves);
-    if (e != ERR_NONE) {
-        ask_fail(cli, NULL, e);
+    return reassignments_need(cli);
+}
+
+static void throttle(struct cli *cli, const struct parts *batch, struct slice *undo)
+{
+    bool is_first = slice_is_null(*undo);
+    client_restart_clock(cli);
+    cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
+    if (!throttle_set(cli, batch, cli_number(cli, "throttle", 0), undo) && is_first) {
+        cli_say(cli, "craft.throttle.undo cannot be set: after an interruption, remove the "
+                     "throttles yourself");
     }
-    return moves;
 }
 
 /* What the cluster refuses to move is told, and taken out of the batch. */
@@ -175,21 +181,22 @@ void carry_out(struct cli *cli, struct parts *moves, enum reassignments_size siz
 {
     struct carrier c = {.cli = cli, .total = moves->count, .shown = -1};
     struct parts ended = {0};
+    struct slice undo = SLICE_NULL;
     int32_t step = (int32_t)cli_number(cli, "batch", BATCH_USUAL);
-    if (cli_has(cli, "throttle")) {
-        throttle_set(cli, moves, cli_text(cli, "throttle"));
-    }
     for (int32_t at = 0; at < moves->count; at += step) {
         struct parts batch = {.items = moves->items + at,
                               .count = (int32_t)min_i64(step, moves->count - at)};
+        if (cli_has(cli, "throttle")) {
+            throttle(cli, &batch, &undo);
+        }
         begin(cli, &batch, size);
         wait_for(&c, &batch);
+        throttle_release(cli, undo);
         carry_elect(cli, &batch);
         for (int32_t i = 0; i < batch.count; i++) {
             const struct part *part = &batch.items[i];
             *parts_add(&ended, &cli->arena, part->topic, part->partition) = *part;
         }
     }
-    throttle_clear(cli);
     arrival_wait(cli, &ended);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/client/admin/log_dirs.h"
+#include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/carry.h"
 #include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/survey.h"
@@ -187,6 +188,7 @@ static void drain(struct cli *cli)
         return;
     }
     carry_mind_signals(cli);
+    throttle_release(cli, SLICE_NULL);            /* of an interrupted run */
     while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
         carry_out(cli, &moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
         survey_broker(cli, id, &survey);

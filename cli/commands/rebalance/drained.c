@@ -1,11 +1,8 @@
 /* Drained brokers; see drained.h. */
 #include "cli/commands/rebalance/drained.h"
 
+#include "cli/client/admin/configs.h"
 #include "cli/client/admin/reassignments.h"
-#include "cli/client/ask.h"
-#include "metadata/record/record.h"
-#include "metadata/settings/config_change.h"
-#include "planner/plan.h"
 
 #define SETTING "craft.drained.brokers"
 
@@ -36,20 +33,9 @@ drained_find(const struct wire_describe_brokers_response *response, int32_t id)
 
 enum err drained_set(struct cli *cli, int32_t id, bool is_drained)
 {
-    struct wire_incremental_alter_configs_request_resources_configs change = {
-        .name = slice_str(SETTING),
-        .config_operation = is_drained ? METADATA_CONFIG_APPEND : METADATA_CONFIG_SUBTRACT,
-        .value = slice_str(arena_printf(&cli->arena, "%" PRId32, id))};
-    struct wire_incremental_alter_configs_request_resources defaults = {
-        .resource_type = METADATA_CONFIG_BROKER,
-        .resource_name = slice_str(""),
-        .configs = &change,
-        .configs_count = 1};
-    struct wire_incremental_alter_configs_request request = {.resources = &defaults,
-                                                             .resources_count = 1};
-    const void *response;
-    return ask_try(cli, SETTING, CLIENT_CALL(ASK_ACTIVE, INCREMENTAL_ALTER_CONFIGS, 1, &request),
-                   &response);
+    return configs_change(cli, (struct configs_key){METADATA_CONFIG_BROKER, "", SETTING},
+                          is_drained ? METADATA_CONFIG_APPEND : METADATA_CONFIG_SUBTRACT,
+                          slice_str(arena_printf(&cli->arena, "%" PRId32, id)));
 }
 
 bool drained_has_replicas(struct cli *cli, int32_t id)

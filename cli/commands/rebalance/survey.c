@@ -240,8 +240,7 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     const struct wire_describe_cluster_response *brokers = ask_brokers(cli);
     /* In this order: the metadata of a moving partition name the replicas of before and after
      * together, so its move must be in the list, even if it ends between the two questions. */
-    const struct wire_list_partition_reassignments_response *moves;
-    ask_need(cli, NULL, reassignments_list(cli, &moves));
+    const struct wire_list_partition_reassignments_response *moves = reassignments_need(cli);
     cluster_ask(cli, NULL, 0);
     check_names(cli, choice);
     add_brokers(cli, choice, brokers, &out->plan);

@@ -14,7 +14,7 @@ static void print_ids(struct cli *cli, const char *title, const struct broker_id
 
 static void list(struct cli *cli)
 {
-    const struct wire_list_partition_reassignments_response *moves = reassign_moves(cli);
+    const struct wire_list_partition_reassignments_response *moves = reassignments_need(cli);
     struct parts parts = reassignments_parts(moves, &cli->arena);
     puts(parts.count == 0 ? "No partition reassignments found."
                           : "Current partition reassignments:");

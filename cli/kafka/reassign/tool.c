@@ -5,13 +5,6 @@
 
 #include "cli/formats/partition_file.h"
 
-const struct wire_list_partition_reassignments_response *reassign_moves(struct cli *cli)
-{
-    const struct wire_list_partition_reassignments_response *moves;
-    ask_need(cli, NULL, reassignments_list(cli, &moves));
-    return moves;
-}
-
 void reassign_load(struct cli *cli)
 {
     struct reassign_tool *tool = cli->state = ARENA_NEW(&cli->arena, struct reassign_tool);
@@ -24,7 +17,7 @@ void reassign_load(struct cli *cli)
     if (!client_asks_controllers(cli)) { /* a controller does not know leaders */
         cluster_ask(cli, parts_topics(&tool->file, &cli->arena), tool->file.count);
     }
-    tool->moves = reassign_moves(cli);
+    tool->moves = reassignments_need(cli);
 }
 
 struct log_dir_move *reassign_dir_moves(struct cli *cli, int32_t *count)

@@ -15,9 +15,6 @@ struct reassign_tool {
 /* Reads the file of --reassignment-json-file, and what the cluster knows of its topics. */
 void reassign_load(struct cli *cli);
 
-/* The moves under way. */
-const struct wire_list_partition_reassignments_response *reassign_moves(struct cli *cli);
-
 /* Fills in the directories that the replicas are in, "any" where the broker does not tell: it may
  * be dead. */
 void reassign_find_dirs(struct cli *cli, struct parts *parts);

@@ -1,0 +1,27 @@
+/* Replication throttles of reassignments (KIP-73): rates of brokers, and replica lists of topics.
+ *
+ * Operators use the same settings, so each change is first written to an undo log, the cluster
+ * default craft.throttle.undo. Any later command can undo it from there. An entry is
+ * SETTING/BROKER/RATE/PREVIOUS or SETTING/TOPIC/ADDED REPLICAS/. Errors end the command. */
+#ifndef CLI_CLIENT_ADMIN_THROTTLE_H
+#define CLI_CLIENT_ADMIN_THROTTLE_H
+
+#include "cli/client/admin/configs.h"
+
+/* For leaders, and for followers. */
+extern const char *const throttle_rates[2];
+extern const char *const throttle_lists[2];
+
+/* Throttles the sorted `moves`, whose topics are in cli->metadata, on their old and new brokers.
+ * `*own` gets the new entries; pass those of the previous call, whose rates a slow broker may still
+ * show. False: the cluster has refused to log them, as Kafka does. */
+bool throttle_set(struct cli *cli, const struct parts *moves, int64_t rate, struct slice *own);
+
+/* Undoes the entries of the log, and `own` (may be null), that no running reassignment needs.
+ * A rate that has been changed since stays. */
+void throttle_release(struct cli *cli, struct slice own);
+
+/* Does a topic without an entry in the log list a replica of these sorted partitions? */
+bool throttle_is_foreign(struct cli *cli, const struct parts *parts);
+
+#endif
