@@ -59,34 +59,6 @@ static void discard_line(void *arg, enum log_level level, const char *line)
     (void)line;
 }
 
-static const struct metadata_image *no_image(void *arg)
-{
-    (void)arg;
-    return NULL;
-}
-
-/* The listener that a broker dials on other brokers. */
-static const char *between_brokers(struct checking *c, const struct metadata_listener *listeners,
-                                   int count)
-{
-    const char *name = settings_str(c->settings, "inter.broker.listener.name");
-    const char *protocol = settings_str(c->settings, "security.inter.broker.protocol");
-    for (int i = 0; i < count; i++) {
-        if (strcasecmp(name != NULL ? name : protocol,
-                       name != NULL ? listeners[i].name
-                                    : metadata_protocol_name(listeners[i].protocol)) == 0) {
-            return listeners[i].name;
-        }
-    }
-    if (name == NULL && !settings_is_set(c->settings, "security.inter.broker.protocol")) {
-        return listeners[0].name;
-    }
-    buf_printf(&c->why, "%s, for requests between brokers, is not one of `listeners`",
-               name != NULL ? name : protocol);
-    (void)passes(c, ERR_CONFIG);
-    return NULL;
-}
-
 /* The loop never runs, so timers do not fire and no keys are fetched. */
 static void check_security(struct checking *c, const struct metadata_listener *listeners, int count,
                            const char *const dialed[2])
@@ -94,8 +66,8 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     const struct log log = {.level = LOG_ERROR, .write = discard_line};
     struct net_loop *loop = net_loop_new(NULL);
     struct daemon_secure *secure = daemon_secure_new(loop, &log, c->settings);
-    struct daemon_logins *logins = daemon_logins_new(&(struct daemon_logins_options){
-        .loop = loop, .log = &log, .settings = c->settings, .image = no_image});
+    struct daemon_logins *logins = daemon_logins_new(
+        &(struct daemon_logins_options){.loop = loop, .log = &log, .settings = c->settings});
     for (int i = 0; i < count; i++) {
         struct tls *tls;
         const struct net_login *login;
@@ -125,9 +97,12 @@ static void check_node(struct checking *c)
     }
     if (passes(c, (is_broker ? metadata_listeners_read : metadata_controller_listeners_read)(
                       c->settings, &c->arena, &listeners, &count, &c->why))) {
-        const char *const dialed[2] = {
-            is_broker ? between_brokers(c, listeners, count) : NULL,
-            settings_list(c->settings, "controller.listener.names", &c->arena)[0]};
+        const char *dialed[2] = {
+            NULL, settings_list(c->settings, "controller.listener.names", &c->arena)[0]};
+        if (is_broker) {
+            (void)passes(c, metadata_inter_broker_listener(c->settings, listeners, count,
+                                                           &dialed[0], &c->why));
+        }
         check_security(c, listeners, count, dialed);
     }
 }

@@ -39,33 +39,6 @@ static enum err check(const struct broker_listening *l, struct buf *why)
     return ERR_CONFIG;
 }
 
-/* By its name, else by its protocol; without either the first one, unless only another is as plain
- * as Kafka's default. */
-static enum err choose_inter_broker(const struct settings *settings,
-                                    const struct broker_listening *l, const char **out,
-                                    struct buf *why)
-{
-    static const char by_protocol[] = "security.inter.broker.protocol";
-    enum metadata_security_protocol wanted = METADATA_PLAINTEXT;
-    bool is_given = settings_is_set(settings, by_protocol);
-    (void)metadata_protocol_parse(settings_str(settings, by_protocol), &wanted);
-    *out = settings_str(settings, "inter.broker.listener.name");
-    if (*out != NULL && is_given) {
-        buf_printf(why, "set inter.broker.listener.name or %s, not both", by_protocol);
-        return ERR_CONFIG;
-    }
-    for (int i = 0; i < l->count && *out == NULL; i++) {
-        *out = l->listeners[i].protocol == wanted ? l->listeners[i].name : NULL;
-    }
-    if (*out == NULL && is_given) {
-        buf_printf(why, "%s = %s: no listener has this protocol", by_protocol,
-                   metadata_protocol_name(wanted));
-        return ERR_CONFIG;
-    }
-    *out = *out != NULL ? *out : l->listeners[0].name;
-    return ERR_NONE;
-}
-
 /* A listener on every address that does not say by which it is reached (PLAINTEXT://:9092) tells
  * the name of the machine. */
 static enum err read_listeners(const struct settings *settings, struct broker_listening *l,
@@ -97,7 +70,7 @@ enum err broker_listening_read(struct broker *broker, struct buf *why)
     broker->listening = l;
     TRY(read_listeners(broker->settings, l, why));
     const char *wanted;
-    TRY(choose_inter_broker(broker->settings, l, &wanted, why));
+    TRY(metadata_inter_broker_listener(broker->settings, l->listeners, l->count, &wanted, why));
     l->inter_broker = mem_strdup(wanted);
     TRY(check(l, why));
     publish(broker);

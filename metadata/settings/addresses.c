@@ -340,6 +340,34 @@ static void put_dialled_first(const struct settings *settings, struct arena *are
     }
 }
 
+enum err metadata_inter_broker_listener(const struct settings *settings,
+                                        const struct metadata_listener *listeners, int count,
+                                        const char **out, struct buf *why)
+{
+    static const char by_protocol[] = "security.inter.broker.protocol";
+    const char *name = settings_str(settings, "inter.broker.listener.name");
+    const char *protocol = settings_str(settings, by_protocol);
+    bool is_given = settings_is_set(settings, by_protocol);
+    if (name != NULL && is_given) {
+        buf_printf(why, "set inter.broker.listener.name or %s, not both", by_protocol);
+        return ERR_CONFIG;
+    }
+    *out = name == NULL && !is_given ? listeners[0].name : NULL;
+    for (const struct metadata_listener *l = listeners; l < listeners + count; l++) {
+        if (name != NULL ? strcasecmp(name, l->name) == 0
+                         : strcasecmp(protocol, metadata_protocol_name(l->protocol)) == 0) {
+            *out = l->name;
+            return ERR_NONE;
+        }
+    }
+    if (name != NULL) {
+        buf_printf(why, "inter.broker.listener.name: %s is not one of `listeners`", name);
+    } else if (is_given) {
+        buf_printf(why, "%s = %s: no listener has this protocol", by_protocol, protocol);
+    }
+    return *out == NULL ? ERR_CONFIG : ERR_NONE;
+}
+
 enum err metadata_controller_listeners_read(const struct settings *settings, struct arena *arena,
                                             struct metadata_listener **out, int *count,
                                             struct buf *why)

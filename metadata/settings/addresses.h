@@ -63,6 +63,11 @@ enum err MUST_USE metadata_controller_listeners_read(const struct settings *sett
                                                      struct metadata_listener **out, int *count,
                                                      struct buf *why);
 
+/* The listener that brokers dial: by name, else by protocol, else the first. Errors as above. */
+enum err MUST_USE metadata_inter_broker_listener(const struct settings *settings,
+                                                 const struct metadata_listener *listeners,
+                                                 int count, const char **out, struct buf *why);
+
 /* Checks a value of `listeners` or `advertised.listeners` as far as that is possible without the
  * node's other settings. Any other `name` passes. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err MUST_USE metadata_addresses_check(struct slice name, struct slice value, struct buf *why);
