@@ -120,12 +120,6 @@ static void handle(void *arg, struct net_request *req)
 
 /* ---- setting up ---- */
 
-static const struct metadata_image *no_image(void *arg)
-{
-    (void)arg;
-    return NULL;
-}
-
 /* A denial by the front end would be a response, and to other nodes this one must seem down. */
 static bool handler_authorizes(int16_t api)
 {
@@ -146,8 +140,7 @@ static enum err open_listeners(struct controller_waiting *w, struct buf *why)
         .loop = w->options.loop,
         .settings = settings,
         .server = {.log = w->options.log, .apis = apis, .api_count = count, .arg = w},
-        .door = {.on_controller = true, .elsewhere = handler_authorizes, .image = no_image},
-        .users = no_image};
+        .door = {.on_controller = true, .elsewhere = handler_authorizes}};
     TRY(daemon_front_init(&w->front, &options, why));
     return daemon_front_listen(&w->front, settings, w->config.listeners, w->config.listener_count,
                                why);

@@ -84,7 +84,7 @@ static struct acl_request asks_namelessly(const struct daemon_door *door,
         .who = net_conn_who(req->conn),
         .body = req->body,
         .arena = (struct arena *)(uintptr_t)&req->arena,
-        .image = door->image(door->arg),
+        .image = door->image == NULL ? NULL : door->image(door->arg),
     };
 }
 

@@ -48,7 +48,7 @@ NEEDS_broker := $(NEEDS_lib/daemon) broker
 NEEDS_cli := $(NEEDS_migrate) lib/planner cli
 # "house" is no folder: it names the tests of what both servers must agree on.
 NEEDS_house := $(NEEDS_controller) broker
-NEEDS_sim/house := $(NEEDS_house) tests/sim/net tests/sim/fs
+NEEDS_sim/house := $(NEEDS_house) tests/sim/net tests/sim/fs broker/combined
 NEEDS_broker/combined := $(NEEDS_house) broker/combined
 NEEDS_cli/dev := $(NEEDS_house) cli/dev
 NEEDS_tests/sim/net := lib/base lib/net/os tests/sim/net
@@ -56,7 +56,7 @@ NEEDS_tests/sim/fs := $(NEEDS_lib/store) tests/sim/fs
 NEEDS_jepsen/key := lib/base jepsen/key
 NEEDS_jepsen/queue := lib/base jepsen/queue
 NEEDS_jepsen/queue/consumer := $(PROTOCOL) lib/net jepsen/queue jepsen/queue/consumer
-NEEDS_tests/sim/cluster := $(NEEDS_sim/house) broker/combined jepsen/queue jepsen/queue/consumer \
+NEEDS_tests/sim/cluster := $(NEEDS_sim/house) jepsen/queue jepsen/queue/consumer \
                            tests/sim/cluster
 NEEDS_jepsen/client := $(NEEDS_lib/daemon) jepsen/key jepsen/queue jepsen/queue/consumer \
                        jepsen/client
