@@ -85,7 +85,7 @@ PUBLIC = {
     "lib/planner": ["plan.h"],
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h"],
-    "lib/daemon": "daemon.h format_state.h jvm_options.h migration.h "
+    "lib/daemon": "daemon.h format_state.h front.h jvm_options.h migration.h "
                   "node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
