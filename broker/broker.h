@@ -73,6 +73,7 @@ enum broker_news {
     BROKER_NEWS_BUSY,      /* its log is being worked on: nothing is to be fetched for it */
     BROKER_NEWS_READY,     /* its log is there again */
     BROKER_NEWS_LOG,       /* its log has more records or another start */
+    BROKER_NEWS_START,     /* its log start is synced */
     BROKER_NEWS_TRUNCATED, /* its log was truncated */
     BROKER_NEWS_REMOTE,    /* its remote pointer, or what it needs of the store, has changed */
     BROKER_NEWS_STOPS,     /* what it was it is no more; who waited has been told */

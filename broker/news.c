@@ -82,6 +82,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         broker_assign_check(r);
         break;
     case BROKER_NEWS_SPACE:
+    case BROKER_NEWS_START:
     case BROKER_NEWS_REMOTE: /* the log start may have moved */
         broker_fetcher_tell_leader(r);
         break;

@@ -1,5 +1,5 @@
 /* DeleteRecords (KIP-107): raises the log start of partitions led here and answers when all live
- * replicas have raised theirs. */
+ * replicas have synced theirs. */
 #include "broker/api/api.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/wire.h"
@@ -81,7 +81,7 @@ static enum err trim(struct broker *broker, struct deletion_part *part, struct s
     }
     TRY(broker_replica_find(broker, topic, part->result->partition_index, &r));
     TRY(replica_trim(r, &offset));
-    part->result->low_watermark = replica_low_watermark(r);
+    part->result->low_watermark = replica_promise_low_watermark(r);
     if (part->result->low_watermark < offset) {
         part->deletion->waiting++;
         replica_wait_low(r, &part->low, offset);

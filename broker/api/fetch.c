@@ -182,6 +182,7 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
                                       .broker_epoch = fetch->broker_epoch,
                                       .fetch_offset = result->entry->fetch_offset,
                                       .log_start_offset = result->entry->log_start_offset,
+                                      .unsynced_start = result->entry->unsynced_start,
                                       .disk_full = result->entry->disk_full,
                                       .recalled = result->entry->recalled,
                                       .pointer_version = result->entry->pointer_version};

@@ -81,6 +81,7 @@ static void update_entries(struct fetch_session *session, const struct wire_fetc
             entry->current_leader_epoch = p->current_leader_epoch;
             entry->last_fetched_epoch = p->last_fetched_epoch;
             entry->log_start_offset = p->log_start_offset;
+            entry->unsynced_start = p->unsynced_start;
             entry->max_bytes = p->partition_max_bytes;
             entry->disk_full = p->disk_full;
             entry->recalled = p->recalled;

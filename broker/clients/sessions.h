@@ -31,6 +31,7 @@ struct fetch_entry {
     int32_t current_leader_epoch;
     int32_t last_fetched_epoch;
     int64_t log_start_offset;
+    int64_t unsynced_start;
     int32_t max_bytes;
     bool disk_full;
     bool recalled;

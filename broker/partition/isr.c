@@ -3,9 +3,19 @@
 
 #include "broker/partition/private.h"
 
+/* As a leader it would serve records again whose deletion was acknowledged while it was away. */
+static bool has_deleted_records(const struct partition *p, const struct partition_remote *remote)
+{
+    return remote->synced_start_offset >= 0 &&
+           remote->synced_start_offset < min_i64(p->promised_start, p->log_start_offset);
+}
+
 bool partition_can_join(const struct partition *p, const struct partition_remote *remote,
                         const struct partition_eligibility *may_join)
 {
+    if (has_deleted_records(p, remote)) {
+        return false;
+    }
     if (remote->disk_full && remote->log_end_offset < p->log_end_offset) {
         return false;
     }

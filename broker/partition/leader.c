@@ -87,6 +87,12 @@ void partition_written(struct partition *p, int64_t log_end)
     p->written_end_offset = log_end;
 }
 
+static int64_t synced_start_of(const struct partition_fetch *fetch)
+{
+    int64_t start = fetch->log_start_offset;
+    return start - max_i64(0, min_i64(fetch->unsynced_start, start));
+}
+
 /* A follower is caught up now if it asks for our end, and was at its previous fetch if it asks for
  * what was our end then. */
 static void note_fetch(struct partition *p, struct partition_remote *remote,
@@ -101,6 +107,7 @@ static void note_fetch(struct partition *p, struct partition_remote *remote,
     remote->broker_epoch = fetch->broker_epoch;
     remote->log_end_offset = fetch->fetch_offset;
     remote->log_start_offset = fetch->log_start_offset;
+    remote->synced_start_offset = synced_start_of(fetch);
     remote->disk_full = fetch->disk_full;
     remote->recalled = fetch->recalled;
     remote->pointer_version = fetch->pointer_version;
@@ -122,7 +129,7 @@ enum err partition_fetched(struct partition *p, const struct partition_fetch *fe
     if (fetch->fetch_offset > partition_replication_end(p) || fetch->fetch_offset < 0) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
-    effects->log_starts_moved = fetch->log_start_offset != remote->log_start_offset;
+    effects->log_starts_moved = synced_start_of(fetch) != remote->synced_start_offset;
     note_fetch(p, remote, fetch, now_ms);
     partition_maybe_advance(p, now_ms, may_join, effects);
     bool changes = partition_in_isr(p, remote->id)
@@ -169,8 +176,9 @@ int64_t partition_low_watermark(const struct partition *p,
     int64_t lowest = p->log_start_offset;
     for (int i = 0; i < p->remotes_count; i++) {
         int64_t broker_epoch;
-        if (alive->check(alive->arg, p->remotes[i].id, &broker_epoch)) {
-            lowest = min_i64(lowest, p->remotes[i].log_start_offset);
+        if (alive->check(alive->arg, p->remotes[i].id, &broker_epoch) ||
+            partition_in_maximal_isr(p, p->remotes[i].id)) {
+            lowest = min_i64(lowest, p->remotes[i].synced_start_offset);
         }
     }
     return lowest;

@@ -61,6 +61,7 @@ static struct partition_remote fresh_remote(int32_t id, int64_t now_ms)
                                      .broker_epoch = -1,
                                      .log_end_offset = -1,
                                      .log_start_offset = -1,
+                                     .synced_start_offset = -1,
                                      .last_fetch_ms = now_ms,
                                      .last_caught_up_ms = now_ms};
 }
@@ -89,6 +90,7 @@ static enum partition_change become_leader(struct partition *p, bool new_epoch, 
     rebuild_remotes(p, new_epoch, now_ms);
     if (new_epoch) {
         p->epoch_start_offset = p->log_end_offset;
+        p->promised_start = p->log_start_offset;
     }
     partition_maybe_advance(p, now_ms, NULL, effects);
     return new_epoch ? PARTITION_CHANGE_NEW_LEADER : PARTITION_CHANGE_SAME_EPOCH;

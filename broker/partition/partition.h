@@ -70,6 +70,7 @@ struct partition_remote {
     int64_t broker_epoch;   /* of its last fetch; −1 unknown */
     int64_t log_end_offset; /* its fetch offset; −1 before its first fetch in this epoch */
     int64_t log_start_offset;
+    int64_t synced_start_offset; /* its log start after a crash; −1 unknown */
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_leo; /* our log end offset when it fetched last */
     int64_t last_caught_up_ms;
@@ -110,6 +111,7 @@ struct partition {
     int64_t written_end_offset; /* leader: see partition_written() */
     int64_t high_watermark;     /* log_start_offset ≤ it ≤ log_end_offset */
     int64_t epoch_start_offset; /* leader: log end offset when its epoch began */
+    int64_t promised_start; /* leader: no DeleteRecords was acknowledged with a higher log start */
 
     struct partition_remote remotes[PARTITION_REPLICAS_MAX]; /* leader: all replicas but me */
     int remotes_count;
@@ -167,6 +169,7 @@ struct partition_fetch {
     int64_t broker_epoch; /* −1: an old follower that does not say */
     int64_t fetch_offset; /* everything below it is in the follower's log */
     int64_t log_start_offset;
+    int64_t unsynced_start; /* a crash would lower its log start by this much */
     bool disk_full;
     bool recalled;
     int64_t pointer_version;
@@ -210,8 +213,8 @@ enum partition_ack partition_acked(const struct partition *p, int64_t required_o
  * ERR_FENCED_LEADER_EPOCH, newer → ERR_UNKNOWN_LEADER_EPOCH. */
 enum err partition_check_epoch(const struct partition *p, int32_t current_leader_epoch) MUST_USE;
 
-/* The lowest log start offset over me and all replicas that `alive` lets count, in the ISR or not
- * (KIP-107): −1 while one of them has not fetched in this epoch. */
+/* The lowest of my log start offset and the synced ones of all followers that `alive` lets count
+ * (KIP-107) or that may be in the ISR: −1 while one of them has not fetched in this epoch. */
 int64_t partition_low_watermark(const struct partition *p,
                                 const struct partition_eligibility *alive);
 

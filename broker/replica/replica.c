@@ -204,15 +204,16 @@ static void fail_acks(struct list *acks, enum err e)
 
 /* ---- waiting for the low watermark ---- */
 
-int64_t replica_low_watermark(const struct replica *r)
+int64_t replica_promise_low_watermark(struct replica *r)
 {
     struct partition_eligibility alive = replica_eligibility(r);
-    return partition_low_watermark(&r->part, &alive);
+    int64_t low = min_i64(partition_low_watermark(&r->part, &alive), r->checkpointed.start.synced);
+    r->part.promised_start = max_i64(r->part.promised_start, low);
+    return low;
 }
 
 void replica_wait_low(struct replica *r, struct replica_low *low, int64_t required_offset)
 {
-    ASSERT(replica_low_watermark(r) < required_offset);
     low->required_offset = required_offset;
     list_add_tail(&r->waiting.starts, &low->node);
 }
@@ -235,7 +236,7 @@ void replica_check_low(struct replica *r)
     if (list_empty(&r->waiting.starts)) {
         return;
     }
-    int64_t low_watermark = replica_low_watermark(r);
+    int64_t low_watermark = replica_promise_low_watermark(r);
     for (struct replica_low *low = next_done(r, low_watermark); low != NULL;
          low = next_done(r, low_watermark)) {
         list_remove(&low->node);
@@ -314,6 +315,7 @@ void replica_state_changed(struct replica *r)
 {
     count_isr(r);
     tell(r, NOTED, NOTED);
+    replica_check_low(r); /* a replica that has gone is not waited for */
 }
 
 void replica_obey(struct replica *r, const struct partition_effects *effects)

@@ -39,6 +39,7 @@
 #include "broker/partition/producer.h"
 #include "broker/replica/traffic.h"
 #include "broker/replica/log/queue.h"
+#include "broker/replica/logdir/checkpoint.h"
 
 enum { REPLICA_KEY_LEN = 20 };
 
@@ -170,6 +171,8 @@ struct replica {
         int64_t log_start;
         int64_t hw;
         int64_t compacted;
+        struct checkpointed_start start;
+        struct checkpointed_start future_start; /* in the directory that it moves to */
     } checkpointed;
 
     /* The last attempt has failed, which is logged once. */
@@ -250,9 +253,10 @@ bool replica_wait_acked(struct replica *r, struct replica_ack *ack, int64_t requ
 
 /* ---- the low watermark ---- */
 
-/* Of a partition led here: the lowest log start of all live replicas, below which nobody serves a
- * record any more, whoever leads next. −1 while a live follower has not reported its own. */
-int64_t replica_low_watermark(const struct replica *r);
+/* Of a partition led here: the lowest synced log start of all live replicas, below which nobody
+ * serves a record any more, whoever leads next. −1 while a live follower has not reported its own.
+ * From now on no replica joins the ISR with a lower one, so the result may be acknowledged. */
+int64_t replica_promise_low_watermark(struct replica *r);
 
 /* Waits until the low watermark has reached an offset. `done` is called once, later, from the loop:
  * ERR_NONE, or the error of the leadership that was lost. The owner may stop waiting

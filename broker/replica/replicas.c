@@ -282,7 +282,6 @@ static void apply_state(struct replica *r, const struct metadata_partition *afte
     }
     replica_obey(r, &effects);
     replica_state_changed(r);
-    replica_check_low(r); /* a replica that has gone is not waited for */
     after_change(r);
 }
 

@@ -3,7 +3,12 @@
 
 #include <errno.h>
 
+#include "base/crc32c.h"
 #include "store/text.h"
+
+/* A partition with a valid name that cannot exist. */
+#define CRC_TOPIC "__craft_crc32c"
+enum { CRC_PARTITION = 999999999 };
 
 /* 2,000,000 partitions with names of ordinary length fit well; a broken file does not take all. */
 enum { CHECKPOINT_FILE_MAX = 1 << 30 };
@@ -35,6 +40,17 @@ static enum err read_header(struct text_lines *lines, int64_t *count, const char
     return ERR_NONE;
 }
 
+/* Whatever their line ends are. */
+static uint32_t crc_of(struct text_lines lines)
+{
+    uint32_t crc = 0;
+    struct slice line;
+    while (text_line(&lines, &line)) {
+        crc = crc32c(crc32c(crc, line.data, line.len), "\n", 1);
+    }
+    return crc;
+}
+
 static enum err read_all(struct slice content, const char *path, store_checkpoint_fn *each,
                          void *arg, struct store_error *why)
 {
@@ -52,7 +68,11 @@ static enum err read_all(struct slice content, const char *path, store_checkpoin
                               "the file to start without it",
                               path, seen + 3);
         }
-        each(arg, topic, (int32_t)numbers[0], numbers[1]);
+        if (numbers[0] != CRC_PARTITION || !slice_eq(topic, slice_str(CRC_TOPIC))) {
+            each(arg, topic, (int32_t)numbers[0], numbers[1]);
+        } else if (numbers[1] != crc_of(lines)) {
+            return store_fail(why, ERR_CORRUPT, "%s: the entries do not match their CRC", path);
+        }
         seen++;
     }
     if (seen != count) {
@@ -113,7 +133,12 @@ enum err store_checkpoint_write(const struct store_fs *fs, const char *path,
                                 const struct store_checkpoint *c, struct store_error *why)
 {
     struct buf content = {0};
-    buf_printf(&content, "0\n%" PRIu32 "\n", c->count);
+    bool has_crc = c->has_crc && c->count > 0;
+    buf_printf(&content, "0\n%" PRIu32 "\n", c->count + has_crc);
+    if (has_crc) {
+        buf_printf(&content, CRC_TOPIC " %d %" PRIu32 "\n", CRC_PARTITION,
+                   crc_of(text_lines(buf_slice(&c->lines))));
+    }
     buf_put_slice(&content, buf_slice(&c->lines));
     errno = 0;
     enum err e = store_fs_write_file(fs, path, buf_slice(&content), true);

@@ -26,6 +26,9 @@ enum err store_checkpoint_read(const struct store_fs *fs, const char *path,
 struct store_checkpoint {
     struct buf lines;
     uint32_t count;
+    /* Unless it is empty, the file begins with an entry that holds the CRC of the others. Apache
+     * Kafka ignores it as an unknown partition. If the CRC is wrong, no entry is read. */
+    bool has_crc;
 };
 
 void store_checkpoint_add(struct store_checkpoint *c, struct slice topic, int32_t partition,

@@ -57,7 +57,8 @@ struct segment {
     int64_t max_timestamp_offset;
     int64_t last_time; /* of the time index */
     bool loaded;
-    bool has_marker; /* roll_marker.h */
+    bool newest_unchecked; /* `max_timestamp` is from the time index, which has no checksum */
+    bool has_marker;       /* roll_marker.h */
     bool index_synced;
     bool cut_synced;    /* that zeroes or batches were truncated */
     bool future_logged; /* retention has warned of a timestamp in the future */
@@ -255,6 +256,12 @@ enum err segment_store_rebuilt(struct store_log *log, struct segment *seg) MUST_
 
 /* Takes the largest timestamp from the last entry of the time index. */
 enum err segment_load_newest(struct segment *seg) MUST_USE;
+
+/* Raises it to that of the batches from its offset on, as a rule only the last few. */
+enum err segment_find_newest(struct store_log *log, struct segment *seg) MUST_USE;
+
+/* Does so once, before a loaded segment is deleted for its age. May return ERR_WOULD_BLOCK. */
+enum err segment_check_newest(struct store_log *log, struct segment *seg) MUST_USE;
 
 /* ---- damage.c, verify.c ---- */
 

@@ -360,9 +360,11 @@ enum err store_clean_mark_take(const struct store_fs *fs, const char *root, bool
         *broker_epoch = broker_epoch_of(buf_slice(&content));
         e = store_fs_unlink(fs, path);
     }
-    if (e == ERR_NONE) {
+    /* Also without the mark: a killed process may have left checkpoints with unsynced names. */
+    if (e == ERR_NONE || e == ERR_NOT_FOUND) {
+        bool had_mark = e == ERR_NONE;
         e = store_fs_sync_dir(fs, root);
-        *clean = e == ERR_NONE;
+        *clean = had_mark && e == ERR_NONE;
     }
     buf_fini(&content);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;

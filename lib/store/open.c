@@ -64,6 +64,44 @@ static bool note_epoch(void *arg, const struct store_batch *batch)
     return false;
 }
 
+struct first_epochs {
+    struct epoch_entry known; /* the first that the log has */
+    struct epochs found;
+};
+
+static bool note_first_epoch(void *arg, const struct store_batch *batch)
+{
+    struct first_epochs *first = arg;
+    if (batch->base_offset >= first->known.start || batch->leader_epoch > first->known.epoch) {
+        return false;
+    }
+    if (batch->leader_epoch >= 0) {
+        epochs_assign(&first->found, batch->leader_epoch, batch->base_offset);
+    }
+    return true;
+}
+
+/* The epoch file may have been trimmed for a log start that did not become durable. One batch
+ * tells that from a log that begins with messages without an epoch, which is not read. */
+static enum err restore_first_epochs(struct store_log *log)
+{
+    if (log->epochs.count == 0 || log->epochs.at[0].start <= log->start ||
+        log->epochs.at[0].start > log->end) {
+        return ERR_NONE;
+    }
+    struct first_epochs first = {.known = log->epochs.at[0]};
+    bool has_epoch = false;
+    enum err e = store_log_scan(log, first.known.start - 1, note_epoch, &has_epoch);
+    if (e == ERR_NONE && has_epoch) {
+        e = store_log_scan(log, log->start, note_first_epoch, &first);
+    }
+    for (uint32_t i = first.found.count; e == ERR_NONE && i-- > 0;) {
+        epochs_prepend(&log->epochs, first.found.at[i].epoch, first.found.at[i].start);
+    }
+    epochs_fini(&first.found);
+    return e == ERR_CORRUPT || store_log_find_damage(log, e) ? ERR_NONE : e;
+}
+
 static enum err open_existing(struct store_log *log, const struct store_log_options *options,
                               struct store_error *why)
 {
@@ -96,6 +134,9 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     }
     if (e == ERR_NONE) {
         e = settle_start(log, options);
+    }
+    if (e == ERR_NONE) {
+        e = restore_first_epochs(log);
     }
     if (e == ERR_NONE) {
         e = txn_indexes_load(log);

@@ -151,6 +151,9 @@ static enum err is_expired(struct store_log *log, struct segment *seg,
         return ERR_NONE;
     }
     TRY(segment_load(log, seg));
+    if (r->now_ms - segment_newest_ms(seg) > r->ms) {
+        TRY(segment_check_newest(log, seg));
+    }
     int64_t newest = segment_newest_ms(seg);
     *out = r->now_ms - newest > r->ms;
     if (seg->max_timestamp > r->now_ms && r->ignores_future) {

@@ -18,6 +18,40 @@ enum err segment_load_newest(struct segment *seg)
     return ERR_NONE;
 }
 
+enum err segment_find_newest(struct store_log *log, struct segment *seg)
+{
+    uint32_t from = 0;
+    TRY(segment_position_floor(log, seg, seg->max_timestamp_offset, &from));
+    struct walk walk;
+    struct store_batch batch;
+    bool got = false;
+    TRY(walk_segment(&walk, log, seg, from));
+    enum err e;
+    while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
+        if (batch_newest(&batch) > seg->max_timestamp) {
+            seg->max_timestamp = batch.max_timestamp;
+            seg->max_timestamp_offset = batch.last_offset;
+        }
+    }
+    walk_end(&walk);
+    return e;
+}
+
+/* Damaged batches leave the index as the only evidence. They must not stop retention for ever. */
+enum err segment_check_newest(struct store_log *log, struct segment *seg)
+{
+    if (!seg->newest_unchecked) {
+        return ERR_NONE;
+    }
+    if (log->nowait) {
+        log->missed = seg->base;
+        return ERR_WOULD_BLOCK;
+    }
+    enum err e = segment_find_newest(log, seg);
+    seg->newest_unchecked = e != ERR_NONE && seg->damage_count == 0;
+    return seg->newest_unchecked ? e : ERR_NONE;
+}
+
 /* The last entry must lie inside the segment. */
 static enum err check_offsets(struct segment *seg)
 {
@@ -36,6 +70,7 @@ static enum err load_indexes(struct segment *seg)
     TRY(index_load(&seg->offsets));
     TRY(check_offsets(seg));
     TRY(index_load(&seg->times));
+    seg->newest_unchecked = seg->size > 0;
     return segment_load_newest(seg);
 }
 

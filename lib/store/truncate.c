@@ -25,28 +25,6 @@ static enum err truncate_indexes(struct segment *seg, int64_t offset)
     return ERR_NONE;
 }
 
-/* The largest timestamp of what is left: the last entry of the time index knows that of the batches
- * before it. */
-static enum err find_newest(struct store_log *log, struct segment *seg)
-{
-    TRY(segment_load_newest(seg));
-    uint32_t from = 0;
-    TRY(segment_position_floor(log, seg, seg->max_timestamp_offset, &from));
-    struct walk walk;
-    struct store_batch batch;
-    bool got = false;
-    TRY(walk_segment(&walk, log, seg, from));
-    enum err e;
-    while ((e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
-        if (batch_newest(&batch) > seg->max_timestamp) {
-            seg->max_timestamp = batch.max_timestamp;
-            seg->max_timestamp_offset = batch.last_offset;
-        }
-    }
-    walk_end(&walk);
-    return e;
-}
-
 /* The header of a compressed message of format 0 or 1 has only its last offset. */
 static enum err find_first_offset(struct segment *seg, const struct place *place, int64_t *first)
 {
@@ -93,7 +71,8 @@ static enum err cut_segment(struct store_log *log, struct segment *seg, int64_t 
     seg->bytes_since_index = 0;
     seg->first_timestamp = TIMESTAMP_UNKNOWN;
     seg->index_synced = false;
-    return find_newest(log, seg);
+    TRY(segment_load_newest(seg));
+    return segment_find_newest(log, seg);
 }
 
 /* Removes segments from the end until `keep` are left. Immediately, not by way of .deleted: what

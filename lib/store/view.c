@@ -32,6 +32,7 @@ static struct segment copy_segment(const struct segment *seg)
                             .max_timestamp = seg->max_timestamp,
                             .max_timestamp_offset = seg->max_timestamp_offset,
                             .last_time = seg->last_time,
+                            .newest_unchecked = seg->newest_unchecked,
                             .loaded = seg->loaded};
 }
 
@@ -121,6 +122,7 @@ static void adopt_indexes(struct store_log *log, struct segment *seg, struct seg
     seg->max_timestamp_offset = from->max_timestamp_offset;
     seg->last_time = from->last_time;
     seg->bytes_since_index = from->bytes_since_index;
+    seg->newest_unchecked = from->newest_unchecked;
     seg->loaded = true;
     /* The old indexes of a damaged segment may be the only evidence of what it has lost. */
     if (was_rebuilt && seg->damage_count == 0) {
@@ -128,6 +130,16 @@ static void adopt_indexes(struct store_log *log, struct segment *seg, struct seg
         enum err e = segment_store_rebuilt(log, seg);
         log_warn(log->log, "store", "rebuilt indexes", "dir=%s segment=%" PRId64 " written=%s",
                  log->dir, seg->base, e == ERR_NONE ? "yes" : err_name(e));
+    }
+}
+
+/* The segment may have grown since the view was taken. */
+static void adopt_newest(struct segment *seg, const struct segment *from)
+{
+    seg->newest_unchecked = false;
+    if (from->max_timestamp > seg->max_timestamp) {
+        seg->max_timestamp = from->max_timestamp;
+        seg->max_timestamp_offset = from->max_timestamp_offset;
     }
 }
 
@@ -147,6 +159,8 @@ bool store_log_view_done(struct store_log *log, struct store_view *view)
         }
         if (from->loaded && !seg->loaded) {
             adopt_indexes(log, seg, from);
+        } else if (from->loaded && !from->newest_unchecked) {
+            adopt_newest(seg, from);
         }
     }
     copy->index_rebuilds = log->index_rebuilds;
@@ -176,7 +190,8 @@ enum err store_log_load_timestamps(struct store_log *copy, int64_t until_ms, boo
         if (e != ERR_NONE || segment_newest_ms(seg) > until_ms) {
             return i == 0 ? e : ERR_NONE;
         }
-        e = until_ms == INT64_MAX ? segment_first_timestamp(copy, seg, &first_ms) : ERR_NONE;
+        e = until_ms == INT64_MAX ? segment_first_timestamp(copy, seg, &first_ms)
+                                  : segment_check_newest(copy, seg);
         if (e != ERR_NONE) {
             return i == 0 ? e : ERR_NONE;
         }

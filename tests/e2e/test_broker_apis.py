@@ -149,14 +149,6 @@ def the_log_start_survives_kill_9(cluster):
     topic = new_topic(cluster, "restart")
     produce(cluster, topic, 50)
     assert delete(cluster, cluster.leader_of(topic, 0), topic, 33) == (NONE, 33)
-
-    def written():
-        for node in cluster.brokers:
-            with open(os.path.join(cluster.dir, node, "log-start-offset-checkpoint")) as file:
-                if f"{topic} 0 33\n" not in file.read():
-                    return False
-        return True
-    wait_for(written, 20, "the checkpoints of the log start")
     cluster.kill()
     cluster.start()
     cluster.wait_until_whole()

@@ -166,9 +166,13 @@ static void ready(struct replica_job *job)
 {
     struct replica *r = job->replica;
     replica_job_give_back(job);
-    if (!r->broker->replicas->stopped) {
-        r->broker->replicas->log_ready(r);
+    if (r->broker->replicas->stopped) {
+        return;
     }
+    if (r->checkpointed.start.synced < replica_local_start(r)) {
+        replicas_checkpoints_hurry(r->broker); /* its leader may wait for that */
+    }
+    r->broker->replicas->log_ready(r);
 }
 
 static void checkpoints_written(struct replicas_checkpoint_wait *wait)

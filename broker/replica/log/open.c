@@ -297,6 +297,7 @@ static void done(struct replica_job *job)
     if (known != NULL) {
         r->checkpointed.recovery_point = known->recovery_point;
         r->checkpointed.log_start = known->log_start;
+        r->checkpointed.start.synced = min_i64(known->log_start, replica_local_start(r));
         r->checkpointed.hw = known->high_watermark;
         r->checkpointed.compacted = known->compacted;
         r->compaction.done_to = known->compacted;

@@ -79,6 +79,7 @@ enum err replicas_checkpoints_read(struct broker_dir *dir)
         mem_free(path);
         if (e == ERR_CORRUPT) {
             /* They only save work or are found again from the leader. */
+            dir->checkpoint_lost = true;
             log_warn(log, "replicas", "checkpoint is damaged, its rest is not used",
                      "reason=\"%s\"", why.text);
         } else if (e != ERR_NONE) {
@@ -268,6 +269,7 @@ static void fill_column(const struct broker_dir *dir, enum column column,
                         struct store_checkpoint *out)
 {
     size_t at = 0;
+    out->has_crc = column == LOG_START; /* a wrong digit would delete records */
     add_unopened(dir, column, out);
     for (struct replica *r = broker_replicas_next(dir->broker, &at); r != NULL;
          r = broker_replicas_next(dir->broker, &at)) {
@@ -377,6 +379,25 @@ static bool has_waits(const struct broker_dir *dir)
     return false;
 }
 
+static void note_starts_synced(const struct broker_dir *dir)
+{
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(dir->broker, &at); r != NULL;
+         r = broker_replicas_next(dir->broker, &at)) {
+        struct checkpointed_start *start = &r->checkpointed.start;
+        if (r->future != NULL && r->future->to == dir) {
+            r->checkpointed.future_start.synced = r->checkpointed.future_start.writing;
+        }
+        /* After that rename a restart reads the checkpoint of the other directory. */
+        bool is_leaving = r->future != NULL && r->future->is_renaming;
+        if (r->dir == dir && !is_leaving && start->writing > start->synced) {
+            start->synced = start->writing;
+            replica_check_low(r);
+            replica_tell(r, BROKER_NEWS_START);
+        }
+    }
+}
+
 static void job_done(void *arg)
 {
     struct replicas_checkpoint_job *job = arg;
@@ -387,6 +408,9 @@ static void job_done(void *arg)
     bool again = job->again;
     dir->checkpoint_lost |= !written;
     dir->checkpoint_job = NULL;
+    if (written && job->wanted[LOG_START] && !replicas->stopped && !replicas->ending) {
+        note_starts_synced(dir);
+    }
     if (written) {
         note_written(dir, job->gone);
         end_waits(&job->waits);
@@ -453,6 +477,13 @@ enum err replicas_checkpoints_write(struct broker_dir *dir)
     return e;
 }
 
+/* Returns whether the file has to be written for it. */
+static bool note_start(struct checkpointed_start *start, int64_t offset)
+{
+    start->writing = offset;
+    return start->synced != offset;
+}
+
 /* Notes in `moved` which columns differ from what was written last, and takes them as written. */
 static void note_moved(struct replica *r, bool moved[COLUMNS])
 {
@@ -464,6 +495,7 @@ static void note_moved(struct replica *r, bool moved[COLUMNS])
     moved[HIGH_WATERMARK] |= high_watermark_of(r) != r->checkpointed.hw;
     moved[RECOVERY_POINT] |= recovery_point != r->checkpointed.recovery_point;
     moved[LOG_START] |= replica_local_start(r) != r->checkpointed.log_start;
+    moved[LOG_START] |= note_start(&r->checkpointed.start, replica_local_start(r));
     moved[COMPACTED] |= r->compaction.done_to != r->checkpointed.compacted;
     r->checkpointed.hw = high_watermark_of(r);
     r->checkpointed.compacted = r->compaction.done_to;
@@ -483,6 +515,9 @@ static void write_moved(struct broker_dir *dir)
          r = broker_replicas_next(dir->broker, &at)) {
         if (r->dir == dir && !r->never_opened) {
             note_moved(r, moved);
+        }
+        if (r->future != NULL && r->future->to == dir) {
+            moved[LOG_START] |= note_start(&r->checkpointed.future_start, r->future->start_offset);
         }
     }
     if (moved[HIGH_WATERMARK] || moved[RECOVERY_POINT] || moved[LOG_START] || moved[COMPACTED] ||

@@ -6,6 +6,18 @@
 
 struct broker_dir;
 
+/* A log start on its way into the checkpoint file. Neither offset is above the log's own. */
+struct checkpointed_start {
+    int64_t writing;
+    int64_t synced; /* after a crash the log begins here or later */
+};
+
+static inline void checkpointed_start_limit(struct checkpointed_start *start, int64_t log_start)
+{
+    start->writing = min_i64(start->writing, log_start);
+    start->synced = min_i64(start->synced, log_start);
+}
+
 /* Waits until the checkpoints of a directory say what is so now, durably. */
 struct replicas_checkpoint_wait {
     struct list node; /* alone: does not wait */

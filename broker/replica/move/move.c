@@ -61,6 +61,7 @@ struct replica_move *move_new(struct replica *r, struct broker_dir *to)
     to->logs++;
     r->move = move;
     r->future = &move->view;
+    r->checkpointed.future_start = (struct checkpointed_start){0};
     struct uuid assigned = replica_assigned_dir(r);
     r->assign.moved |= uuid_eq(assigned, r->dir->id) || uuid_eq(assigned, to->id);
     return move;
@@ -108,6 +109,7 @@ static void move_free(struct replica_move *move)
 void move_end_swap(struct replica_move *move)
 {
     struct replica_claim *claim = move->renaming;
+    move->view.is_renaming = false;
     move->renaming = NULL;
     mem_free(move->path);
     move->path = NULL;
@@ -206,6 +208,7 @@ static enum err follow_log(struct replica_move *move)
         e = follow_start(move);
     }
     move_note_log(move);
+    checkpointed_start_limit(&move->replica->checkpointed.future_start, move->view.start_offset);
     return e;
 }
 
@@ -454,6 +457,7 @@ static void swap_logs(struct replica_move *move)
              move->view.to->path);
     enum err e = follow_start(move); /* it may have moved during the rename */
     replica_log_replace(r, move->log, move->view.to);
+    r->checkpointed.start.writing = r->checkpointed.start.synced; /* that was the old directory */
     move_end_swap(move);
     r->move = NULL;
     r->future = NULL;
@@ -496,6 +500,7 @@ static void rename_on(struct replica_move *move)
 {
     struct replica *r = move->replica;
     move->renaming = replica_claim(r, move->view.to);
+    move->view.is_renaming = true;
     move->path = replica_path_in(r, move->view.to);
     /* The local part of a tiered log does not have all that recovery must know of producers. */
     move->snapshots_dir = r->remote == NULL ? NULL : mem_strdup(store_log_dir(r->log));
@@ -575,6 +580,12 @@ static bool is_name_taken(const struct replica_move *move)
     return replicas_is_claimed(move->view.to, store_dir_format(slice_str(r->topic), r->index).text);
 }
 
+/* Deleted records must stay deleted if the broker restarts with the future log. */
+static bool is_start_synced(const struct replica *r)
+{
+    return r->checkpointed.future_start.synced >= r->checkpointed.start.synced;
+}
+
 /* Nothing is appended meanwhile. */
 static void step_of_swap(struct replica_move *move)
 {
@@ -585,6 +596,10 @@ static void step_of_swap(struct replica_move *move)
         copy_on(move);
     } else if (!is_durable(move)) {
         flush_on(move);
+    } else if (!is_start_synced(move->replica)) {
+        replicas_checkpoints_hurry(move->broker);
+        move_end_swap(move);
+        net_timer_set(&move->timer, MOVE_POLL_MS);
     } else {
         rename_on(move);
     }

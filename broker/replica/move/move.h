@@ -55,7 +55,8 @@ struct replica_move_view {
     int64_t start_offset;
     int64_t end_offset;
     int64_t recovery_point;
-    uint64_t size; /* bytes */
+    uint64_t size;    /* bytes */
+    bool is_renaming; /* it is being given the partition's name */
 };
 static inline bool replica_move_view(const struct replica *r, struct replica_move_view *out)
 {

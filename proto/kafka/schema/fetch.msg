@@ -30,6 +30,8 @@ request 0-18 flexible 12+
             Recalled bool 12+ tag 101 ignorable
             # craft's own: the version of the remote pointer that the follower knows; 0: none.
             PointerVersion int64 12+ tag 102 ignorable
+            # craft's own: by how many offsets a crash would lower LogStartOffset.
+            UnsyncedStart int64 12+ tag 110 ignorable
     ForgottenTopicsData []struct 7+
         Topic string 7-12 ignorable
         TopicId uuid 13+ ignorable

@@ -9,6 +9,10 @@ enum { VERSION = 2, TIMEOUT_MS = 4000 };
 struct trimmer {
     struct sim_worker worker;
     const char *topic;
+    /* Of the request under way. */
+    int log;
+    int32_t leader_epoch;
+    int64_t offset;
 };
 
 static void rest(struct trimmer *t)
@@ -23,7 +27,10 @@ static void on_deleted(void *arg, enum err e, const void *response, struct net_r
     const struct wire_delete_records_response *r = response;
     t->worker.call = NULL;
     if (e == ERR_NONE && r->topics_count == 1 && r->topics[0].partitions[0].error_code == 0) {
-        sim_tally(t->worker.client->world->report, "load records deleted", 1);
+        struct sim_world *world = t->worker.client->world;
+        sim_tally(world->report, "load records deleted", 1);
+        sim_check_deleted(world->checks, sim_ledger_partition(world->ledger, t->log),
+                          t->leader_epoch, t->offset);
     }
     rest(t);
 }
@@ -66,6 +73,9 @@ static void tick(void *arg)
     }
     int64_t offset = prng_range(&c->prng, from, end);
     sim_check_may_delete(c->world, sim_ledger_partition(c->world->ledger, log), offset);
+    t->log = log;
+    t->leader_epoch = leader.epoch;
+    t->offset = offset;
     delete_before(t, &leader, index, offset);
 }
 

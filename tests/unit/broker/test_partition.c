@@ -317,6 +317,29 @@ START_TEST(the_low_watermark_is_of_all_live_replicas)
 }
 END_TEST
 
+START_TEST(a_log_start_counts_when_it_is_synced)
+{
+    struct partition p;
+    struct image image = {0};
+    struct partition_eligibility alive = by(&image);
+    lead(&p, 1, 10, 10, "1");
+    image.inactive[F3] = true;
+    p.log_start_offset = 7;
+    p.promised_start = 7;
+    struct partition_fetch f = {.replica_id = F2,
+                                .broker_epoch = 102,
+                                .fetch_offset = 10,
+                                .log_start_offset = 7,
+                                .unsynced_start = 3};
+    ck_assert(!fetch_as(&p, &f, 0, ERR_NONE).isr_wanted);
+    ck_assert_int_eq(partition_low_watermark(&p, &alive), 4);
+    f.unsynced_start = 0;
+    struct partition_effects effects = fetch_as(&p, &f, 0, ERR_NONE);
+    ck_assert(effects.isr_wanted && effects.log_starts_moved);
+    ck_assert_int_eq(partition_low_watermark(&p, &alive), 7);
+}
+END_TEST
+
 /* ---- what only a bug of the caller can do ---- */
 
 START_TEST(a_follower_appends_nothing_as_leader)
@@ -355,4 +378,4 @@ UNIT_MAIN_ABORTS("partition",
                  fetches_that_do_not_count, a_dead_incarnation_does_not_count,
                  offsets_are_known_from_the_start_of_the_epoch_on, a_follower_s_high_watermark,
                  truncation_takes_the_high_watermark_along, where_a_diverging_log_is_cut,
-                 the_low_watermark_is_of_all_live_replicas)
+                 the_low_watermark_is_of_all_live_replicas, a_log_start_counts_when_it_is_synced)

@@ -247,7 +247,7 @@ static void leader_answers(struct world *w, const struct message *m)
     }
     struct partition_eligibility may_join = {eligible, w};
     struct partition_effects effects;
-    struct partition_fetch fetch = {m->from, m->broker_epoch, m->offset, 0, false, false, 0};
+    struct partition_fetch fetch = {m->from, m->broker_epoch, m->offset, 0, 0, false, false, 0};
     if (partition_fetched(&n->part, &fetch, w->now_ms, &may_join, &effects) != ERR_NONE) {
         return;
     }

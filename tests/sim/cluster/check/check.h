@@ -167,6 +167,10 @@ bool sim_check_can_serve(const struct sim_machine *m, const struct check_partiti
 /* A client was told that its record is at this offset. */
 void sim_check_acked(struct sim_checks *checks, const struct check_partition *p, int64_t offset);
 
+/* The leader of that epoch has acknowledged the deletion of what lies below the offset. */
+void sim_check_deleted(struct sim_checks *checks, struct check_partition *p, int32_t leader_epoch,
+                       int64_t offset);
+
 /* What lies below the offset may be deleted from now on: a client asks for that. */
 void sim_check_may_delete(struct sim_world *world, struct check_partition *p, int64_t offset);
 

@@ -183,6 +183,7 @@ static void check_ends(struct reading *r)
         check_model_cleaned(r->m, r->partition, r->view);
     }
     check_log_start(r->checks, r->m, r->partition, r->view);
+    check_deleted(r->checks, r->m, r->partition, r->view);
     r->replica->life = r->m->life;
 }
 

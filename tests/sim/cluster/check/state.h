@@ -74,6 +74,7 @@ struct check_replica {
     uint32_t life;     /* of the process that had it open */
     uint32_t dir_life; /* of the process whose directory was checked */
     int64_t start;
+    int64_t promised_start; /* acknowledged by DeleteRecords; it must not lead with a lower one */
     int64_t size;
     uint32_t joined_on_disk; /* disks_replaced, when it last joined the ISR */
     uint32_t recovered_from; /* the broker's `losses`, when it was last seen in the ISR */
@@ -286,6 +287,10 @@ void check_synced(struct sim_machine *m, struct check_replica *replica,
 /* Has the replica deleted records? Before its `life` is noted. */
 void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
                      const struct broker_server_partition *view);
+
+/* deleted.c */
+void check_deleted(struct sim_checks *checks, struct sim_machine *m, struct check_partition *p,
+                   const struct broker_server_partition *view);
 
 /* After each event, also of a partition that is given up. */
 void check_note_size(struct check_partition *p, const struct store_log *log);
