@@ -38,9 +38,7 @@ enum err metadata_kafka_decode(struct slice value, struct arena *arena, struct m
                     message) != ERR_NONE) {
         return refuse(row, &head, ERR_CORRUPT, why);
     }
-    const struct kafka_reader *reader = metadata_kafka_reader(row->type);
-    out->type = reader == NULL ? METADATA_RECORD_NO_OP : reader->type;
-    if (reader != NULL && !reader->read(message, arena, out)) {
+    if (!metadata_kafka_read(row->type, message, arena, out)) {
         return refuse(row, &head, ERR_CORRUPT, why);
     }
     if (out->type == METADATA_RECORD_REGISTER_BROKER) {

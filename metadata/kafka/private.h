@@ -1,4 +1,4 @@
-/* What the files of metadata/kafka share: frames, and the tables of types. */
+/* What the files of metadata/kafka share: frames, and the conversion of messages. */
 #ifndef METADATA_KAFKA_PRIVATE_H
 #define METADATA_KAFKA_PRIVATE_H
 
@@ -20,16 +20,9 @@ struct kafka_head metadata_kafka_head(struct reader *r);
 /* The kind of record; NULL: not of this frame, or not known. */
 const struct wire_record_type *metadata_kafka_type(const struct kafka_head *head);
 
-/* From one of Kafka's messages to our record, whose type is set. Texts and lists of numbers are
- * borrowed. False: a field has a value that it cannot have. */
-typedef bool kafka_read_fn(const void *message, struct arena *arena, struct metadata_record *out);
-
-struct kafka_reader {
-    enum metadata_record_type type; /* of our record */
-    kafka_read_fn *read;
-};
-
-/* By Kafka's type; NULL: there is none, or none that has an effect. */
-const struct kafka_reader *metadata_kafka_reader(int16_t type);
+/* From Kafka's message of that type to our record. Texts and lists of numbers are borrowed.
+ * False: a field has a value that it cannot have. */
+bool metadata_kafka_read(int16_t type, const void *message, struct arena *arena,
+                         struct metadata_record *out);
 
 #endif

@@ -1,222 +1,295 @@
 /* The tables; see fields.h. */
 #include "metadata/record/fields.h"
 
-#include <stddef.h>
+#include "proto/kafka/wire.h"
 
-#define AT(member) .offset = (uint16_t)offsetof(struct metadata_record, member)
-#define IF(member) .has = (uint16_t)offsetof(struct metadata_record, member)
+/* clang-format off */
+#define KIND(type, member) _Generic(((type *)0)->member, \
+    bool: METADATA_FIELD_BOOL, \
+    int8_t: METADATA_FIELD_INTEGER, \
+    int16_t: METADATA_FIELD_INTEGER, \
+    int32_t: METADATA_FIELD_INTEGER, \
+    int64_t: METADATA_FIELD_INTEGER, \
+    uint64_t: METADATA_FIELD_INTEGER, \
+    uint16_t: METADATA_FIELD_PORT, \
+    double: METADATA_FIELD_DOUBLE, \
+    struct uuid: METADATA_FIELD_UUID, \
+    struct slice: METADATA_FIELD_TEXT, \
+    const struct metadata_since *: METADATA_FIELD_SINCE, \
+    struct metadata_ids: METADATA_FIELD_IDS, \
+    struct metadata_dirs: METADATA_FIELD_DIRS, \
+    struct metadata_texts: METADATA_FIELD_TEXTS, \
+    struct metadata_endpoints: METADATA_FIELD_ENDPOINTS, \
+    struct metadata_feature_ranges: METADATA_FIELD_FEATURES)
+#define MEMBER(type, member, base) {offsetof(type, member) - (base), sizeof(((type *)0)->member)}
+/* clang-format on */
+#define IN_BODY(member) \
+    MEMBER(struct metadata_record, member, offsetof(struct metadata_record, topic))
+
+/* The member of our record, that of Kafka's message, or both if they have the same name. */
+#define AT(member) .kind = KIND(struct metadata_record, member), .value = IN_BODY(member)
+#define KAFKA(type, member) .kafka = MEMBER(struct wire_##type##_record, member, 0)
+#define BOTH(type, member) AT(type.member), KAFKA(type, member)
+
+#define PROTO(number) .proto = (number)
+#define IF(member) .has = IN_BODY(member)
 #define RARE .shown = METADATA_SHOWN_IN_JSON
 #define UNLESS(value) .shown = METADATA_SHOWN_IF_SAID, .usual = (value)
+#define RANGE(low, high) .min = (low), .max = (high)
+#define NULLABLE .nullable = true
+#define BINARY .binary = true
 
-#define BOOL .kind = METADATA_FIELD_BOOL
-#define INT8 .kind = METADATA_FIELD_INT8
-#define INT16 .kind = METADATA_FIELD_INT16
-#define INT32 .kind = METADATA_FIELD_INT32
-#define INT64 .kind = METADATA_FIELD_INT64
-#define DOUBLE .kind = METADATA_FIELD_DOUBLE
-#define TEXT .kind = METADATA_FIELD_TEXT
-#define BYTES .kind = METADATA_FIELD_BYTES
-#define TEXTS .kind = METADATA_FIELD_TEXTS
-#define UUID .kind = METADATA_FIELD_UUID
-#define IDS .kind = METADATA_FIELD_IDS
-#define DIRS .kind = METADATA_FIELD_DIRS
-#define ENDPOINTS .kind = METADATA_FIELD_ENDPOINTS
-#define FEATURES .kind = METADATA_FIELD_FEATURES
-#define SINCE .kind = METADATA_FIELD_SINCE
+/* ---- elements of lists; Kafka has the same ones for controllers as for brokers ---- */
+
+#define ELEMENT(type, member, list, kafka_member) \
+    .kind = KIND(struct metadata_##type, member), \
+    .value = MEMBER(struct metadata_##type, member, 0), \
+    .kafka = MEMBER(struct wire_register_broker_record_##list, kafka_member, 0)
+
+static const struct metadata_field endpoint[] = {
+    {"name", ELEMENT(endpoint, name, end_points, name), PROTO(1)},
+    {"host", ELEMENT(endpoint, host, end_points, host), PROTO(2)},
+    {"port", ELEMENT(endpoint, port, end_points, port), PROTO(3)},
+    {"securityProtocol", ELEMENT(endpoint, security_protocol, end_points, security_protocol),
+     PROTO(4), RANGE(INT16_MIN, INT16_MAX)},
+    {0}};
+
+static const struct metadata_field feature_range[] = {
+    {"name", ELEMENT(feature_range, name, features, name), PROTO(1)},
+    {"minSupportedVersion", ELEMENT(feature_range, min_version, features, min_supported_version),
+     PROTO(2)},
+    {"maxSupportedVersion", ELEMENT(feature_range, max_version, features, max_supported_version),
+     PROTO(3)},
+    {0}};
+
+static const struct metadata_element elements[] = {
+    [METADATA_FIELD_IDS] = {.size = sizeof(int32_t)},
+    [METADATA_FIELD_DIRS] = {.size = sizeof(struct uuid)},
+    [METADATA_FIELD_TEXTS] = {.size = sizeof(struct slice)},
+    [METADATA_FIELD_ENDPOINTS] = {sizeof(struct metadata_endpoint),
+                                  sizeof(struct wire_register_broker_record_end_points), endpoint},
+    [METADATA_FIELD_FEATURES] = {sizeof(struct metadata_feature_range),
+                                 sizeof(struct wire_register_broker_record_features),
+                                 feature_range},
+};
+
+/* ---- records; the order of the rows is that of the text ---- */
 
 static const struct metadata_field register_broker[] = {
-    {"brokerId", INT32, AT(register_broker.broker_id)},
-    {"isMigratingZkBroker", BOOL, AT(register_broker.is_migrating_zk_broker)},
-    {"incarnationId", UUID, AT(register_broker.incarnation_id)},
-    {"brokerEpoch", INT64, AT(register_broker.broker_epoch)},
-    {"endPoints", ENDPOINTS, AT(register_broker.endpoints)},
-    {"features", FEATURES, AT(register_broker.features)},
-    {"rack", TEXT, AT(register_broker.rack)},
-    {"fenced", BOOL, AT(register_broker.fenced)},
-    {"inControlledShutdown", BOOL, AT(register_broker.in_controlled_shutdown)},
-    {"logDirs", DIRS, AT(register_broker.log_dirs)},
-    {"cordonedLogDirs", DIRS, AT(register_broker.cordoned_log_dirs), UNLESS(0)},
-    {"since", SINCE, AT(register_broker.since)},
+    {"brokerId", BOTH(register_broker, broker_id), PROTO(1)},
+    {"isMigratingZkBroker", BOTH(register_broker, is_migrating_zk_broker), PROTO(2)},
+    {"incarnationId", BOTH(register_broker, incarnation_id), PROTO(3)},
+    {"brokerEpoch", BOTH(register_broker, broker_epoch), PROTO(4)},
+    {"endPoints", AT(register_broker.endpoints), KAFKA(register_broker, end_points), PROTO(5)},
+    {"features", BOTH(register_broker, features), PROTO(6)},
+    {"rack", BOTH(register_broker, rack), PROTO(7), NULLABLE},
+    {"fenced", BOTH(register_broker, fenced), PROTO(8)},
+    {"inControlledShutdown", BOTH(register_broker, in_controlled_shutdown), PROTO(9)},
+    {"logDirs", BOTH(register_broker, log_dirs), PROTO(10)},
+    {"cordonedLogDirs", BOTH(register_broker, cordoned_log_dirs), PROTO(12), UNLESS(0)},
+    {"since", AT(register_broker.since), PROTO(11)},
     {0}};
 
 static const struct metadata_field unregister_broker[] = {
-    {"brokerId", INT32, AT(unregister_broker.broker_id)},
-    {"brokerEpoch", INT64, AT(unregister_broker.broker_epoch)},
+    {"brokerId", BOTH(unregister_broker, broker_id), PROTO(1)},
+    {"brokerEpoch", BOTH(unregister_broker, broker_epoch), PROTO(2)},
     {0}};
 
 static const struct metadata_field broker_registration_change[] = {
-    {"brokerId", INT32, AT(broker_registration_change.broker_id)},
-    {"brokerEpoch", INT64, AT(broker_registration_change.broker_epoch)},
-    {"fenced", INT8, AT(broker_registration_change.fenced), UNLESS(0)},
-    {"inControlledShutdown", INT8, AT(broker_registration_change.in_controlled_shutdown),
-     UNLESS(0)},
-    {"logDirs", DIRS, AT(broker_registration_change.log_dirs),
-     IF(broker_registration_change.has_log_dirs)},
-    {"cordonedLogDirs", DIRS, AT(broker_registration_change.cordoned_log_dirs),
+    {"brokerId", BOTH(broker_registration_change, broker_id), PROTO(1)},
+    {"brokerEpoch", BOTH(broker_registration_change, broker_epoch), PROTO(2)},
+    {"fenced", BOTH(broker_registration_change, fenced), PROTO(3), UNLESS(0), RANGE(-1, 1)},
+    {"inControlledShutdown", BOTH(broker_registration_change, in_controlled_shutdown), PROTO(4),
+     UNLESS(0), RANGE(0, 1)},
+    {"logDirs", BOTH(broker_registration_change, log_dirs), PROTO(5),
+     IF(broker_registration_change.has_log_dirs), .kafka_not_null = true},
+    {"cordonedLogDirs", BOTH(broker_registration_change, cordoned_log_dirs), PROTO(6),
      IF(broker_registration_change.has_cordoned_log_dirs)},
     {0}};
 
 static const struct metadata_field topic[] = {
-    {"name", TEXT, AT(topic.name)}, {"topicId", UUID, AT(topic.topic_id)}, {0}};
+    {"name", BOTH(topic, name), PROTO(1)}, {"topicId", BOTH(topic, topic_id), PROTO(2)}, {0}};
 
 static const struct metadata_field partition[] = {
-    {"topicId", UUID, AT(partition.topic_id)},
-    {"partitionId", INT32, AT(partition.partition_id)},
-    {"replicas", IDS, AT(partition.replicas)},
-    {"isr", IDS, AT(partition.isr)},
-    {"removingReplicas", IDS, AT(partition.removing_replicas), RARE},
-    {"addingReplicas", IDS, AT(partition.adding_replicas), RARE},
-    {"leader", INT32, AT(partition.leader)},
-    {"leaderRecoveryState", INT32, AT(partition.leader_recovery), RARE,
-     .usual = METADATA_RECOVERED},
-    {"leaderEpoch", INT32, AT(partition.leader_epoch)},
-    {"partitionEpoch", INT32, AT(partition.partition_epoch)},
-    {"directories", DIRS, AT(partition.directories)},
-    {"eligibleLeaderReplicas", IDS, AT(partition.elr), RARE},
-    {"lastKnownElr", IDS, AT(partition.last_known_elr), RARE},
-    {"formerElr", IDS, AT(partition.former_elr), UNLESS(0)},
+    {"topicId", BOTH(partition, topic_id), PROTO(2)},
+    {"partitionId", BOTH(partition, partition_id), PROTO(1)},
+    {"replicas", BOTH(partition, replicas), PROTO(3)},
+    {"isr", BOTH(partition, isr), PROTO(4)},
+    {"removingReplicas", BOTH(partition, removing_replicas), PROTO(5), RARE},
+    {"addingReplicas", BOTH(partition, adding_replicas), PROTO(6), RARE},
+    {"leader", BOTH(partition, leader), PROTO(7)},
+    {"leaderRecoveryState", AT(partition.leader_recovery), KAFKA(partition, leader_recovery_state),
+     PROTO(8), RARE, RANGE(METADATA_RECOVERED, METADATA_RECOVERING)},
+    {"leaderEpoch", BOTH(partition, leader_epoch), PROTO(9)},
+    {"partitionEpoch", BOTH(partition, partition_epoch), PROTO(10)},
+    {"directories", BOTH(partition, directories), PROTO(11)},
+    {"eligibleLeaderReplicas", AT(partition.elr), KAFKA(partition, eligible_leader_replicas),
+     PROTO(12), RARE},
+    {"lastKnownElr", BOTH(partition, last_known_elr), PROTO(13), RARE},
+    {"formerElr", BOTH(partition, former_elr), PROTO(14), UNLESS(0)},
     {0}};
 
 static const struct metadata_field partition_change[] = {
-    {"topicId", UUID, AT(partition_change.topic_id)},
-    {"partitionId", INT32, AT(partition_change.partition_id)},
-    {"leader", INT32, AT(partition_change.leader), UNLESS(METADATA_LEADER_UNCHANGED)},
-    {"leaderRecoveryState", INT32, AT(partition_change.leader_recovery),
-     UNLESS(METADATA_RECOVERY_UNCHANGED)},
-    {"isr", IDS, AT(partition_change.isr), IF(partition_change.has_isr)},
-    {"replicas", IDS, AT(partition_change.replicas), IF(partition_change.has_replicas)},
-    {"removingReplicas", IDS, AT(partition_change.removing_replicas),
+    {"topicId", BOTH(partition_change, topic_id), PROTO(2)},
+    {"partitionId", BOTH(partition_change, partition_id), PROTO(1)},
+    {"leader", BOTH(partition_change, leader), PROTO(3), UNLESS(METADATA_LEADER_UNCHANGED),
+     RANGE(METADATA_NO_LEADER, INT32_MAX)},
+    {"leaderRecoveryState", AT(partition_change.leader_recovery),
+     KAFKA(partition_change, leader_recovery_state), PROTO(4), UNLESS(METADATA_RECOVERY_UNCHANGED),
+     RANGE(METADATA_RECOVERED, METADATA_RECOVERING)},
+    {"isr", BOTH(partition_change, isr), PROTO(5), IF(partition_change.has_isr)},
+    {"replicas", BOTH(partition_change, replicas), PROTO(6), IF(partition_change.has_replicas)},
+    {"removingReplicas", BOTH(partition_change, removing_replicas), PROTO(7),
      IF(partition_change.has_removing_replicas)},
-    {"addingReplicas", IDS, AT(partition_change.adding_replicas),
+    {"addingReplicas", BOTH(partition_change, adding_replicas), PROTO(8),
      IF(partition_change.has_adding_replicas)},
-    {"eligibleLeaderReplicas", IDS, AT(partition_change.elr), IF(partition_change.has_elr)},
-    {"lastKnownElr", IDS, AT(partition_change.last_known_elr),
+    {"eligibleLeaderReplicas", AT(partition_change.elr),
+     KAFKA(partition_change, eligible_leader_replicas), PROTO(10), IF(partition_change.has_elr)},
+    {"lastKnownElr", BOTH(partition_change, last_known_elr), PROTO(11),
      IF(partition_change.has_last_known_elr)},
-    {"formerElr", IDS, AT(partition_change.former_elr), UNLESS(0)},
-    {"directories", DIRS, AT(partition_change.directories), IF(partition_change.has_directories)},
+    {"formerElr", BOTH(partition_change, former_elr), PROTO(12), UNLESS(0)},
+    {"directories", BOTH(partition_change, directories), PROTO(9),
+     IF(partition_change.has_directories)},
     {0}};
 
-static const struct metadata_field remove_topic[] = {{"topicId", UUID, AT(remove_topic.topic_id)},
-                                                     {0}};
+static const struct metadata_field remove_topic[] = {
+    {"topicId", BOTH(remove_topic, topic_id), PROTO(1)}, {0}};
 
-static const struct metadata_field config[] = {{"resourceType", INT8, AT(config.resource_type)},
-                                               {"resourceName", TEXT, AT(config.resource_name)},
-                                               {"name", TEXT, AT(config.name)},
-                                               {"value", TEXT, AT(config.value)},
-                                               {0}};
+static const struct metadata_field config[] = {
+    {"resourceType", BOTH(config, resource_type), PROTO(1)},
+    {"resourceName", BOTH(config, resource_name), PROTO(2)},
+    {"name", BOTH(config, name), PROTO(3)},
+    {"value", BOTH(config, value), PROTO(4), NULLABLE},
+    {0}};
 
 static const struct metadata_field feature_level[] = {
-    {"name", TEXT, AT(feature_level.name)}, {"featureLevel", INT16, AT(feature_level.level)}, {0}};
+    {"name", BOTH(feature_level, name), PROTO(1)},
+    {"featureLevel", AT(feature_level.level), KAFKA(feature_level, feature_level), PROTO(2)},
+    {0}};
 
 static const struct metadata_field producer_ids[] = {
-    {"brokerId", INT32, AT(producer_ids.broker_id)},
-    {"brokerEpoch", INT64, AT(producer_ids.broker_epoch)},
-    {"nextProducerId", INT64, AT(producer_ids.next_producer_id)},
+    {"brokerId", BOTH(producer_ids, broker_id), PROTO(1)},
+    {"brokerEpoch", BOTH(producer_ids, broker_epoch), PROTO(2)},
+    {"nextProducerId", BOTH(producer_ids, next_producer_id), PROTO(3)},
     {0}};
 
 static const struct metadata_field register_controller[] = {
-    {"controllerId", INT32, AT(register_controller.controller_id)},
-    {"incarnationId", UUID, AT(register_controller.incarnation_id)},
-    {"zkMigrationReady", BOOL, AT(register_controller.zk_migration_ready)},
-    {"endPoints", ENDPOINTS, AT(register_controller.endpoints)},
-    {"features", FEATURES, AT(register_controller.features)},
+    {"controllerId", BOTH(register_controller, controller_id), PROTO(1)},
+    {"incarnationId", BOTH(register_controller, incarnation_id), PROTO(2)},
+    {"zkMigrationReady", BOTH(register_controller, zk_migration_ready), PROTO(3)},
+    {"endPoints", AT(register_controller.endpoints), KAFKA(register_controller, end_points),
+     PROTO(4)},
+    {"features", BOTH(register_controller, features), PROTO(5)},
     {0}};
 
 static const struct metadata_field unregister_controller[] = {
-    {"controllerId", INT32, AT(unregister_controller.controller_id)}, {0}};
+    {"controllerId", BOTH(unregister_controller, controller_id), PROTO(1)}, {0}};
 
 static const struct metadata_field begin_transaction[] = {
-    {"name", TEXT, AT(begin_transaction.name)}, {0}};
+    {"name", BOTH(begin_transaction, name), PROTO(1), NULLABLE}, {0}};
 
 static const struct metadata_field abort_transaction[] = {
-    {"reason", TEXT, AT(abort_transaction.reason)}, {0}};
+    {"reason", BOTH(abort_transaction, reason), PROTO(1), NULLABLE}, {0}};
 
-static const struct metadata_field clear_elr[] = {{"topicName", TEXT, AT(clear_elr.topic_name)},
-                                                  {0}};
+static const struct metadata_field clear_elr[] = {
+    {"topicName", BOTH(clear_elr, topic_name), PROTO(1)}, {0}};
 
 static const struct metadata_field user_scram_credential[] = {
-    {"name", TEXT, AT(user_scram_credential.name)},
-    {"mechanism", INT8, AT(user_scram_credential.mechanism)},
-    {"salt", BYTES, AT(user_scram_credential.salt)},
-    {"storedKey", BYTES, AT(user_scram_credential.stored_key)},
-    {"serverKey", BYTES, AT(user_scram_credential.server_key)},
-    {"iterations", INT32, AT(user_scram_credential.iterations)},
+    {"name", BOTH(user_scram_credential, name), PROTO(1)},
+    {"mechanism", BOTH(user_scram_credential, mechanism), PROTO(2)},
+    {"salt", BOTH(user_scram_credential, salt), PROTO(3), BINARY},
+    {"storedKey", BOTH(user_scram_credential, stored_key), PROTO(4), BINARY},
+    {"serverKey", BOTH(user_scram_credential, server_key), PROTO(5), BINARY},
+    {"iterations", BOTH(user_scram_credential, iterations), PROTO(6)},
     {0}};
 
 static const struct metadata_field remove_user_scram_credential[] = {
-    {"name", TEXT, AT(remove_user_scram_credential.name)},
-    {"mechanism", INT8, AT(remove_user_scram_credential.mechanism)},
+    {"name", BOTH(remove_user_scram_credential, name), PROTO(1)},
+    {"mechanism", BOTH(remove_user_scram_credential, mechanism), PROTO(2)},
     {0}};
 
 static const struct metadata_field delegation_token[] = {
-    {"owner", TEXT, AT(delegation_token.owner)},
-    {"requester", TEXT, AT(delegation_token.requester)},
-    {"renewers", TEXTS, AT(delegation_token.renewers)},
-    {"issueTimestamp", INT64, AT(delegation_token.issue_timestamp_ms)},
-    {"maxTimestamp", INT64, AT(delegation_token.max_timestamp_ms)},
-    {"expirationTimestamp", INT64, AT(delegation_token.expiration_timestamp_ms)},
-    {"tokenId", TEXT, AT(delegation_token.token_id)},
+    {"owner", BOTH(delegation_token, owner), PROTO(1)},
+    {"requester", BOTH(delegation_token, requester), PROTO(2)},
+    {"renewers", BOTH(delegation_token, renewers), PROTO(3)},
+    {"issueTimestamp", AT(delegation_token.issue_timestamp_ms),
+     KAFKA(delegation_token, issue_timestamp), PROTO(4)},
+    {"maxTimestamp", AT(delegation_token.max_timestamp_ms), KAFKA(delegation_token, max_timestamp),
+     PROTO(5)},
+    {"expirationTimestamp", AT(delegation_token.expiration_timestamp_ms),
+     KAFKA(delegation_token, expiration_timestamp), PROTO(6)},
+    {"tokenId", BOTH(delegation_token, token_id), PROTO(7)},
     {0}};
 
 static const struct metadata_field remove_delegation_token[] = {
-    {"tokenId", TEXT, AT(remove_delegation_token.token_id)}, {0}};
+    {"tokenId", BOTH(remove_delegation_token, token_id), PROTO(1)}, {0}};
+
 static const struct metadata_field access_control_entry[] = {
-    {"id", UUID, AT(access_control_entry.id)},
-    {"resourceType", INT8, AT(access_control_entry.acl.resource_type)},
-    {"resourceName", TEXT, AT(access_control_entry.acl.resource_name)},
-    {"patternType", INT8, AT(access_control_entry.acl.pattern_type)},
-    {"principal", TEXT, AT(access_control_entry.acl.principal)},
-    {"host", TEXT, AT(access_control_entry.acl.host)},
-    {"operation", INT8, AT(access_control_entry.acl.operation)},
-    {"permissionType", INT8, AT(access_control_entry.acl.permission)},
+    {"id", BOTH(access_control_entry, id), PROTO(1)},
+    {"resourceType", AT(access_control_entry.acl.resource_type),
+     KAFKA(access_control_entry, resource_type), PROTO(2)},
+    {"resourceName", AT(access_control_entry.acl.resource_name),
+     KAFKA(access_control_entry, resource_name), PROTO(3)},
+    {"patternType", AT(access_control_entry.acl.pattern_type),
+     KAFKA(access_control_entry, pattern_type), PROTO(4)},
+    {"principal", AT(access_control_entry.acl.principal), KAFKA(access_control_entry, principal),
+     PROTO(5)},
+    {"host", AT(access_control_entry.acl.host), KAFKA(access_control_entry, host), PROTO(6)},
+    {"operation", AT(access_control_entry.acl.operation), KAFKA(access_control_entry, operation),
+     PROTO(7)},
+    {"permissionType", AT(access_control_entry.acl.permission),
+     KAFKA(access_control_entry, permission_type), PROTO(8)},
     {0}};
 
 static const struct metadata_field remove_access_control_entry[] = {
-    {"id", UUID, AT(remove_access_control_entry.id)}, {0}};
+    {"id", BOTH(remove_access_control_entry, id), PROTO(1)}, {0}};
 
+/* Kafka has a list in place of the first three; metadata/kafka/convert.c builds it. */
 static const struct metadata_field client_quota[] = {
-    {"user", TEXT, AT(client_quota.entity.user.name), IF(client_quota.entity.user.is_set)},
-    {"clientId", TEXT, AT(client_quota.entity.client_id.name),
-     IF(client_quota.entity.client_id.is_set)},
-    {"ip", TEXT, AT(client_quota.entity.ip.name), IF(client_quota.entity.ip.is_set)},
-    {"key", TEXT, AT(client_quota.key)},
-    {"value", DOUBLE, AT(client_quota.value)},
-    {"remove", BOOL, AT(client_quota.remove)},
+    {"user", AT(client_quota.entity.user.name), PROTO(1), IF(client_quota.entity.user.is_set),
+     NULLABLE},
+    {"clientId", AT(client_quota.entity.client_id.name), PROTO(2),
+     IF(client_quota.entity.client_id.is_set), NULLABLE},
+    {"ip", AT(client_quota.entity.ip.name), PROTO(3), IF(client_quota.entity.ip.is_set), NULLABLE},
+    {"key", BOTH(client_quota, key), PROTO(4)},
+    {"value", BOTH(client_quota, value), PROTO(5)},
+    {"remove", BOTH(client_quota, remove), PROTO(5), .proto_absence = true},
     {0}};
 
-static const struct metadata_field archive[] = {{"id", UUID, AT(archive.id)},
-                                                {"generation", INT32, AT(archive.generation)},
-                                                {"backupOffset", INT64, AT(archive.backup_offset)},
-                                                {"superseded", BOOL, AT(archive.superseded)},
-                                                {0}};
+static const struct metadata_field archive[] = {
+    {"id", AT(archive.id), PROTO(1)},
+    {"generation", AT(archive.generation), PROTO(2)},
+    {"backupOffset", AT(archive.backup_offset), PROTO(3)},
+    {"superseded", AT(archive.superseded), PROTO(4)},
+    {0}};
 
 static const struct metadata_field remote_pointer[] = {
-    {"topicId", UUID, AT(remote_pointer.topic_id)},
-    {"partitionId", INT32, AT(remote_pointer.partition_id)},
-    {"version", INT64, AT(remote_pointer.remote.version)},
-    {"manifestGeneration", INT32, AT(remote_pointer.remote.manifest.generation)},
-    {"manifestLeaderEpoch", INT32, AT(remote_pointer.remote.manifest.leader_epoch)},
-    {"manifestRandom", INT64, AT(remote_pointer.remote.manifest.random)},
-    {"startOffset", INT64, AT(remote_pointer.remote.start_offset)},
-    {"endOffset", INT64, AT(remote_pointer.remote.end_offset)},
-    {"endEpoch", INT32, AT(remote_pointer.remote.end_epoch)},
-    {"cleanedOffset", INT64, AT(remote_pointer.remote.cleaned_offset)},
-    {"bytes", INT64, AT(remote_pointer.remote.bytes)},
-    {"segments", INT64, AT(remote_pointer.remote.segments)},
+    {"topicId", AT(remote_pointer.topic_id), PROTO(1)},
+    {"partitionId", AT(remote_pointer.partition_id), PROTO(2)},
+    {"version", AT(remote_pointer.remote.version), PROTO(3)},
+    {"manifestGeneration", AT(remote_pointer.remote.manifest.generation), PROTO(4)},
+    {"manifestLeaderEpoch", AT(remote_pointer.remote.manifest.leader_epoch), PROTO(5)},
+    {"manifestRandom", AT(remote_pointer.remote.manifest.random), PROTO(6)},
+    {"startOffset", AT(remote_pointer.remote.start_offset), PROTO(7)},
+    {"endOffset", AT(remote_pointer.remote.end_offset), PROTO(8)},
+    {"endEpoch", AT(remote_pointer.remote.end_epoch), PROTO(9)},
+    {"cleanedOffset", AT(remote_pointer.remote.cleaned_offset), PROTO(10)},
+    {"bytes", AT(remote_pointer.remote.bytes), PROTO(11)},
+    {"segments", AT(remote_pointer.remote.segments), PROTO(12)},
     {0}};
 
 static const struct metadata_field deleted_topic[] = {
-    {"topicId", UUID, AT(deleted_topic.topic_id)},
-    {"name", TEXT, AT(deleted_topic.name)},
-    {"deletedMs", INT64, AT(deleted_topic.deleted_ms)},
-    {"partitionCount", INT32, AT(deleted_topic.partition_count)},
-    {"replicationFactor", INT32, AT(deleted_topic.replication_factor)},
-    {"leaderEpoch", INT32, AT(deleted_topic.leader_epoch)},
-    {"settings", TEXTS, AT(deleted_topic.settings)},
+    {"topicId", AT(deleted_topic.topic_id), PROTO(1)},
+    {"name", AT(deleted_topic.name), PROTO(2)},
+    {"deletedMs", AT(deleted_topic.deleted_ms), PROTO(3)},
+    {"partitionCount", AT(deleted_topic.partition_count), PROTO(4)},
+    {"replicationFactor", AT(deleted_topic.replication_factor), PROTO(5)},
+    {"leaderEpoch", AT(deleted_topic.leader_epoch), PROTO(6)},
+    {"settings", AT(deleted_topic.settings), PROTO(7)},
     {0}};
 
-static const struct metadata_field forget_topic[] = {{"topicId", UUID, AT(forget_topic.topic_id)},
-                                                     {0}};
+static const struct metadata_field forget_topic[] = {
+    {"topicId", AT(forget_topic.topic_id), PROTO(1)}, {0}};
 
 static const struct metadata_field none[] = {{0}};
 
@@ -288,4 +361,24 @@ bool metadata_record_type_parse(struct slice name, enum metadata_record_type *ou
         }
     }
     return false;
+}
+
+const struct metadata_element *metadata_field_element(const struct metadata_field *field)
+{
+    ASSERT(metadata_field_is_list(field));
+    return &elements[field->kind];
+}
+
+bool metadata_field_is_default(const struct metadata_field *field, const void *body)
+{
+    const void *at = metadata_member_at(field->value, body);
+    if (metadata_field_is_list(field)) {
+        return ((const struct metadata_array *)at)->count == 0;
+    }
+    if (field->kind == METADATA_FIELD_INTEGER) {
+        return metadata_member_get(field->value, body) == field->usual;
+    }
+    static const char zeros[sizeof(struct uuid)];
+    ASSERT(field->value.size <= sizeof zeros);
+    return memcmp(at, zeros, field->value.size) == 0;
 }

@@ -123,10 +123,11 @@ static bool take_feature(struct parser *p, void *out)
     return true;
 }
 
-/* Items of `size` bytes, in the arena; an empty list has none. */
-static bool take_list(struct parser *p, size_t size, bool (*item)(struct parser *p, void *out),
-                      const void **items, size_t *count)
+/* The items are in the arena; an empty list has none. */
+static bool take_list(struct parser *p, const struct metadata_field *field,
+                      bool (*item)(struct parser *p, void *out), struct metadata_array *out)
 {
+    size_t size = metadata_field_element(field)->size;
     size_t cap = 0;
     char *list = NULL;
     size_t n = 0;
@@ -147,8 +148,7 @@ static bool take_list(struct parser *p, size_t size, bool (*item)(struct parser 
         }
         n++;
     }
-    *items = list;
-    *count = n;
+    *out = (struct metadata_array){list, n};
     return n == 0 || take(p, ']');
 }
 
@@ -179,64 +179,16 @@ static bool take_double(struct parser *p, double *out)
     return len > 0 && end == text + len && reader_take(&p->r, len) != NULL;
 }
 
-static bool take_small(struct parser *p, enum metadata_field_kind kind, void *at)
+static bool take_integer(struct parser *p, const struct metadata_field *field, void *body)
 {
+    bool is_port = field->kind == METADATA_FIELD_PORT;
+    int64_t max = is_port ? UINT16_MAX : INT64_MAX >> (64 - 8 * field->value.size);
     int64_t number;
-    if (kind == METADATA_FIELD_INT8) {
-        if (!take_number(p, INT8_MIN, INT8_MAX, &number)) {
-            return false;
-        }
-        *(int8_t *)at = (int8_t)number;
-        return true;
-    }
-    if (!take_number(p, INT16_MIN, INT16_MAX, &number)) {
+    if (!take_number(p, is_port ? 0 : -max - 1, max, &number)) {
         return false;
     }
-    *(int16_t *)at = (int16_t)number;
+    metadata_member_set(field->value, body, number);
     return true;
-}
-
-/* The lists of records are a pointer and a count, whatever they are of. */
-#define TAKE_LIST(p, list, item_type, take_item, at) \
-    take_list(p, sizeof(item_type), take_item, \
-              (const void **)(void *)&((struct list *)(at))->items, &((struct list *)(at))->count)
-
-static bool take_into(struct parser *p, const struct metadata_field *field, void *at)
-{
-    switch (field->kind) {
-    case METADATA_FIELD_BOOL:
-        *(bool *)at = take_str(p, "true");
-        return *(bool *)at || take_str(p, "false");
-    case METADATA_FIELD_INT8:
-    case METADATA_FIELD_INT16:
-        return take_small(p, field->kind, at);
-    case METADATA_FIELD_INT32:
-        return take_id(p, at);
-    case METADATA_FIELD_INT64:
-        return take_number(p, INT64_MIN, INT64_MAX, at);
-    case METADATA_FIELD_DOUBLE:
-        return take_double(p, at);
-    case METADATA_FIELD_TEXT:
-        return metadata_read_text(&p->r, p->arena, at);
-    case METADATA_FIELD_BYTES:
-        return take_bytes(p, at);
-    case METADATA_FIELD_TEXTS:
-        return TAKE_LIST(p, metadata_texts, struct slice, take_text, at);
-    case METADATA_FIELD_UUID:
-        return take_uuid(p, at);
-    case METADATA_FIELD_IDS:
-        return TAKE_LIST(p, metadata_ids, int32_t, take_id, at);
-    case METADATA_FIELD_DIRS:
-        return TAKE_LIST(p, metadata_dirs, struct uuid, take_dir, at);
-    case METADATA_FIELD_ENDPOINTS:
-        return TAKE_LIST(p, metadata_endpoints, struct metadata_endpoint, take_endpoint, at);
-    case METADATA_FIELD_FEATURES:
-        return TAKE_LIST(p, metadata_feature_ranges, struct metadata_feature_range, take_feature,
-                         at);
-    case METADATA_FIELD_SINCE:
-        break;
-    }
-    UNREACHABLE();
 }
 
 /* sinceMs=… cause=(…) */
@@ -246,6 +198,38 @@ static bool take_since(struct parser *p, const struct metadata_since **out)
     *out = since;
     return take_number(p, 0, INT64_MAX, &since->timestamp_ms) && take_str(p, " cause=") &&
            metadata_cause_parse_fields(&p->r, p->arena, &since->cause);
+}
+
+static bool take_into(struct parser *p, const struct metadata_field *field, void *body)
+{
+    void *at = metadata_member_at(field->value, body);
+    switch (field->kind) {
+    case METADATA_FIELD_BOOL:
+        *(bool *)at = take_str(p, "true");
+        return *(bool *)at || take_str(p, "false");
+    case METADATA_FIELD_INTEGER:
+    case METADATA_FIELD_PORT:
+        return take_integer(p, field, body);
+    case METADATA_FIELD_DOUBLE:
+        return take_double(p, at);
+    case METADATA_FIELD_TEXT:
+        return field->binary ? take_bytes(p, at) : take_text(p, at);
+    case METADATA_FIELD_TEXTS:
+        return take_list(p, field, take_text, at);
+    case METADATA_FIELD_UUID:
+        return take_uuid(p, at);
+    case METADATA_FIELD_IDS:
+        return take_list(p, field, take_id, at);
+    case METADATA_FIELD_DIRS:
+        return take_list(p, field, take_dir, at);
+    case METADATA_FIELD_ENDPOINTS:
+        return take_list(p, field, take_endpoint, at);
+    case METADATA_FIELD_FEATURES:
+        return take_list(p, field, take_feature, at);
+    case METADATA_FIELD_SINCE:
+        return take_since(p, at);
+    }
+    UNREACHABLE();
 }
 
 static const char *name_of(const struct metadata_field *field)
@@ -263,19 +247,9 @@ static enum err refuse(struct buf *why, const char *what, struct slice about)
     return ERR_MALFORMED;
 }
 
-static void set_absent(const struct metadata_field *field, struct metadata_record *out)
-{
-    void *at = (char *)out + field->offset;
-    if (field->usual == 0) {
-        return;
-    }
-    ASSERT(field->kind == METADATA_FIELD_INT32);
-    *(int32_t *)at = field->usual;
-}
-
 static bool may_be_absent(const struct metadata_field *field)
 {
-    return field->has != 0 || field->shown != METADATA_SHOWN_ALWAYS ||
+    return field->has.size != 0 || field->shown != METADATA_SHOWN_ALWAYS ||
            field->kind == METADATA_FIELD_SINCE;
 }
 
@@ -283,6 +257,7 @@ static bool may_be_absent(const struct metadata_field *field)
 static enum err parse_fields(struct parser *p, struct metadata_record *out, struct buf *why)
 {
     const struct metadata_field *field = metadata_record_fields(out->type);
+    void *body = metadata_record_body(out);
     bool named = false;
     struct slice name = SLICE_NULL;
     for (; field->name != NULL; field++) {
@@ -298,20 +273,17 @@ static enum err parse_fields(struct parser *p, struct metadata_record *out, stru
             if (!may_be_absent(field)) {
                 return refuse(why, "the field is missing", slice_str(field->name));
             }
-            set_absent(field, out);
+            if (field->usual != 0) {
+                metadata_member_set(field->value, body, field->usual);
+            }
             continue;
         }
         named = false;
         const uint8_t *start = p->r.p;
-        bool ok = field->kind == METADATA_FIELD_SINCE
-                      ? take_since(p, &out->register_broker.since)
-                      : take_into(p, field, (char *)out + field->offset);
-        if (!ok || (reader_left(&p->r) > 0 && *p->r.p != ' ')) {
+        if (!take_into(p, field, body) || (reader_left(&p->r) > 0 && *p->r.p != ' ')) {
             return refuse(why, field->name, slice_of(start, (size_t)(p->r.end - start)));
         }
-        if (field->has != 0) {
-            *(bool *)((char *)out + field->has) = true;
-        }
+        metadata_field_set_has(field, body, true);
     }
     return named ? refuse(why, "no such field here", name)
            : reader_left(&p->r) > 0
@@ -324,7 +296,7 @@ enum err metadata_record_parse(struct slice line, struct arena *arena, struct me
 {
     struct parser p = {.r = reader_of(line), .arena = arena};
     struct slice type = take_name(&p);
-    *out = (struct metadata_record){0};
+    memset(out, 0, sizeof *out);
     if (!metadata_record_type_parse(type, &out->type)) {
         return refuse(why, "no kind of record is called", type);
     }

@@ -40,12 +40,6 @@ static void put_number(struct printer *p, const char *name, int64_t value)
     buf_printf(p->out, "%" PRId64, value);
 }
 
-static void put_named_text(struct printer *p, const char *name, struct slice value)
-{
-    put_name(p, name);
-    put_text(p, value);
-}
-
 static void put_uuid(struct printer *p, struct uuid id)
 {
     buf_printf(p->out, p->json ? "\"%s\"" : "%s", uuid_text(id).text);
@@ -65,48 +59,9 @@ static void put_bytes(struct printer *p, struct slice s)
 
 /* ---- lists ---- */
 
-static void put_texts(struct printer *p, const struct metadata_texts *texts)
-{
-    buf_put_str(p->out, "[");
-    for (size_t i = 0; i < texts->count; i++) {
-        buf_put_str(p->out, i > 0 ? "," : "");
-        put_text(p, texts->items[i]);
-    }
-    buf_put_str(p->out, "]");
-}
-
-static void put_ids(struct printer *p, const struct metadata_ids *ids)
-{
-    buf_put_str(p->out, "[");
-    for (size_t i = 0; i < ids->count; i++) {
-        buf_printf(p->out, "%s%" PRId32, i > 0 ? "," : "", ids->items[i]);
-    }
-    buf_put_str(p->out, "]");
-}
-
-static void put_dirs(struct printer *p, const struct metadata_dirs *dirs)
-{
-    buf_put_str(p->out, "[");
-    for (size_t i = 0; i < dirs->count; i++) {
-        buf_put_str(p->out, i > 0 ? "," : "");
-        put_uuid(p, dirs->items[i]);
-    }
-    buf_put_str(p->out, "]");
-}
-
 /* CONTROLLER://host:9093, and for what is not PLAINTEXT the number of its protocol: …:9093/1 */
 static void put_endpoint(struct printer *p, const struct metadata_endpoint *e)
 {
-    if (p->json) {
-        struct printer inner = {.out = p->out, .json = true, .first = true};
-        buf_put_str(p->out, "{");
-        put_named_text(&inner, "name", e->name);
-        put_named_text(&inner, "host", e->host);
-        put_number(&inner, "port", e->port);
-        put_number(&inner, "securityProtocol", e->security_protocol);
-        buf_put_str(p->out, "}");
-        return;
-    }
     put_text(p, e->name);
     buf_put_str(p->out, "://");
     put_text(p, e->host);
@@ -116,37 +71,42 @@ static void put_endpoint(struct printer *p, const struct metadata_endpoint *e)
     }
 }
 
-static void put_endpoints(struct printer *p, const struct metadata_endpoints *list)
-{
-    buf_put_str(p->out, "[");
-    for (size_t i = 0; i < list->count; i++) {
-        buf_put_str(p->out, i > 0 ? "," : "");
-        put_endpoint(p, &list->items[i]);
-    }
-    buf_put_str(p->out, "]");
-}
-
 static void put_feature(struct printer *p, const struct metadata_feature_range *f)
 {
-    if (p->json) {
-        struct printer inner = {.out = p->out, .json = true, .first = true};
-        buf_put_str(p->out, "{");
-        put_named_text(&inner, "name", f->name);
-        put_number(&inner, "minSupportedVersion", f->min_version);
-        put_number(&inner, "maxSupportedVersion", f->max_version);
-        buf_put_str(p->out, "}");
-        return;
-    }
     put_text(p, f->name);
     buf_printf(p->out, ":%d-%d", f->min_version, f->max_version);
 }
 
-static void put_features(struct printer *p, const struct metadata_feature_ranges *list)
+static void put_fields(struct printer *p, const struct metadata_field *field, const void *body);
+
+static void put_element(struct printer *p, const struct metadata_field *field, const void *at)
+{
+    if (field->kind == METADATA_FIELD_IDS) {
+        buf_printf(p->out, "%" PRId32, *(const int32_t *)at);
+    } else if (field->kind == METADATA_FIELD_DIRS) {
+        put_uuid(p, *(const struct uuid *)at);
+    } else if (field->kind == METADATA_FIELD_TEXTS) {
+        put_text(p, *(const struct slice *)at);
+    } else if (p->json) {
+        struct printer inner = {.out = p->out, .json = true, .first = true};
+        buf_put_str(p->out, "{");
+        put_fields(&inner, metadata_field_element(field)->fields, at);
+        buf_put_str(p->out, "}");
+    } else if (field->kind == METADATA_FIELD_ENDPOINTS) {
+        put_endpoint(p, at);
+    } else {
+        ASSERT(field->kind == METADATA_FIELD_FEATURES);
+        put_feature(p, at);
+    }
+}
+
+static void put_list(struct printer *p, const struct metadata_field *field,
+                     const struct metadata_array *list)
 {
     buf_put_str(p->out, "[");
     for (size_t i = 0; i < list->count; i++) {
         buf_put_str(p->out, i > 0 ? "," : "");
-        put_feature(p, &list->items[i]);
+        put_element(p, field, list->items + i * metadata_field_element(field)->size);
     }
     buf_put_str(p->out, "]");
 }
@@ -165,119 +125,62 @@ static void put_since(struct printer *p, const struct metadata_since *since)
     }
 }
 
-static int64_t number_at(const struct metadata_field *field, const void *at)
+static bool is_shown(const struct printer *p, const struct metadata_field *field, const void *body)
 {
-    switch (field->kind) {
-    case METADATA_FIELD_BOOL:
-        return *(const bool *)at;
-    case METADATA_FIELD_INT8:
-        return *(const int8_t *)at;
-    case METADATA_FIELD_INT16:
-        return *(const int16_t *)at;
-    case METADATA_FIELD_INT32:
-        return *(const int32_t *)at;
-    case METADATA_FIELD_INT64:
-        return *(const int64_t *)at;
-    case METADATA_FIELD_DOUBLE:
-    case METADATA_FIELD_TEXT:
-    case METADATA_FIELD_BYTES:
-    case METADATA_FIELD_TEXTS:
-    case METADATA_FIELD_UUID:
-    case METADATA_FIELD_IDS:
-    case METADATA_FIELD_DIRS:
-    case METADATA_FIELD_ENDPOINTS:
-    case METADATA_FIELD_FEATURES:
-    case METADATA_FIELD_SINCE:
-        break;
-    }
-    UNREACHABLE();
+    bool omits_default = field->kind == METADATA_FIELD_SINCE ||
+                         field->shown == METADATA_SHOWN_IF_SAID ||
+                         (field->shown == METADATA_SHOWN_IN_JSON && !p->json);
+    return metadata_field_has(field, body) &&
+           !(omits_default && metadata_field_is_default(field, body));
 }
 
-static bool says_nothing(const struct metadata_field *field, const void *at)
+static void put_value(struct printer *p, const struct metadata_field *field, const void *body)
 {
-    if (field->kind == METADATA_FIELD_IDS) {
-        return ((const struct metadata_ids *)at)->count == 0;
-    }
-    if (field->kind == METADATA_FIELD_DIRS) {
-        return ((const struct metadata_dirs *)at)->count == 0;
-    }
-    return number_at(field, at) == field->usual;
-}
-
-static bool is_shown(const struct printer *p, const struct metadata_field *field,
-                     const struct metadata_record *r, const void *at)
-{
-    if (field->has != 0 && !*(const bool *)((const char *)r + field->has)) {
-        return false;
-    }
-    if (field->kind == METADATA_FIELD_SINCE) {
-        return *(const struct metadata_since *const *)at != NULL;
-    }
-    if (field->shown == METADATA_SHOWN_IF_SAID ||
-        (field->shown == METADATA_SHOWN_IN_JSON && !p->json)) {
-        return !says_nothing(field, at);
-    }
-    return true;
-}
-
-static void put_value(struct printer *p, const struct metadata_field *field, const void *at)
-{
+    const void *at = metadata_member_at(field->value, body);
     switch (field->kind) {
     case METADATA_FIELD_BOOL:
         buf_put_str(p->out, *(const bool *)at ? "true" : "false");
         break;
-    case METADATA_FIELD_INT8:
-    case METADATA_FIELD_INT16:
-    case METADATA_FIELD_INT32:
-    case METADATA_FIELD_INT64:
-        buf_printf(p->out, "%" PRId64, number_at(field, at));
+    case METADATA_FIELD_INTEGER:
+        buf_printf(p->out, "%" PRId64, metadata_member_get(field->value, body));
+        break;
+    case METADATA_FIELD_PORT:
+        buf_printf(p->out, "%u", *(const uint16_t *)at);
         break;
     case METADATA_FIELD_DOUBLE:
         buf_printf(p->out, "%.17g", *(const double *)at);
         break;
     case METADATA_FIELD_TEXT:
-        put_text(p, *(const struct slice *)at);
-        break;
-    case METADATA_FIELD_BYTES:
-        put_bytes(p, *(const struct slice *)at);
-        break;
-    case METADATA_FIELD_TEXTS:
-        put_texts(p, at);
+        (field->binary ? put_bytes : put_text)(p, *(const struct slice *)at);
         break;
     case METADATA_FIELD_UUID:
         put_uuid(p, *(const struct uuid *)at);
         break;
     case METADATA_FIELD_IDS:
-        put_ids(p, at);
-        break;
     case METADATA_FIELD_DIRS:
-        put_dirs(p, at);
-        break;
+    case METADATA_FIELD_TEXTS:
     case METADATA_FIELD_ENDPOINTS:
-        put_endpoints(p, at);
-        break;
     case METADATA_FIELD_FEATURES:
-        put_features(p, at);
+        put_list(p, field, at);
         break;
     case METADATA_FIELD_SINCE:
         UNREACHABLE();
     }
 }
 
-static void put_fields(struct printer *p, const struct metadata_record *r)
+static void put_fields(struct printer *p, const struct metadata_field *field, const void *body)
 {
-    const struct metadata_field *field = metadata_record_fields(r->type);
     ASSERT(field != NULL);
     for (; field->name != NULL; field++) {
-        const void *at = (const char *)r + field->offset;
-        if (!is_shown(p, field, r, at)) {
+        const void *at = metadata_member_at(field->value, body);
+        if (!is_shown(p, field, body)) {
             continue;
         }
         if (field->kind == METADATA_FIELD_SINCE) {
             put_since(p, *(const struct metadata_since *const *)at);
         } else {
             put_name(p, field->name);
-            put_value(p, field, at);
+            put_value(p, field, body);
         }
     }
 }
@@ -286,14 +189,14 @@ void metadata_record_print(const struct metadata_record *record, struct buf *out
 {
     struct printer p = {.out = out, .json = false, .first = true};
     buf_put_str(out, metadata_record_type_name(record->type));
-    put_fields(&p, record);
+    put_fields(&p, metadata_record_fields(record->type), metadata_record_body(record));
 }
 
 void metadata_record_print_json(const struct metadata_record *record, struct buf *out)
 {
     struct printer p = {.out = out, .json = true, .first = true};
     buf_printf(out, "{\"type\":\"%s\",\"data\":{", metadata_record_type_name(record->type));
-    put_fields(&p, record);
+    put_fields(&p, metadata_record_fields(record->type), metadata_record_body(record));
     buf_put_str(out, "}}");
 }
 
@@ -304,8 +207,9 @@ static void put_field(const struct metadata_field *field, const struct metadata_
                       struct buf *out)
 {
     struct printer p = {.out = out, .json = false, .first = true};
-    const void *at = (const char *)r + field->offset;
-    if (!is_shown(&p, field, r, at)) {
+    const void *body = metadata_record_body(r);
+    const void *at = metadata_member_at(field->value, body);
+    if (!is_shown(&p, field, body)) {
         return;
     }
     if (field->kind == METADATA_FIELD_SINCE) {
@@ -313,7 +217,7 @@ static void put_field(const struct metadata_field *field, const struct metadata_
         buf_printf(out, "%" PRId64 " ", since->timestamp_ms);
         metadata_cause_print_fields(&since->cause, out);
     } else {
-        put_value(&p, field, at);
+        put_value(&p, field, body);
     }
 }
 
