@@ -29,7 +29,7 @@ static bool is_registered(const struct controller_server *s)
 {
     const struct metadata_controller *self =
         metadata_controller(controller_committed(s->controller), s->config.node_id);
-    return self != NULL && uuid_eq(self->incarnation_id, s->registration.incarnation_id);
+    return self != NULL && uuid_eq(self->record.incarnation_id, s->registration.incarnation_id);
 }
 
 /* Until it succeeds the file's settings stay: without controllers nobody could store a correction.
@@ -200,7 +200,7 @@ static struct daemon_alter_route route(void *arg, int32_t id, bool forwarded)
                         settings_str(s->options.settings, "inter.broker.listener.name"));
     }
     if (is_active && broker == NULL && controller != NULL && id != s->config.node_id) {
-        return route_to(s, controller->endpoints, s->config.listeners[0].name);
+        return route_to(s, controller->record.endpoints, s->config.listeners[0].name);
     }
     return (struct daemon_alter_route){.who = DAEMON_ALTER_NOBODY};
 }

@@ -9,7 +9,7 @@ static bool is_registered(const struct registration *r)
 {
     const struct metadata_controller *self =
         metadata_controller(controller_committed(r->controller), r->config->node_id);
-    return self != NULL && uuid_eq(self->incarnation_id, r->incarnation_id);
+    return self != NULL && uuid_eq(self->record.incarnation_id, r->incarnation_id);
 }
 
 static void build_request(struct registration *r)

@@ -163,7 +163,8 @@ static void on_scram(void *arg, const struct metadata_scram *before,
 static void on_token(void *arg, const struct metadata_token *before,
                      const struct metadata_token *after)
 {
-    find(arg, "delegation token", before == NULL ? after->id : before->id, what(before, after));
+    find(arg, "delegation token", before == NULL ? after->record.token_id : before->record.token_id,
+         what(before, after));
 }
 
 /* Their ids do not count: ZooKeeper has none. */

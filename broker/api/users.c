@@ -44,12 +44,12 @@ void broker_api_delegation_token(void *arg, struct net_request *req)
 
 static bool is_of(const struct metadata_token *token, struct slice who)
 {
-    for (size_t i = 0; i < token->renewers.count; i++) {
-        if (slice_eq(token->renewers.items[i], who)) {
+    for (size_t i = 0; i < token->record.renewers.count; i++) {
+        if (slice_eq(token->record.renewers.items[i], who)) {
             return true;
         }
     }
-    return slice_eq(token->owner, who) || slice_eq(token->requester, who);
+    return slice_eq(token->record.owner, who) || slice_eq(token->record.requester, who);
 }
 
 /* The principals that the request names, as keys. */
@@ -68,12 +68,13 @@ static struct map read_owners(struct net_request *req)
 
 static bool is_of_any(const struct metadata_token *token, const struct map *owners)
 {
-    for (size_t i = 0; i < token->renewers.count; i++) {
-        if (map_get(owners, token->renewers.items[i]) != NULL) {
+    for (size_t i = 0; i < token->record.renewers.count; i++) {
+        if (map_get(owners, token->record.renewers.items[i]) != NULL) {
             return true;
         }
     }
-    return map_get(owners, token->owner) != NULL || map_get(owners, token->requester) != NULL;
+    return map_get(owners, token->record.owner) != NULL ||
+           map_get(owners, token->record.requester) != NULL;
 }
 
 /* The response has each token's password. The requester and the renewers of a token for another
@@ -85,14 +86,15 @@ static bool may_describe(const struct broker *broker, const struct net_request *
 {
     struct slice client = slice_str(net_conn_principal(req->conn));
     struct acl_question create = {METADATA_OPERATION_CREATE_TOKENS, METADATA_RESOURCE_USER,
-                                  token->owner};
+                                  token->record.owner};
     struct acl_question by_id = {METADATA_OPERATION_DESCRIBE, METADATA_RESOURCE_DELEGATION_TOKEN,
-                                 token->id};
+                                 token->record.token_id};
     struct acl_question by_owner = {METADATA_OPERATION_DESCRIBE_TOKENS, METADATA_RESOURCE_USER,
-                                    token->owner};
+                                    token->record.owner};
     if (is_of(token, client) &&
-        (slice_eq(token->owner, client) || slice_eq(token->owner, token->requester) ||
-         broker_permits_as(broker, req, token->requester, &create, false))) {
+        (slice_eq(token->record.owner, client) ||
+         slice_eq(token->record.owner, token->record.requester) ||
+         broker_permits_as(broker, req, token->record.requester, &create, false))) {
         return true;
     }
     return broker_permits(broker, req, &by_id, false) ||
@@ -107,22 +109,22 @@ static void describe(struct net_request *req, const struct metadata_token *token
 {
     struct arena *arena = &req->arena;
     struct scram_key hmac;
-    token_hmac(slice_str(secret), token->id, &hmac);
-    metadata_principal_split(token->owner, &out->principal_type, &out->principal_name);
+    token_hmac(slice_str(secret), token->record.token_id, &hmac);
+    metadata_principal_split(token->record.owner, &out->principal_type, &out->principal_name);
     if (req->header.api_version >= REQUESTER_VERSION) {
-        metadata_principal_split(token->requester, &out->token_requester_principal_type,
+        metadata_principal_split(token->record.requester, &out->token_requester_principal_type,
                                  &out->token_requester_principal_name);
     }
-    out->issue_timestamp = token->issued_ms;
-    out->expiry_timestamp = token->expires_ms;
-    out->max_timestamp = token->max_ms;
-    out->token_id = token->id;
+    out->issue_timestamp = token->record.issue_timestamp_ms;
+    out->expiry_timestamp = token->record.expiration_timestamp_ms;
+    out->max_timestamp = token->record.max_timestamp_ms;
+    out->token_id = token->record.token_id;
     out->hmac = arena_dup(arena, scram_key_slice(&hmac));
-    out->renewers_count = (int32_t)token->renewers.count;
+    out->renewers_count = (int32_t)token->record.renewers.count;
     out->renewers = wire_new_array(&wire_msg_describe_delegation_token_response_tokens_renewers,
                                    arena, out->renewers_count);
     for (int32_t i = 0; i < out->renewers_count; i++) {
-        metadata_principal_split(token->renewers.items[i], &out->renewers[i].principal_type,
+        metadata_principal_split(token->record.renewers.items[i], &out->renewers[i].principal_type,
                                  &out->renewers[i].principal_name);
     }
 }

@@ -156,7 +156,7 @@ static bool is_open(const struct broker *broker)
     }
     it = metadata_controllers(broker->image);
     for (const struct metadata_controller *c; (c = metadata_controller_next(&it)) != NULL;) {
-        if (!all_plain(c->endpoints)) {
+        if (!all_plain(c->record.endpoints)) {
             return false;
         }
     }

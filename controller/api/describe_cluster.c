@@ -9,9 +9,9 @@ static const struct metadata_endpoint *endpoint_of(const struct metadata_control
                                                    const char *listener)
 {
     const struct metadata_endpoint *endpoint =
-        metadata_endpoint_find(controller->endpoints, slice_str(listener));
-    if (endpoint == NULL && controller->endpoints.count > 0) {
-        endpoint = &controller->endpoints.items[0];
+        metadata_endpoint_find(controller->record.endpoints, slice_str(listener));
+    if (endpoint == NULL && controller->record.endpoints.count > 0) {
+        endpoint = &controller->record.endpoints.items[0];
     }
     return endpoint;
 }
@@ -36,7 +36,7 @@ static void add_controllers(struct rpc *rpc, struct wire_describe_cluster_respon
         }
         struct wire_describe_cluster_response_brokers *broker =
             &response->brokers[response->brokers_count++];
-        broker->broker_id = controller->id;
+        broker->broker_id = controller->record.controller_id;
         broker->host = endpoint->host;
         broker->port = endpoint->port;
     }

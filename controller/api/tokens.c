@@ -132,12 +132,12 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
 
 static bool may_change(const struct metadata_token *token, struct slice who)
 {
-    for (size_t i = 0; i < token->renewers.count; i++) {
-        if (slice_eq(token->renewers.items[i], who)) {
+    for (size_t i = 0; i < token->record.renewers.count; i++) {
+        if (slice_eq(token->record.renewers.items[i], who)) {
             return true;
         }
     }
-    return slice_eq(token->owner, who) || slice_eq(token->requester, who);
+    return slice_eq(token->record.owner, who) || slice_eq(token->record.requester, who);
 }
 
 static enum err find_to_change(const struct token_request *r, const struct decide_input *in,
@@ -174,7 +174,7 @@ void controller_decide_renew_token(struct rpc *rpc, const struct decide_input *i
     if (e == ERR_NONE) {
         int64_t end_ms =
             period_end(in, r.now_ms, request->renew_period_ms, "delegation.token.expiry.time.ms");
-        response->expiry_timestamp_ms = min_i64(token->max_ms, end_ms);
+        response->expiry_timestamp_ms = min_i64(token->record.max_timestamp_ms, end_ms);
         add_with_expiry(token, response->expiry_timestamp_ms, out);
     }
     response->error_code = err_wire(e);
@@ -196,7 +196,7 @@ void controller_decide_expire_token(struct rpc *rpc, const struct decide_input *
     } else if (e == ERR_NONE && decide_token_is_over(token, r.now_ms)) {
         e = ERR_DELEGATION_TOKEN_EXPIRED;
     } else if (e == ERR_NONE) {
-        int64_t left_ms = token->max_ms - r.now_ms;
+        int64_t left_ms = token->record.max_timestamp_ms - r.now_ms;
         response->expiry_timestamp_ms = r.now_ms + min_i64(left_ms, request->expiry_time_period_ms);
         add_with_expiry(token, response->expiry_timestamp_ms, out);
     }

@@ -262,7 +262,7 @@ void decide_register_controller(const struct decide_input *in,
     response->error_message = why;
     const struct metadata_controller *known =
         metadata_controller(in->image, request->controller_id);
-    bool same = known != NULL && uuid_eq(known->incarnation_id, request->incarnation_id);
+    bool same = known != NULL && uuid_eq(known->record.incarnation_id, request->incarnation_id);
     if (e == ERR_NONE && !same) {
         /* An incarnation registers once; asking again after a lost answer changes nothing. */
         decision_add(out, METADATA_RECORD_REGISTER_CONTROLLER)->register_controller = record;

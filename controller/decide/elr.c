@@ -163,7 +163,7 @@ static void clear_former(const struct decide_input *in, const struct metadata_to
     int32_t min_isr = decide_elr_enabled(in->image) ? decide_min_isr(in, topic->name) : 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct metadata_partition *p = metadata_partition(topic, i);
-        if (valid_former_elr(p, min_isr).count < p->former_elr_count) {
+        if (valid_former_elr(p, min_isr).count < metadata_former_elr(p).count) {
             decision_add(out, METADATA_RECORD_PARTITION_CHANGE)->partition_change =
                 METADATA_PARTITION_CHANGE(topic->id, i);
         }

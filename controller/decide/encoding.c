@@ -29,8 +29,9 @@ static void name_registered(const struct decide_input *in, struct names *names)
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!decide_features_contain(controller->features, feature, METADATA_ENCODING_OURS)) {
-            name(names, "controller", controller->id);
+        if (!decide_features_contain(controller->record.features, feature,
+                                     METADATA_ENCODING_OURS)) {
+            name(names, "controller", controller->record.controller_id);
         }
     }
 }

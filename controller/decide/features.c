@@ -55,10 +55,10 @@ static enum err check_nodes(const struct decide_input *in, struct slice name, in
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!decide_features_contain(controller->features, name, level)) {
+        if (!decide_features_contain(controller->record.features, name, level)) {
             *why =
                 decide_text(in->arena, "Controller %d does not support version %d of feature %.*s.",
-                            controller->id, level, SLICE_ARG(name));
+                            controller->record.controller_id, level, SLICE_ARG(name));
             return ERR_INVALID_UPDATE_VERSION;
         }
     }

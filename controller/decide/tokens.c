@@ -6,13 +6,14 @@ enum { EXPIRED_MAX = 1000 };
 
 bool decide_token_is_over(const struct metadata_token *token, int64_t now_ms)
 {
-    return token->expires_ms < now_ms || token->max_ms < now_ms;
+    return token->record.expiration_timestamp_ms < now_ms ||
+           token->record.max_timestamp_ms < now_ms;
 }
 
 void decide_token_removal(const struct metadata_token *token, struct decision *out)
 {
     decision_add(out, METADATA_RECORD_REMOVE_DELEGATION_TOKEN)->remove_delegation_token.token_id =
-        token->id;
+        token->record.token_id;
 }
 
 /* The log's own time is good enough: it moves while the controller lives. */

@@ -71,13 +71,13 @@ static bool scram(void *arg, enum sasl_mechanism mechanism, struct slice user,
     const struct metadata_image *image = image_of(arg);
     const struct metadata_scram *found =
         image == NULL ? NULL : metadata_scram(image, user, stored_mechanism(mechanism));
-    if (found == NULL || found->stored_key.len != scram_key_len(mechanism)) {
+    if (found == NULL || found->record.stored_key.len != scram_key_len(mechanism)) {
         return false;
     }
-    out->salt = found->salt;
-    out->iterations = found->iterations;
-    return scram_key_set(&out->stored_key, found->stored_key) &&
-           scram_key_set(&out->server_key, found->server_key);
+    out->salt = found->record.salt;
+    out->iterations = found->record.iterations;
+    return scram_key_set(&out->stored_key, found->record.stored_key) &&
+           scram_key_set(&out->server_key, found->record.server_key);
 }
 
 /* The server's key of the first user: the same on all nodes, and known to him at most. */
@@ -92,8 +92,8 @@ static struct slice decoy_key(void *arg, int32_t *iterations)
     if (first == NULL) {
         return SLICE_NULL;
     }
-    *iterations = first->iterations;
-    return first->server_key;
+    *iterations = first->record.iterations;
+    return first->record.server_key;
 }
 
 static bool token(void *arg, enum sasl_mechanism mechanism, struct slice id, struct sasl_token *out)
@@ -113,7 +113,8 @@ static bool token(void *arg, enum sasl_mechanism mechanism, struct slice id, str
     if (logins->tokens == NULL) {
         logins->tokens = token_keys_new();
     }
-    *out = (struct sasl_token){.owner = found->owner, .expires_ms = found->expires_ms};
+    *out = (struct sasl_token){.owner = found->record.owner,
+                               .expires_ms = found->record.expiration_timestamp_ms};
     token_keys_get(logins->tokens, mechanism, &hmac, random, &out->credential);
     secret_wipe(&hmac, sizeof hmac);
     return true;

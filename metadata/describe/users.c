@@ -14,7 +14,7 @@ static void add_credential(const struct metadata_scram *scram, struct arena *are
             MECHANISMS);
     }
     out->credential_infos[out->credential_infos_count].mechanism = scram->key.mechanism;
-    out->credential_infos[out->credential_infos_count++].iterations = scram->iterations;
+    out->credential_infos[out->credential_infos_count++].iterations = scram->record.iterations;
 }
 
 /* Those of all users, which come one behind the other. */

@@ -2,7 +2,7 @@
 #include "metadata/features/levels.h"
 
 #include "metadata/security/network.h"
-#include "metadata/record/record.h"
+#include "metadata/record/fields.h"
 
 static const struct {
     int16_t level;
@@ -74,34 +74,9 @@ static int16_t larger(int16_t a, int16_t b)
     return a > b ? a : b;
 }
 
-static int16_t dirs_level(bool has_dirs, bool has_cordoned)
-{
-    return larger(level_if(has_dirs, METADATA_LEVEL_3_7_IV2),
-                  level_if(has_cordoned, METADATA_LEVEL_4_3_IV0));
-}
-
-int16_t metadata_record_level(const struct metadata_record *r)
+static int16_t type_level(const struct metadata_record *r)
 {
     switch (r->type) {
-    case METADATA_RECORD_REGISTER_BROKER:
-        return larger(level_if(r->register_broker.is_migrating_zk_broker, METADATA_LEVEL_3_4_IV0),
-                      dirs_level(r->register_broker.log_dirs.count > 0,
-                                 r->register_broker.cordoned_log_dirs.count > 0));
-    case METADATA_RECORD_BROKER_REGISTRATION_CHANGE:
-        return dirs_level(r->broker_registration_change.has_log_dirs,
-                          r->broker_registration_change.has_cordoned_log_dirs);
-    case METADATA_RECORD_PARTITION:
-        return larger(level_if(r->partition.directories.count > 0, METADATA_LEVEL_3_7_IV2),
-                      level_if(r->partition.elr.count > 0 ||
-                                   r->partition.last_known_elr.count > 0 ||
-                                   r->partition.former_elr.count > 0,
-                               METADATA_LEVEL_4_0_IV1));
-    case METADATA_RECORD_PARTITION_CHANGE:
-        return larger(level_if(r->partition_change.has_directories, METADATA_LEVEL_3_7_IV2),
-                      level_if(r->partition_change.has_elr ||
-                                   r->partition_change.has_last_known_elr ||
-                                   r->partition_change.former_elr.count > 0,
-                               METADATA_LEVEL_4_0_IV1));
     case METADATA_RECORD_CLEAR_ELR:
         return METADATA_LEVEL_4_0_IV1;
     case METADATA_RECORD_BEGIN_TRANSACTION:
@@ -129,7 +104,11 @@ int16_t metadata_record_level(const struct metadata_record *r)
     case METADATA_RECORD_REMOVE_DELEGATION_TOKEN:
         return METADATA_LEVEL_SECURITY;
     case METADATA_RECORD_UNREGISTER_BROKER:
+    case METADATA_RECORD_REGISTER_BROKER:
+    case METADATA_RECORD_BROKER_REGISTRATION_CHANGE:
     case METADATA_RECORD_TOPIC:
+    case METADATA_RECORD_PARTITION:
+    case METADATA_RECORD_PARTITION_CHANGE:
     case METADATA_RECORD_REMOVE_TOPIC:
     case METADATA_RECORD_CONFIG:
     case METADATA_RECORD_FEATURE_LEVEL:
@@ -138,4 +117,15 @@ int16_t metadata_record_level(const struct metadata_record *r)
         return METADATA_LEVEL_3_3_IV3;
     }
     UNREACHABLE();
+}
+
+int16_t metadata_record_level(const struct metadata_record *r)
+{
+    int16_t level = type_level(r);
+    for (const struct metadata_field *f = metadata_record_fields(r->type); f->name != NULL; f++) {
+        if (f->level > level && metadata_field_is_set(f, metadata_record_body(r))) {
+            level = f->level;
+        }
+    }
+    return level;
 }

@@ -13,63 +13,18 @@ struct diff {
 
 /* ---- equality of what was not shared but may say the same (an image read from a snapshot) ---- */
 
-static bool endpoints_equal(struct metadata_endpoints a, struct metadata_endpoints b)
-{
-    for (size_t i = 0; i < a.count && i < b.count; i++) {
-        if (!slice_eq(a.items[i].name, b.items[i].name) ||
-            !slice_eq(a.items[i].host, b.items[i].host) || a.items[i].port != b.items[i].port ||
-            a.items[i].security_protocol != b.items[i].security_protocol) {
-            return false;
-        }
+/* For the objects that keep their record. */
+#define RECORD_EQUAL(name, type) \
+    static bool name##_equal(const struct metadata_##name *a, const struct metadata_##name *b) \
+    { \
+        return metadata_body_equal(type, &a->record, &b->record); \
     }
-    return a.count == b.count;
-}
 
-static bool features_equal(struct metadata_feature_ranges a, struct metadata_feature_ranges b)
-{
-    for (size_t i = 0; i < a.count && i < b.count; i++) {
-        if (!slice_eq(a.items[i].name, b.items[i].name) ||
-            a.items[i].min_version != b.items[i].min_version ||
-            a.items[i].max_version != b.items[i].max_version) {
-            return false;
-        }
-    }
-    return a.count == b.count;
-}
-
-static bool dirs_equal(struct metadata_dirs a, struct metadata_dirs b)
-{
-    for (size_t i = 0; i < a.count && i < b.count; i++) {
-        if (!uuid_eq(a.items[i], b.items[i])) {
-            return false;
-        }
-    }
-    return a.count == b.count;
-}
-
-static bool since_equal(const struct metadata_since *a, const struct metadata_since *b)
-{
-    return a->timestamp_ms == b->timestamp_ms && metadata_cause_equal(&a->cause, &b->cause);
-}
-
-static bool broker_equal(const struct metadata_broker *a, const struct metadata_broker *b)
-{
-    return a->epoch == b->epoch && uuid_eq(a->incarnation_id, b->incarnation_id) &&
-           a->fenced == b->fenced && a->in_controlled_shutdown == b->in_controlled_shutdown &&
-           a->is_migrating_zk_broker == b->is_migrating_zk_broker && slice_eq(a->rack, b->rack) &&
-           endpoints_equal(a->endpoints, b->endpoints) &&
-           features_equal(a->features, b->features) && dirs_equal(a->log_dirs, b->log_dirs) &&
-           dirs_equal(a->cordoned_log_dirs, b->cordoned_log_dirs) &&
-           since_equal(&a->since, &b->since);
-}
-
-static bool controller_equal(const struct metadata_controller *a,
-                             const struct metadata_controller *b)
-{
-    return uuid_eq(a->incarnation_id, b->incarnation_id) &&
-           a->zk_migration_ready == b->zk_migration_ready &&
-           endpoints_equal(a->endpoints, b->endpoints) && features_equal(a->features, b->features);
-}
+RECORD_EQUAL(broker, METADATA_RECORD_REGISTER_BROKER)
+RECORD_EQUAL(controller, METADATA_RECORD_REGISTER_CONTROLLER)
+RECORD_EQUAL(scram, METADATA_RECORD_USER_SCRAM_CREDENTIAL)
+RECORD_EQUAL(token, METADATA_RECORD_DELEGATION_TOKEN)
+RECORD_EQUAL(deleted_topic, METADATA_RECORD_DELETED_TOPIC)
 
 static bool config_equal(const struct metadata_config_resource *a,
                          const struct metadata_config_resource *b)
@@ -86,29 +41,6 @@ static bool config_equal(const struct metadata_config_resource *a,
 static bool feature_equal(const struct metadata_feature *a, const struct metadata_feature *b)
 {
     return a->level == b->level;
-}
-
-static bool scram_equal(const struct metadata_scram *a, const struct metadata_scram *b)
-{
-    return a->iterations == b->iterations && slice_eq(a->salt, b->salt) &&
-           slice_eq(a->stored_key, b->stored_key) && slice_eq(a->server_key, b->server_key);
-}
-
-static bool texts_equal(struct metadata_texts a, struct metadata_texts b)
-{
-    for (size_t i = 0; i < a.count && i < b.count; i++) {
-        if (!slice_eq(a.items[i], b.items[i])) {
-            return false;
-        }
-    }
-    return a.count == b.count;
-}
-
-static bool token_equal(const struct metadata_token *a, const struct metadata_token *b)
-{
-    return texts_equal(a->renewers, b->renewers) && slice_eq(a->owner, b->owner) &&
-           slice_eq(a->requester, b->requester) && a->issued_ms == b->issued_ms &&
-           a->max_ms == b->max_ms && a->expires_ms == b->expires_ms;
 }
 
 /* ---- small things ---- */
@@ -147,23 +79,6 @@ static bool quotas_equal(const struct metadata_quotas *a, const struct metadata_
 ON_PAIR(quotas, metadata_quotas)
 
 /* ---- tiered storage ---- */
-
-static bool archive_equal(const struct metadata_archive *a, const struct metadata_archive *b)
-{
-    return uuid_eq(a->id, b->id) && a->generation == b->generation &&
-           a->backup_offset == b->backup_offset && a->superseded == b->superseded;
-}
-
-static bool deleted_topic_equal(const struct metadata_deleted_topic *before,
-                                const struct metadata_deleted_topic *after)
-{
-    const struct metadata_deleted_topic_record *a = &before->record;
-    const struct metadata_deleted_topic_record *b = &after->record;
-    return slice_eq(a->name, b->name) && a->deleted_ms == b->deleted_ms &&
-           a->partition_count == b->partition_count &&
-           a->replication_factor == b->replication_factor && a->leader_epoch == b->leader_epoch &&
-           texts_equal(a->settings, b->settings);
-}
 
 static bool pointer_equal(const struct metadata_pointer *a, const struct metadata_pointer *b)
 {
@@ -271,7 +186,8 @@ void metadata_diff(const struct metadata_image *before, const struct metadata_im
     if (visitor->quotas != NULL) {
         pmap_diff(&before->quotas, &after->quotas, on_quotas, &d);
     }
-    if (visitor->archive != NULL && !archive_equal(&before->archive, &after->archive)) {
+    if (visitor->archive != NULL &&
+        !metadata_body_equal(METADATA_RECORD_ARCHIVE, &before->archive, &after->archive)) {
         visitor->archive(visitor->arg, metadata_archive(before), metadata_archive(after));
     }
     if (visitor->deleted_topic != NULL) {

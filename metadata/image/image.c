@@ -202,7 +202,7 @@ const struct metadata_topic *metadata_topic_by_name(const struct metadata_image 
                                                     struct slice name)
 {
     const struct metadata_identity *identity = pmap_get(&image->topics_by_name, &name);
-    return identity == NULL ? NULL : metadata_topic_by_id(image, identity->id);
+    return identity == NULL ? NULL : metadata_topic_by_id(image, identity->record.topic_id);
 }
 
 size_t metadata_topic_count(const struct metadata_image *image)
@@ -277,7 +277,7 @@ struct metadata_iter metadata_topics_from(const struct metadata_image *image, st
 const struct metadata_topic *metadata_topic_next(struct metadata_iter *it)
 {
     const struct metadata_identity *identity = next(it);
-    return identity == NULL ? NULL : metadata_topic_by_id(it->image, identity->id);
+    return identity == NULL ? NULL : metadata_topic_by_id(it->image, identity->record.topic_id);
 }
 
 struct metadata_iter metadata_brokers(const struct metadata_image *image)

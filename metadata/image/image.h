@@ -46,8 +46,10 @@ bool metadata_image_in_transaction(const struct metadata_image *image);
 
 /* ---- brokers and controllers, by id ---- */
 
+/* The members from `id` to `is_migrating_zk_broker` are short names for fields of `record`. */
 struct metadata_broker {
     struct ref refs;
+    struct metadata_register_broker record; /* with all later changes applied */
     int32_t id;
     int64_t epoch;
     struct uuid incarnation_id;
@@ -66,12 +68,7 @@ struct metadata_broker {
 
 struct metadata_controller {
     struct ref refs;
-    int32_t id;
-    struct uuid incarnation_id;
-    bool zk_migration_ready;
-    struct metadata_endpoints endpoints;
-    struct metadata_feature_ranges features;
-    struct arena memory; /* private */
+    struct metadata_register_controller record;
 };
 
 /* NULL: not registered. */
@@ -119,10 +116,10 @@ struct metadata_partition {
     uint8_t adding_count;
     uint8_t elr_count;
     uint8_t last_known_elr_count;
-    uint8_t former_elr_count;
+    uint8_t tail_words;      /* private */
     unsigned recovering : 1; /* enum metadata_recovery */
     unsigned flags : 7;      /* private */
-    int32_t data[]; /* private: replicas, directories, then the other lists in that order */
+    int32_t data[]; /* private: replicas, directories, the other lists in that order, the tail */
 };
 
 /* NULL: there is none. */
@@ -144,6 +141,9 @@ struct metadata_ids metadata_last_known_elr(const struct metadata_partition *p);
  * records, while the ISR was too small to commit any. If they have lost none, they have all.
  * The list means nothing once the ISR is large enough. */
 struct metadata_ids metadata_former_elr(const struct metadata_partition *p);
+
+/* All its fields but topic id, index and directories. The lists are borrowed from `p`. */
+struct metadata_partition_record metadata_partition_unpack(const struct metadata_partition *p);
 
 /* The directory of the replica at that place of metadata_replicas(). */
 struct uuid metadata_directory(const struct metadata_image *image,
@@ -260,7 +260,6 @@ bool metadata_topic_has_pointers(const struct metadata_image *image, struct uuid
 struct metadata_deleted_topic {
     struct ref refs;
     struct metadata_deleted_topic_record record;
-    struct arena memory; /* private */
 };
 
 /* NULL: there is none. */

@@ -34,10 +34,10 @@ static int compare_i64(int64_t a, int64_t b)
     }
 
 KEY_FUNCTIONS(feature, metadata_feature, name, struct slice, slice_cmp)
-KEY_FUNCTIONS(controller, metadata_controller, id, int32_t, compare_i64)
+KEY_FUNCTIONS(controller, metadata_controller, record.controller_id, int32_t, compare_i64)
 KEY_FUNCTIONS(broker, metadata_broker, id, int32_t, compare_i64)
 KEY_FUNCTIONS(topic, metadata_topic, id, struct uuid, uuid_cmp)
-KEY_FUNCTIONS(topic_name, metadata_identity, name, struct slice, slice_cmp)
+KEY_FUNCTIONS(topic_name, metadata_identity, record.name, struct slice, slice_cmp)
 KEY_FUNCTIONS(topic_number, metadata_identity, number, uint64_t, compare_i64)
 KEY_FUNCTIONS(set, metadata_set, id, int64_t, compare_i64)
 KEY_FUNCTIONS(dir_id, metadata_dir, id, struct uuid, uuid_cmp)
@@ -58,7 +58,7 @@ static int scram_order(struct metadata_scram_key a, struct metadata_scram_key b)
 }
 
 KEY_FUNCTIONS(scram, metadata_scram, key, struct metadata_scram_key, scram_order)
-KEY_FUNCTIONS(token, metadata_token, id, struct slice, slice_cmp)
+KEY_FUNCTIONS(token, metadata_token, record.token_id, struct slice, slice_cmp)
 
 static int pointer_order(struct metadata_pointer_key a, struct metadata_pointer_key b)
 {
@@ -69,30 +69,12 @@ static int pointer_order(struct metadata_pointer_key a, struct metadata_pointer_
 KEY_FUNCTIONS(pointer, metadata_pointer, key, struct metadata_pointer_key, pointer_order)
 KEY_FUNCTIONS(deleted_topic, metadata_deleted_topic, record.topic_id, struct uuid, uuid_cmp)
 
-static void deleted_topic_unref(void *item)
-{
-    struct metadata_deleted_topic *topic = item;
-    if (ref_put(&topic->refs)) {
-        arena_fini(&topic->memory);
-        mem_free(topic);
-    }
-}
-
 static void broker_unref(void *item)
 {
     struct metadata_broker *broker = item;
     if (ref_put(&broker->refs)) {
         arena_fini(&broker->memory);
         mem_free(broker);
-    }
-}
-
-static void controller_unref(void *item)
-{
-    struct metadata_controller *controller = item;
-    if (ref_put(&controller->refs)) {
-        arena_fini(&controller->memory);
-        mem_free(controller);
     }
 }
 
@@ -120,7 +102,7 @@ static void set_unref(void *item)
                                                    unref_function}
 
 OPS(feature, item_unref);
-OPS(controller, controller_unref);
+OPS(controller, item_unref);
 OPS(broker, broker_unref);
 OPS(topic, topic_unref);
 OPS(topic_name, item_unref);
@@ -133,4 +115,4 @@ OPS(dir_id, item_unref);
 OPS(dir_number, item_unref);
 OPS(chunk, item_unref);
 OPS(pointer, item_unref);
-OPS(deleted_topic, deleted_topic_unref);
+OPS(deleted_topic, item_unref);

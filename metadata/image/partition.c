@@ -96,11 +96,20 @@ struct metadata_ids metadata_last_known_elr(const struct metadata_partition *p)
                                  .count = p->last_known_elr_count};
 }
 
-struct metadata_ids metadata_former_elr(const struct metadata_partition *p)
+static struct metadata_ids tail_of(const struct metadata_partition *p)
 {
     struct metadata_ids before = metadata_last_known_elr(p);
-    return (struct metadata_ids){.items = before.items + before.count,
-                                 .count = p->former_elr_count};
+    return (struct metadata_ids){.items = before.items + before.count, .count = p->tail_words};
+}
+
+struct metadata_ids metadata_former_elr(const struct metadata_partition *p)
+{
+    return p->tail_words == 0 ? tail_of(p) : metadata_partition_unpack(p).former_elr;
+}
+
+struct metadata_ids metadata_partition_dirs(const struct metadata_partition *p)
+{
+    return (struct metadata_ids){.items = p->data + p->replica_count, .count = layout_of(p).dirs};
 }
 
 static struct uuid dir_uuid(const struct metadata_image *image, int32_t number)
@@ -172,53 +181,103 @@ static int32_t *put_ids(int32_t *at, struct metadata_ids ids)
     return at + ids.count;
 }
 
-size_t metadata_partition_pack(const struct metadata_partition_state *state, int32_t *words)
+static size_t words_of(const struct metadata_field *field)
 {
-    ASSERT(state->dirs.count == 0 || state->dirs.count == state->replicas.count);
+    ASSERT(field->kind < METADATA_FIELD_TEXT);
+    return (field->value.size + sizeof(int32_t) - 1) / sizeof(int32_t);
+}
+
+/* A list of brokers is its count and its ids, any other field its bytes. A tail of zeros is not
+ * stored, so a field that is rarely set takes no memory. */
+static uint8_t pack_tail(const struct metadata_partition_record *state, int32_t *words)
+{
+    size_t used = 0;
+    for (const struct metadata_field *f = metadata_partition_tail; f->name != NULL; f++) {
+        const void *from = metadata_member_at(f->value, state);
+        ASSERT(used + 1 + METADATA_REPLICAS_MAX <= UINT8_MAX);
+        if (f->kind == METADATA_FIELD_IDS) {
+            const struct metadata_ids *ids = from;
+            words[used] = (int32_t)ids->count;
+            used = (size_t)(put_ids(words + used + 1, *ids) - words);
+        } else {
+            words[used] = 0;
+            memcpy(words + used, from, f->value.size);
+            used += words_of(f);
+        }
+    }
+    for (size_t i = 0; i < used; i++) {
+        if (words[i] != 0) {
+            return (uint8_t)used;
+        }
+    }
+    return 0;
+}
+
+static void unpack_tail(struct metadata_ids tail, struct metadata_partition_record *state)
+{
+    const int32_t *at = tail.items;
+    for (const struct metadata_field *f = metadata_partition_tail; f->name != NULL; f++) {
+        void *to = metadata_member_at(f->value, state);
+        if (f->kind == METADATA_FIELD_IDS) {
+            *(struct metadata_ids *)to = (struct metadata_ids){at + 1, (size_t)*at};
+            at += 1 + *at;
+        } else {
+            memcpy(to, at, f->value.size);
+            at += words_of(f);
+        }
+    }
+    ASSERT(at == tail.items + tail.count);
+}
+
+size_t metadata_partition_pack(const struct metadata_partition_record *state,
+                               struct metadata_ids dirs, int32_t *words)
+{
+    ASSERT(dirs.count == 0 || dirs.count == state->replicas.count);
     struct metadata_partition *p = (struct metadata_partition *)words;
     bool same = metadata_ids_equal(state->isr, state->replicas);
-    bool dirs = dirs_needed(state->dirs);
+    bool has_dirs = dirs_needed(dirs);
     *p = (struct metadata_partition){
         .leader = state->leader,
         .leader_epoch = state->leader_epoch,
         .partition_epoch = state->partition_epoch,
-        .recovering = state->recovering,
+        .recovering = state->leader_recovery == METADATA_RECOVERING,
         .replica_count = (uint8_t)state->replicas.count,
         .isr_count = (uint8_t)state->isr.count,
-        .removing_count = (uint8_t)state->removing.count,
-        .adding_count = (uint8_t)state->adding.count,
+        .removing_count = (uint8_t)state->removing_replicas.count,
+        .adding_count = (uint8_t)state->adding_replicas.count,
         .elr_count = (uint8_t)state->elr.count,
         .last_known_elr_count = (uint8_t)state->last_known_elr.count,
-        .former_elr_count = (uint8_t)state->former_elr.count,
-        .flags = (same ? ISR_IS_REPLICAS : 0) | (dirs ? HAS_DIRS : 0),
+        .flags = (same ? ISR_IS_REPLICAS : 0) | (has_dirs ? HAS_DIRS : 0),
     };
     int32_t *at = put_ids(p->data, state->replicas);
-    at = dirs ? put_ids(at, state->dirs) : at;
+    at = has_dirs ? put_ids(at, dirs) : at;
     at = same ? at : put_ids(at, state->isr);
-    at = put_ids(at, state->removing);
-    at = put_ids(at, state->adding);
+    at = put_ids(at, state->removing_replicas);
+    at = put_ids(at, state->adding_replicas);
     at = put_ids(at, state->elr);
     at = put_ids(at, state->last_known_elr);
-    at = put_ids(at, state->former_elr);
-    return (size_t)(at - words);
+    p->tail_words = pack_tail(state, at);
+    return (size_t)(at - words) + p->tail_words;
 }
 
-struct metadata_partition_state metadata_partition_unpack(const struct metadata_partition *p)
+struct metadata_partition_record metadata_partition_unpack(const struct metadata_partition *p)
 {
-    return (struct metadata_partition_state){
+    struct metadata_partition_record state = {
         .leader = p->leader,
         .leader_epoch = p->leader_epoch,
         .partition_epoch = p->partition_epoch,
-        .recovering = p->recovering != 0,
+        .leader_recovery = p->recovering != 0 ? METADATA_RECOVERING : METADATA_RECOVERED,
         .replicas = metadata_replicas(p),
-        .dirs = {.items = p->data + p->replica_count, .count = layout_of(p).dirs},
         .isr = metadata_isr(p),
-        .removing = metadata_removing_replicas(p),
-        .adding = metadata_adding_replicas(p),
+        .removing_replicas = metadata_removing_replicas(p),
+        .adding_replicas = metadata_adding_replicas(p),
         .elr = metadata_elr(p),
         .last_known_elr = metadata_last_known_elr(p),
-        .former_elr = metadata_former_elr(p),
     };
+    if (p->tail_words > 0) {
+        unpack_tail(tail_of(p), &state);
+    }
+    return state;
 }
 
 /* ---- chunks ---- */
@@ -352,14 +411,11 @@ bool metadata_partition_equal(const struct metadata_image *image_a,
                               const struct metadata_image *image_b,
                               const struct metadata_partition *b)
 {
-    return a->leader == b->leader && a->leader_epoch == b->leader_epoch &&
-           a->partition_epoch == b->partition_epoch && a->recovering == b->recovering &&
+    /* Equal states pack to equal words, except that each image numbers directories its own way. */
+    size_t rest = a->replica_count + layout_of(a).dirs;
+    size_t end = (size_t)(tail_of(a).items - a->data) + a->tail_words;
+    return memcmp(a, b, sizeof *a) == 0 &&
            metadata_ids_equal(metadata_replicas(a), metadata_replicas(b)) &&
-           metadata_ids_equal(metadata_isr(a), metadata_isr(b)) &&
-           metadata_ids_equal(metadata_removing_replicas(a), metadata_removing_replicas(b)) &&
-           metadata_ids_equal(metadata_adding_replicas(a), metadata_adding_replicas(b)) &&
-           metadata_ids_equal(metadata_elr(a), metadata_elr(b)) &&
-           metadata_ids_equal(metadata_last_known_elr(a), metadata_last_known_elr(b)) &&
-           metadata_ids_equal(metadata_former_elr(a), metadata_former_elr(b)) &&
+           memcmp(a->data + rest, b->data + rest, (end - rest) * sizeof *a->data) == 0 &&
            dirs_equal(image_a, a, image_b, b);
 }

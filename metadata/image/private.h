@@ -4,6 +4,7 @@
 
 #include "metadata/image/delta.h"
 #include "metadata/image/image.h"
+#include "metadata/record/body.h"
 #include "metadata/security/users.h"
 
 /* Text that several images share. */
@@ -94,10 +95,8 @@ void metadata_image_restore(struct metadata_image *image, const struct metadata_
 
 struct metadata_identity {
     struct ref refs;
-    struct uuid id;
     uint64_t number;
-    struct slice name;
-    char bytes[];
+    struct metadata_topic_record record;
 };
 
 struct metadata_dir {
@@ -148,36 +147,22 @@ struct metadata_chunk {
     int32_t words[]; /* each partition is a struct metadata_partition */
 };
 
-/* A partition before it is packed. `dirs` are numbers, one per replica, or none: all unassigned. */
-struct metadata_partition_state {
-    int32_t leader;
-    int32_t leader_epoch;
-    int32_t partition_epoch;
-    bool recovering;
-    struct metadata_ids replicas;
-    struct metadata_ids dirs;
-    struct metadata_ids isr;
-    struct metadata_ids removing;
-    struct metadata_ids adding;
-    struct metadata_ids elr;
-    struct metadata_ids last_known_elr;
-    struct metadata_ids former_elr;
-};
-
 /* Words of the largest partition. */
 enum {
     METADATA_PARTITION_WORDS_MAX =
-        sizeof(struct metadata_partition) / sizeof(int32_t) + 8 * METADATA_REPLICAS_MAX
+        sizeof(struct metadata_partition) / sizeof(int32_t) + 7 * METADATA_REPLICAS_MAX + UINT8_MAX
 };
 
 _Static_assert(METADATA_CHUNK_PARTITIONS *METADATA_PARTITION_WORDS_MAX <= UINT16_MAX,
                "a chunk's words are counted in 16 bits");
 
-/* Packs into `words` (METADATA_PARTITION_WORDS_MAX of them); returns how many it took. */
-size_t metadata_partition_pack(const struct metadata_partition_state *state, int32_t *words);
+/* Packs into `words` (METADATA_PARTITION_WORDS_MAX of them); returns how many it took. `dirs` take
+ * the place of the record's: numbers, one per replica, or none if all are unassigned. */
+size_t metadata_partition_pack(const struct metadata_partition_record *state,
+                               struct metadata_ids dirs, int32_t *words);
 
-/* Borrows from `p`. */
-struct metadata_partition_state metadata_partition_unpack(const struct metadata_partition *p);
+/* Such numbers, borrowed from `p`. */
+struct metadata_ids metadata_partition_dirs(const struct metadata_partition *p);
 
 /* Partition `i` of the chunk; NULL: there is none, or no chunk. */
 const struct metadata_partition *metadata_chunk_partition(const struct metadata_chunk *chunk,

@@ -40,10 +40,9 @@ const struct metadata_remote *metadata_remote(const struct metadata_image *image
 
 bool metadata_remote_equal(const struct metadata_remote *a, const struct metadata_remote *b)
 {
-    return a->version == b->version && metadata_object_id_eq(a->manifest, b->manifest) &&
-           a->start_offset == b->start_offset && a->end_offset == b->end_offset &&
-           a->end_epoch == b->end_epoch && a->cleaned_offset == b->cleaned_offset &&
-           a->bytes == b->bytes && a->segments == b->segments;
+    return metadata_body_equal(METADATA_RECORD_REMOTE_POINTER,
+                               &(struct metadata_remote_pointer){.remote = *a},
+                               &(struct metadata_remote_pointer){.remote = *b});
 }
 
 const char *metadata_remote_flaw(const struct metadata_remote *remote)
@@ -156,15 +155,11 @@ struct metadata_config_entry metadata_deleted_setting(const struct metadata_dele
 
 static void put_deleted(struct metadata_image *image, const struct metadata_deleted_topic_record *r)
 {
-    struct metadata_deleted_topic *topic = MEM_NEW(struct metadata_deleted_topic);
+    struct metadata_deleted_topic_record record = *r;
+    struct metadata_deleted_topic *topic =
+        metadata_body_keep(METADATA_RECORD_DELETED_TOPIC, &record, sizeof *topic);
     ref_init(&topic->refs);
-    struct slice *settings = ARENA_ARRAY(&topic->memory, r->settings.count, struct slice);
-    for (size_t i = 0; i < r->settings.count; i++) {
-        settings[i] = arena_dup(&topic->memory, r->settings.items[i]);
-    }
-    topic->record = *r;
-    topic->record.name = arena_dup(&topic->memory, r->name);
-    topic->record.settings.items = settings;
+    topic->record = record;
     pmap_put(&image->deleted_topics, topic);
 }
 

@@ -1,32 +1,17 @@
 /* Replay of ACLs: each is in the image's map by id, and in its two orders or among the twins. */
 #include "metadata/image/private.h"
 
-#include "base/mem.h"
 #include "metadata/security/acls.h"
-
-static struct slice put_text(char **at, struct slice text)
-{
-    struct slice copy = slice_of(*at, text.len);
-    if (text.len > 0) {
-        memcpy(*at, text.data, text.len);
-    }
-    *at += text.len;
-    return copy;
-}
 
 static struct metadata_stored_acl *stored_new(const struct metadata_access_control_entry *r)
 {
-    const struct metadata_acl *acl = &r->acl;
+    struct metadata_access_control_entry record = *r;
     struct metadata_stored_acl *stored =
-        mem_alloc(sizeof *stored + acl->resource_name.len + acl->principal.len + acl->host.len);
-    char *at = (char *)(stored + 1);
+        metadata_body_keep(METADATA_RECORD_ACCESS_CONTROL_ENTRY, &record, sizeof *stored);
     ref_init(&stored->refs);
-    stored->id = r->id;
-    stored->acl = *acl;
-    stored->acl.resource_name = put_text(&at, acl->resource_name);
-    stored->acl.principal = put_text(&at, acl->principal);
-    stored->acl.host = put_text(&at, acl->host);
-    stored->from = metadata_network_parse(acl->host);
+    stored->id = record.id;
+    stored->acl = record.acl;
+    stored->from = metadata_network_parse(record.acl.host);
     return stored;
 }
 

@@ -3,19 +3,6 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-
-static struct metadata_endpoints copy_endpoints(struct arena *a, struct metadata_endpoints from)
-{
-    struct metadata_endpoint *items = ARENA_ARRAY(a, from.count, struct metadata_endpoint);
-    for (size_t i = 0; i < from.count; i++) {
-        items[i] = from.items[i];
-        items[i].name = arena_dup(a, from.items[i].name);
-        items[i].host = arena_dup(a, from.items[i].host);
-    }
-    return (struct metadata_endpoints){.items = items, .count = from.count};
-}
-
 static int compare_ranges(const void *a, const void *b)
 {
     const struct metadata_feature_range *x = a;
@@ -24,19 +11,9 @@ static int compare_ranges(const void *a, const void *b)
 }
 
 /* Sorted, so that equal registrations are equal arrays whatever order they were sent in. */
-static struct metadata_feature_ranges copy_features(struct arena *a,
-                                                    struct metadata_feature_ranges from)
+static void sort_features(struct metadata_feature_ranges owned)
 {
-    struct metadata_feature_range *items =
-        ARENA_ARRAY(a, from.count, struct metadata_feature_range);
-    for (size_t i = 0; i < from.count; i++) {
-        items[i] = from.items[i];
-        items[i].name = arena_dup(a, from.items[i].name);
-    }
-    if (from.count > 1) {
-        qsort(items, from.count, sizeof *items, compare_ranges);
-    }
-    return (struct metadata_feature_ranges){.items = items, .count = from.count};
+    qsort((void *)owned.items, owned.count, sizeof *owned.items, compare_ranges);
 }
 
 static int compare_uuids(const void *a, const void *b)
@@ -44,14 +21,9 @@ static int compare_uuids(const void *a, const void *b)
     return uuid_cmp(*(const struct uuid *)a, *(const struct uuid *)b);
 }
 
-static struct metadata_dirs copy_dirs(struct arena *a, struct metadata_dirs from)
+static void sort_dirs(struct metadata_dirs owned)
 {
-    struct uuid *items = ARENA_ARRAY(a, from.count, struct uuid);
-    if (from.count > 0) {
-        memcpy(items, from.items, from.count * sizeof *items);
-        qsort(items, from.count, sizeof *items, compare_uuids);
-    }
-    return (struct metadata_dirs){.items = items, .count = from.count};
+    qsort((void *)owned.items, owned.count, sizeof *owned.items, compare_uuids);
 }
 
 static struct metadata_since copy_since(struct arena *a, const struct metadata_since *from)
@@ -70,6 +42,34 @@ static struct metadata_since since_of(const struct metadata_delta *d,
     return copy_since(&broker->memory, same ? &before->since : &d->now);
 }
 
+static void put_broker(struct metadata_delta *d, struct metadata_register_broker r,
+                       const struct metadata_broker *before, int64_t registration_offset)
+{
+    struct metadata_broker *broker =
+        metadata_body_keep(METADATA_RECORD_REGISTER_BROKER, &r, sizeof *broker);
+    sort_features(r.features);
+    sort_dirs(r.log_dirs);
+    sort_dirs(r.cordoned_log_dirs);
+    ref_init(&broker->refs);
+    broker->record = r;
+    broker->id = r.broker_id;
+    broker->epoch = r.broker_epoch;
+    broker->incarnation_id = r.incarnation_id;
+    broker->endpoints = r.endpoints;
+    broker->features = r.features;
+    broker->rack = r.rack;
+    broker->log_dirs = r.log_dirs;
+    broker->cordoned_log_dirs = r.cordoned_log_dirs;
+    broker->fenced = r.fenced;
+    broker->in_controlled_shutdown = r.in_controlled_shutdown;
+    broker->is_migrating_zk_broker = r.is_migrating_zk_broker;
+    broker->registration_offset = registration_offset;
+    broker->since =
+        r.since != NULL ? copy_since(&broker->memory, r.since) : since_of(d, broker, before);
+    broker->record.since = &broker->since;
+    pmap_put(&d->image->brokers, broker);
+}
+
 enum err metadata_replay_register_broker(struct metadata_delta *d,
                                          const struct metadata_register_broker *r)
 {
@@ -84,23 +84,7 @@ enum err metadata_replay_register_broker(struct metadata_delta *d,
                                    ", but has %" PRId64,
                                    r->broker_id, r->broker_epoch, before->epoch);
     }
-    struct metadata_broker *broker = MEM_NEW(struct metadata_broker);
-    struct arena *memory = &broker->memory;
-    ref_init(&broker->refs);
-    broker->id = r->broker_id;
-    broker->epoch = r->broker_epoch;
-    broker->incarnation_id = r->incarnation_id;
-    broker->endpoints = copy_endpoints(memory, r->endpoints);
-    broker->features = copy_features(memory, r->features);
-    broker->rack = arena_dup(memory, r->rack);
-    broker->log_dirs = copy_dirs(memory, r->log_dirs);
-    broker->cordoned_log_dirs = copy_dirs(memory, r->cordoned_log_dirs);
-    broker->fenced = r->fenced;
-    broker->in_controlled_shutdown = r->in_controlled_shutdown;
-    broker->is_migrating_zk_broker = r->is_migrating_zk_broker;
-    broker->registration_offset = d->offset;
-    broker->since = r->since != NULL ? copy_since(memory, r->since) : since_of(d, broker, before);
-    pmap_put(&d->image->brokers, broker);
+    put_broker(d, *r, before, d->offset);
     return ERR_NONE;
 }
 
@@ -140,22 +124,12 @@ enum err metadata_replay_registration_change(struct metadata_delta *d,
         return metadata_delta_fail(
             d, ERR_CORRUPT, "broker %" PRId32 " is changed to an unknown state", r->broker_id);
     }
-    struct metadata_broker *broker = MEM_NEW(struct metadata_broker);
-    struct arena *memory = &broker->memory;
-    *broker = *before;
-    broker->memory = (struct arena){0};
-    ref_init(&broker->refs);
-    broker->endpoints = copy_endpoints(memory, before->endpoints);
-    broker->features = copy_features(memory, before->features);
-    broker->rack = arena_dup(memory, before->rack);
-    broker->log_dirs = copy_dirs(memory, r->has_log_dirs ? r->log_dirs : before->log_dirs);
-    broker->cordoned_log_dirs = copy_dirs(
-        memory, r->has_cordoned_log_dirs ? r->cordoned_log_dirs : before->cordoned_log_dirs);
-    broker->fenced = r->fenced == 0 ? before->fenced : r->fenced > 0;
-    broker->in_controlled_shutdown =
-        before->in_controlled_shutdown || r->in_controlled_shutdown > 0;
-    broker->since = since_of(d, broker, before);
-    pmap_put(&d->image->brokers, broker);
+    struct metadata_register_broker record = before->record;
+    metadata_body_apply(METADATA_RECORD_BROKER_REGISTRATION_CHANGE, r, &record);
+    record.fenced = r->fenced == 0 ? before->fenced : r->fenced > 0;
+    record.in_controlled_shutdown = before->in_controlled_shutdown || r->in_controlled_shutdown > 0;
+    record.since = NULL;
+    put_broker(d, record, before, before->registration_offset);
     return ERR_NONE;
 }
 
@@ -166,13 +140,12 @@ enum err metadata_replay_register_controller(struct metadata_delta *d,
         return metadata_delta_fail(d, ERR_CORRUPT, "controller id %" PRId32 " is registered",
                                    r->controller_id);
     }
-    struct metadata_controller *controller = MEM_NEW(struct metadata_controller);
+    struct metadata_register_controller record = *r;
+    struct metadata_controller *controller =
+        metadata_body_keep(METADATA_RECORD_REGISTER_CONTROLLER, &record, sizeof *controller);
     ref_init(&controller->refs);
-    controller->id = r->controller_id;
-    controller->incarnation_id = r->incarnation_id;
-    controller->zk_migration_ready = r->zk_migration_ready;
-    controller->endpoints = copy_endpoints(&controller->memory, r->endpoints);
-    controller->features = copy_features(&controller->memory, r->features);
+    controller->record = record;
+    sort_features(record.features);
     pmap_put(&d->image->controllers, controller);
     return ERR_NONE;
 }

@@ -9,12 +9,12 @@ enum { TOPIC_ID_MIN = 100 };
 static struct metadata_identity *identity_new(struct metadata_image *image,
                                               const struct metadata_topic_record *r)
 {
-    struct metadata_identity *identity = mem_alloc(sizeof *identity + r->name.len);
+    struct metadata_topic_record record = *r;
+    struct metadata_identity *identity =
+        metadata_body_keep(METADATA_RECORD_TOPIC, &record, sizeof *identity);
     ref_init(&identity->refs);
-    identity->id = r->topic_id;
+    identity->record = record;
     identity->number = image->next_topic_number++;
-    memcpy(identity->bytes, r->name.data, r->name.len);
-    identity->name = slice_of(identity->bytes, r->name.len);
     return identity;
 }
 
@@ -36,8 +36,8 @@ enum err metadata_replay_topic(struct metadata_delta *d, const struct metadata_t
     struct metadata_identity *identity = identity_new(image, r);
     struct metadata_topic *topic = MEM_NEW(struct metadata_topic);
     ref_init(&topic->refs);
-    topic->id = identity->id;
-    topic->name = identity->name;
+    topic->id = identity->record.topic_id;
+    topic->name = identity->record.name;
     topic->identity = identity;
     pmap_init(&topic->chunks, &metadata_chunk_ops);
     pmap_put(&image->topics, topic);
@@ -111,21 +111,33 @@ static bool ids_within(struct metadata_ids ids, struct metadata_ids all)
     return true;
 }
 
+static bool tail_valid(const struct metadata_partition_record *s)
+{
+    for (const struct metadata_field *f = metadata_partition_tail; f->name != NULL; f++) {
+        if (f->kind == METADATA_FIELD_IDS &&
+            !ids_valid(*(const struct metadata_ids *)metadata_member_at(f->value, s))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Whatever the record says, these hold for every partition of an image. */
 static enum err check_state(struct metadata_delta *d, const struct place *at,
-                            const struct metadata_partition_state *s)
+                            const struct metadata_partition_record *s)
 {
     if (!ids_valid(s->replicas) || s->replicas.count == 0) {
         return fail_at(d, at, "its replicas are none, too many, negative or doubled");
     }
-    if (!ids_valid(s->isr) || !ids_within(s->isr, s->replicas)) {
+    if (!metadata_ids_equal(s->isr, s->replicas) &&
+        (!ids_valid(s->isr) || !ids_within(s->isr, s->replicas))) {
         return fail_at(d, at, "its ISR is no set of its replicas");
     }
-    if (!ids_valid(s->adding) || !ids_within(s->adding, s->replicas) || !ids_valid(s->removing) ||
-        !ids_within(s->removing, s->replicas)) {
+    if (!ids_valid(s->adding_replicas) || !ids_within(s->adding_replicas, s->replicas) ||
+        !ids_valid(s->removing_replicas) || !ids_within(s->removing_replicas, s->replicas)) {
         return fail_at(d, at, "its adding or removing replicas are no set of its replicas");
     }
-    if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr) || !ids_valid(s->former_elr)) {
+    if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr) || !tail_valid(s)) {
         return fail_at(d, at, "its eligible leader replicas are too many, negative or doubled");
     }
     if (s->leader != METADATA_NO_LEADER && !metadata_ids_contain(s->isr, s->leader)) {
@@ -143,20 +155,17 @@ static enum err check_state(struct metadata_delta *d, const struct place *at,
 
 /* Numbers of the record's directories, in `numbers`. */
 static enum err read_dirs(struct metadata_delta *d, const struct place *at,
-                          const struct metadata_dirs *dirs, struct metadata_partition_state *s,
-                          int32_t *numbers)
+                          const struct metadata_dirs *dirs, size_t replica_count, int32_t *numbers)
 {
-    s->dirs = (struct metadata_ids){.items = numbers, .count = 0};
     if (dirs->count == 0) {
         return ERR_NONE;
     }
-    if (dirs->count != s->replicas.count || dirs->count > METADATA_REPLICAS_MAX) {
+    if (dirs->count != replica_count || dirs->count > METADATA_REPLICAS_MAX) {
         return fail_at(d, at, "it has not one directory per replica");
     }
     for (size_t i = 0; i < dirs->count; i++) {
         numbers[i] = metadata_dir_number(d, dirs->items[i]);
     }
-    s->dirs.count = dirs->count;
     return ERR_NONE;
 }
 
@@ -184,11 +193,11 @@ static struct metadata_topic *own_topic(struct metadata_delta *d,
 }
 
 static enum err store(struct metadata_delta *d, const struct place *at,
-                      const struct metadata_partition_state *state)
+                      const struct metadata_partition_record *state, struct metadata_ids dirs)
 {
     TRY(check_state(d, at, state));
     int32_t words[METADATA_PARTITION_WORDS_MAX];
-    size_t count = metadata_partition_pack(state, words);
+    size_t count = metadata_partition_pack(state, dirs, words);
     metadata_sets_update(d, metadata_set_member(at->topic->identity->number, at->index), at->before,
                          (const struct metadata_partition *)words);
     if (at->before == NULL) {
@@ -231,63 +240,25 @@ enum err metadata_replay_partition(struct metadata_delta *d,
     if (r->partition_id >= METADATA_PARTITIONS_MAX) {
         return fail_at(d, &at, "a topic cannot have that many partitions");
     }
-    struct metadata_partition_state state = {
-        .leader = r->leader,
-        .leader_epoch = r->leader_epoch,
-        .partition_epoch = r->partition_epoch,
-        .recovering = r->leader_recovery == METADATA_RECOVERING,
-        .replicas = r->replicas,
-        .isr = r->isr,
-        .removing = r->removing_replicas,
-        .adding = r->adding_replicas,
-        .elr = r->elr,
-        .last_known_elr = r->last_known_elr,
-        .former_elr = r->former_elr,
-    };
-    TRY(read_dirs(d, &at, &r->directories, &state, numbers));
-    return store(d, &at, &state);
+    TRY(read_dirs(d, &at, &r->directories, r->replicas.count, numbers));
+    return store(d, &at, r, (struct metadata_ids){numbers, r->directories.count});
 }
 
 /* New replicas without new directories: who stays keeps its directory, who comes has none yet. */
-static void carry_dirs(struct metadata_delta *d, const struct metadata_partition *before,
-                       struct metadata_partition_state *s, int32_t *numbers)
+static struct metadata_ids carry_dirs(struct metadata_delta *d,
+                                      const struct metadata_partition *before,
+                                      struct metadata_ids replicas, int32_t *numbers)
 {
-    struct metadata_partition_state old = metadata_partition_unpack(before);
-    if (old.dirs.count == 0) {
-        return;
-    }
-    for (size_t i = 0; i < s->replicas.count; i++) {
+    struct metadata_ids old_dirs = metadata_partition_dirs(before);
+    for (size_t i = 0; i < replicas.count; i++) {
         numbers[i] = metadata_dir_number(d, METADATA_DIR_UNASSIGNED);
-        for (size_t j = 0; j < old.replicas.count; j++) {
-            if (old.replicas.items[j] == s->replicas.items[i]) {
-                numbers[i] = old.dirs.items[j];
+        for (size_t j = 0; j < old_dirs.count; j++) {
+            if (metadata_replicas(before).items[j] == replicas.items[i]) {
+                numbers[i] = old_dirs.items[j];
             }
         }
     }
-    s->dirs = (struct metadata_ids){.items = numbers, .count = s->replicas.count};
-}
-
-static void apply_lists(const struct metadata_partition_change *r,
-                        struct metadata_partition_state *s)
-{
-    const struct {
-        bool present;
-        struct metadata_ids from;
-        struct metadata_ids *to;
-    } lists[] = {
-        {r->has_isr, r->isr, &s->isr},
-        {r->has_replicas, r->replicas, &s->replicas},
-        {r->has_removing_replicas, r->removing_replicas, &s->removing},
-        {r->has_adding_replicas, r->adding_replicas, &s->adding},
-        {r->has_elr, r->elr, &s->elr},
-        {r->has_last_known_elr, r->last_known_elr, &s->last_known_elr},
-    };
-    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
-        if (lists[i].present) {
-            *lists[i].to = lists[i].from;
-        }
-    }
-    s->former_elr = r->former_elr;
+    return (struct metadata_ids){.items = numbers, .count = replicas.count};
 }
 
 enum err metadata_replay_partition_change(struct metadata_delta *d,
@@ -302,23 +273,22 @@ enum err metadata_replay_partition_change(struct metadata_delta *d,
     if (at.before->partition_epoch == INT32_MAX || at.before->leader_epoch == INT32_MAX) {
         return fail_at(d, &at, "its epochs are used up");
     }
-    struct metadata_partition_state state = metadata_partition_unpack(at.before);
-    apply_lists(r, &state);
+    struct metadata_partition_record state = metadata_partition_unpack(at.before);
+    struct metadata_ids dirs = metadata_partition_dirs(at.before);
+    metadata_body_apply(METADATA_RECORD_PARTITION_CHANGE, r, &state);
     if (r->has_replicas && !r->has_directories && ids_valid(state.replicas)) {
-        carry_dirs(d, at.before, &state, numbers);
+        dirs = carry_dirs(d, at.before, state.replicas, numbers);
     }
     if (r->has_directories) {
-        TRY(read_dirs(d, &at, &r->directories, &state, numbers));
+        TRY(read_dirs(d, &at, &r->directories, state.replicas.count, numbers));
+        dirs = (struct metadata_ids){numbers, r->directories.count};
     }
     if (r->leader != METADATA_LEADER_UNCHANGED) {
         state.leader = r->leader;
         state.leader_epoch++;
     }
-    if (r->leader_recovery != METADATA_RECOVERY_UNCHANGED) {
-        state.recovering = r->leader_recovery == METADATA_RECOVERING;
-    }
     state.partition_epoch++;
-    return store(d, &at, &state);
+    return store(d, &at, &state, dirs);
 }
 
 /* ---- eligible leader replicas ---- */

@@ -143,7 +143,7 @@ const struct metadata_partition *metadata_partition_set_next(struct metadata_par
     if (it->topic == NULL || it->topic->identity->number != number) {
         const struct metadata_identity *id = pmap_get(&it->image->topics_by_number, &number);
         ASSERT(id != NULL);
-        it->topic = metadata_topic_by_id(it->image, id->id);
+        it->topic = metadata_topic_by_id(it->image, id->record.topic_id);
         ASSERT(it->topic != NULL);
     }
     it->index = (int32_t)((uintptr_t)item & (METADATA_PARTITIONS_MAX - 1));

@@ -58,34 +58,15 @@ void metadata_snapshot_end(struct metadata_snapshot *s)
 
 struct metadata_record metadata_record_of_controller(const struct metadata_controller *c)
 {
-    struct metadata_record record = {.type = METADATA_RECORD_REGISTER_CONTROLLER};
-    record.register_controller = (struct metadata_register_controller){
-        .controller_id = c->id,
-        .incarnation_id = c->incarnation_id,
-        .zk_migration_ready = c->zk_migration_ready,
-        .endpoints = c->endpoints,
-        .features = c->features,
-    };
-    return record;
+    return (struct metadata_record){.type = METADATA_RECORD_REGISTER_CONTROLLER,
+                                    .register_controller = c->record};
 }
 
 struct metadata_record metadata_record_of_broker(const struct metadata_broker *b)
 {
     struct metadata_record record = {.type = METADATA_RECORD_REGISTER_BROKER};
-    record.register_broker = (struct metadata_register_broker){
-        .broker_id = b->id,
-        .is_migrating_zk_broker = b->is_migrating_zk_broker,
-        .incarnation_id = b->incarnation_id,
-        .broker_epoch = b->epoch,
-        .endpoints = b->endpoints,
-        .features = b->features,
-        .rack = b->rack,
-        .fenced = b->fenced,
-        .in_controlled_shutdown = b->in_controlled_shutdown,
-        .log_dirs = b->log_dirs,
-        .cordoned_log_dirs = b->cordoned_log_dirs,
-        .since = b->since.timestamp_ms < 0 ? NULL : &b->since,
-    };
+    record.register_broker = b->record;
+    record.register_broker.since = b->since.timestamp_ms < 0 ? NULL : &b->since;
     return record;
 }
 
@@ -95,57 +76,28 @@ struct metadata_record metadata_record_of_partition(const struct metadata_image 
 {
     const struct metadata_partition *p = metadata_partition(topic, index);
     ASSERT(p != NULL);
-    struct metadata_partition_state state = metadata_partition_unpack(p);
-    for (size_t i = 0; i < state.dirs.count; i++) {
+    size_t dir_count = metadata_partition_dirs(p).count;
+    for (size_t i = 0; i < dir_count; i++) {
         dirs[i] = metadata_directory(image, p, i);
     }
     struct metadata_record record = {.type = METADATA_RECORD_PARTITION};
-    record.partition = (struct metadata_partition_record){
-        .partition_id = index,
-        .topic_id = topic->id,
-        .replicas = state.replicas,
-        .isr = state.isr,
-        .removing_replicas = state.removing,
-        .adding_replicas = state.adding,
-        .leader = state.leader,
-        .leader_recovery = state.recovering ? METADATA_RECOVERING : METADATA_RECOVERED,
-        .leader_epoch = state.leader_epoch,
-        .partition_epoch = state.partition_epoch,
-        .directories = {.items = dirs, .count = state.dirs.count},
-        .elr = state.elr,
-        .last_known_elr = state.last_known_elr,
-        .former_elr = state.former_elr,
-    };
+    record.partition = metadata_partition_unpack(p);
+    record.partition.topic_id = topic->id;
+    record.partition.partition_id = index;
+    record.partition.directories = (struct metadata_dirs){.items = dirs, .count = dir_count};
     return record;
 }
 
 struct metadata_record metadata_record_of_scram(const struct metadata_scram *scram)
 {
-    struct metadata_record record = {.type = METADATA_RECORD_USER_SCRAM_CREDENTIAL};
-    record.user_scram_credential = (struct metadata_user_scram_credential){
-        .name = scram->key.user,
-        .mechanism = scram->key.mechanism,
-        .salt = scram->salt,
-        .stored_key = scram->stored_key,
-        .server_key = scram->server_key,
-        .iterations = scram->iterations,
-    };
-    return record;
+    return (struct metadata_record){.type = METADATA_RECORD_USER_SCRAM_CREDENTIAL,
+                                    .user_scram_credential = scram->record};
 }
 
 struct metadata_record metadata_record_of_token(const struct metadata_token *token)
 {
-    struct metadata_record record = {.type = METADATA_RECORD_DELEGATION_TOKEN};
-    record.delegation_token = (struct metadata_delegation_token){
-        .owner = token->owner,
-        .requester = token->requester,
-        .renewers = token->renewers,
-        .issue_timestamp_ms = token->issued_ms,
-        .max_timestamp_ms = token->max_ms,
-        .expiration_timestamp_ms = token->expires_ms,
-        .token_id = token->id,
-    };
-    return record;
+    return (struct metadata_record){.type = METADATA_RECORD_DELEGATION_TOKEN,
+                                    .delegation_token = token->record};
 }
 
 struct metadata_record metadata_record_of_pointer(const struct metadata_pointer *pointer)
@@ -221,7 +173,7 @@ static bool next_topic(struct metadata_snapshot *s, struct metadata_record *out)
     }
     s->stage = STAGE_PARTITIONS;
     out->type = METADATA_RECORD_TOPIC;
-    out->topic = (struct metadata_topic_record){.name = s->topic->name, .topic_id = s->topic->id};
+    out->topic = s->topic->identity->record;
     return true;
 }
 

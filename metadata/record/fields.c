@@ -1,6 +1,7 @@
 /* The tables; see fields.h. */
 #include "metadata/record/fields.h"
 
+#include "metadata/features/levels.h"
 #include "proto/kafka/wire.h"
 
 /* clang-format off */
@@ -33,6 +34,8 @@
 
 #define PROTO(number) .proto = (number)
 #define IF(member) .has = IN_BODY(member)
+#define SETS(member) .sets = IN_BODY(member)
+#define LEVEL(name) .level = METADATA_LEVEL_##name
 #define RARE .shown = METADATA_SHOWN_IN_JSON
 #define UNLESS(value) .shown = METADATA_SHOWN_IF_SAID, .usual = (value)
 #define RANGE(low, high) .min = (low), .max = (high)
@@ -77,7 +80,8 @@ static const struct metadata_element elements[] = {
 
 static const struct metadata_field register_broker[] = {
     {"brokerId", BOTH(register_broker, broker_id), PROTO(1)},
-    {"isMigratingZkBroker", BOTH(register_broker, is_migrating_zk_broker), PROTO(2)},
+    {"isMigratingZkBroker", BOTH(register_broker, is_migrating_zk_broker), PROTO(2),
+     LEVEL(3_4_IV0)},
     {"incarnationId", BOTH(register_broker, incarnation_id), PROTO(3)},
     {"brokerEpoch", BOTH(register_broker, broker_epoch), PROTO(4)},
     {"endPoints", AT(register_broker.endpoints), KAFKA(register_broker, end_points), PROTO(5)},
@@ -85,8 +89,9 @@ static const struct metadata_field register_broker[] = {
     {"rack", BOTH(register_broker, rack), PROTO(7), NULLABLE},
     {"fenced", BOTH(register_broker, fenced), PROTO(8)},
     {"inControlledShutdown", BOTH(register_broker, in_controlled_shutdown), PROTO(9)},
-    {"logDirs", BOTH(register_broker, log_dirs), PROTO(10)},
-    {"cordonedLogDirs", BOTH(register_broker, cordoned_log_dirs), PROTO(12), UNLESS(0)},
+    {"logDirs", BOTH(register_broker, log_dirs), PROTO(10), LEVEL(3_7_IV2)},
+    {"cordonedLogDirs", BOTH(register_broker, cordoned_log_dirs), PROTO(12), UNLESS(0),
+     LEVEL(4_3_IV0)},
     {"since", AT(register_broker.since), PROTO(11)},
     {0}};
 
@@ -102,9 +107,11 @@ static const struct metadata_field broker_registration_change[] = {
     {"inControlledShutdown", BOTH(broker_registration_change, in_controlled_shutdown), PROTO(4),
      UNLESS(0), RANGE(0, 1)},
     {"logDirs", BOTH(broker_registration_change, log_dirs), PROTO(5),
-     IF(broker_registration_change.has_log_dirs), .kafka_not_null = true},
+     IF(broker_registration_change.has_log_dirs), .kafka_not_null = true,
+     SETS(register_broker.log_dirs), LEVEL(3_7_IV2)},
     {"cordonedLogDirs", BOTH(broker_registration_change, cordoned_log_dirs), PROTO(6),
-     IF(broker_registration_change.has_cordoned_log_dirs)},
+     IF(broker_registration_change.has_cordoned_log_dirs), SETS(register_broker.cordoned_log_dirs),
+     LEVEL(4_3_IV0)},
     {0}};
 
 static const struct metadata_field topic[] = {
@@ -122,12 +129,15 @@ static const struct metadata_field partition[] = {
      PROTO(8), RARE, RANGE(METADATA_RECOVERED, METADATA_RECOVERING)},
     {"leaderEpoch", BOTH(partition, leader_epoch), PROTO(9)},
     {"partitionEpoch", BOTH(partition, partition_epoch), PROTO(10)},
-    {"directories", BOTH(partition, directories), PROTO(11)},
+    {"directories", BOTH(partition, directories), PROTO(11), LEVEL(3_7_IV2)},
     {"eligibleLeaderReplicas", AT(partition.elr), KAFKA(partition, eligible_leader_replicas),
-     PROTO(12), RARE},
-    {"lastKnownElr", BOTH(partition, last_known_elr), PROTO(13), RARE},
-    {"formerElr", BOTH(partition, former_elr), PROTO(14), UNLESS(0)},
+     PROTO(12), RARE, LEVEL(4_0_IV1)},
+    {"lastKnownElr", BOTH(partition, last_known_elr), PROTO(13), RARE, LEVEL(4_0_IV1)},
+    /* The tail begins here. */
+    {"formerElr", BOTH(partition, former_elr), PROTO(14), UNLESS(0), LEVEL(4_0_IV1)},
     {0}};
+
+const struct metadata_field *const metadata_partition_tail = &partition[13];
 
 static const struct metadata_field partition_change[] = {
     {"topicId", BOTH(partition_change, topic_id), PROTO(2)},
@@ -136,20 +146,24 @@ static const struct metadata_field partition_change[] = {
      RANGE(METADATA_NO_LEADER, INT32_MAX)},
     {"leaderRecoveryState", AT(partition_change.leader_recovery),
      KAFKA(partition_change, leader_recovery_state), PROTO(4), UNLESS(METADATA_RECOVERY_UNCHANGED),
-     RANGE(METADATA_RECOVERED, METADATA_RECOVERING)},
-    {"isr", BOTH(partition_change, isr), PROTO(5), IF(partition_change.has_isr)},
-    {"replicas", BOTH(partition_change, replicas), PROTO(6), IF(partition_change.has_replicas)},
+     RANGE(METADATA_RECOVERED, METADATA_RECOVERING), SETS(partition.leader_recovery)},
+    {"isr", BOTH(partition_change, isr), PROTO(5), IF(partition_change.has_isr),
+     SETS(partition.isr)},
+    {"replicas", BOTH(partition_change, replicas), PROTO(6), IF(partition_change.has_replicas),
+     SETS(partition.replicas)},
     {"removingReplicas", BOTH(partition_change, removing_replicas), PROTO(7),
-     IF(partition_change.has_removing_replicas)},
+     IF(partition_change.has_removing_replicas), SETS(partition.removing_replicas)},
     {"addingReplicas", BOTH(partition_change, adding_replicas), PROTO(8),
-     IF(partition_change.has_adding_replicas)},
+     IF(partition_change.has_adding_replicas), SETS(partition.adding_replicas)},
     {"eligibleLeaderReplicas", AT(partition_change.elr),
-     KAFKA(partition_change, eligible_leader_replicas), PROTO(10), IF(partition_change.has_elr)},
+     KAFKA(partition_change, eligible_leader_replicas), PROTO(10), IF(partition_change.has_elr),
+     SETS(partition.elr), LEVEL(4_0_IV1)},
     {"lastKnownElr", BOTH(partition_change, last_known_elr), PROTO(11),
-     IF(partition_change.has_last_known_elr)},
-    {"formerElr", BOTH(partition_change, former_elr), PROTO(12), UNLESS(0)},
+     IF(partition_change.has_last_known_elr), SETS(partition.last_known_elr), LEVEL(4_0_IV1)},
+    {"formerElr", BOTH(partition_change, former_elr), PROTO(12), UNLESS(0),
+     SETS(partition.former_elr), LEVEL(4_0_IV1)},
     {"directories", BOTH(partition_change, directories), PROTO(9),
-     IF(partition_change.has_directories)},
+     IF(partition_change.has_directories), LEVEL(3_7_IV2)},
     {0}};
 
 static const struct metadata_field remove_topic[] = {

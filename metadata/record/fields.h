@@ -14,7 +14,7 @@ enum metadata_field_kind {
     METADATA_FIELD_PORT,    /* uint16_t */
     METADATA_FIELD_DOUBLE,
     METADATA_FIELD_UUID,
-    METADATA_FIELD_TEXT,  /* struct slice */
+    METADATA_FIELD_TEXT,  /* struct slice; this and the following hold pointers */
     METADATA_FIELD_SINCE, /* const struct metadata_since *; null: left out */
     METADATA_FIELD_IDS,   /* this and the following are lists */
     METADATA_FIELD_DIRS,
@@ -43,6 +43,8 @@ struct metadata_field {
     struct metadata_member value; /* in the body */
     struct metadata_member has;   /* the bool that says whether the value is present */
     struct metadata_member kafka; /* in Kafka's message */
+    struct metadata_member sets;  /* of a change: in the body that it changes (body.h) */
+    int16_t level;                /* the metadata.version that it needs if it is set */
     uint16_t proto;               /* its number in proto/metadata.proto */
     int32_t usual;                /* of a number that may be left out: what it is then */
     int32_t min; /* if below `max`: decoders refuse a number that is present and outside them */
@@ -65,6 +67,10 @@ struct __attribute__((may_alias)) metadata_array {
     const char *items;
     size_t count;
 };
+
+/* The end of a partition's table: the fields that the image packs by their rows, not by name. They
+ * may be numbers, bools, ids and lists of brokers. */
+extern const struct metadata_field *const metadata_partition_tail;
 
 /* NULL: there is no such type. */
 const struct metadata_field *metadata_record_fields(enum metadata_record_type type);
@@ -131,5 +137,12 @@ static inline void metadata_field_set_has(const struct metadata_field *field, vo
 
 /* Is it the `usual` number, false, a zero id, a null text or an empty list? */
 bool metadata_field_is_default(const struct metadata_field *field, const void *body);
+
+/* Present by its `has`; without one, not at its default. */
+static inline bool metadata_field_is_set(const struct metadata_field *field, const void *body)
+{
+    return field->has.size != 0 ? metadata_field_has(field, body)
+                                : !metadata_field_is_default(field, body);
+}
 
 #endif

@@ -1,7 +1,6 @@
 /* Users and delegation tokens of an image, and the replay of their records; see users.h. */
 #include "metadata/security/users.h"
 
-#include "base/mem.h"
 #include "metadata/image/private.h"
 
 /* ---- looking up ---- */
@@ -60,16 +59,6 @@ void metadata_tokens_follow(struct pmap *seen, const struct metadata_image *imag
 
 /* ---- replay ---- */
 
-static struct slice put_text(uint8_t **at, struct slice text)
-{
-    struct slice copy = slice_of(*at, text.len);
-    if (text.len > 0) {
-        memcpy(*at, text.data, text.len);
-    }
-    *at += text.len;
-    return copy;
-}
-
 enum err metadata_replay_user(struct metadata_delta *d,
                               const struct metadata_user_scram_credential *r)
 {
@@ -79,16 +68,12 @@ enum err metadata_replay_user(struct metadata_delta *d,
                                    "version; upgrade it",
                                    r->mechanism);
     }
-    size_t text = r->name.len + r->salt.len + r->stored_key.len + r->server_key.len;
-    struct metadata_scram *scram = mem_alloc(sizeof *scram + text);
-    uint8_t *at = (uint8_t *)(scram + 1);
+    struct metadata_user_scram_credential record = *r;
+    struct metadata_scram *scram =
+        metadata_body_keep(METADATA_RECORD_USER_SCRAM_CREDENTIAL, &record, sizeof *scram);
     ref_init(&scram->refs);
-    scram->key.user = put_text(&at, r->name);
-    scram->key.mechanism = r->mechanism;
-    scram->salt = put_text(&at, r->salt);
-    scram->stored_key = put_text(&at, r->stored_key);
-    scram->server_key = put_text(&at, r->server_key);
-    scram->iterations = r->iterations;
+    scram->record = record;
+    scram->key = (struct metadata_scram_key){record.name, record.mechanism};
     pmap_put(&d->image->scrams, scram);
     return ERR_NONE;
 }
@@ -108,25 +93,11 @@ enum err metadata_replay_remove_user(struct metadata_delta *d,
 
 enum err metadata_replay_token(struct metadata_delta *d, const struct metadata_delegation_token *r)
 {
-    size_t count = r->renewers.count;
-    size_t text = r->token_id.len + r->owner.len + r->requester.len;
-    for (size_t i = 0; i < count; i++) {
-        text += r->renewers.items[i].len;
-    }
-    struct metadata_token *token = mem_alloc(sizeof *token + count * sizeof(struct slice) + text);
-    struct slice *renewers = (struct slice *)(token + 1);
-    uint8_t *at = (uint8_t *)(renewers + count);
+    struct metadata_delegation_token record = *r;
+    struct metadata_token *token =
+        metadata_body_keep(METADATA_RECORD_DELEGATION_TOKEN, &record, sizeof *token);
     ref_init(&token->refs);
-    token->id = put_text(&at, r->token_id);
-    token->owner = put_text(&at, r->owner);
-    token->requester = put_text(&at, r->requester);
-    for (size_t i = 0; i < count; i++) {
-        renewers[i] = put_text(&at, r->renewers.items[i]);
-    }
-    token->renewers = (struct metadata_texts){renewers, count};
-    token->issued_ms = r->issue_timestamp_ms;
-    token->max_ms = r->max_timestamp_ms;
-    token->expires_ms = r->expiration_timestamp_ms;
+    token->record = record;
     pmap_put(&d->image->tokens, token);
     return ERR_NONE;
 }

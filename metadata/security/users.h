@@ -13,10 +13,7 @@ struct metadata_scram_key {
 struct metadata_scram {
     struct ref refs;
     struct metadata_scram_key key;
-    struct slice salt;
-    struct slice stored_key;
-    struct slice server_key;
-    int32_t iterations;
+    struct metadata_user_scram_credential record;
 };
 
 /* NULL: the user has no password for that mechanism. */
@@ -26,16 +23,9 @@ const struct metadata_scram *metadata_scram(const struct metadata_image *image, 
 struct metadata_iter metadata_scrams(const struct metadata_image *image); /* by user, mechanism */
 const struct metadata_scram *metadata_scram_next(struct metadata_iter *it);
 
-/* Principals are "User:alice". */
 struct metadata_token {
     struct ref refs;
-    struct slice id;
-    struct slice owner;
-    struct slice requester;
-    struct metadata_texts renewers;
-    int64_t issued_ms;
-    int64_t max_ms;     /* it cannot be renewed beyond */
-    int64_t expires_ms; /* unless it is renewed */
+    struct metadata_delegation_token record;
 };
 
 /* NULL: there is none. */

@@ -90,23 +90,26 @@ void writing_token(void *arg, const struct metadata_token *before,
 {
     struct writing *w = arg;
     const struct metadata_token *any = after == NULL ? before : after;
-    const char *path = arena_printf(&w->arena, "/delegation_token/tokens/%.*s", SLICE_ARG(any->id));
+    const char *path =
+        arena_printf(&w->arena, "/delegation_token/tokens/%.*s", SLICE_ARG(any->record.token_id));
     if (after == NULL) {
         writing_remove(w, path);
         return;
     }
-    bool has_requester = !slice_eq(after->owner, after->requester);
+    bool has_requester = !slice_eq(after->record.owner, after->record.requester);
     json_t *renewers = json_array();
-    for (size_t i = 0; i < after->renewers.count; i++) {
-        json_array_append_new(renewers, principal_json(w, after->renewers.items[i]));
+    for (size_t i = 0; i < after->record.renewers.count; i++) {
+        json_array_append_new(renewers, principal_json(w, after->record.renewers.items[i]));
     }
-    json_t *root = json_pack("{s:i, s:o, s:o, s:I, s:I, s:I, s:o}", "version",
-                             has_requester ? 3 : 1, "owner", principal_json(w, after->owner),
-                             "renewers", renewers, "issueTimestamp", (json_int_t)after->issued_ms,
-                             "maxTimestamp", (json_int_t)after->max_ms, "expiryTimestamp",
-                             (json_int_t)after->expires_ms, "tokenId", writing_text(after->id));
+    json_t *root =
+        json_pack("{s:i, s:o, s:o, s:I, s:I, s:I, s:o}", "version", has_requester ? 3 : 1, "owner",
+                  principal_json(w, after->record.owner), "renewers", renewers, "issueTimestamp",
+                  (json_int_t)after->record.issue_timestamp_ms, "maxTimestamp",
+                  (json_int_t)after->record.max_timestamp_ms, "expiryTimestamp",
+                  (json_int_t)after->record.expiration_timestamp_ms, "tokenId",
+                  writing_text(after->record.token_id));
     if (has_requester) {
-        json_object_set_new(root, "tokenRequester", principal_json(w, after->requester));
+        json_object_set_new(root, "tokenRequester", principal_json(w, after->record.requester));
     }
     writing_put(w, path, root);
 }

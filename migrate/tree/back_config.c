@@ -146,12 +146,12 @@ static json_t *scram_json(const struct metadata_scram *scram)
 {
     struct buf text = {0};
     buf_put_str(&text, "salt=");
-    text_put_base64(&text, scram->salt);
+    text_put_base64(&text, scram->record.salt);
     buf_put_str(&text, ",stored_key=");
-    text_put_base64(&text, scram->stored_key);
+    text_put_base64(&text, scram->record.stored_key);
     buf_put_str(&text, ",server_key=");
-    text_put_base64(&text, scram->server_key);
-    buf_printf(&text, ",iterations=%" PRId32, scram->iterations);
+    text_put_base64(&text, scram->record.server_key);
+    buf_printf(&text, ",iterations=%" PRId32, scram->record.iterations);
     json_t *value = writing_text(buf_slice(&text));
     buf_fini(&text);
     return value;

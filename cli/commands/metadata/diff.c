@@ -79,7 +79,9 @@ static void see_controller(void *arg, const struct metadata_controller *before,
                            const struct metadata_controller *after)
 {
     struct diff *d = arg;
-    tell(d, arena_printf(&d->arena, "controller %" PRId32, (before ? before : after)->id),
+    tell(d,
+         arena_printf(&d->arena, "controller %" PRId32,
+                      (before ? before : after)->record.controller_id),
          before == NULL ? NULL : keep(d, metadata_record_of_controller(before)),
          after == NULL ? NULL : keep(d, metadata_record_of_controller(after)));
 }
@@ -217,7 +219,7 @@ static void see_token(void *arg, const struct metadata_token *before,
                       const struct metadata_token *after)
 {
     struct diff *d = arg;
-    struct slice id = (before != NULL ? before : after)->id;
+    struct slice id = (before != NULL ? before : after)->record.token_id;
     tell(d, arena_printf(&d->arena, "delegation token %.*s", SLICE_ARG(id)),
          token_record(d, before), token_record(d, after));
 }

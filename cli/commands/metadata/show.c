@@ -35,8 +35,8 @@ static void put_nodes(const struct metadata_image *image, struct buf *out)
     struct metadata_iter it = metadata_controllers(image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        buf_printf(out, "controller %" PRId32, controller->id);
-        put_endpoints(controller->endpoints, out);
+        buf_printf(out, "controller %" PRId32, controller->record.controller_id);
+        put_endpoints(controller->record.endpoints, out);
         buf_put_str(out, "\n");
     }
     it = metadata_brokers(image);

@@ -33,9 +33,9 @@ static void on_difference(void *arg, void *before, void *after)
     }
     const struct metadata_token *token = after != NULL ? after : before;
     ASSERT(token != NULL);
-    struct entry *entry = mem_alloc(sizeof *entry + token->id.len);
+    struct entry *entry = mem_alloc(sizeof *entry + token->record.token_id.len);
     struct scram_key hmac;
-    token_hmac(update->secret, token->id, &hmac);
+    token_hmac(update->secret, token->record.token_id, &hmac);
     update->index->hmacs++;
     hash_hmac(scram_key_slice(&hmac), entry->hash);
     secret_wipe(&hmac, sizeof hmac);
@@ -44,8 +44,8 @@ static void on_difference(void *arg, void *before, void *after)
         mem_free(entry);
         return;
     }
-    entry->id_len = token->id.len;
-    memcpy(entry->id, token->id.data, token->id.len);
+    entry->id_len = token->record.token_id.len;
+    memcpy(entry->id, token->record.token_id.data, token->record.token_id.len);
     map_put(&update->index->by_hash, MAP_KEY(entry->hash), entry);
 }
 

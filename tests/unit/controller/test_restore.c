@@ -150,7 +150,8 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
         metadata_remote_equal(metadata_remote(w.image, t, 1), metadata_remote(old.image, t, 1)));
     ck_assert_int_gt(metadata_next_producer_id(w.image), INT32_MAX);
     struct slice admin = slice_str("admin");
-    ck_assert(slice_eq_str(metadata_scram(w.image, admin, METADATA_SCRAM_SHA_256)->salt, "new"));
+    ck_assert(
+        slice_eq_str(metadata_scram(w.image, admin, METADATA_SCRAM_SHA_256)->record.salt, "new"));
     ck_assert_ptr_null(metadata_scram(w.image, admin, METADATA_SCRAM_SHA_512));
     ck_assert(restore(&w, &old, false)->already_restored && w.decision.count == 0);
     ck_assert_int_eq(restore_topic(&w, "gone")->topics[0].partitions[0].end_offset, 90);

@@ -350,7 +350,7 @@ START_TEST(brokers_and_controllers)
     ck_assert_ptr_null(metadata_endpoint_find(b->endpoints, slice_str("INT")));
     image = after(image, (struct metadata_record){.type = METADATA_RECORD_REGISTER_CONTROLLER,
                                                   .register_controller = {.controller_id = 3}});
-    ck_assert_int_eq(metadata_controller(image, 3)->id, 3);
+    ck_assert_int_eq(metadata_controller(image, 3)->record.controller_id, 3);
     ck_assert_ptr_null(metadata_controller(image, 4));
     image = after(image, (struct metadata_record){.type = METADATA_RECORD_UNREGISTER_CONTROLLER,
                                                   .unregister_controller = {3}});

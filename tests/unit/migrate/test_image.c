@@ -128,9 +128,11 @@ START_TEST(acls_and_tokens)
                                .host = slice_str("*")};
     ck_assert_ptr_nonnull(metadata_acl_find(z.image, &acl));
     const struct metadata_token *old = metadata_token(z.image, slice_str("T1"));
-    ck_assert(slice_eq_str(old->owner, "User:alice") && slice_eq_str(old->requester, "User:alice"));
-    ck_assert(slice_eq_str(old->renewers.items[0], "User:bob"));
-    ck_assert(slice_eq_str(metadata_token(z.image, slice_str("T3"))->requester, "User:carl"));
+    ck_assert(slice_eq_str(old->record.owner, "User:alice") &&
+              slice_eq_str(old->record.requester, "User:alice"));
+    ck_assert(slice_eq_str(old->record.renewers.items[0], "User:bob"));
+    ck_assert(
+        slice_eq_str(metadata_token(z.image, slice_str("T3"))->record.requester, "User:carl"));
     znodes_fini(&z);
 }
 END_TEST
