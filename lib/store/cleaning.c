@@ -23,6 +23,22 @@ static void add_txn(void *arg, const struct store_aborted_txn *txn)
     list->stable = max_i64(list->stable, txn->last_stable_offset);
 }
 
+/* Without its entry, an aborted record would replace a committed one. */
+static enum err load_txns_of(struct store_cleaning *c, size_t i, struct txn_list *list)
+{
+    char path[STORE_PATH_MAX];
+    int64_t base = c->segments[i].base;
+    TRY(txn_index_scan(c->fs, c->dir, base, add_txn, list));
+    enum err e = txn_index_check(c->fs, c->dir, base, c->txn_sums[i]);
+    if (e != ERR_CORRUPT) {
+        return e;
+    }
+    c->next = i;
+    c->reads = true;
+    store_segment_path(path, c->dir, base, SEGMENT_LOG);
+    return store_fs_exists(c->fs, path) ? e : ERR_NOT_FOUND; /* retention may have deleted both */
+}
+
 /* What was aborted may have its marker, and so its entry, in a segment behind the range. */
 static enum err load_txns(struct store_cleaning *c)
 {
@@ -30,7 +46,7 @@ static enum err load_txns(struct store_cleaning *c)
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i <= c->last; i++) {
         if (i < c->count || list.stable < c->options.range.to) {
-            e = txn_index_scan(c->fs, c->dir, c->segments[i].base, add_txn, &list);
+            e = load_txns_of(c, i, &list);
         }
     }
     clean_txns_init(&c->txns, (struct store_aborted_txn *)(void *)list.entries.data,

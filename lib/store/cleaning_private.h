@@ -92,6 +92,7 @@ struct store_cleaning {
     struct store_cleaning_sums sums;
 
     struct clean_segment *segments; /* of the log, the active one is the last */
+    struct txn_sum *txn_sums;       /* of each of them */
     size_t last;
     size_t count;       /* those that are read; one more is always there */
     size_t next;        /* to be read */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "store/cleaning_private.h"
+#include "store/seal.h"
 #include "store/txn_index.h"
 
 /* ---- the range ---- */
@@ -90,6 +91,10 @@ struct store_cleaning *store_cleaning_new(struct store_log *log,
     }
     enum err e = describe_all(log, NULL, &c->segments);
     ASSERT(e == ERR_NONE); /* nothing was asked of the disk */
+    c->txn_sums = mem_alloc(log->segment_count * sizeof *c->txn_sums);
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        c->txn_sums[i] = txn_index_sum(&log->segments[i].txns);
+    }
     c->last = log->segment_count - 1;
     while (c->segments[c->count].base < options->range.to) {
         c->count++;
@@ -147,6 +152,7 @@ void store_cleaning_free(struct store_cleaning *c)
     buf_fini(&c->made);
     mem_free(c->outputs);
     mem_free(c->segments);
+    mem_free(c->txn_sums);
     mem_free(c->options.take_producers);
     mem_free((char *)(uintptr_t)c->dir);
     mem_free(c);
@@ -258,6 +264,7 @@ static void exchange_segments(struct store_cleaning *c, struct store_log *log, u
     for (uint32_t i = 0; i < c->outputs_count; i++) {
         struct segment made = new_segment(log, &c->outputs[i]); /* may move the array */
         log->segments[first + i] = made;
+        seal_update(log, &log->segments[first + i]);
         clean_output_fini(&c->outputs[i]);
     }
     c->outputs_count = 0;

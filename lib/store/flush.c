@@ -5,6 +5,7 @@
 #include "store/again.h"
 #include "store/meta.h"
 #include "store/roll_marker.h"
+#include "store/seal.h"
 
 int64_t store_log_durable_offset(const struct store_log *log)
 {
@@ -261,6 +262,7 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
         int64_t before = log->recovery_point;
         log->recovery_point = max_i64(before, flush->offset);
         roll_markers_remove(log, before);
+        seals_update(log, before);
     }
     return ERR_NONE;
 }

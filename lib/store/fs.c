@@ -210,6 +210,14 @@ enum err store_fs_space(const struct store_fs *fs, const char *path, struct stor
     return fs->ops->space(fs->state, path, out);
 }
 
+enum err store_fs_create(const struct store_fs *fs, const char *path)
+{
+    int fd = -1;
+    TRY(store_fs_open(fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd));
+    store_fs_close(fs, fd);
+    return ERR_NONE;
+}
+
 enum err store_fs_read_file(const struct store_fs *fs, const char *path, size_t max,
                             struct buf *out)
 {

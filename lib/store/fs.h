@@ -129,6 +129,9 @@ enum err store_fs_open(const struct store_fs *fs, const char *path, uint32_t fla
                        int *fd) MUST_USE;
 void store_fs_close(const struct store_fs *fs, int fd);
 
+/* Creates an empty file, unless one of that name exists. */
+enum err store_fs_create(const struct store_fs *fs, const char *path) MUST_USE;
+
 /* Reads until `into` is full or the file ends; `*got` says how many bytes. */
 enum err store_fs_pread(const struct store_fs *fs, int fd, struct store_room into, uint64_t offset,
                         size_t *got) MUST_USE;

@@ -25,8 +25,9 @@ enum err gap_was_segment_synced(const struct store_log *log, const struct segmen
     TRY(read_last_entry(&seg->times, time));
     store_segment_path(path, log->dir, seg->base, SEGMENT_TIMEINDEX);
     /* The index is created before the next segment, so no power cut has removed it. */
-    *out = !seg->has_marker &&
-           ((int64_t)load_u64(time) >= seg->max_timestamp || !store_fs_exists(log->fs, path));
+    *out =
+        !seg->has_marker && (seg->seal.size > 0 || (int64_t)load_u64(time) >= seg->max_timestamp ||
+                             !store_fs_exists(log->fs, path));
     return ERR_NONE;
 }
 

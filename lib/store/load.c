@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "store/seal.h"
 #include "store/txn_index.h"
 
 enum kind {
@@ -15,13 +16,13 @@ enum kind {
     KIND_TXNINDEX,
     KIND_SNAPSHOT,
     KIND_MARKER,
-    KIND_COUNT
+    KIND_SEAL /* has no suffix */
 };
 enum state { STATE_LIVE, STATE_DELETED, STATE_CLEANED, STATE_SWAP, STATE_GONE };
 
-static const char *const kind_suffix[KIND_COUNT] = {SEGMENT_LOG,       SEGMENT_INDEX,
-                                                    SEGMENT_TIMEINDEX, SEGMENT_TXNINDEX,
-                                                    SEGMENT_SNAPSHOT,  SEGMENT_UNSYNCED};
+static const char *const kind_suffix[KIND_SEAL] = {SEGMENT_LOG,       SEGMENT_INDEX,
+                                                   SEGMENT_TIMEINDEX, SEGMENT_TXNINDEX,
+                                                   SEGMENT_SNAPSHOT,  SEGMENT_UNSYNCED};
 static const char *const state_suffix[STATE_GONE] = {"", SUFFIX_DELETED, SUFFIX_CLEANED,
                                                      SUFFIX_SWAP};
 
@@ -30,11 +31,13 @@ struct found {
     enum kind kind;
     enum state state;
     unsigned number; /* 0: none */
+    struct seal seal;
 };
 
 struct found_list {
     struct found *at;
     size_t count;
+    bool has_witness;
 };
 
 /* "00000000000000000042" */
@@ -69,9 +72,10 @@ static bool parse_state(const char *text, struct found *out)
 static bool parse_name(const char *name, struct found *out)
 {
     if (!parse_base(name, &out->base)) {
-        return false;
+        *out = (struct found){.kind = KIND_SEAL, .state = STATE_LIVE};
+        return seal_parse(name, &out->base, &out->seal);
     }
-    for (int k = 0; k < KIND_COUNT; k++) {
+    for (int k = 0; k < KIND_SEAL; k++) {
         size_t len = strlen(kind_suffix[k]);
         if (strncmp(name + 20, kind_suffix[k], len) != 0) {
             continue;
@@ -82,13 +86,20 @@ static bool parse_name(const char *name, struct found *out)
     return false;
 }
 
+static void add_found(struct found_list *list, struct found f)
+{
+    list->at = mem_realloc(list->at, (list->count + 1) * sizeof *list->at);
+    list->at[list->count++] = f;
+}
+
 static void gather(void *arg, const char *name)
 {
     struct found_list *list = arg;
-    struct found f;
-    if (parse_name(name, &f)) {
-        list->at = mem_realloc(list->at, (list->count + 1) * sizeof *list->at);
-        list->at[list->count++] = f;
+    struct found f = {0};
+    if (strcmp(name, SEAL_WITNESS) == 0) {
+        list->has_witness = true;
+    } else if (parse_name(name, &f)) {
+        add_found(list, f);
     }
 }
 
@@ -106,6 +117,10 @@ static int compare(const void *a, const void *b)
 static void path_of(const struct store_log *log, const struct found *f, char out[STORE_PATH_MAX])
 {
     char suffix[32];
+    if (f->kind == KIND_SEAL) {
+        seal_path(out, log->dir, f->base, &f->seal);
+        return;
+    }
     if (f->number == 0) {
         snprintf(suffix, sizeof suffix, "%s%s", kind_suffix[f->kind], state_suffix[f->state]);
     } else {
@@ -150,11 +165,12 @@ static enum err discard_leftovers(struct store_log *log, struct found_list *list
     return ERR_NONE;
 }
 
-/* Where the batches of a .log.swap end. */
-static enum err swap_end(struct store_log *log, const struct found *f, int64_t *end)
+/* Where the batches of a .log or .log.swap end. */
+static enum err batches_end(struct store_log *log, const struct found *f, int64_t *end)
 {
     struct store_file *file =
-        store_file_new(log->files, &log->dir, f->base, SEGMENT_LOG SUFFIX_SWAP);
+        store_file_new(log->files, &log->dir, f->base,
+                       f->state == STATE_SWAP ? SEGMENT_LOG SUFFIX_SWAP : SEGMENT_LOG);
     struct walk walk;
     struct store_batch batch;
     uint64_t size = 0;
@@ -182,7 +198,7 @@ static enum err replace_by_swap(struct store_log *log, struct found_list *list,
                                 const struct found *swap)
 {
     int64_t end = 0;
-    TRY(swap_end(log, swap, &end));
+    TRY(batches_end(log, swap, &end));
     for (size_t i = 0; i < list->count; i++) {
         struct found *f = &list->at[i];
         bool inside = f->base > swap->base && f->base < end;
@@ -218,6 +234,75 @@ static enum err finish_swaps(struct store_log *log, struct found_list *list)
         }
     }
     return ERR_NONE;
+}
+
+/* The nearest .log from `i` on, in steps of 1 or -1; or NULL. */
+static const struct found *nearest_log(const struct found_list *list, size_t i, int step)
+{
+    for (; i < list->count; i += (size_t)step) {
+        if (list->at[i].kind == KIND_LOG && list->at[i].state == STATE_LIVE) {
+            return &list->at[i];
+        }
+    }
+    return NULL;
+}
+
+/* Has the seal at `i` lost its segment, which leaves a hole? At its end a log just gets shorter.
+ * At its start that would make the other replicas delete their copies, if this one leads. */
+static enum err leaves_hole(struct store_log *log, const struct store_log_options *options,
+                            const struct found_list *list, size_t i, bool *out)
+{
+    int64_t base = list->at[i].base;
+    const struct found *before = nearest_log(list, i, -1);
+    const struct found *after = nearest_log(list, i, 1);
+    int64_t end = base;
+    *out = false;
+    if (before != NULL && before->base == base) {
+        return ERR_NONE;
+    }
+    TRY(before == NULL ? ERR_NONE : batches_end(log, before, &end));
+    if (end <= base && (after == NULL || after->base > options->log_start_offset)) {
+        log_error(log->log, "store", "a segment is missing", "dir=%s segment=%" PRId64, log->dir,
+                  base);
+        *out =
+            after != NULL && (before != NULL || !(options->only_replica || options->keeps_epochs));
+    }
+    return ERR_NONE;
+}
+
+/* An empty file stands in for a lost segment. Its seal makes it a damaged range. */
+static enum err fill_holes(struct store_log *log, const struct store_log_options *options,
+                           struct found_list *list)
+{
+    size_t count = list->count;
+    for (size_t i = 0; i < count; i++) {
+        struct found_list sorted = {.at = list->at, .count = count};
+        struct found empty = {.base = list->at[i].base, .kind = KIND_LOG, .state = STATE_LIVE};
+        char path[STORE_PATH_MAX];
+        bool is_hole = false;
+        if (list->at[i].state == STATE_LIVE && list->at[i].seal.size > 0) {
+            TRY(leaves_hole(log, options, &sorted, i, &is_hole));
+        }
+        if (is_hole && list->at[list->count - 1].base != empty.base) {
+            path_of(log, &empty, path);
+            TRY(store_fs_create(log->fs, path));
+            add_found(list, empty);
+        }
+    }
+    return ERR_NONE;
+}
+
+/* Without the witness only the checksum counts: if that is outdated, an index is rebuilt in vain.
+ * So it is with two seals, as when another replica's files were copied over these. */
+static enum err take_seal(struct store_log *log, struct segment *seg, struct found *f)
+{
+    if (!seg->seal.exists && (log->has_witness || f->seal.size == 0)) {
+        seg->seal = f->seal;
+        return ERR_NONE;
+    }
+    TRY(seal_remove(log, seg));
+    seg->seal.txns = f->seal.txns;
+    return discard(log, f);
 }
 
 static enum err push_segment(struct store_log *log, int64_t base)
@@ -278,6 +363,8 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
             TRY(push_segment(log, f->base));
             TRY(note_missing(log, missing));
             missing = -1;
+        } else if (f->kind == KIND_SEAL) {
+            TRY(has_log ? take_seal(log, log_active(log), f) : discard(log, f));
         } else if (!has_log) {
             missing = missing < 0 && lacks_log(list, i) ? f->base : missing;
             log_warn(log->log, "store", "removed index without log", "dir=%s segment=%" PRId64,
@@ -292,7 +379,7 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
     return ERR_NONE;
 }
 
-enum err log_load_files(struct store_log *log)
+enum err log_load_files(struct store_log *log, const struct store_log_options *options)
 {
     struct found_list list = {0};
     enum err e = store_fs_list(log->fs, log->dir, gather, &list);
@@ -303,6 +390,10 @@ enum err log_load_files(struct store_log *log)
     }
     if (e == ERR_NONE) {
         e = finish_swaps(log, &list);
+    }
+    log->has_witness = list.has_witness;
+    if (e == ERR_NONE && list.has_witness) {
+        e = fill_holes(log, options, &list);
     }
     if (e == ERR_NONE && list.count > 0) {
         qsort(list.at, list.count, sizeof *list.at, compare);

@@ -66,7 +66,8 @@ struct store_log_options {
     /* Perhaps no other replica has these records. In doubt recovery keeps them; otherwise it
      * truncates the log, and they are fetched again. */
     bool last_copy;
-    bool keeps_start; /* neither retention nor DeleteRecords applies to it */
+    bool only_replica; /* no other exists to supply lost first segments */
+    bool keeps_start;  /* neither retention nor DeleteRecords applies to it */
     /* After an unclean stop the first flush rewrites what lies above the recovery point (again.h);
      * with flush_messages, opening does. At most so many bytes at the log's end; 0: all. */
     uint64_t unsynced_bytes_max;

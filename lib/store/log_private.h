@@ -26,6 +26,7 @@ struct txn_block {
     int64_t last_marker;   /* of this block and those before it */
     int64_t lowest_first;  /* the earliest start of its transactions */
     int64_t stable_offset; /* no transaction of a later entry starts below it */
+    uint32_t crc;          /* of its entries and all before them */
 };
 
 /* A zeroed structure is a segment without the file. */
@@ -34,6 +35,27 @@ struct txn_index {
     struct txn_block *blocks;
     uint32_t blocks_cap;
     uint32_t count; /* of entries */
+};
+
+enum { TXN_BLOCK_ENTRIES = 128 };
+
+/* The checksum of the first `count` entries. */
+struct txn_sum {
+    uint32_t count;
+    uint32_t crc;
+};
+
+static inline struct txn_sum txn_index_sum(const struct txn_index *x)
+{
+    return (struct txn_sum){x->count,
+                            x->count == 0 ? 0 : x->blocks[(x->count - 1) / TXN_BLOCK_ENTRIES].crc};
+}
+
+/* seal.h. A zeroed structure claims nothing. */
+struct seal {
+    uint32_t size;
+    struct txn_sum txns;
+    bool exists; /* as a file */
 };
 
 struct segment {
@@ -47,6 +69,7 @@ struct segment {
     struct index offsets;
     struct index times;
     struct txn_index txns;
+    struct seal seal;
     struct store_damage *damage; /* in order; no two touch */
     uint32_t damage_count;
     int64_t first_timestamp; /* what segment.ms counts from; −1: none */
@@ -125,6 +148,7 @@ struct store_log {
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
     bool gapless;
     bool contiguous;
+    bool has_witness;   /* seal.h */
     bool no_ahead;      /* writing ahead has failed */
     bool no_reserve;    /* so has setting room aside, or it does not help */
     bool parent_synced; /* the directory's own name is durable */
@@ -435,8 +459,8 @@ enum err log_split_oversized(struct store_log *log, int64_t recovery_point, bool
 /* ---- load.c ---- */
 
 /* The first look at a directory: finishes or undoes what was under way (.deleted, .cleaned, .swap,
- * indexes without a log), and pushes its segments in order. */
-enum err log_load_files(struct store_log *log) MUST_USE;
+ * indexes without a log), and pushes its segments in order, empty ones for those that are lost. */
+enum err log_load_files(struct store_log *log, const struct store_log_options *options) MUST_USE;
 
 /* ---- retain.c ---- */
 

@@ -8,6 +8,7 @@
 #include "store/log_private.h"
 #include "store/roll_marker.h"
 #include "store/salvage.h"
+#include "store/seal.h"
 #include "store/txn_index.h"
 
 static void free_log(struct store_log *log)
@@ -56,6 +57,14 @@ static enum err settle_start(struct store_log *log, const struct store_log_optio
     log_warn(log->log, "store", "log ends before its start",
              "dir=%s end=%" PRId64 " start=%" PRId64, log->dir, log->end, log->start);
     return store_log_truncate_fully(log, log->start);
+}
+
+static enum err check_segments(struct store_log *log, const struct store_log_options *options)
+{
+    TRY(salvage_short_segments(log));
+    TRY(options->clean ? log_trust(log, options) : log_recover(log, options));
+    TRY(salvage_txn_indexes(log));
+    return salvage_start(log, options);
 }
 
 static bool note_epoch(void *arg, const struct store_batch *batch)
@@ -117,10 +126,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
     log->recovery_point = options->clean ? INT64_MAX : options->recovery_point;
     log->parent_synced = options->clean && log->size > 0;
     log->dir_version += log->parent_synced ? 0 : 1;
-    e = options->clean ? log_trust(log, options) : log_recover(log, options);
-    if (e == ERR_NONE) {
-        e = salvage_start(log, options);
-    }
+    e = check_segments(log, options);
     /* Only a log that ends in an old message format has no epochs; else their file was removed. */
     if (e == ERR_NONE && !epochs_lost && log->epochs.count == 0 && log->size > 0) {
         e = store_log_scan(log, log->end - 1, note_epoch, &epochs_lost);
@@ -164,7 +170,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
 static enum err load_segments(struct store_log *log, const struct store_log_options *options)
 {
     bool has_split = false;
-    TRY(log_load_files(log));
+    TRY(log_load_files(log, options));
     TRY(log_split_oversized(log, options->recovery_point, &has_split));
     if (!has_split) {
         return ERR_NONE;
@@ -174,7 +180,7 @@ static enum err load_segments(struct store_log *log, const struct store_log_opti
     }
     log->size = 0;
     log->gapless = false;
-    return log_load_files(log);
+    return log_load_files(log, options);
 }
 
 static enum err open_dir(struct store_log *log, const struct store_log_options *options,
@@ -254,6 +260,7 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
         epochs_cut_start(&log->epochs, log->start);
     }
     log_cut_epochs(log);
+    seals_update(log, 0);
     roll_markers_remove(log, 0);
     if (!options->clean && log->size > 0) {
         e = distrust_cache(log, options);
@@ -282,7 +289,9 @@ static enum err close_clean(struct store_log *log)
     ASSERT(log->member == NULL);
     TRY(segment_cut_ahead(log, log_active(log)));
     TRY(segment_finish(log_active(log)));
-    return store_log_flush(log);
+    TRY(store_log_flush(log));
+    seals_close(log);
+    return ERR_NONE;
 }
 
 enum err store_log_close(struct store_log *log)

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "store/cleaning_private.h"
 #include "store/prefix.h"
+#include "store/seal.h"
 #include "store/txn_index.h"
 
 enum { BUFFER_BYTES = 1 << 20 };
@@ -167,6 +168,7 @@ static void push_front(struct store_log *log, struct clean_output *out)
     }
     memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof seg);
     log->segments[0] = seg;
+    seal_update(log, &log->segments[0]);
     log->size += seg.size;
     log->dir_version++;
 }

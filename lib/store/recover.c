@@ -3,6 +3,7 @@
 #include "store/gaps.h"
 #include "store/log_private.h"
 #include "store/salvage.h"
+#include "store/seal.h"
 #include "store/snapshot.h"
 #include "store/txn_index.h"
 
@@ -13,6 +14,7 @@ static enum err remove_from(struct store_log *log, uint32_t keep)
     while (log->segment_count > keep) {
         struct segment *seg = log_active(log);
         int64_t base = seg->base;
+        TRY(seal_remove(log, seg));
         log->size -= seg->size;
         segment_fini(seg);
         log->segment_count--;
@@ -47,6 +49,7 @@ static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan
     for (uint32_t k = i + 1; k < log->segment_count; k++) {
         log->recovery.bytes_cut += log->segments[k].size;
     }
+    TRY(seal_remove_durably(log, &log->segments[i]));
     TRY(remove_from(log, i + 1));
     struct segment *seg = &log->segments[i];
     log->recovery.cut_offset = scan->next_offset;
@@ -231,22 +234,12 @@ static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
     return e;
 }
 
-/* The owner writes it again when it reads the batches for its producers. So it must not be able to
- * begin behind any of them: those snapshots go first, as this may end in between. */
 static enum err remove_txn_index(struct store_log *log, struct segment *seg)
 {
-    char path[STORE_PATH_MAX];
     if (seg->txns.file == NULL) {
         return ERR_NONE;
     }
-    if (seg->damage_count > 0) {
-        return trim_txn_index(log, seg);
-    }
-    TRY(store_snapshot_remove(log->fs, log->dir, seg->base + 1, INT64_MAX));
-    store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
-    TRY(store_fs_unlink(log->fs, path));
-    txn_index_fini(&seg->txns);
-    return ERR_NONE;
+    return seg->damage_count > 0 ? trim_txn_index(log, seg) : txn_index_discard(log, seg);
 }
 
 static enum err recover_from(struct store_log *log, const struct store_log_options *options,

@@ -25,9 +25,9 @@ struct store_repair {
     struct disk_reader reader;
     uint32_t position;
     uint32_t size;
+    uint32_t sealed_size;   /* larger if it has lost its end */
     struct buf own_aborted; /* the old .txnindex */
     size_t own_next;
-    bool own_is_damaged;
 
     int64_t wanted; /* -1: the old segment is being copied */
     struct buf batches;
@@ -73,6 +73,7 @@ struct store_repair *store_repair_new(struct store_log *log,
                                     .modified_ms = log->segments[c->count - 1].written_ms,
                                     .count = is_all ? 1 : seg->damage_count,
                                     .size = seg->size,
+                                    .sealed_size = (uint32_t)max_size(seg->size, seg->seal.size),
                                     .wanted = -1,
                                     .next_offset = seg->base};
     repair->ranges = mem_zalloc(repair->count + 1, sizeof all);
@@ -172,9 +173,9 @@ static void begin_range(struct store_repair *repair)
 static bool fits_range(const struct store_repair *repair, const struct store_damage *range)
 {
     bool is_at_end = range->end_position == repair->size;
+    uint32_t end = is_at_end ? repair->sealed_size : range->end_position;
     return range->to <= repair->log_start || (repair->options.is_dense && is_at_end) ||
-           (repair->range_bytes > 0 &&
-            repair->range_bytes == range->end_position - range->position);
+           (repair->range_bytes > 0 && repair->range_bytes == end - range->position);
 }
 
 static enum err end_range(struct store_repair *repair)
@@ -262,7 +263,6 @@ void store_repair_give(struct store_repair *repair, const struct store_fetched *
 static void add_own_aborted(void *arg, const struct store_aborted_txn *txn)
 {
     struct store_repair *repair = arg;
-    repair->own_is_damaged |= txn == NULL;
     if (txn != NULL) {
         buf_put(&repair->own_aborted, txn, sizeof *txn);
     }
@@ -276,7 +276,10 @@ static enum err begin(struct store_repair *repair)
         return ERR_NONE;
     }
     enum err e = txn_index_scan(c->fs, c->dir, repair->options.base, add_own_aborted, repair);
-    return e == ERR_IO || repair->own_is_damaged ? ERR_UNSUPPORTED : e;
+    if (e == ERR_NONE) {
+        e = txn_index_check(c->fs, c->dir, repair->options.base, c->txn_sums[c->group]);
+    }
+    return e == ERR_IO || e == ERR_CORRUPT ? ERR_UNSUPPORTED : e;
 }
 
 static enum err copy_batch(struct store_repair *repair)
@@ -389,6 +392,7 @@ enum err store_log_forget_skipped(struct store_log *log)
         return ERR_NONE;
     }
     int64_t from = log->skipped_from;
+    log->generation++; /* a verification that is under way would miss the entries */
     TRY(store_snapshot_remove(log->fs, log->dir, from + 1, INT64_MAX));
     TRY(store_fs_sync_dir(log->fs, log->dir));
     for (uint32_t i = log_segment_floor(log, from); i < log->segment_count; i++) {

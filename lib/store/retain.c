@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "store/seal.h"
 
 struct store_trash {
     const struct store_fs *fs;
@@ -82,6 +83,7 @@ enum err log_trash_segment(struct store_log *log, int64_t base, bool with_snapsh
 {
     static const char *const suffixes[] = {SEGMENT_LOG,      SEGMENT_INDEX,    SEGMENT_TIMEINDEX,
                                            SEGMENT_TXNINDEX, SEGMENT_UNSYNCED, SEGMENT_SNAPSHOT};
+    TRY(seal_remove(log, &log->segments[log_segment_floor(log, base)]));
     for (size_t i = 0; i < ARRAY_LEN(suffixes) - (with_snapshot ? 0 : 1); i++) {
         TRY(trash_file(log, base, suffixes[i]));
     }

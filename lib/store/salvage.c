@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "store/gaps.h"
+#include "store/txn_index.h"
 
 enum { SECTOR_BYTES = 512, CHUNK_BYTES = 256 << 10 };
 
@@ -142,29 +143,41 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
     return ERR_NONE;
 }
 
+/* ---- seals ---- */
+
+enum err salvage_short_segments(struct store_log *log)
+{
+    for (struct segment *seg = log->segments; seg < log_active(log); seg++) {
+        TRY(seg->size < seg->seal.size ? segment_find_damage(log, seg, seg[1].base) : ERR_NONE);
+    }
+    return ERR_NONE;
+}
+
+enum err salvage_txn_indexes(struct store_log *log)
+{
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        struct segment *seg = &log->segments[i];
+        enum err e = txn_index_check(log->fs, log->dir, seg->base, seg->seal.txns);
+        if (e != ERR_CORRUPT) {
+            TRY(e);
+        } else if (seg->damage_count > 0) { /* then after the repair */
+            log->skipped_from = min_i64(store_log_skipped_from(log), seg->base);
+            log->has_skipped = true;
+        } else {
+            if (log_segment_end(log, i) < log->recovery_point) { /* else recovery has removed it */
+                log_warn(log->log, "store", "rebuilding aborted transactions",
+                         "dir=%s segment=%" PRId64, log->dir, seg->base);
+            }
+            TRY(txn_index_discard(log, seg));
+        }
+    }
+    return ERR_NONE;
+}
+
 /* ---- the two ends of the log ---- */
-
-static void note_missing_start(struct store_log *log)
-{
-    struct segment *seg = &log->segments[0];
-    segment_add_damage(seg,
-                       (struct store_damage){seg->base, seg[1].base, 0, 0, "the file is missing"});
-}
-
-/* One of an earlier start that was not repaired yet. Unlike a compacted segment it has no index. */
-static bool begins_with_placeholder(const struct store_log *log)
-{
-    char path[STORE_PATH_MAX];
-    store_segment_path(path, log->dir, log->segments[0].base, SEGMENT_INDEX);
-    return log->segment_count > 1 && log->segments[0].size == 0 && !store_fs_exists(log->fs, path);
-}
 
 enum err salvage_start(struct store_log *log, const struct store_log_options *options)
 {
-    if (!options->last_copy && !log->contiguous && begins_with_placeholder(log)) {
-        note_missing_start(log);
-        return ERR_NONE;
-    }
     /* Retention raises the first epoch's start and the log start, but a crash can undo both. */
     int64_t base = log->segments[0].base;
     bool are_current = options->clean || (options->keeps_start && options->recovery_point > base);
@@ -184,7 +197,8 @@ enum err salvage_start(struct store_log *log, const struct store_log_options *op
     struct segment seg = *log_active(log);
     memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof seg);
     log->segments[0] = seg;
-    note_missing_start(log);
+    segment_add_damage(log->segments,
+                       (struct store_damage){start, base, 0, 0, "the file is missing"});
     return ERR_NONE;
 }
 

@@ -21,6 +21,12 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
 enum err salvage_keeps_gap(const struct store_log *log, const struct store_log_options *options,
                            const struct segment *seg, int64_t from, bool *out) MUST_USE;
 
+/* Before recovery: what closed segments lack of their seals (seal.h) is a damaged range. */
+enum err salvage_short_segments(struct store_log *log) MUST_USE;
+
+/* After recovery: a .txnindex that contradicts its seal is left to the owner to rebuild. */
+enum err salvage_txn_indexes(struct store_log *log) MUST_USE;
+
 /* If the log's first segments are missing, puts an empty one with a damaged range in their place.
  */
 enum err salvage_start(struct store_log *log, const struct store_log_options *options) MUST_USE;

@@ -1,5 +1,6 @@
 /* Cutting the end of a log. */
 #include "store/log_private.h"
+#include "store/seal.h"
 #include "store/snapshot.h"
 #include "store/txn_index.h"
 #include "proto/kafka/legacy.h"
@@ -81,6 +82,7 @@ static enum err drop_newest(struct store_log *log, uint32_t keep)
 {
     while (log->segment_count > keep) {
         int64_t base = log_active(log)->base;
+        TRY(seal_remove(log, log_active(log)));
         log->size -= log_active(log)->size;
         segment_fini(log_active(log));
         log->segment_count--;
@@ -117,6 +119,7 @@ static enum err truncate_inside(struct store_log *log, int64_t offset)
     uint32_t i = log_segment_floor(log, offset);
     log_recent_clear(log);
     TRY(drop_newest(log, i + 1));
+    TRY(seal_remove_durably(log, &log->segments[i]));
     int64_t end = offset;
     TRY(cut_segment(log, &log->segments[i], offset, &end));
     TRY(txn_index_truncate(log, &log->segments[i], offset));

@@ -1,13 +1,15 @@
 /* The index of aborted transactions: see txn_index.h. */
 #include "store/txn_index.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
+#include "store/snapshot.h"
 #include "store/view.h"
 
 enum {
     ENTRY_BYTES = 34,
     ENTRY_VERSION = 0,
-    BLOCK_ENTRIES = 128,
+    BLOCK_ENTRIES = TXN_BLOCK_ENTRIES,
     BLOCK_BYTES = BLOCK_ENTRIES * ENTRY_BYTES,
     PIECE_BLOCKS = 256 /* about 1 MiB */
 };
@@ -32,7 +34,15 @@ static bool decode(const uint8_t bytes[ENTRY_BYTES], struct store_aborted_txn *t
     return load_u16(bytes) == ENTRY_VERSION;
 }
 
+static uint32_t add_to_crc(uint32_t crc, const struct store_aborted_txn *txn)
+{
+    uint8_t bytes[ENTRY_BYTES];
+    encode(txn, bytes);
+    return crc32c(crc, bytes, sizeof bytes);
+}
+
 struct block_entries {
+    uint8_t bytes[BLOCK_BYTES];
     struct store_aborted_txn at[BLOCK_ENTRIES];
     uint32_t count;
 };
@@ -41,7 +51,7 @@ struct block_entries {
 static enum err read_block(struct store_file *file, uint32_t entries, uint32_t block, bool nowait,
                            struct block_entries *out)
 {
-    uint8_t bytes[BLOCK_BYTES];
+    uint8_t *bytes = out->bytes;
     out->count = (uint32_t)min_size(entries - block * BLOCK_ENTRIES, BLOCK_ENTRIES);
     TRY(store_file_read(file, store_room(bytes, (size_t)out->count * ENTRY_BYTES),
                         (uint64_t)block * BLOCK_BYTES, nowait));
@@ -59,7 +69,12 @@ static enum err load_block(const struct txn_index *x, uint32_t block, bool nowai
     TRY(store_file_pin_to_read(x->file, nowait));
     enum err e = read_block(x->file, x->count, block, nowait, out);
     store_file_unpin(x->file);
-    return e;
+    if (e != ERR_NONE || x->blocks == NULL) { /* a prefetch has no summary */
+        return e;
+    }
+    uint32_t crc = crc32c(block == 0 ? 0 : x->blocks[block - 1].crc, out->bytes,
+                          (size_t)out->count * ENTRY_BYTES);
+    return crc == x->blocks[block].crc ? ERR_NONE : ERR_CORRUPT;
 }
 
 enum err txn_index_scan(const struct store_fs *fs, const char *dir, int64_t base,
@@ -83,6 +98,23 @@ enum err txn_index_scan(const struct store_fs *fs, const char *dir, int64_t base
     }
     store_fs_close(fs, fd);
     return e;
+}
+
+/* Counts down the entries that are still to be added. */
+static void add_to_sum(void *arg, const struct store_aborted_txn *txn)
+{
+    struct txn_sum *left = arg;
+    if (left->count > 0 && txn != NULL) {
+        *left = (struct txn_sum){left->count - 1, add_to_crc(left->crc, txn)};
+    }
+}
+
+enum err txn_index_check(const struct store_fs *fs, const char *dir, int64_t base,
+                         struct txn_sum sum)
+{
+    struct txn_sum left = {.count = sum.count};
+    TRY(sum.count == 0 ? ERR_NONE : txn_index_scan(fs, dir, base, add_to_sum, &left));
+    return left.count == 0 && left.crc == sum.crc ? ERR_NONE : ERR_CORRUPT;
 }
 
 /* ---- the summary ---- */
@@ -122,8 +154,9 @@ static void summarize(struct txn_index *x, const struct store_aborted_txn *txn)
     }
     struct txn_block *block = &x->blocks[i];
     if (x->count % BLOCK_ENTRIES == 0) {
-        *block = (struct txn_block){last_marker(x), INT64_MAX, -1};
+        *block = (struct txn_block){last_marker(x), INT64_MAX, -1, txn_index_sum(x).crc};
     }
+    block->crc = add_to_crc(block->crc, txn);
     block->last_marker = max_i64(block->last_marker, txn->last_offset);
     block->lowest_first = min_i64(block->lowest_first, txn->first_offset);
     block->stable_offset = max_i64(block->stable_offset, txn->last_stable_offset);
@@ -218,7 +251,9 @@ enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t 
         return ERR_NONE;
     }
     uint32_t block = find_block(x, offset);
-    if (block < block_count(x)) {
+    if (offset <= seg->base) {
+        x->count = 0;
+    } else if (block < block_count(x)) {
         struct block_entries entries;
         TRY(load_block(x, block, false, &entries));
         x->count = block * BLOCK_ENTRIES;
@@ -232,6 +267,18 @@ enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t 
     store_file_unpin(x->file);
     seg->txn_index_synced = false;
     return e;
+}
+
+/* The owner must not be able to begin behind any of the segment's batches. So those snapshots go
+ * first, as this may end in between. */
+enum err txn_index_discard(struct store_log *log, struct segment *seg)
+{
+    char path[STORE_PATH_MAX];
+    TRY(store_snapshot_remove(log->fs, log->dir, seg->base + 1, INT64_MAX));
+    store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
+    TRY(seg->txns.file == NULL ? ERR_NONE : store_fs_unlink(log->fs, path));
+    txn_index_fini(&seg->txns);
+    return ERR_NONE;
 }
 
 /* ---- for a fetch ---- */

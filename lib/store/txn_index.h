@@ -1,9 +1,9 @@
 /* The .txnindex of a segment: 34 bytes for each aborted transaction whose marker lies in it, in the
  * order of the markers.
  *
- * Memory holds a summary of each block of 128 entries, 24 bytes. So an append reads nothing, and a
+ * Memory holds a summary of each block of 128 entries, 32 bytes. So an append reads nothing, and a
  * fetch reads only the blocks that can concern it, even while a long transaction makes all later
- * entries candidates. */
+ * entries candidates. The file has no checksum, so the summary and the seal (seal.h) have one. */
 #ifndef STORE_TXN_INDEX_H
 #define STORE_TXN_INDEX_H
 
@@ -33,5 +33,12 @@ enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t 
 typedef void txn_entry_fn(void *arg, const struct store_aborted_txn *txn);
 enum err txn_index_scan(const struct store_fs *fs, const char *dir, int64_t base,
                         txn_entry_fn *each, void *arg) MUST_USE;
+
+/* Any thread. ERR_CORRUPT: the file does not begin with the entries of `sum`. */
+enum err txn_index_check(const struct store_fs *fs, const char *dir, int64_t base,
+                         struct txn_sum sum) MUST_USE;
+
+/* Removes the file, which the owner writes again when it loads the producer state. */
+enum err txn_index_discard(struct store_log *log, struct segment *seg) MUST_USE;
 
 #endif

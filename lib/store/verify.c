@@ -6,6 +6,7 @@
 #include "store/log_private.h"
 #include "store/meta.h"
 #include "store/shortened.h"
+#include "store/txn_index.h"
 
 /* With more unreadable blocks in one segment it is the disk that has failed. */
 enum { UNREADABLE_MAX = 1024 };
@@ -28,7 +29,9 @@ struct store_verify {
     int64_t limit;        /* no batch reaches it */
     int64_t log_start;
     int32_t last_epoch; /* of the last batch, by the log's list */
+    struct txn_sum txns;
     bool is_closed;
+    bool is_short; /* of its seal */
     bool gapless;
 
     struct disk_reader reader;
@@ -55,6 +58,9 @@ static struct store_verify *verify_new(const struct store_log *log, const struct
                                .limit = limit,
                                .log_start = log->start,
                                .last_epoch = -1,
+                               .txns = txn_index_sum(&seg->txns),
+                               .is_short = seg->size < seg->seal.size &&
+                                           seg->base < store_log_active_base(log),
                                .next_offset = seg->base,
                                .epoch = -1};
     return v;
@@ -208,8 +214,23 @@ static void finish(struct store_verify *v)
          segment_was_shortened(v->fs, v->dir, tail))) {
         open_range(v, "offsets are missing");
     }
+    if (v->is_short && missing > 0) {
+        open_range(v, v->found.size == 0 ? "the file is missing" : "the file ends early");
+    }
     v->position = v->found.size;
     close_range(v, v->limit);
+}
+
+/* Its range is empty: only the reads that need a damaged entry fail. */
+static enum err check_txn_index(struct store_verify *v)
+{
+    int64_t base = v->found.base;
+    enum err e = txn_index_check(v->fs, v->dir, base, v->txns);
+    if (e != ERR_CORRUPT && e != ERR_IO) {
+        return e;
+    }
+    segment_add_damage(&v->found, (struct store_damage){base, base, 0, 0, "wrong .txnindex"});
+    return ERR_NONE;
 }
 
 static enum err open_file(struct store_verify *v)
@@ -256,6 +277,7 @@ uint64_t store_verify_run(struct store_verify *v, uint64_t bytes_max)
         v->error = reader->unreadable > 0 && has_disk_failed(v) ? ERR_IO : v->error;
         finish(v);
         disk_reader_close(reader);
+        v->error = v->error == ERR_NONE ? check_txn_index(v) : v->error;
     }
     return bytes;
 }
@@ -287,13 +309,14 @@ bool store_verify_is_dense(const struct store_verify *v)
     return v->gapless && v->gaps == 0;
 }
 
-/* A range without bytes stays, as no verification can refute it. */
+/* Offsets without bytes stay damaged, as no verification can refute that. */
 static void adopt_findings(struct segment *seg, const struct store_verify *v)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < seg->damage_count; i++) {
         const struct store_damage *old = &seg->damage[i];
-        if (old->position == old->end_position || old->end_position > v->found.size) {
+        if ((old->position == old->end_position && old->from < old->to) ||
+            old->end_position > v->found.size) {
             seg->damage[kept++] = *old;
         }
     }

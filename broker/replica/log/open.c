@@ -330,6 +330,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                             const char *path,
                                             const struct replicas_checkpoint *known)
 {
+    const struct metadata_partition *p = replica_in_image(r);
     return (struct store_log_options){.files = r->broker->replicas->files,
                                       .dir = path,
                                       .config = replica_log_config(r),
@@ -339,6 +340,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                       .clean = dir->clean,
                                       .gapless = !r->config.compact && r->compaction.done_to < 0 &&
                                                  (known == NULL || known->compacted < 0),
+                                      .only_replica = p != NULL && metadata_replicas(p).count == 1,
                                       .keeps_start = !r->config.delete,
                                       .keeps_epochs = replica_is_tiered(r),
                                       .now_ms = net_wall_ms(r->broker->loop),

@@ -4,6 +4,7 @@
 
 #include "store/damage.h"
 #include "store/files_private.h"
+#include "store/seal.h"
 #include "tests/lib/log_bench.h"
 
 /* Three segments. A batch is larger than two sectors. */
@@ -200,9 +201,15 @@ START_TEST(a_read_error_truncates_nothing)
 }
 END_TEST
 
+static void open_with_another_program(void)
+{
+    ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/" SEAL_WITNESS), ERR_NONE);
+}
+
 START_TEST(a_missing_segment_is_a_damaged_range)
 {
     int64_t base = _i == 0 ? 0 : SPAN;
+    open_with_another_program();
     remove_file(base, ".log");
     if (_i == 2) {
         remove_file(base, ".index");
@@ -211,11 +218,130 @@ START_TEST(a_missing_segment_is_a_damaged_range)
         b.options.last_copy = true;
     }
     open_log(_i < 2);
-    if (_i == 0) {
-        log_bench_close(&b);
-        open_log(true);
-    }
+    log_bench_close(&b);
+    open_log(true);
     assert_lacks_only(base, base + SPAN);
+}
+END_TEST
+
+/* ---- seals ---- */
+
+/* Leaves no index that would show the loss. */
+static void keep_batches(int64_t base, size_t count)
+{
+    load(base);
+    file.len = count * batch_bytes;
+    save(base);
+    remove_file(base, ".index");
+    remove_file(base, ".timeindex");
+}
+
+/* The bits of _i: the middle segment, all of its file, a clean stop, no recovery point. */
+START_TEST(what_a_sealed_segment_lacks_is_not_taken_for_compaction)
+{
+    int64_t base = _i & 1 ? SPAN : 0;
+    keep_batches(base, BATCHES - 1);
+    if (_i & 2) {
+        remove_file(base, ".log");
+    }
+    b.options.last_copy = true;
+    b.options.cleaned_to = ACTIVE;
+    b.options.recovery_point = _i & 8 ? 0 : END;
+    for (int start = 0; start < 2; start++) {
+        open_log((_i & 4) != 0);
+        assert_lacks_only(_i & 2 ? base : base + SPAN - RECORDS, base + SPAN);
+        log_bench_close(&b);
+    }
+}
+END_TEST
+
+START_TEST(the_only_replica_starts_behind_its_lost_first_segment)
+{
+    remove_file(0, ".log");
+    b.options.last_copy = true;
+    b.options.only_replica = true;
+    open_log(true);
+    ck_assert_int_eq(store_log_start_offset(b.log), SPAN);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
+}
+END_TEST
+
+START_TEST(what_another_program_has_compacted_is_sealed_anew)
+{
+    open_with_another_program();
+    keep_batches(0, 0);
+    keep_batches(SPAN, 2);
+    for (int start = 0; start < 2; start++) {
+        open_log(true);
+        ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
+        log_bench_close(&b);
+    }
+    keep_batches(SPAN, 1);
+    open_log(true);
+    ck_assert_int_eq(read_at(SPAN + RECORDS), ERR_CORRUPT);
+}
+END_TEST
+
+START_TEST(a_truncated_or_deleted_segment_leaves_no_seal)
+{
+    open_log(true);
+    ck_assert_int_eq(store_log_truncate_to(b.log, SPAN + RECORDS), ERR_NONE);
+    ck_assert_int_eq(store_log_set_start(b.log, SPAN), ERR_NONE);
+    struct store_names names;
+    ck_assert_int_eq(store_fs_names(b.fs, LOG_BENCH_DIR, &names), ERR_NONE);
+    for (size_t i = 0; i < names.count; i++) {
+        ck_assert_ptr_null(strstr(names.at[i], "sealed"));
+    }
+    store_names_fini(&names);
+}
+END_TEST
+
+/* Gives the aborted transaction to another producer, or removes its file. */
+static void spoil_txn_index(bool removes)
+{
+    int fd = -1;
+    ck_assert_int_eq(store_fs_open(b.fs, path_of(ACTIVE, ".txnindex"), STORE_OPEN_WRITE, &fd),
+                     ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_str("?"), 9), ERR_NONE);
+    store_fs_close(b.fs, fd);
+    if (removes) {
+        remove_file(ACTIVE, ".txnindex");
+    }
+}
+
+START_TEST(a_wrong_txn_index_is_left_to_the_owner_to_rebuild)
+{
+    ck_assert_int_eq(store_snapshot_write(b.fs, LOG_BENCH_DIR, END, NULL, 0), ERR_NONE);
+    spoil_txn_index((_i & 1) != 0);
+    open_log((_i & 2) != 0);
+    ck_assert(!store_fs_exists(b.fs, path_of(ACTIVE, ".txnindex")));
+    ck_assert(!store_fs_exists(b.fs, path_of(END, ".snapshot")));
+}
+END_TEST
+
+static void verify(int64_t offset)
+{
+    struct store_verify *v = store_verify_new(b.log, offset, true);
+    (void)store_verify_run(v, UINT64_MAX);
+    ck_assert_int_eq(store_log_verified(b.log, v), ERR_NONE);
+    store_verify_free(v);
+}
+
+START_TEST(a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification)
+{
+    int count = 0;
+    open_log(true);
+    spoil_txn_index(_i == 1);
+    ck_assert_int_ne(store_log_aborted(b.log, 0, END, count_txn, &count), ERR_NONE);
+    struct store_cleaning *c = store_cleaning_new(
+        b.log,
+        &(struct store_clean_options){.range.to = ACTIVE, .map_bytes = BIG, .map_load = 0.9});
+    (void)store_cleaning_run(c, 1);
+    ck_assert_int_eq(store_cleaning_unreadable(c), ACTIVE);
+    store_cleaning_free(c);
+    verify(ACTIVE);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, 1);
+    ck_assert_int_eq(read_at(ACTIVE), ERR_NONE);
 }
 END_TEST
 
@@ -288,6 +414,12 @@ int main(void)
     tcase_add_loop_test(tc, damage_that_a_rebuild_meets_is_kept, 0, 3);
     tcase_add_loop_test(tc, a_read_error_truncates_nothing, 0, 3);
     tcase_add_loop_test(tc, a_missing_segment_is_a_damaged_range, 0, 3);
+    tcase_add_loop_test(tc, what_a_sealed_segment_lacks_is_not_taken_for_compaction, 0, 16);
+    tcase_add_test(tc, the_only_replica_starts_behind_its_lost_first_segment);
+    tcase_add_test(tc, what_another_program_has_compacted_is_sealed_anew);
+    tcase_add_test(tc, a_truncated_or_deleted_segment_leaves_no_seal);
+    tcase_add_loop_test(tc, a_wrong_txn_index_is_left_to_the_owner_to_rebuild, 0, 4);
+    tcase_add_loop_test(tc, a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification, 0, 2);
     tcase_add_test(tc, preallocated_space_in_a_closed_segment_is_no_damage);
     tcase_add_loop_test(tc, leader_epochs_that_were_reset_are_no_damage, 0, 2);
     tcase_add_loop_test(tc, an_oversized_segment_is_split, 0, 56);

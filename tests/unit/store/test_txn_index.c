@@ -66,8 +66,8 @@ START_TEST(a_damaged_entry_fails_the_reads_that_may_need_it)
         add(&b, short_txn(n));
     }
     log_bench_close(&b);
-    damage_entry(&b, 999);
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    damage_entry(&b, 999);
     ck_assert_uint_eq(count_aborted(&b, 0, 10), 5);
     ck_assert_int_eq(store_log_aborted(b.log, 1998, 2000, collect, &found), ERR_CORRUPT);
     buf_fini(&found);

@@ -1,0 +1,36 @@
+/* A seal records what a segment had when it was synced, so that a start can tell a missing or
+ * shortened file from compaction, and a lost .txnindex from a segment without aborted transactions.
+ *
+ * It is an empty file, "sealed-<base>-<bytes>-<aborted transactions>-<their CRC>". So a start reads
+ * nothing but the directory, and a seal changes in order with the names of its segment. Both
+ * numbers are lower bounds. A seal is removed before its segment is truncated, replaced or deleted.
+ * One that cannot be written only leaves the segment without this evidence until the next start.
+ *
+ * Apache Kafka and older releases ignore seals, and may compact or delete their segments. But they
+ * remove an index without a segment when they open the log. So sizes count only beside the
+ * *witness*, an empty .txnindex at an offset that no segment has. */
+#ifndef STORE_SEAL_H
+#define STORE_SEAL_H
+
+#include "store/log_private.h"
+
+#define SEAL_WITNESS "09223372036854775807" SEGMENT_TXNINDEX
+
+/* False: it is not the name of a seal. */
+bool seal_parse(const char *name, int64_t *base, struct seal *out);
+void seal_path(char out[STORE_PATH_MAX], const char *dir, int64_t base, const struct seal *seal);
+
+/* Seals a closed segment whose files are synced. */
+void seal_update(struct store_log *log, struct segment *seg);
+
+/* The same for all that end between `from` and the recovery point. */
+void seals_update(struct store_log *log, int64_t from);
+
+/* After the last flush: seals the aborted transactions of every segment, also of the active one. */
+void seals_close(struct store_log *log);
+
+/* Before the segment is deleted, and before it is truncated. */
+enum err seal_remove(struct store_log *log, struct segment *seg) MUST_USE;
+enum err seal_remove_durably(struct store_log *log, struct segment *seg) MUST_USE;
+
+#endif
