@@ -148,13 +148,9 @@ static void tick(void *arg)
     }
 }
 
-/* The log was opened or truncated. */
-static void log_ready(struct broker_repairs *repairs, struct replica *r)
+/* Damage that the log has found by itself: when it was opened, truncated or flushed. */
+static void report_known(struct replica *r)
 {
-    if (!replica_is_online(r)) {
-        return;
-    }
-    scrub_schedule_recall(repairs->schedule, r);
     if (!replica_is_damaged(r)) {
         for (struct store_damaged_segment seg = store_log_damage(r->log, 0); seg.count > 0;
              seg = store_log_damage(r->log, seg.end)) {
@@ -171,8 +167,11 @@ void broker_repairs_notify(struct replica *r, enum broker_news news)
     }
     if (news == BROKER_NEWS_GOES) {
         repair_attempt_forget(repairs, r);
-    } else if (news == BROKER_NEWS_READY) {
-        log_ready(repairs, r);
+    } else if (news == BROKER_NEWS_READY && replica_is_online(r)) {
+        scrub_schedule_recall(repairs->schedule, r);
+        report_known(r);
+    } else if (news == BROKER_NEWS_DAMAGE && replica_is_online(r)) {
+        report_known(r);
     }
     if (r->damage != NULL && !list_empty(&r->damage->node)) {
         net_timer_set(&repairs->timer, 0);

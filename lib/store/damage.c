@@ -2,6 +2,15 @@
 #include "base/mem.h"
 #include "store/log_private.h"
 
+uint64_t segment_damaged_bytes(const struct segment *seg)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < seg->damage_count; i++) {
+        bytes += seg->damage[i].end_position - seg->damage[i].position;
+    }
+    return bytes;
+}
+
 void segment_add_damage(struct segment *seg, struct store_damage range)
 {
     struct store_damage *list = mem_zalloc(seg->damage_count + 1, sizeof *list);

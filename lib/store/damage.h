@@ -66,6 +66,9 @@ int64_t store_verify_batches_end(const struct store_verify *v);
 /* When it is done: is the log gapless, and has the segment shown no gap either? */
 bool store_verify_is_dense(const struct store_verify *v);
 
+/* When it is done: has it found more damaged bytes than the log knew of when it began? */
+bool store_verify_has_new_damage(const struct store_verify *v);
+
 /* The findings replace what the log knew of those bytes. ERR_NOT_FOUND: the segment has changed
  * meanwhile. ERR_BUSY: no descriptor was left. ERR_IO: the disk has failed, not just some blocks.
  */

@@ -52,13 +52,35 @@ static __attribute__((unused)) bool are_synced(const struct store_log *log, uint
 }
 
 /* Known damage is left out, so that it does not fail the flush. */
-static void take_rewrite(struct store_flush *flush, const struct segment *seg)
+static void take_rewrite(const struct store_log *log, struct store_flush *flush,
+                         const struct segment *seg)
 {
+    struct store_verify *v = store_verify_new(log, seg->base, false);
+    buf_put(&flush->verifications, &v, sizeof(struct store_verify *));
     for (uint32_t from = 0; from < seg->size;) {
         uint32_t to = segment_skip_damage(seg, &from);
         rewrites_add(&flush->rewrites, seg->rewrite, from, to);
         from = to;
     }
+}
+
+/* NULL behind the last. */
+static struct store_verify *verification_at(const struct store_flush *flush, size_t i)
+{
+    struct store_verify *const *all = (const void *)flush->verifications.data;
+    return i < flush->verifications.len / sizeof(struct store_verify *) ? all[i] : NULL;
+}
+
+/* After a rewrite has met a bad batch: will the next one get further? */
+static bool adopt_damage(struct store_log *log, const struct store_flush *flush)
+{
+    bool has_changed = false;
+    struct store_verify *v;
+    for (size_t i = 0; (v = verification_at(flush, i)) != NULL; i++) {
+        enum err e = store_log_verified(log, v);
+        has_changed |= e == ERR_NONE ? store_verify_has_new_damage(v) : e != ERR_IO;
+    }
+    return has_changed;
 }
 
 static enum err gather(struct store_log *log, struct store_flush *flush)
@@ -72,7 +94,7 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
             TRY(pin_for(flush, seg->file));
         }
         if (is_new && seg->rewrite != NULL) {
-            take_rewrite(flush, seg);
+            take_rewrite(log, flush, seg);
         }
         if (is_new && seg == log_active(log)) {
             flush->end = log_end_position(log);
@@ -212,6 +234,9 @@ static enum err run(struct store_flush *flush)
 void store_flush_run(struct store_flush *flush)
 {
     flush->result = run(flush);
+    for (size_t i = 0; flush->result == ERR_CORRUPT && verification_at(flush, i) != NULL; i++) {
+        (void)store_verify_run(verification_at(flush, i), UINT64_MAX);
+    }
 }
 
 bool store_flush_has_failed(const struct store_flush *flush)
@@ -224,6 +249,10 @@ void store_flush_drop(struct store_flush *flush)
     for (uint32_t i = 0; i < flush->count; i++) {
         store_file_unpin(flush->files[i]);
     }
+    for (size_t i = 0; verification_at(flush, i) != NULL; i++) {
+        store_verify_free(verification_at(flush, i));
+    }
+    buf_fini(&flush->verifications);
     rewrites_fini(&flush->rewrites);
     mem_free(flush->files);
     mem_free(flush->dir);
@@ -236,10 +265,11 @@ void store_flush_drop(struct store_flush *flush)
 enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
 {
     bool had_epochs = flush->epochs.len > 0;
+    bool is_damaged = flush->result == ERR_CORRUPT && !log->contiguous && adopt_damage(log, flush);
     store_flush_drop(flush);
     log->flushes--;
-    if (flush->result == ERR_BUSY || flush->no_space) {
-        /* No descriptor or no room for the epochs, after the data were synced. */
+    if (flush->result == ERR_BUSY || flush->no_space || is_damaged) {
+        /* The files were synced, but not the epochs. */
         log->epochs.unsynced = log->epochs.unsynced || had_epochs;
         return flush->result;
     }

@@ -292,12 +292,13 @@ struct store_flush {
     uint32_t count;
     uint32_t dir_version;
     char *dir;
-    struct buf rewrites; /* again.h */
-    struct buf epochs;   /* the file of leader epochs, if it has to be another */
-    bool sync_dir;       /* names that were made in the directory */
-    bool sync_parent;    /* the directory's own name */
-    bool no_space;       /* for the file of epochs, or for a rewrite */
-    bool alone;          /* no other was under way at begin */
+    struct buf rewrites;      /* again.h */
+    struct buf verifications; /* of their segments, in case a rewrite meets damage */
+    struct buf epochs;        /* the file of leader epochs, if it has to be another */
+    bool sync_dir;            /* names that were made in the directory */
+    bool sync_parent;         /* the directory's own name */
+    bool no_space;            /* for the file of epochs, or for a rewrite */
+    bool alone;               /* no other was under way at begin */
     const struct store_fs *fs;
 };
 enum err store_log_flush_begin(struct store_log *log, struct store_flush *flush) MUST_USE;
@@ -309,7 +310,8 @@ void store_flush_run(struct store_flush *flush);
 
 /* Advances the recovery point, or puts the log offline if a sync failed (ERR_IO). ERR_BUSY: the
  * process is out of descriptors; ERR_NO_SPACE: the leader epochs do not fit on the disk. Nothing
- * has changed then, flush again. */
+ * has changed then, flush again. So with ERR_CORRUPT: the log has a new damaged range (damage.h).
+ */
 enum err store_log_flush_done(struct store_log *log, struct store_flush *flush) MUST_USE;
 
 /* After run: would done put the log offline? */

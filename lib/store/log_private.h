@@ -289,6 +289,8 @@ enum err segment_check_newest(struct store_log *log, struct segment *seg) MUST_U
 
 /* ---- damage.c, verify.c ---- */
 
+uint64_t segment_damaged_bytes(const struct segment *seg);
+
 /* Merges it with the ranges that it touches. */
 void segment_add_damage(struct segment *seg, struct store_damage range);
 
@@ -453,8 +455,11 @@ enum err log_rebuild_epochs(struct store_log *log) MUST_USE;
 
 /* ---- split.c ---- */
 
-/* Writes the parts of each oversized segment as swap files; if `*any`, load the files again. */
-enum err log_split_oversized(struct store_log *log, int64_t recovery_point, bool *any) MUST_USE;
+/* Writes the parts of an oversized segment as swap files. ERR_EXISTS: there was one, so the log
+ * must be opened again. The first goes by where segments are known to end, the second by the
+ * batches of the active one. */
+enum err log_split_oversized(struct store_log *log, int64_t recovery_point) MUST_USE;
+enum err log_split_active(struct store_log *log) MUST_USE;
 
 /* ---- load.c ---- */
 

@@ -63,6 +63,11 @@ static enum err check_segments(struct store_log *log, const struct store_log_opt
 {
     TRY(salvage_short_segments(log));
     TRY(options->clean ? log_trust(log, options) : log_recover(log, options));
+    if (options->last_copy && log->end < options->recovery_point) {
+        log_error(log->log, "store", "the last copy ends before its recovery point",
+                  "dir=%s end=%" PRId64 " recovery_point=%" PRId64, log->dir, log->end,
+                  options->recovery_point);
+    }
     TRY(salvage_txn_indexes(log));
     return salvage_start(log, options);
 }
@@ -169,18 +174,8 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
 
 static enum err load_segments(struct store_log *log, const struct store_log_options *options)
 {
-    bool has_split = false;
     TRY(log_load_files(log, options));
-    TRY(log_split_oversized(log, options->recovery_point, &has_split));
-    if (!has_split) {
-        return ERR_NONE;
-    }
-    for (; log->segment_count > 0; log->segment_count--) {
-        segment_fini(log_active(log));
-    }
-    log->size = 0;
-    log->gapless = false;
-    return log_load_files(log, options);
+    return log_split_oversized(log, options->recovery_point);
 }
 
 static enum err open_dir(struct store_log *log, const struct store_log_options *options,
@@ -248,6 +243,12 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
     errno = 0;
     struct store_log *log = new_log(options);
     enum err e = open_dir(log, options, why);
+    while (e == ERR_EXISTS) { /* a segment was split */
+        free_log(log);
+        log = new_log(options);
+        log->gapless = false;
+        e = open_dir(log, options, why);
+    }
     if (e != ERR_NONE) {
         free_log(log);
         return e;

@@ -9,12 +9,13 @@
 
 /* Removes the segments behind the first `keep`, the last one first, so that a crash in between
  * leaves no hole. */
-static enum err remove_from(struct store_log *log, uint32_t keep)
+static enum err remove_from(struct store_log *log, uint32_t keep, bool saves)
 {
     while (log->segment_count > keep) {
         struct segment *seg = log_active(log);
         int64_t base = seg->base;
         TRY(seal_remove(log, seg));
+        TRY(saves && seg->size > 0 ? salvage_save_segment(log, seg) : ERR_NONE);
         log->size -= seg->size;
         segment_fini(seg);
         log->segment_count--;
@@ -44,13 +45,14 @@ static enum err cut_ahead(struct store_log *log, struct segment *seg, uint32_t s
     return segment_cut_ahead(log, seg);
 }
 
-static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan *scan)
+static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan *scan, bool saves)
 {
     for (uint32_t k = i + 1; k < log->segment_count; k++) {
         log->recovery.bytes_cut += log->segments[k].size;
     }
+    TRY(saves ? salvage_save_tail(log, &log->segments[i], scan) : ERR_NONE);
     TRY(seal_remove_durably(log, &log->segments[i]));
-    TRY(remove_from(log, i + 1));
+    TRY(remove_from(log, i + 1, saves));
     struct segment *seg = &log->segments[i];
     log->recovery.cut_offset = scan->next_offset;
     log->recovery.reason = scan->reason;
@@ -109,12 +111,14 @@ static enum err scan_damaged(struct store_log *log, const struct store_log_optio
     uint32_t size = seg->size;
     TRY(salvage_keeps_gap(log, options, seg, scan->limit, &is_synced));
     TRY(salvage_segment(log, options, seg, scan, &tail));
+    bool is_torn = scan->is_torn && tail.position == scan->valid_bytes && tail.end_position == size;
     in.verified_to = is_synced ? scan->limit : log->recovery_point;
     *scan = in;
     epochs_cut_end(&log->epochs, seg->base);
     seg->size = tail.reason == NULL ? size : tail.position;
     enum err e = segment_scan(log, seg, true, scan);
     seg->size = size;
+    scan->is_torn = is_torn && scan->reason == NULL;
     scan->reason = scan->reason == NULL ? tail.reason : scan->reason;
     return e;
 }
@@ -128,6 +132,9 @@ static enum err scan_segment(struct store_log *log, const struct store_log_optio
     bool is_synced = scan->next_offset < log->recovery_point;
     if (log->contiguous || (e == ERR_NONE ? scan->reason == NULL : e != ERR_IO)) {
         return e;
+    }
+    if (e == ERR_NONE && scan->is_too_far && seg == log_active(log)) {
+        TRY(log_split_active(log));
     }
     if (e == ERR_NONE && !is_synced) {
         TRY(segment_ends_in_zeroes(seg, scan->valid_bytes, &only_zeroes));
@@ -193,7 +200,7 @@ static enum err recover_segment(struct store_log *log, const struct store_log_op
         return ERR_CORRUPT;
     }
     if (*stop) {
-        TRY(cut(log, i, &scan));
+        TRY(cut(log, i, &scan, options->last_copy));
     }
     return i + 1 < log->segment_count ? finish_closed(log, &log->segments[i]) : ERR_NONE;
 }
@@ -329,7 +336,8 @@ static enum err find_end(struct store_log *log, int64_t expected)
 enum err log_trust(struct store_log *log, const struct store_log_options *options)
 {
     enum err e = find_end(log, options->recovery_point);
-    if (e != ERR_CORRUPT && e != ERR_IO) {
+    bool is_oversized = e == ERR_NONE && log->end - 1 - log_active(log)->base > INT32_MAX;
+    if (e != ERR_CORRUPT && e != ERR_IO && !is_oversized) {
         return e;
     }
     log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);

@@ -1,6 +1,8 @@
 /* See salvage.h. */
 #include "store/salvage.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "store/gaps.h"
 #include "store/txn_index.h"
@@ -73,38 +75,6 @@ enum err salvage_keeps_gap(const struct store_log *log, const struct store_log_o
     return ERR_NONE;
 }
 
-/* Copies the end of the segment to "<offset>.log.truncated". */
-static enum err save_tail(const struct store_log *log, struct segment *seg,
-                          const struct store_damage *tail)
-{
-    char path[STORE_PATH_MAX];
-    int fd = -1;
-    store_segment_path(path, log->dir, tail->from, SEGMENT_LOG ".truncated");
-    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    uint8_t *bytes = mem_alloc(CHUNK_BYTES);
-    enum err e = store_fs_open(log->fs, path,
-                               STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd);
-    bool is_open = e == ERR_NONE;
-    for (uint32_t at = tail->position; e == ERR_NONE && at < seg->size; at += CHUNK_BYTES) {
-        struct slice part = slice_of(bytes, min_size(CHUNK_BYTES, seg->size - at));
-        e = store_file_pread(seg->file, store_room(bytes, part.len), at);
-        struct store_bulk data = {&part, 1, STORE_RESERVE_NONE};
-        e = e == ERR_NONE ? store_fs_pwrite_bulk(log->fs, fd, data, at - tail->position) : e;
-    }
-    e = e == ERR_NONE ? store_fs_sync(log->fs, fd) : e;
-    if (is_open) {
-        store_fs_close(log->fs, fd);
-    }
-    mem_free(bytes);
-    store_file_unpin(seg->file);
-    if (e != ERR_NONE) {
-        (void)!store_fs_unlink(log->fs, path);
-        return e;
-    }
-    log_warn(log->log, "store", "saved the records behind a torn write", "file=%s", path);
-    return store_fs_sync_dir(log->fs, log->dir);
-}
-
 static enum err keeps_range(const struct store_log *log, const struct store_log_options *options,
                             struct segment *seg, const struct store_damage *range, bool *out)
 {
@@ -135,12 +105,73 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
             seg->damage_count = i;
         }
     }
-    /* Without a recovery point, the zeroes may as well be damage to synced records. */
-    bool has_records = tail->reason != NULL && (tail->end_position < seg->size || scan->is_too_far);
-    if (has_records && options->last_copy && options->recovery_point == 0) {
-        return save_tail(log, seg, tail);
-    }
     return ERR_NONE;
+}
+
+/* ---- what is truncated ---- */
+
+/* An earlier truncation at the same offset keeps its file. */
+static void find_saved_name(const struct store_log *log, int64_t offset, char path[STORE_PATH_MAX])
+{
+    store_segment_path(path, log->dir, offset, SEGMENT_LOG ".truncated");
+    for (unsigned i = 1; store_fs_exists(log->fs, path); i++) {
+        char suffix[32];
+        snprintf(suffix, sizeof suffix, SEGMENT_LOG ".%u.truncated", i);
+        store_segment_path(path, log->dir, offset, suffix);
+    }
+}
+
+static enum err report_saved(const struct store_log *log, const char *path, uint32_t bytes)
+{
+    log_error(log->log, "store", "records of the last copy are saved outside the log",
+              "file=%s bytes=%" PRIu32, path, bytes);
+    return store_fs_sync_dir(log->fs, log->dir);
+}
+
+enum err salvage_save_segment(struct store_log *log, const struct segment *seg)
+{
+    char from[STORE_PATH_MAX];
+    char to[STORE_PATH_MAX];
+    store_segment_path(from, log->dir, seg->base, SEGMENT_LOG);
+    find_saved_name(log, seg->base, to);
+    TRY(store_fs_rename_away(log->fs, from, to));
+    return report_saved(log, to, seg->size);
+}
+
+enum err salvage_save_tail(struct store_log *log, struct segment *seg,
+                           const struct segment_scan *scan)
+{
+    char path[STORE_PATH_MAX];
+    int fd = -1;
+    uint32_t from = scan->valid_bytes;
+    bool only_zeroes = false;
+    TRY(segment_ends_in_zeroes(seg, from, &only_zeroes));
+    if (only_zeroes || scan->is_torn) {
+        return ERR_NONE;
+    }
+    find_saved_name(log, scan->next_offset, path);
+    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    uint8_t *bytes = mem_alloc(CHUNK_BYTES);
+    enum err e = store_fs_open(log->fs, path,
+                               STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd);
+    bool is_open = e == ERR_NONE;
+    for (uint32_t at = from; e == ERR_NONE && at < seg->size; at += CHUNK_BYTES) {
+        struct slice part = slice_of(bytes, min_size(CHUNK_BYTES, seg->size - at));
+        e = store_file_pread(seg->file, store_room(bytes, part.len), at);
+        struct store_bulk data = {&part, 1, STORE_RESERVE_NONE};
+        e = e == ERR_NONE ? store_fs_pwrite_bulk(log->fs, fd, data, at - from) : e;
+    }
+    e = e == ERR_NONE ? store_fs_sync(log->fs, fd) : e;
+    if (is_open) {
+        store_fs_close(log->fs, fd);
+    }
+    mem_free(bytes);
+    store_file_unpin(seg->file);
+    if (e != ERR_NONE) {
+        (void)!store_fs_unlink(log->fs, path);
+        return e;
+    }
+    return report_saved(log, path, seg->size - from);
 }
 
 /* ---- seals ---- */
@@ -228,15 +259,6 @@ enum err salvage_last_offset(struct store_log *log, int64_t end)
 
 /* ---- damage that a scan has met ---- */
 
-static uint64_t damaged_bytes(const struct segment *seg)
-{
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < seg->damage_count; i++) {
-        bytes += seg->damage[i].end_position - seg->damage[i].position;
-    }
-    return bytes;
-}
-
 bool store_log_find_damage(struct store_log *log, enum err e)
 {
     if (e == ERR_NONE || e == ERR_BUSY || e == ERR_NO_SPACE || log->contiguous || log->offline) {
@@ -244,7 +266,7 @@ bool store_log_find_damage(struct store_log *log, enum err e)
     }
     uint32_t i = log_segment_floor(log, log->missed);
     struct segment *seg = &log->segments[i];
-    uint64_t before = damaged_bytes(seg);
+    uint64_t before = segment_damaged_bytes(seg);
     return segment_find_damage(log, seg, log_segment_end(log, i)) == ERR_NONE &&
-           damaged_bytes(seg) > before;
+           segment_damaged_bytes(seg) > before;
 }

@@ -2,7 +2,8 @@
  *
  * A crash can tear only what was not synced. The log ends there, and the rest is fetched again.
  * Everything else is kept as a damaged range (damage.h): bad bytes below the recovery point, and in
- * the last copy also those that a power cut cannot explain. */
+ * the last copy also those that a power cut cannot explain. What the last copy does truncate is
+ * saved beside the log, as "<offset>.log.truncated". */
 #ifndef STORE_SALVAGE_H
 #define STORE_SALVAGE_H
 
@@ -16,6 +17,14 @@ enum err segment_ends_in_zeroes(struct segment *seg, uint32_t position, bool *ou
 enum err salvage_segment(struct store_log *log, const struct store_log_options *options,
                          struct segment *seg, const struct segment_scan *scan,
                          struct store_damage *tail) MUST_USE;
+
+/* Before the last copy is truncated where the scan has stopped: saves the rest of the segment,
+ * unless that is only zeroes or one torn batch. */
+enum err salvage_save_tail(struct store_log *log, struct segment *seg,
+                           const struct segment_scan *scan) MUST_USE;
+
+/* The same for a segment behind that one, whose .log is renamed. */
+enum err salvage_save_segment(struct store_log *log, const struct segment *seg) MUST_USE;
 
 /* Are the segments kept that follow this one, which has lost the offsets from `from` on? */
 enum err salvage_keeps_gap(const struct store_log *log, const struct store_log_options *options,

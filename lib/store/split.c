@@ -12,6 +12,7 @@ struct split {
     const struct segment *seg;
     int64_t limit; /* no batch reaches it */
     int64_t next_offset;
+    uint32_t far_batches; /* beyond the reach of the segment's indexes */
     struct clean_output *parts;
     size_t count;
     struct buf bytes;
@@ -40,6 +41,7 @@ static enum err check_order(struct split *s, const struct store_batch *batch)
         return ERR_CORRUPT;
     }
     s->next_offset = batch->last_offset + 1;
+    s->far_batches += batch->last_offset - s->seg->base > INT32_MAX;
     return ERR_NONE;
 }
 
@@ -99,31 +101,35 @@ static enum err write_parts(struct split *s)
 }
 
 static enum err split_segment(struct store_log *log, const struct segment *seg, int64_t limit,
-                              bool *any)
+                              uint32_t far_batches_min)
 {
     struct split s = {.log = log, .seg = seg, .limit = limit, .next_offset = seg->base};
     enum err e = each_batch(&s, check_order);
-    if (e != ERR_NONE || s.next_offset - 1 - seg->base <= INT32_MAX) {
+    if (e != ERR_NONE || s.far_batches < far_batches_min) {
         return e == ERR_CORRUPT ? ERR_NONE : e; /* damage is left to recovery */
     }
-    *any = true;
     e = write_parts(&s);
     for (size_t i = 0; i < s.count; i++) {
         clean_output_fini(&s.parts[i]);
     }
     mem_free(s.parts);
     buf_fini(&s.bytes);
-    return e;
+    return e == ERR_NONE ? ERR_EXISTS : e;
 }
 
-enum err log_split_oversized(struct store_log *log, int64_t recovery_point, bool *any)
+/* One batch alone may have a damaged base offset. */
+enum err log_split_active(struct store_log *log)
 {
-    *any = false;
+    return split_segment(log, log_active(log), INT64_MAX, 2);
+}
+
+enum err log_split_oversized(struct store_log *log, int64_t recovery_point)
+{
     for (uint32_t i = 0; i < log->segment_count; i++) {
         const struct segment *seg = &log->segments[i];
         bool is_last = i + 1 == log->segment_count;
         if ((is_last ? recovery_point : seg[1].base) - 1 - seg->base > INT32_MAX) {
-            TRY(split_segment(log, seg, is_last ? INT64_MAX : seg[1].base, any));
+            TRY(split_segment(log, seg, is_last ? INT64_MAX : seg[1].base, 1));
         }
     }
     return ERR_NONE;

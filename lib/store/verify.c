@@ -29,6 +29,7 @@ struct store_verify {
     int64_t limit;        /* no batch reaches it */
     int64_t log_start;
     int32_t last_epoch; /* of the last batch, by the log's list */
+    uint64_t known_damaged_bytes;
     struct txn_sum txns;
     bool is_closed;
     bool is_short; /* of its seal */
@@ -58,6 +59,7 @@ static struct store_verify *verify_new(const struct store_log *log, const struct
                                .limit = limit,
                                .log_start = log->start,
                                .last_epoch = -1,
+                               .known_damaged_bytes = segment_damaged_bytes(seg),
                                .txns = txn_index_sum(&seg->txns),
                                .is_short = seg->size < seg->seal.size &&
                                            seg->base < store_log_active_base(log),
@@ -307,6 +309,11 @@ int64_t store_verify_batches_end(const struct store_verify *v)
 bool store_verify_is_dense(const struct store_verify *v)
 {
     return v->gapless && v->gaps == 0;
+}
+
+bool store_verify_has_new_damage(const struct store_verify *v)
+{
+    return segment_damaged_bytes(&v->found) > v->known_damaged_bytes;
 }
 
 /* Offsets without bytes stay damaged, as no verification can refute that. */

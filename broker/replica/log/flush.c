@@ -90,6 +90,9 @@ static void done(void *arg)
         enum err e = store_log_flush_done(r->log, &flush->flush);
         if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
             replica_flush_soon(r, FLUSH_RETRY_MS);
+        } else if (e == ERR_CORRUPT) {
+            replica_flush_soon(r, FLUSH_RETRY_MS);
+            replica_tell(r, BROKER_NEWS_DAMAGE);
         } else if (e != ERR_NONE) {
             replica_offline(r, FLUSH_FAILED);
         } else {

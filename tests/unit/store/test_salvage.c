@@ -72,6 +72,15 @@ static void spoil(int64_t offset, int at)
     save(offset - offset % SPAN);
 }
 
+/* One byte, in place. */
+static void overwrite(int64_t base, const char *suffix, uint64_t at)
+{
+    int fd = -1;
+    ck_assert_int_eq(store_fs_open(b.fs, path_of(base, suffix), STORE_OPEN_WRITE, &fd), ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_str("?"), at), ERR_NONE);
+    store_fs_close(b.fs, fd);
+}
+
 static void open_log(bool clean)
 {
     ck_assert_msg(log_bench_open(&b, clean) == ERR_NONE, "%s", b.why.text);
@@ -151,7 +160,7 @@ START_TEST(the_last_copy_saves_what_follows_a_possibly_lost_write)
 {
     struct buf saved = {0};
     spoil(ACTIVE, ZEROES);
-    b.options.recovery_point = 0;
+    b.options.recovery_point = _i == 0 ? 0 : ACTIVE;
     b.options.last_copy = true;
     open_log(false);
     ck_assert_int_eq(store_log_end_offset(b.log), ACTIVE);
@@ -159,6 +168,38 @@ START_TEST(the_last_copy_saves_what_follows_a_possibly_lost_write)
                      ERR_NONE);
     ck_assert(slice_eq(buf_slice(&saved), buf_slice(&file)));
     buf_fini(&saved);
+}
+END_TEST
+
+START_TEST(the_last_copy_saves_the_segments_behind_a_lost_write_each_time)
+{
+    b.options.last_copy = true;
+    open_log(true);
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 2000), ERR_NONE);
+        ck_assert_int_eq(store_log_roll(b.log, 2000), ERR_NONE);
+        ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 2000), ERR_NONE);
+        log_bench_crash(&b, FAULT_CRASH_PROCESS, END);
+        load(ACTIVE);
+        file.len -= batch_bytes / 2;
+        save(ACTIVE);
+        open_log(false);
+        ck_assert_int_eq(store_log_end_offset(b.log), END);
+    }
+    ck_assert(!store_fs_exists(b.fs, path_of(END, ".log.truncated"))); /* half a batch */
+    ck_assert(store_fs_exists(b.fs, path_of(END + RECORDS, ".log.truncated")));
+    ck_assert(store_fs_exists(b.fs, path_of(END + RECORDS, ".log.1.truncated")));
+}
+END_TEST
+
+START_TEST(damage_that_the_first_flush_meets_is_kept)
+{
+    b.options.recovery_point = 0;
+    open_log(false);
+    overwrite(SPAN, ".log", batch_bytes + BODY_AT);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_CORRUPT);
+    ck_assert_int_eq(store_log_recovery_point(b.log), 0);
+    assert_lacks_only(SPAN + RECORDS, SPAN + 2 * RECORDS);
 }
 END_TEST
 
@@ -299,11 +340,7 @@ END_TEST
 /* Gives the aborted transaction to another producer, or removes its file. */
 static void spoil_txn_index(bool removes)
 {
-    int fd = -1;
-    ck_assert_int_eq(store_fs_open(b.fs, path_of(ACTIVE, ".txnindex"), STORE_OPEN_WRITE, &fd),
-                     ERR_NONE);
-    ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_str("?"), 9), ERR_NONE);
-    store_fs_close(b.fs, fd);
+    overwrite(ACTIVE, ".txnindex", 9);
     if (removes) {
         remove_file(ACTIVE, ".txnindex");
     }
@@ -400,6 +437,21 @@ START_TEST(an_oversized_segment_is_split)
 }
 END_TEST
 
+START_TEST(an_oversized_active_segment_is_split_without_a_recovery_point)
+{
+    const int64_t far = (INT64_C(1) << 31) + END;
+    load(ACTIVE);
+    batch_put(&file, &(struct batch_spec){far, 1, 1, 2000, 40});
+    batch_put(&file, &(struct batch_spec){far + 1, 1, 1, 2000, 40});
+    save(ACTIVE);
+    b.options.recovery_point = 0;
+    open_log(_i == 1);
+    ck_assert_int_eq(store_log_active_base(b.log), far);
+    ck_assert_int_eq(read_at(END - RECORDS), ERR_NONE);
+    ck_assert_int_eq(read_at(far + 1), ERR_NONE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("salvage");
@@ -409,7 +461,9 @@ int main(void)
                         0, ARRAY_LEN(spots));
     tcase_add_loop_test(tc, a_torn_end_behind_kept_damage_is_truncated, 0, 2);
     tcase_add_loop_test(tc, the_last_copy_keeps_damage_without_a_recovery_point, 0, 9);
-    tcase_add_test(tc, the_last_copy_saves_what_follows_a_possibly_lost_write);
+    tcase_add_loop_test(tc, the_last_copy_saves_what_follows_a_possibly_lost_write, 0, 2);
+    tcase_add_test(tc, the_last_copy_saves_the_segments_behind_a_lost_write_each_time);
+    tcase_add_test(tc, damage_that_the_first_flush_meets_is_kept);
     tcase_add_loop_test(tc, the_last_copy_keeps_its_end_after_a_clean_stop, 0, 2);
     tcase_add_loop_test(tc, damage_that_a_rebuild_meets_is_kept, 0, 3);
     tcase_add_loop_test(tc, a_read_error_truncates_nothing, 0, 3);
@@ -423,6 +477,7 @@ int main(void)
     tcase_add_test(tc, preallocated_space_in_a_closed_segment_is_no_damage);
     tcase_add_loop_test(tc, leader_epochs_that_were_reset_are_no_damage, 0, 2);
     tcase_add_loop_test(tc, an_oversized_segment_is_split, 0, 56);
+    tcase_add_loop_test(tc, an_oversized_active_segment_is_split_without_a_recovery_point, 0, 2);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
