@@ -223,13 +223,15 @@ static void keep_txn(void *arg, const struct store_aborted_txn *txn)
     txn_index_put(&kept->summary, txn, &kept->bytes);
 }
 
-/* Abort markers in a damaged range cannot be read again, so their entries stay. */
+/* Abort markers in a damaged range cannot be read again, so their entries stay. So do those of a
+ * segment that is synced. */
 static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
 {
     char path[STORE_PATH_MAX];
     int64_t synced = min_i64(max_i64(log->recovery_point, seg->base), log->end);
+    int64_t damage_end = seg->damage_count == 0 ? 0 : seg->damage[seg->damage_count - 1].to;
     struct kept_txns kept = {.last_marker = max_i64(seg->base - 1, 0),
-                             .end = max_i64(synced, seg->damage[seg->damage_count - 1].to)};
+                             .end = max_i64(synced, damage_end)};
     TRY(store_snapshot_remove(log->fs, log->dir, synced + 1, INT64_MAX));
     store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
     enum err e = txn_index_scan(log->fs, log->dir, seg->base, keep_txn, &kept);
@@ -246,7 +248,9 @@ static enum err remove_txn_index(struct store_log *log, struct segment *seg)
     if (seg->txns.file == NULL) {
         return ERR_NONE;
     }
-    return seg->damage_count > 0 ? trim_txn_index(log, seg) : txn_index_discard(log, seg);
+    bool is_synced = seg != log_active(log) && seg[1].base <= log->recovery_point;
+    return is_synced || seg->damage_count > 0 ? trim_txn_index(log, seg)
+                                              : txn_index_discard(log, seg);
 }
 
 static enum err recover_from(struct store_log *log, const struct store_log_options *options,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <zlib.h>
 
+#include "store/seal.h"
 #include "tests/lib/log_bench.h"
 
 #define OLD_FORMATS "tests/unit/store/fixtures/old-formats"
@@ -112,6 +113,8 @@ START_TEST(gaps_of_compaction_are_no_holes)
     ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/00000000000000000000.index"), ERR_NONE);
     ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/00000000000000000000.timeindex"),
                      ERR_NONE);
+    ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/" SEAL_WITNESS),
+                     ERR_NONE); /* as Kafka */
     b.options.gapless = true;
     b.options.recovery_point = 0;
     for (int i = 0; i < 2; i++) {

@@ -315,6 +315,7 @@ START_TEST(what_another_program_has_compacted_is_sealed_anew)
     for (int start = 0; start < 2; start++) {
         open_log(true);
         ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
+        ck_assert_int_eq(read_at(SPAN + RECORDS), ERR_NONE);
         log_bench_close(&b);
     }
     keep_batches(SPAN, 1);
