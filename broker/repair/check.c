@@ -2,6 +2,7 @@
 #include "broker/repair/check.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/flush.h"
 
 enum {
     SLICE_BYTES = 4 << 20,
@@ -59,16 +60,19 @@ static struct store_damaged_segment damage_in(const struct replica *r, int64_t b
     return found.base == base ? found : (struct store_damaged_segment){0};
 }
 
-static void apply(struct replica *r, struct repair_checked *result)
+static void apply(struct replica *r, struct store_verify *verify, struct repair_checked *result)
 {
-    int64_t base = store_verify_base(result->verify);
+    int64_t base = store_verify_base(verify);
     uint32_t known = damage_in(r, base).count;
-    enum err e = store_log_verified(r->log, result->verify);
+    enum err e = store_log_verified(r->log, verify);
     if (e == ERR_IO) {
         replica_offline(r, "a segment cannot be read");
     }
     if (e != ERR_NONE) {
         return;
+    }
+    if (store_verify_has_rebuilt_indexes(verify)) {
+        replica_flush_soon(r, 0);
     }
     result->replica = r;
     result->damage = damage_in(r, base);
@@ -104,7 +108,7 @@ static void slice_read(void *arg)
     }
     struct repair_checked result = {.verify = check->verify, .bytes = check->bytes};
     if (r != NULL && replica_is_online(r)) {
-        apply(r, &result);
+        apply(r, check->verify, &result);
     }
     if (check->done != NULL) {
         check->done(check->arg, &result);

@@ -28,7 +28,8 @@ static void suspicion_checked(void *arg, const struct repair_checked *result)
         return;
     }
     struct replica_damage *d = r->damage;
-    d->suspicion.of_disk &= result->damage.count == 0;
+    d->suspicion.of_disk &=
+        result->damage.count == 0 && !store_verify_has_rebuilt_indexes(result->verify);
     d->suspicion.next = store_verify_end(result->verify);
     /* A read passes the gaps of compaction, and may have failed in a later segment. */
     if (store_verify_batches_end(result->verify) < d->suspicion.to &&

@@ -13,6 +13,7 @@
  *     store_verify_free(v);
  *
  * It checks CRCs, and what they do not cover by its neighbors: base offsets and leader epochs.
+ * Wrong offset and time indexes are rebuilt; a wrong .txnindex is an empty damaged range.
  * Meanwhile the log is used as usual, and may be closed. */
 #ifndef STORE_DAMAGE_H
 #define STORE_DAMAGE_H
@@ -72,7 +73,10 @@ bool store_verify_has_new_damage(const struct store_verify *v);
 /* The findings replace what the log knew of those bytes. ERR_NOT_FOUND: the segment has changed
  * meanwhile. ERR_BUSY: no descriptor was left. ERR_IO: the disk has failed, not just some blocks.
  */
-enum err store_log_verified(struct store_log *log, const struct store_verify *v) MUST_USE;
+enum err store_log_verified(struct store_log *log, struct store_verify *v) MUST_USE;
+
+/* Afterwards: has that replaced the indexes? The next flush syncs them. */
+bool store_verify_has_rebuilt_indexes(const struct store_verify *v);
 
 /* NULL is allowed. */
 void store_verify_free(struct store_verify *v);

@@ -308,6 +308,11 @@ uint32_t segment_truncate_damage(struct segment *seg, int64_t offset, uint32_t s
  * the file ends there. */
 enum err segment_find_damage(struct store_log *log, struct segment *seg, int64_t limit) MUST_USE;
 
+/* ---- view.c ---- */
+
+/* Takes the indexes that another thread has loaded or rebuilt in `from`. */
+void segment_adopt_indexes(struct store_log *log, struct segment *seg, struct segment *from);
+
 /* ---- ahead.c ---- */
 
 /* Writes parts of `bytes` in all behind the segment's size, and room behind them. The file is

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "store/disk_reader.h"
+#include "store/index_check.h"
 #include "store/log_private.h"
 #include "store/meta.h"
 #include "store/shortened.h"
@@ -35,6 +36,8 @@ struct store_verify {
     bool is_short; /* of its seal */
     bool gapless;
 
+    struct index_check indexes;
+    bool has_rebuilt_indexes;
     struct disk_reader reader;
     uint32_t position;
     int64_t next_offset;
@@ -65,6 +68,7 @@ static struct store_verify *verify_new(const struct store_log *log, const struct
                                            seg->base < store_log_active_base(log),
                                .next_offset = seg->base,
                                .epoch = -1};
+    index_check_init(&v->indexes, log, seg);
     return v;
 }
 
@@ -157,6 +161,7 @@ static void accept(struct store_verify *v, const struct store_batch *batch)
     close_range(v, batch->base_offset);
     v->last = (struct accepted){*batch, v->next_offset, v->epoch, follows_gap};
     v->last.batch.position = v->position;
+    index_check_batch(&v->indexes, &v->last.batch);
     v->gaps += follows_gap;
     v->next_offset = batch->last_offset + 1;
     v->epoch = batch->leader_epoch;
@@ -238,6 +243,7 @@ static enum err check_txn_index(struct store_verify *v)
 static enum err open_file(struct store_verify *v)
 {
     char path[STORE_PATH_MAX];
+    TRY(index_check_read(&v->indexes, v->fs, v->dir));
     store_segment_path(path, v->dir, v->found.base, SEGMENT_LOG);
     enum err e = disk_reader_open(&v->reader, v->fs, path, v->found.size);
     if (e == ERR_NOT_FOUND && store_fs_exists(v->fs, v->dir)) {
@@ -333,7 +339,7 @@ static void adopt_findings(struct segment *seg, const struct store_verify *v)
     }
 }
 
-enum err store_log_verified(struct store_log *log, const struct store_verify *v)
+enum err store_log_verified(struct store_log *log, struct store_verify *v)
 {
     struct segment *seg = &log->segments[log_segment_floor(log, v->found.base)];
     ASSERT(v->done);
@@ -346,7 +352,19 @@ enum err store_log_verified(struct store_log *log, const struct store_verify *v)
     if (seg->damage_count > 0) {
         log->index_rebuilds++; /* views that do not know the ranges are void */
     }
+    /* An active segment that has grown is left to a later verification. */
+    bool is_same = seg->size == v->found.size && !(log->writing && seg == log_active(log));
+    v->has_rebuilt_indexes =
+        is_same && seg->damage_count == 0 && index_check_has_failed(&v->indexes);
+    if (v->has_rebuilt_indexes) {
+        segment_adopt_indexes(log, seg, &v->indexes.rebuilt);
+    }
     return ERR_NONE;
+}
+
+bool store_verify_has_rebuilt_indexes(const struct store_verify *v)
+{
+    return v->has_rebuilt_indexes;
 }
 
 enum err segment_find_damage(struct store_log *log, struct segment *seg, int64_t limit)
@@ -365,6 +383,7 @@ void store_verify_free(struct store_verify *v)
 {
     if (v != NULL) {
         disk_reader_close(&v->reader);
+        index_check_fini(&v->indexes);
         mem_free(v->found.damage);
         mem_free(v->dir);
         mem_free(v);

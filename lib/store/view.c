@@ -113,7 +113,7 @@ bool store_view_is_current(const struct store_view *view, const struct store_log
     return true;
 }
 
-static void adopt_indexes(struct store_log *log, struct segment *seg, struct segment *from)
+void segment_adopt_indexes(struct store_log *log, struct segment *seg, struct segment *from)
 {
     bool was_rebuilt = !from->offsets.exact;
     index_take(&seg->offsets, &from->offsets);
@@ -158,7 +158,7 @@ bool store_log_view_done(struct store_log *log, struct store_view *view)
             seg->first_timestamp = from->first_timestamp;
         }
         if (from->loaded && !seg->loaded) {
-            adopt_indexes(log, seg, from);
+            segment_adopt_indexes(log, seg, from);
         } else if (from->loaded && !from->newest_unchecked) {
             adopt_newest(seg, from);
         }

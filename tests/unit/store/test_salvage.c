@@ -383,6 +383,29 @@ START_TEST(a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification)
 }
 END_TEST
 
+/* A timestamp, its offset, a position, and a file that is removed while the log is open. */
+START_TEST(verification_rebuilds_a_wrong_index_and_no_other)
+{
+    static const uint64_t at[] = {7, 10, 7};
+    const char *suffix = _i < 2 ? ".timeindex" : ".index";
+    struct buf rebuilt = {0};
+    ck_assert_int_eq(store_fs_read_file(b.fs, path_of(SPAN, suffix), BIG, &file), ERR_NONE);
+    open_log(true);
+    if (_i < 3) {
+        overwrite(SPAN, suffix, at[_i]);
+    } else {
+        remove_file(SPAN, suffix);
+    }
+    for (int64_t offset = 0; offset < END; offset += RECORDS) {
+        verify(offset);
+    }
+    ck_assert_uint_eq(store_log_recovery(b.log)->indexes_rebuilt, 1);
+    ck_assert_int_eq(store_fs_read_file(b.fs, path_of(SPAN, suffix), BIG, &rebuilt), ERR_NONE);
+    ck_assert(slice_eq(buf_slice(&rebuilt), buf_slice(&file)));
+    buf_fini(&rebuilt);
+}
+END_TEST
+
 /* ---- valid data of other programs ---- */
 
 START_TEST(preallocated_space_in_a_closed_segment_is_no_damage)
@@ -475,6 +498,7 @@ int main(void)
     tcase_add_test(tc, a_truncated_or_deleted_segment_leaves_no_seal);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_left_to_the_owner_to_rebuild, 0, 4);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification, 0, 2);
+    tcase_add_loop_test(tc, verification_rebuilds_a_wrong_index_and_no_other, 0, 4);
     tcase_add_test(tc, preallocated_space_in_a_closed_segment_is_no_damage);
     tcase_add_loop_test(tc, leader_epochs_that_were_reset_are_no_damage, 0, 2);
     tcase_add_loop_test(tc, an_oversized_segment_is_split, 0, 56);
