@@ -223,15 +223,14 @@ static void keep_txn(void *arg, const struct store_aborted_txn *txn)
     txn_index_put(&kept->summary, txn, &kept->bytes);
 }
 
-/* Abort markers in a damaged range cannot be read again, so their entries stay. So do those of a
- * segment that is synced. */
+/* Markers in a damaged range cannot be read again, and without them a committed transaction would
+ * be taken for a part of the next aborted one. So the entries stay, as those of a synced segment.
+ */
 static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
 {
     char path[STORE_PATH_MAX];
     int64_t synced = min_i64(max_i64(log->recovery_point, seg->base), log->end);
-    int64_t damage_end = seg->damage_count == 0 ? 0 : seg->damage[seg->damage_count - 1].to;
-    struct kept_txns kept = {.last_marker = max_i64(seg->base - 1, 0),
-                             .end = max_i64(synced, damage_end)};
+    struct kept_txns kept = {.last_marker = max_i64(seg->base - 1, 0), .end = log->end};
     TRY(store_snapshot_remove(log->fs, log->dir, synced + 1, INT64_MAX));
     store_segment_path(path, log->dir, seg->base, SEGMENT_TXNINDEX);
     enum err e = txn_index_scan(log->fs, log->dir, seg->base, keep_txn, &kept);
@@ -245,7 +244,7 @@ static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
 
 static enum err remove_txn_index(struct store_log *log, struct segment *seg)
 {
-    if (seg->txns.file == NULL) {
+    if (seg->txns.file == NULL || (seg != log_active(log) && seg->seal.size > 0)) {
         return ERR_NONE;
     }
     bool is_synced = seg != log_active(log) && seg[1].base <= log->recovery_point;

@@ -131,12 +131,16 @@ def no_reader_skips_the_lost_end_of_a_segment(cluster: Cluster) -> None:
             path = sorted(segment(cluster, node, topic).parent.glob("*.log"))[index]
             if topic == topics[0] or index == 0:
                 os.truncate(path, path.stat().st_size // 3)
-            if topic == topics[0]:
-                path.with_suffix(".index").unlink()
+            else:
+                path.unlink()
+            path.with_suffix(".index").unlink()
+    for node in cluster.brokers:  # as if an older release had written the first topic
+        for seal in segment(cluster, node, topics[0]).parent.glob("sealed-*"):
+            seal.unlink()
     cluster.start()
     cluster.wait_until_whole()
-    assert [m.offset() for m in read_all(cluster, topics[0])[0]] == list(range(10))
     for topic in topics:
+        assert [m.offset() for m in read_all(cluster, topic)[0]] == list(range(10))
         wait_for(lambda: scrub(cluster, topic) == (0, []), 30, "the repairs")
         assert len({segment(cluster, node, topic).read_bytes() for node in cluster.brokers}) == 1
 

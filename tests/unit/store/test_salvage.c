@@ -133,6 +133,19 @@ START_TEST(damage_below_the_recovery_point_is_kept_with_its_aborted_transactions
 }
 END_TEST
 
+START_TEST(aborted_transactions_behind_damage_are_not_derived_again)
+{
+    open_log(true);
+    ck_assert(_i == 0 || store_log_roll(b.log, 2000) == ERR_NONE);
+    log_bench_close(&b);
+    spoil(_i == 0 ? ACTIVE : SPAN, BODY_AT);
+    b.options.recovery_point = 0;
+    b.options.last_copy = true;
+    open_log(false);
+    ck_assert_int_eq(aborted_count(0, END), 1);
+}
+END_TEST
+
 START_TEST(a_torn_end_behind_kept_damage_is_truncated)
 {
     spoil(ACTIVE, BODY_AT);
@@ -483,6 +496,7 @@ int main(void)
     tcase_add_checked_fixture(tc, setup, teardown);
     tcase_add_loop_test(tc, damage_below_the_recovery_point_is_kept_with_its_aborted_transactions,
                         0, ARRAY_LEN(spots));
+    tcase_add_loop_test(tc, aborted_transactions_behind_damage_are_not_derived_again, 0, 2);
     tcase_add_loop_test(tc, a_torn_end_behind_kept_damage_is_truncated, 0, 2);
     tcase_add_loop_test(tc, the_last_copy_keeps_damage_without_a_recovery_point, 0, 9);
     tcase_add_loop_test(tc, the_last_copy_saves_what_follows_a_possibly_lost_write, 0, 2);
