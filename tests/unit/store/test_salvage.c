@@ -192,7 +192,7 @@ START_TEST(the_last_copy_saves_the_segments_behind_a_lost_write_each_time)
         ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 2000), ERR_NONE);
         ck_assert_int_eq(store_log_roll(b.log, 2000), ERR_NONE);
         ck_assert_int_eq(log_bench_append(&b, RECORDS, 1, 2000), ERR_NONE);
-        log_bench_crash(&b, FAULT_CRASH_PROCESS, END);
+        log_bench_crash(&b, SIM_DISK_KILL, END);
         load(ACTIVE);
         file.len -= batch_bytes / 2;
         save(ACTIVE);
