@@ -2,19 +2,29 @@
 #include "store/seal.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define NAME_FORMAT "sealed-%" PRId64 "-%" PRIu32 "-%" PRIu32 "-%08" PRIx32
 
 enum { NAME_BYTES = 64 };
 
+/* The number behind the next dash, or 0. */
+static int64_t next_field(const char **rest, int radix)
+{
+    const char *dash = strchr(*rest, '-');
+    *rest = dash == NULL ? "" : dash + 1;
+    return strtoll(*rest, NULL, radix);
+}
+
 bool seal_parse(const char *name, int64_t *base, struct seal *out)
 {
     char canonical[NAME_BYTES];
     *out = (struct seal){.exists = true};
-    if (sscanf(name, "sealed-%" SCNd64 "-%" SCNu32 "-%" SCNu32 "-%" SCNx32, base, &out->size,
-               &out->txns.count, &out->txns.crc) != 4) {
-        return false;
-    }
+    const char *rest = name;
+    *base = next_field(&rest, 10);
+    out->size = (uint32_t)next_field(&rest, 10);
+    out->txns.count = (uint32_t)next_field(&rest, 10);
+    out->txns.crc = (uint32_t)next_field(&rest, 16);
     snprintf(canonical, sizeof canonical, NAME_FORMAT, *base, out->size, out->txns.count,
              out->txns.crc);
     return *base >= 0 && strcmp(name, canonical) == 0;
