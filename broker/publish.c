@@ -91,6 +91,9 @@ void broker_publisher_snapshot_end(void *arg, const struct node_snapshot_place *
         metadata_image_unref(publisher->loaded);
         publisher->loaded = image;
         publisher->previous_epoch = -1; /* the snapshot may skip registrations */
+        if (publisher->open && !place->continues) {
+            broker_replicas_keep_missing(publisher->broker, image);
+        }
         want_publish(publisher);
     } else {
         metadata_image_unref(image);

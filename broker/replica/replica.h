@@ -92,6 +92,7 @@ struct replica {
     struct {
         struct replica_op op;        /* applies what the metadata say by its turn */
         struct replica_claim *claim; /* of its name while a deletion waits, or NULL */
+        bool becomes_stray;          /* instead of being deleted */
     } change;
     struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */

@@ -164,12 +164,30 @@ static void delete_replica(struct replica *r, bool topic_deleted)
         }
         return;
     }
-    log_info(r->broker->log, "replicas", "partition deleted", "partition=%s-%d topic_deleted=%d",
-             r->topic, r->index, topic_deleted);
+    if (r->change.becomes_stray) {
+        log_warn(r->broker->log, "replicas", "partition is missing from a snapshot: kept as stray",
+                 "partition=%s-%d hint=\"remove its directory if it was deleted or reassigned\"",
+                 r->topic, r->index);
+    } else {
+        log_info(r->broker->log, "replicas", "partition deleted",
+                 "partition=%s-%d topic_deleted=%d", r->topic, r->index, topic_deleted);
+    }
     stop_serving(r, e);
     replica_move_give_up(r, false);
     replica_log_delete(r);
     free_replica(r);
+}
+
+void broker_replicas_keep_missing(struct broker *broker, const struct metadata_image *image)
+{
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        const struct metadata_topic *topic = metadata_topic_by_id(image, r->topic_id);
+        r->change.becomes_stray |=
+            topic == NULL || r->index >= topic->partition_count ||
+            !metadata_ids_contain(metadata_replicas(metadata_partition(topic, r->index)),
+                                  broker->id);
+    }
 }
 
 /* ---- leading and following ---- */

@@ -24,6 +24,10 @@ struct store_files *broker_replicas_files(const struct broker *broker);
 void broker_replicas_apply(struct broker *broker, const struct metadata_image *before,
                            const struct metadata_image *after);
 
+/* `image` may come from controllers that have lost metadata, so it proves no deletion. The replicas
+ * that it lacks will be renamed as stray. Call before it, or a later image, is applied. */
+void broker_replicas_keep_missing(struct broker *broker, const struct metadata_image *image);
+
 /* Calls fn(arg) once when all logs of the first image are open, or after a while without them: the
  * rest serves as it gets ready. */
 void broker_replicas_when_open(struct broker *broker, net_fn *fn, void *arg);

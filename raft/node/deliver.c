@@ -93,6 +93,7 @@ static enum err begin_load(struct node *node, struct store_error *why)
         .end_offset = snapshots->load_place.offset,
         .epoch = snapshots->load_place.epoch,
         .append_timestamp_ms = node_snapshot_timestamp_ms(snapshots->reader),
+        .continues = node->history.continues,
     };
     TELL(node, on_snapshot_begin, &snapshots->loading);
     return ERR_NONE;

@@ -53,6 +53,15 @@ static bool contradicts(const struct node_history *h, struct node_mark mark)
                                           found->timestamp != mark.epoch_timestamp_ms);
 }
 
+/* Is this very record known to be committed? Often neither this nor the opposite is known. */
+static bool confirms(const struct node_history *h, struct node_mark mark)
+{
+    int32_t count = node_history_count_before(h, mark.end_offset);
+    return count > 0 && mark.end_offset <= h->end_offset && mark.epoch_timestamp_ms != 0 &&
+           h->epochs[count - 1].epoch == mark.epoch &&
+           h->epochs[count - 1].timestamp == mark.epoch_timestamp_ms;
+}
+
 /* Half of the jump suffices, as the forced voter may have been some epochs behind the mark. */
 static bool is_void(const struct node *node, struct node_mark mark)
 {
@@ -160,6 +169,7 @@ bool node_history_load(struct node *node, const struct wire_snapshot_header_reco
         add_epoch(h, (struct wire_snapshot_header_record_epochs){.epoch = place.epoch,
                                                                  .start_offset = place.offset - 1});
     }
+    h->continues = confirms(h, delivered);
     /* Even if the loss was accepted: the owner would take what is missing for deleted. */
     return require(node, !h->expects || !contradicts(h, delivered)) && check_expected(node);
 }

@@ -81,6 +81,7 @@ struct node_snapshot_place {
     int64_t end_offset;
     int32_t epoch;               /* of the record before `end_offset` */
     int64_t append_timestamp_ms; /* of that record */
+    bool continues; /* when delivered: it is proven to include all that was delivered before */
 };
 
 /* What the owner of the node hears. Every pointer may be NULL. Calls into the node are allowed from

@@ -206,6 +206,7 @@ struct node_history {
     struct wire_snapshot_header_record_epochs *epochs; /* ascending */
     int32_t count;
     int64_t end_offset; /* of what is delivered, or of the snapshot that is being delivered */
+    bool continues; /* the last snapshot has confirmed the record that was delivered before it */
     bool expects;
     struct node_mark expected;
 };

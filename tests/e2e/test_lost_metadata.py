@@ -2,11 +2,13 @@
 import glob
 import os
 import shutil
+import signal
 from pathlib import Path
 
 from lib import FATAL_LINES, case, main, wait_for
 from own_nodes import Node, Site, listeners, must, site
 from ports import free_port
+from wire import Connection
 
 LOG = "__cluster_metadata-0"
 REFUSAL = "the controllers have lost committed metadata"
@@ -165,6 +167,44 @@ def a_long_absence_is_no_loss() -> None:
         start_and_grow(controller, broker, TRIMS_ITS_LOG)
         serve(broker)
         assert "goes on from a snapshot" in broker.log()
+
+
+def delete_topic(controller: Node) -> None:
+    must("craft", "config", "set", "defaults", "log.retention.ms=-1",  # waits until it is active
+         "--bootstrap-controller", address(controller))
+    with Connection("127.0.0.1", int(address(controller).split(":")[1])) as connection:
+        response = connection.call("DeleteTopics", 4, TopicNames=["kept"], TimeoutMs=30000)
+    assert response["Responses"][0]["ErrorCode"] == 0, response
+
+
+def drop_history(controller: Node) -> None:
+    """An imported snapshot lists no epochs, like those of Apache Kafka and of older releases."""
+    text = Path(controller.path + ".export")
+    text.write_text(must("craft", "metadata", "export", "--log-dir", controller.path))
+    format_again(controller)
+    must("craft", "metadata", "import", str(text), "--log-dir", controller.path)
+
+
+@case
+def a_running_broker_deletes_only_by_a_snapshot_that_continues_its_log() -> None:
+    for suffix in "delete", "stray":
+        with site(suffix) as at:
+            controller, broker = add_nodes(at, "controller", "broker")
+            create_topic(broker)
+            assert broker.process is not None
+            broker.process.send_signal(signal.SIGSTOP)
+            kill(controller)  # so that no waiting fetch gets the deletion
+            controller.start()
+            delete_topic(controller)
+            kill(controller)
+            start_and_grow(controller, broker, TRIMS_ITS_LOG)
+            if suffix == "stray":
+                controller.stop()
+                drop_history(controller)
+                controller.start()
+            broker.process.send_signal(signal.SIGCONT)
+            renamed, = wait_for(lambda: glob.glob(f"{broker.path}/kept-0.*"), 30, "the renaming")
+            assert renamed.endswith(suffix) and "goes on from a snapshot" in broker.log(), renamed
 
 
 @case

@@ -233,6 +233,13 @@ static void retire_work(struct replica_job *job)
     }
 }
 
+static void set_aside_work(struct replica_job *job)
+{
+    job->result = replicas_set_aside(job->broker, store_log_dir(job->log));
+    store_log_abandon(job->log);
+    job->log = NULL;
+}
+
 static void deletion_free(struct replica_job *job)
 {
     mem_free(container_of(job, struct deletion, job));
@@ -259,6 +266,7 @@ static void deleted(struct replica_job *job)
 }
 
 static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
+                           void (*work)(struct replica_job *job),
                            const struct broker_dir *successor)
 {
     struct deletion *deletion = MEM_NEW(struct deletion);
@@ -269,7 +277,7 @@ static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
                                 .dir = dir,
                                 .name = store_dir_format(slice_str(name.topic), name.partition),
                                 .log = take_log,
-                                .work = successor == NULL ? delete_work : retire_work,
+                                .work = work,
                                 .done = deleted,
                                 .free = deletion_free};
     deletion->successor = successor;
@@ -281,13 +289,18 @@ static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
 
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
 {
-    start_deletion(dir, take_log, NULL);
+    start_deletion(dir, take_log, delete_work, NULL);
+}
+
+void replica_job_set_aside(struct broker_dir *dir, struct store_log *take_log)
+{
+    start_deletion(dir, take_log, set_aside_work, NULL);
 }
 
 void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
                         const struct broker_dir *successor)
 {
-    start_deletion(dir, take_log, successor);
+    start_deletion(dir, take_log, retire_work, successor);
 }
 
 /* Nobody waits for it any more. */
@@ -296,8 +309,8 @@ static void end_left(struct replica_job *job)
     struct broker *broker = job->broker;
     if (job->done == deleted) {
         deleted(job);
-    } else if (job->log != NULL && !job->keep) {
-        replica_job_delete(job->dir, job->log);
+    } else if (job->log != NULL && job->dispose != NULL) {
+        job->dispose(job->dir, job->log);
     } else {
         store_log_abandon(job->log);
     }
@@ -305,7 +318,7 @@ static void end_left(struct replica_job *job)
     replica_jobs_look(broker);
 }
 
-void replica_job_leave(struct replica *r, bool keep)
+void replica_job_leave(struct replica *r, replica_dispose_fn *dispose)
 {
     struct replica_job *job = r->job;
     if (job == NULL) {
@@ -314,7 +327,7 @@ void replica_job_leave(struct replica *r, bool keep)
     r->job = NULL;
     replica_queue_remove(r, &job->op);
     job->replica = NULL;
-    job->keep = keep;
+    job->dispose = dispose;
     list_remove(&job->node);
     list_remove(&job->written.node);
     list_add_tail(&job->broker->replicas->jobs_left, &job->node);

@@ -25,19 +25,22 @@
 #include "broker/replica/log/journal.h"
 #include "broker/replica/replicas_private.h"
 
+/* replica_job_delete() or replica_job_set_aside(). */
+typedef void replica_dispose_fn(struct broker_dir *dir, struct store_log *take_log);
+
 /* The first member of what a kind of job needs besides. */
 struct replica_job {
     struct replica_op op; /* in the replica's queue */
     struct list node;     /* in the broker's list */
     struct broker *broker;
     struct broker_dir *dir;
-    struct store_dir_text name; /* of the partition's directory */
-    struct replica *replica;    /* NULL: gone meanwhile */
-    bool keep;                  /* then: the files are left alone */
-    bool running;               /* a thread has it */
-    bool may_skip;              /* when the broker stops */
-    bool outdated;              /* the settings have changed meanwhile */
-    int64_t recovery_point;     /* of the log as it was taken, or as it is after the work */
+    struct store_dir_text name;  /* of the partition's directory */
+    struct replica *replica;     /* NULL: gone meanwhile */
+    replica_dispose_fn *dispose; /* then gets the log; NULL: the files are left alone */
+    bool running;                /* a thread has it */
+    bool may_skip;               /* when the broker stops */
+    bool outdated;               /* the settings have changed meanwhile */
+    int64_t recovery_point;      /* of the log as it was taken, or as it is after the work */
     int64_t now_ms;
     struct replicas_checkpoint_wait written;
     struct broker_journal_wait journal_wait; /* counts as running */
@@ -70,8 +73,8 @@ void replica_job_finish(struct replica_job *job);
 /* For `done`: the replica has its log again, if there is one, and that is all. Frees the job. */
 void replica_job_give_back(struct replica_job *job);
 
-/* The replica goes, or its directory has failed (`keep`); its queue was cancelled. */
-void replica_job_leave(struct replica *r, bool keep);
+/* The replica goes, or its directory has failed (`dispose` is NULL); its queue was cancelled. */
+void replica_job_leave(struct replica *r, replica_dispose_fn *dispose);
 
 /* The log of a replica without a job is removed: its directory is renamed by a thread, and emptied
  * after log.segment.delete.delay.ms. */
@@ -82,6 +85,9 @@ void replica_job_delete(struct broker_dir *dir, struct store_log *take_log);
  * another. */
 void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
                         const struct broker_dir *successor);
+
+/* Like replica_job_delete(), but the directory is renamed as stray and is never removed. */
+void replica_job_set_aside(struct broker_dir *dir, struct store_log *take_log);
 
 /* Is a log that no replica has any more still in the directory under that name? */
 bool replica_job_is_left(const struct broker_dir *dir, const char *name);

@@ -151,17 +151,19 @@ enum err replica_log_close(struct replica *r)
 
 void replica_log_delete(struct replica *r)
 {
+    replica_dispose_fn *dispose =
+        r->change.becomes_stray ? replica_job_set_aside : replica_job_delete;
     replica_flush_detach(r);
-    replica_job_leave(r, false);
+    replica_job_leave(r, dispose);
     if (r->log != NULL) {
-        replica_job_delete(r->dir, r->log);
+        dispose(r->dir, r->log);
         r->log = NULL;
     }
 }
 
 void replica_log_give_up(struct replica *r)
 {
-    replica_job_leave(r, true);
+    replica_job_leave(r, NULL);
     replica_flush_detach(r);
     store_log_abandon(r->log);
     r->log = NULL;

@@ -43,7 +43,9 @@ static inline void done(void *arg, enum err e)
 
 static inline struct node_snapshot_place place_of(const struct member *member)
 {
-    return (struct node_snapshot_place){member->next, member->last_epoch, member->last_append_ms};
+    return (struct node_snapshot_place){.end_offset = member->next,
+                                        .epoch = member->last_epoch,
+                                        .append_timestamp_ms = member->last_append_ms};
 }
 
 static inline enum err begin_at(struct member *member, struct node_snapshot_place place,
