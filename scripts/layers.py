@@ -110,7 +110,7 @@ PUBLIC = {
     "broker/outbox_item": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
-                      "logdir/synced.h "
+                      "logdir/synced.h log/producer_limit.h "
                       "logdir/checkpoint.h "
                       "log/producers.h",
     "broker/link": "*",
@@ -262,6 +262,8 @@ def check_file(report, table, path):
         return
     plain = code_only(text).split("\n")
     for number, line in enumerate(text.split("\n"), 1):
+        if folder in PURE and re.search(r"\b(_Atomic|__atomic_|__sync_)", plain[number - 1]):
+            report.error(f"{path}:{number}", f"state that threads share: {folder} is pure")
         match = INCLUDE.match(line)
         if match is None or not plain[number - 1].strip():
             continue

@@ -1,7 +1,7 @@
 /* The state that producers make a broker keep. */
 #include "broker/coordinator/txns.h"
 #include "broker/metrics/private.h"
-#include "broker/partition/producer_evict.h"
+#include "broker/replica/log/producer_limit.h"
 #include "broker/replica/replicas.h"
 
 enum { IDS, IDS_MAX, EVICTIONS, REFUSALS, VERIFICATIONS, TRANSACTIONAL_IDS };

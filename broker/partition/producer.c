@@ -1,7 +1,6 @@
 /* Idempotent producers: the window of five batches. */
 #include "base/mem.h"
 #include "broker/partition/private.h"
-#include "broker/partition/producer_evict.h"
 
 int32_t producer_sequence_add(int32_t sequence, int32_t delta)
 {
@@ -86,8 +85,8 @@ struct producer *producer_find_or_add(struct producers *ps, int64_t id)
         producer->coordinator_epoch = -1;
         producer->timestamp_ms = -1;
         map_put(&ps->by_id, MAP_KEY(producer->id), producer);
-        if (ps->limit != NULL) {
-            ps->limit->entries++;
+        if (ps->counter != NULL) {
+            ps->counter->add(ps->counter, 1);
         }
     }
     return producer;
@@ -122,8 +121,8 @@ void producer_append(struct producers *ps, const struct producer_batch *batch, i
 
 void producer_forget(struct producers *ps, struct producer *producer)
 {
-    if (ps->limit != NULL) {
-        ps->limit->entries--;
+    if (ps->counter != NULL) {
+        ps->counter->add(ps->counter, -1);
     }
     map_remove(&ps->by_id, MAP_KEY(producer->id));
     mem_free(producer);

@@ -56,16 +56,20 @@ struct producer_bounds {
     int64_t last_used_ms; /* the bounds expire as the last of these producers would have */
 };
 
-struct producer_limit;
+/* Notified when a producer is added (+1) or removed (-1). */
+struct producer_counter {
+    void (*add)(struct producer_counter *counter, int delta);
+};
+
 struct producer_txns;
 
 /* A zeroed structure is an empty one. It may be copied to another place, if the first is not used
  * any more. */
 struct producers {
-    struct map by_id;             /* struct producer, keyed by id */
-    struct map guards;            /* struct producer_guard, keyed by producer id */
-    struct producer_txns *txns;   /* NULL: there never was one */
-    struct producer_limit *limit; /* counts `by_id`; NULL: none */
+    struct map by_id;                 /* struct producer, keyed by id */
+    struct map guards;                /* struct producer_guard, keyed by producer id */
+    struct producer_txns *txns;       /* NULL: there never was one */
+    struct producer_counter *counter; /* of `by_id`; NULL: none */
     struct producer_bounds evicted;
     uint64_t next_guard;
     int64_t compacted_below; /* compaction has removed batches below this offset */

@@ -103,20 +103,14 @@ static bool is_evictable(const struct producer *p)
            !p->batches[0].transactional && p->id < ANY_TIMESTAMP - 1;
 }
 
-void producers_evict(struct producer_limit *limit, struct producers *const *partitions,
-                     size_t count, int64_t now_ms)
+size_t producers_evict(struct producers *const *partitions, size_t count, size_t wanted,
+                       int64_t latest_ms)
 {
-    int64_t entries_max = limit->entries_max;
-    int64_t excess = limit->entries - entries_max;
-    if (excess <= 0) {
-        return;
-    }
     size_t total = 0;
     for (size_t i = 0; i < count; i++) {
         total += partitions[i]->by_id.count;
     }
     struct candidate *items = mem_zalloc(total + 1, sizeof *items);
-    int64_t latest_ms = now_ms - limit->idle_ms;
     size_t found = 0;
     for (size_t i = 0; i < count; i++) {
         size_t at = 0;
@@ -126,20 +120,23 @@ void producers_evict(struct producer_limit *limit, struct producers *const *part
             }
         }
     }
-    size_t wanted = min_size(found, (size_t)(excess + entries_max / 10));
+    wanted = min_size(found, wanted);
     select_lowest(items, found, wanted);
     for (size_t i = 0; i < wanted; i++) {
         raise_bounds(&items[i].partition->evicted, bounds_of(items[i].producer));
         producer_forget(items[i].partition, items[i].producer);
     }
-    limit->evictions += (int64_t)wanted;
     mem_free(items);
+    return wanted;
 }
 
 /* They raise the bounds too, in case one is active. But only batches with equally old timestamps
  * are refused for that. */
-static void drop_expired(struct producers *ps, int64_t before_ms)
+void producers_drop_expired(struct producers *ps, int64_t before_ms)
 {
+    if (ps->by_id.count <= PRODUCERS_EXPIRED_KEPT) {
+        return;
+    }
     struct candidate *items = mem_zalloc(ps->by_id.count, sizeof *items);
     size_t found = 0;
     size_t at = 0;
@@ -161,15 +158,4 @@ static void drop_expired(struct producers *ps, int64_t before_ms)
         producer_forget(ps, items[i].producer);
     }
     mem_free(items);
-}
-
-void producers_trim(struct producers *ps, int64_t now_ms)
-{
-    if (ps->limit == NULL) {
-        return;
-    }
-    if (ps->by_id.count > PRODUCERS_EXPIRED_KEPT) {
-        drop_expired(ps, now_ms - ps->limit->expiration_ms);
-    }
-    producers_evict(ps->limit, &ps, 1, now_ms);
 }

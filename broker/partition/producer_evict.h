@@ -1,5 +1,4 @@
-/* The limit on a broker's producer state, and what a partition keeps of the producers that it
- * evicts.
+/* Which producers are evicted, and what a partition keeps of them.
  *
  * A partition accepts any batch of a producer that it does not know, so merely forgetting one would
  * store its retry twice. Instead, eviction raises the partition's bounds (struct producer_bounds).
@@ -13,29 +12,18 @@
 
 #include "broker/partition/producer.h"
 
-/* Shared by all replicas of a broker, also while threads load them. An entry is one producer in one
- * replica. */
-struct producer_limit {
-    _Atomic int64_t entries_max;
-    _Atomic int64_t idle_ms; /* a producer that has written within this time is not evicted */
-    _Atomic int64_t expiration_ms;
-    _Atomic int64_t entries;
-    _Atomic int64_t evictions;
-    _Atomic int64_t refusals; /* of batches within the bounds */
-};
-
-/* If the broker is over its limit, evicts the longest idle producers of these partitions until a
- * tenth of the limit is free or no more may be evicted. Linear in the number of their producers. */
-void producers_evict(struct producer_limit *limit, struct producers *const *partitions,
-                     size_t count, int64_t now_ms);
+/* Evicts up to `wanted` producers of these partitions that have not written after `latest_ms`, the
+ * longest idle first, and returns how many. Linear in the number of their producers. */
+size_t producers_evict(struct producers *const *partitions, size_t count, size_t wanted,
+                       int64_t latest_ms);
 
 /* While a log is loaded, only timestamps tell a producer's age, and an active one may write old
  * timestamps. So of those that look expired, this many that wrote last stay until the next check.
  */
 enum { PRODUCERS_EXPIRED_KEPT = 1000 };
 
-/* For a partition that is being loaded: drops expired producers, then evicts. */
-void producers_trim(struct producers *ps, int64_t now_ms);
+/* producers_expire() for a partition that is being loaded. */
+void producers_drop_expired(struct producers *ps, int64_t before_ms);
 
 /* A snapshot holds the bounds as a producer without a batch, under an id that no controller
  * reaches. Apache Kafka and older releases take it for an idle producer. False: nothing was

@@ -25,7 +25,7 @@ static void evict(struct evictor *evictor)
     for (struct replica *r; (r = map_next(evictor->replicas, &at)) != NULL;) {
         partitions[count++] = &r->producers;
     }
-    producers_evict(&evictor->limit, partitions, count, net_wall_ms(evictor->broker->loop));
+    producer_limit_enforce(&evictor->limit, partitions, count, net_wall_ms(evictor->broker->loop));
     mem_free(partitions);
 }
 
@@ -69,6 +69,7 @@ void broker_evictor_start(struct evictor *evictor, const struct broker *broker,
 {
     evictor->broker = broker;
     evictor->replicas = replicas;
+    producer_limit_init(&evictor->limit);
     net_timer_init(&evictor->timer, broker->loop, check, evictor);
     check(evictor);
 }

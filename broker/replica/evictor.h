@@ -4,7 +4,7 @@
 #define BROKER_REPLICA_EVICTOR_H
 
 #include "broker/broker.h"
-#include "broker/partition/producer_evict.h"
+#include "broker/replica/log/producer_limit.h"
 
 /* Embedded in its owner. */
 struct evictor {

@@ -5,6 +5,7 @@
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/ingest/validate.h"
@@ -93,7 +94,7 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
         return ERR_NONE;
     }
     if (e == ERR_UNKNOWN_PRODUCER_ID) {
-        r->producers.limit->refusals++;
+        producer_limit_of(&r->producers)->refusals++;
     }
     if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {
         log_debug(r->broker->log, "replica", "sequence out of order",
@@ -110,9 +111,10 @@ static enum err check_client(struct write *w, struct replica_append *append)
     TRY(broker_validate_client_batch(r, append, w->store.now_ms, &batch));
     if (batch.producer_id >= 0 && unwritten_of(w, batch.producer_id) == NULL) {
         /* With LogAppendTime, the first copy of a retry may have any unexpired timestamp. */
-        append->producer.timestamp_ms = r->config.log_append_time
-                                            ? w->store.now_ms - r->producers.limit->expiration_ms
-                                            : batch.max_timestamp;
+        append->producer.timestamp_ms =
+            r->config.log_append_time
+                ? w->store.now_ms - producer_limit_of(&r->producers)->expiration_ms
+                : batch.max_timestamp;
         TRY(check_producer(r, append));
     }
     if (append->part.len == 0 || !broker_needs_recompression(r, &batch)) {

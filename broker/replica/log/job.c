@@ -101,7 +101,7 @@ static void start_op(struct replica_op *op, struct replica *r)
     job->log = r->log;
     job->recovery_point = r->log == NULL ? 0 : store_log_recovery_point(r->log);
     job->producers = r->producers;
-    job->producers.limit = broker_evictor_limit(&replicas->evictor);
+    job->producers.counter = &broker_evictor_limit(&replicas->evictor)->counter;
     list_init(&job->written.node);
     list_init(&job->journal_wait.node);
     r->log = NULL;

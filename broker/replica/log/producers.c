@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "broker/partition/producer_evict.h"
+#include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/txn.h"
 
 enum {

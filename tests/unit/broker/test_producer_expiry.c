@@ -1,6 +1,6 @@
 /* Producers that have expired stay forgotten when a log is read again or copied, and those that
  * have not are kept whatever their timestamps say. */
-#include "broker/partition/producer_evict.h"
+#include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/producers.h"
 #include "tests/lib/log_bench.h"
 #include "tests/lib/txn_batches.h"
@@ -215,6 +215,12 @@ END_TEST
 
 /* ---- eviction ---- */
 
+static void set_limit(struct world *w, struct producer_limit *limit)
+{
+    producer_limit_init(limit);
+    w->producers = (struct producers){.counter = &limit->counter};
+}
+
 static void write_next(struct world *w, enum txn_batch_kind kind, int64_t id, int32_t sequence,
                        int64_t ms)
 {
@@ -237,7 +243,7 @@ START_TEST(recent_and_transactional_producers_are_not_evicted)
     struct producer_limit limit = {.entries_max = 1, .idle_ms = 10, .expiration_ms = RESTART_MS};
     struct world w;
     begin(&w);
-    w.producers.limit = &limit;
+    set_limit(&w, &limit);
     write_next(&w, TXN_BATCH_DATA, 1, 0, OLD_MS);
     write_next(&w, TXN_BATCH_DATA, 2, 0, OLD_MS);
     write_next(&w, TXN_BATCH_COMMIT, 2, 0, OLD_MS);
@@ -258,7 +264,7 @@ START_TEST(the_longest_idle_are_evicted_and_their_retries_refused)
     struct producer_limit limit = {.entries_max = 100, .expiration_ms = RESTART_MS};
     struct world w;
     begin(&w);
-    w.producers.limit = &limit;
+    set_limit(&w, &limit);
     for (int64_t id = 0; id < 200; id++) {
         write_next(&w, TXN_BATCH_IDEMPOTENT, id, 0, OLD_MS + id * 77 % 200);
     }
@@ -288,7 +294,7 @@ START_TEST(a_retry_is_refused_also_if_its_timestamp_was_not_loaded)
     struct producer_limit limit = {.entries_max = 1, .expiration_ms = RESTART_MS};
     struct world w;
     begin(&w);
-    w.producers.limit = &limit;
+    set_limit(&w, &limit);
     write_next(&w, TXN_BATCH_IDEMPOTENT, IDLE, 0, NEW_MS);
     write_next(&w, TXN_BATCH_IDEMPOTENT, IDLE, 1, OLD_MS);
     write_batch(&w, (struct txn_batch){TXN_BATCH_IDEMPOTENT, 1000000, BUSY, 0, 0, NEW_MS});
@@ -318,9 +324,9 @@ START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
             ck_assert_int_eq(replica_producers_save(&all, w.bench.fs, w.bench.log, COUNT, false),
                              ERR_NONE);
         }
-        w.producers = (struct producers){.limit = &limits[run % 2]};
+        set_limit(&w, &limits[run % 2]);
         restart(&w, false);
-        ck_assert_int_le(w.producers.limit->entries, PRODUCERS_EXPIRED_KEPT);
+        ck_assert_int_le(limits[run % 2].entries, PRODUCERS_EXPIRED_KEPT);
         ck_assert_uint_lt(w.producers.by_id.slots, all.by_id.slots);
         for (int64_t id = 0; id < COUNT; id += 7) {
             ck_assert_int_ne(offer(&w, id, 0, OLD_MS + id), ERR_NONE);
