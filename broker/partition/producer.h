@@ -71,6 +71,7 @@ struct producers {
     struct producer_txns *txns;       /* NULL: there never was one */
     struct producer_counter *counter; /* of `by_id`; NULL: none */
     struct producer_bounds evicted;
+    int64_t estimated_ms; /* when a `last_used_ms` was last taken from a timestamp */
     uint64_t next_guard;
     int64_t compacted_below; /* compaction has removed batches below this offset */
     /* A snapshot was loaded that does not say where its markers are: any transaction that has ended

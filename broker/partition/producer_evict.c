@@ -103,6 +103,29 @@ static bool is_evictable(const struct producer *p)
            !p->batches[0].transactional && p->id < ANY_TIMESTAMP - 1;
 }
 
+static int64_t last_offset(const struct producer *p)
+{
+    return p->batches_count == 0 ? 0 : max_i64(p->batches[p->batches_count - 1].last_offset, 0);
+}
+
+/* Returns how many may be evicted. Their keys are their times of last use. */
+static size_t list_idle(struct producers *ps, int64_t latest_ms, struct candidate *out)
+{
+    size_t found = 0;
+    size_t at = 0;
+    for (struct producer *p; (p = map_next(&ps->by_id, &at)) != NULL;) {
+        if (idle_since(p) <= latest_ms && is_evictable(p)) {
+            out[found++] = (struct candidate){last_offset(p), p, ps};
+        }
+    }
+    size_t spared = ps->estimated_ms > latest_ms ? min_size(found, PRODUCERS_LAST_SPARED) : 0;
+    select_lowest(out, found, found - spared);
+    for (size_t i = 0; i < found; i++) {
+        out[i].key = idle_since(out[i].producer);
+    }
+    return found - spared;
+}
+
 size_t producers_evict(struct producers *const *partitions, size_t count, size_t wanted,
                        int64_t latest_ms)
 {
@@ -113,12 +136,7 @@ size_t producers_evict(struct producers *const *partitions, size_t count, size_t
     struct candidate *items = mem_zalloc(total + 1, sizeof *items);
     size_t found = 0;
     for (size_t i = 0; i < count; i++) {
-        size_t at = 0;
-        for (struct producer *p; (p = map_next(&partitions[i]->by_id, &at)) != NULL;) {
-            if (idle_since(p) <= latest_ms && is_evictable(p)) {
-                items[found++] = (struct candidate){idle_since(p), p, partitions[i]};
-            }
-        }
+        found += list_idle(partitions[i], latest_ms, items + found);
     }
     wanted = min_size(found, wanted);
     select_lowest(items, found, wanted);
@@ -142,9 +160,7 @@ void producers_drop_expired(struct producers *ps, int64_t before_ms)
     size_t at = 0;
     for (struct producer *p; (p = map_next(&ps->by_id, &at)) != NULL;) {
         if (idle_since(p) < before_ms && p->txn == NULL) {
-            int64_t offset =
-                p->batches_count == 0 ? 0 : p->batches[p->batches_count - 1].last_offset;
-            items[found++] = (struct candidate){max_i64(offset, 0), p, ps};
+            items[found++] = (struct candidate){last_offset(p), p, ps};
         }
     }
     size_t wanted = found - min_size(found, PRODUCERS_EXPIRED_KEPT);

@@ -12,6 +12,11 @@
 
 #include "broker/partition/producer.h"
 
+/* A replica that loads or catches up takes idle times from timestamps, which an active producer may
+ * set far back. Until it has watched them for the whole idle time, it spares this many last
+ * writers. */
+enum { PRODUCERS_LAST_SPARED = 100 };
+
 /* Evicts up to `wanted` producers of these partitions that have not written after `latest_ms`, the
  * longest idle first, and returns how many. Linear in the number of their producers. */
 size_t producers_evict(struct producers *const *partitions, size_t count, size_t wanted,

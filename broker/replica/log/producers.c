@@ -71,6 +71,9 @@ static enum err note(struct reading *r, const struct store_batch *batch, struct 
         struct replica_control control = {batch, bytes, used_ms(r, batch)};
         return replica_note_control(r->producers, r->log, &control);
     }
+    if (batch->last_offset < r->fresh_from) {
+        r->producers->estimated_ms = r->now_ms;
+    }
     if (batch->base_sequence >= 0) {
         struct producer_batch noted = producer_batch_of(batch);
         producer_append(r->producers, &noted, used_ms(r, batch));
@@ -254,6 +257,7 @@ enum err replica_producers_load_from(struct producers *ps, struct store_log *log
     if (snapshot->count > 1) {
         qsort(snapshot->entries, snapshot->count, sizeof *snapshot->entries, compare_entries);
     }
+    ps->estimated_ms = now_ms;
     enum err e = scan_tail(&reading);
     producers_trim(ps, now_ms);
     ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot->offset < end;

@@ -306,6 +306,27 @@ START_TEST(a_retry_is_refused_also_if_its_timestamp_was_not_loaded)
 }
 END_TEST
 
+/* A client sends a refused retry again under a new epoch, which stores it twice. */
+START_TEST(old_timestamps_do_not_get_the_last_writer_evicted_at_a_restart)
+{
+    enum { LAST = 2 * PRODUCERS_LAST_SPARED };
+    struct producer_limit limit = {.entries_max = 1, .idle_ms = 10, .expiration_ms = RESTART_MS};
+    struct world w;
+    begin(&w);
+    set_limit(&w, &limit);
+    for (int64_t id = 0; id <= LAST; id++) {
+        write_next(&w, TXN_BATCH_IDEMPOTENT, id, 0, id == LAST ? OLD_MS : NEW_MS);
+    }
+    restart(&w, false);
+    producers_trim(&w.producers, RESTART_MS + 9);
+    ck_assert_int_eq(offer(&w, LAST, 0, OLD_MS), ERR_DUPLICATE_SEQUENCE_NUMBER);
+    ck_assert_int_eq(limit.entries, PRODUCERS_LAST_SPARED);
+    producers_trim(&w.producers, RESTART_MS + 10);
+    ck_assert_int_eq(limit.entries, 1);
+    end(&w);
+}
+END_TEST
+
 /* Removals do not shrink the table of producers, so its size shows the peak. */
 START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
 {
@@ -342,6 +363,7 @@ END_TEST
 UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
           the_longest_idle_are_evicted_and_their_retries_refused,
           a_retry_is_refused_also_if_its_timestamp_was_not_loaded,
+          old_timestamps_do_not_get_the_last_writer_evicted_at_a_restart,
           a_load_holds_neither_expired_nor_too_many_producers,
           a_restart_does_not_bring_an_expired_producer_back,
           a_restart_does_not_make_a_producer_younger,
