@@ -93,8 +93,9 @@ struct store_recovery {
     uint32_t indexes_rebuilt;
     uint64_t bytes_scanned;
     uint64_t bytes_cut;
-    int64_t cut_offset; /* the log ends here since, −1: nothing was cut */
-    const char *reason; /* why it was cut; a constant text, NULL */
+    int64_t cut_offset;  /* the log ends here since, −1: nothing was cut */
+    const char *reason;  /* why it was cut; a constant text, NULL */
+    bool was_unfinished; /* only an append was cut that evidently was never synced */
 };
 
 /* Opens or creates. `why` says what is wrong and how to mend it. */

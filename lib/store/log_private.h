@@ -443,6 +443,11 @@ struct segment_scan {
 enum err segment_scan(struct store_log *log, struct segment *seg, bool check_crc,
                       struct segment_scan *out) MUST_USE;
 
+/* Did the scan stop at an append that reached the file only in part, and not at a damaged length?
+ */
+enum err segment_ends_unfinished(struct segment *seg, const struct segment_scan *scan,
+                                 bool *out) MUST_USE;
+
 /* Reads a batch of a pinned file. ERR_CORRUPT: it fails its CRC. */
 enum err batch_verify(const struct store_batch *batch, bool nowait) MUST_USE;
 

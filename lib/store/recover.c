@@ -45,10 +45,21 @@ static enum err cut_ahead(struct store_log *log, struct segment *seg, uint32_t s
     return segment_cut_ahead(log, seg);
 }
 
+/* Bytes that cannot be read prove nothing. */
+static bool was_never_synced(struct segment *seg, const struct segment_scan *scan)
+{
+    bool found = false;
+    return (segment_ends_unfinished(seg, scan, &found) == ERR_NONE && found) ||
+           (segment_ends_unwritten(seg, scan->valid_bytes, &found) == ERR_NONE && found);
+}
+
 static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan *scan, bool saves)
 {
     for (uint32_t k = i + 1; k < log->segment_count; k++) {
         log->recovery.bytes_cut += log->segments[k].size;
+    }
+    if (log->recovery.bytes_cut == 0 && log->segments[i].seal.size == 0) {
+        log->recovery.was_unfinished = was_never_synced(&log->segments[i], scan);
     }
     TRY(saves ? salvage_save_tail(log, &log->segments[i], scan) : ERR_NONE);
     TRY(seal_remove_durably(log, &log->segments[i]));

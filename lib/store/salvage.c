@@ -43,6 +43,16 @@ enum err segment_ends_in_zeroes(struct segment *seg, uint32_t position, bool *ou
     return ERR_NONE;
 }
 
+/* A sector is written as a whole. If it has the end of a batch, and zeroes where the next one's
+ * length and magic belong, it was last written before that append. A sector of only zeroes may be
+ * damage. */
+enum err segment_ends_unwritten(struct segment *seg, uint32_t position, bool *out)
+{
+    uint32_t used = position % SECTOR_BYTES;
+    *out = position < seg->size && used > 0 && used + WIRE_BATCH_CRC_FROM <= SECTOR_BYTES;
+    return *out ? segment_ends_in_zeroes(seg, position, out) : ERR_NONE;
+}
+
 /* A sector that cannot be read is no lost write. One that also holds intact bytes was written. */
 static bool may_be_lost_write(struct segment *seg, const struct store_damage *range)
 {

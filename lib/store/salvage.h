@@ -12,6 +12,9 @@
 /* Is the file nothing but zeroes from `position` on, as one that Kafka has preallocated? */
 enum err segment_ends_in_zeroes(struct segment *seg, uint32_t position, bool *out) MUST_USE;
 
+/* Was the file extended at `position` by an append whose bytes never reached the disk? */
+enum err segment_ends_unwritten(struct segment *seg, uint32_t position, bool *out) MUST_USE;
+
 /* After a scan that stopped early: records the ranges to keep. `*tail` is the first that is not
  * kept, and has no reason if all are. The segment must then be scanned again. */
 enum err salvage_segment(struct store_log *log, const struct store_log_options *options,

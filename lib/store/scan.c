@@ -90,6 +90,41 @@ static enum err examine(struct window *w, struct segment_scan *scan, bool check_
     return ERR_NONE;
 }
 
+/* The CRC does not cover the length. If it matches at any byte, the batch is whole. */
+static enum err check_unfinished(struct window *w, const struct segment_scan *scan, bool *out)
+{
+    struct slice part;
+    struct store_batch batch;
+    TRY(view(w, scan->valid_bytes, WIRE_BATCH_HEADER, &part));
+    if (store_batch_parse(part, &batch) != ERR_NONE) {
+        *out = part.len < WIRE_BATCH_HEADER;
+        return ERR_NONE;
+    }
+    *out = batch.magic == WIRE_BATCH_MAGIC && batch.base_offset == scan->next_offset &&
+           batch.size > w->file_end - scan->valid_bytes;
+    uint32_t crc = 0;
+    for (uint32_t at = scan->valid_bytes + WIRE_BATCH_CRC_FROM; *out && at < w->file_end; at++) {
+        TRY(view(w, at, 1, &part));
+        crc = crc32c(crc, part.data, 1);
+        *out = crc != batch.crc;
+    }
+    return ERR_NONE;
+}
+
+enum err segment_ends_unfinished(struct segment *seg, const struct segment_scan *scan, bool *out)
+{
+    *out = seg->has_marker; /* a roll, whose last appends did not reach the file at all */
+    if (scan->valid_bytes == seg->size) {
+        return ERR_NONE;
+    }
+    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
+    struct window w = {.file = seg->file, .bytes = mem_alloc(WINDOW_BYTES), .file_end = seg->size};
+    enum err e = check_unfinished(&w, scan, out);
+    mem_free(w.bytes);
+    store_file_unpin(seg->file);
+    return e;
+}
+
 /* Is there nothing but room from `position` on? */
 static enum err look_ahead(struct window *w, uint32_t position, bool *ahead)
 {

@@ -4,11 +4,16 @@ import re
 import shutil
 from pathlib import Path
 
+from batches import batch
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from own_nodes import must
 
 RECORDS = [{"value": b"x"}] * 10
 FRAME_BYTES, ENTRY_BYTES = 12, 28
+NEXT = (1).to_bytes(8, "big") + batch([0], value=b"x" * 100)[8:]
+TAILS = {"torn": NEXT[:-1], "torn-header": NEXT[:30], "garbage": b"\1" * 100,
+         "unwritten": bytes(999),
+         "wrong-crc": NEXT[:-1] + b"\1", "wrong-length": NEXT[:9] + b"\1" + NEXT[10:]}
 
 
 def wait_until_listed(cluster: Cluster, count: int) -> None:
@@ -48,28 +53,29 @@ def the_setting_alone_is_no_evidence() -> None:
     cluster = Cluster("evidence", controllers=1, brokers=1)
     cluster.start()
     root = Path(cluster.dir, "broker-1")
-    topics = ["intact", "unset", "torn", "shortened", "removed"]
+    topics = ["intact", "unset", "shortened", "removed", *TAILS]
     for topic in topics:
         create_topic(cluster, topic, 1, 1)
-        produce_all(cluster, topic, RECORDS)
+        produce_all(cluster, topic, RECORDS[:1])
     cluster.stop("broker-1")  # so that no journal has the records
     cluster.start("broker-1")
     for topic in topics:
         set_flush_messages(cluster, topic, 1)
-    wait_until_listed(cluster, 5)
+    wait_until_listed(cluster, len(topics))
     set_flush_messages(cluster, "unset", 2)
-    wait_until_listed(cluster, 4)
+    wait_until_listed(cluster, len(topics) - 1)
     cluster.kill("broker-1")
     must("craft", "config", "set", "topic", "unset", "flush.messages=1", "--bootstrap-controller",
          cluster.address("controller-1"))
-    with open(root / f"torn-0/{0:020}.log", "ab") as segment:
-        segment.write(b"\1" * 100)
+    for topic, tail in TAILS.items():
+        with open(root / f"{topic}-0/{0:020}.log", "ab") as segment:
+            segment.write(tail)
     os.truncate(root / f"shortened-0/{0:020}.log", 0)
     shutil.rmtree(root / "removed-0")
     older_list = (root / ".synced-logs").read_bytes()
     cluster.start("broker-1")
     cluster.wait_until_whole()
-    assert unclean(cluster) == set(topics) - {"intact"}, unclean(cluster)
+    assert unclean(cluster) == set(topics) - {"intact", "torn", "torn-header", "unwritten"}
 
     cluster.kill("broker-1")  # as if that process had been a release that keeps no list
     (root / ".synced-logs").write_bytes(older_list)

@@ -129,9 +129,11 @@ void replica_synced_opened(const struct replica *r, const struct store_log *log)
         return;
     }
     int64_t end = store_log_end_offset(log);
+    const struct store_recovery *recovery = store_log_recovery(log);
     found->verified = found->dir == r->dir && uuid_eq(replica_assigned_dir(r), r->dir->id) &&
-                      store_log_recovery(log)->cut_offset < 0 && end >= found->least_end &&
-                      end >= r->checkpointed.hw && end >= r->checkpointed.recovery_point;
+                      (recovery->cut_offset < 0 || recovery->was_unfinished) &&
+                      end >= found->least_end && end >= r->checkpointed.hw &&
+                      end >= r->checkpointed.recovery_point;
     found->least_end = max_i64(found->least_end, end);
 }
 

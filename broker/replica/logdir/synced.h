@@ -7,7 +7,8 @@
  * At the next start a listed log is *intact* if
  * - the file has the broker's previous epoch, so that no other process has had the log since,
  * - the journal was replayed completely (an incomplete replay removes the file),
- * - the log is in the directory that the metadata name, and its recovery dropped nothing,
+ * - the log is in the directory that the metadata name,
+ * - its recovery dropped nothing but an append that was never synced,
  * - it reaches every offset that this file or a checkpoint has for it, and has no known damage.
  *
  * Tiered logs are not listed: a recall does not wait for a replica that has lost its eligibility.
