@@ -24,9 +24,10 @@ struct wire_batch;
 struct node_survey {
     int64_t start_offset;
     int64_t end_offset;
-    int32_t last_epoch;            /* of the last record; 0: there is none */
-    int64_t last_timestamp_ms;     /* of the last batch; −1 */
-    uint64_t unread_bytes;         /* behind the first batch that is not whole, in its segment */
+    int32_t last_epoch;         /* of the last record; 0: there is none */
+    int64_t last_timestamp_ms;  /* of the last batch; −1 */
+    uint64_t unread_bytes;      /* behind the first batch that is not whole, in its segment */
+    int64_t implausible_offset; /* of the first batch whose offset or epoch cannot be true; −1 */
     struct raft_position snapshot; /* the newest that is finished, {0, 0}: none */
 };
 

@@ -94,6 +94,17 @@ static bool read_batch(struct survey *survey, int fd, uint64_t position, uint64_
            wire_batch_check_crc(batch) == ERR_NONE;
 }
 
+/* The CRC covers neither the offset nor the epoch. But this log has no gaps, and a leader begins
+ * its epoch with a control batch. */
+static bool is_plausible(const struct node_survey *before, const struct wire_batch *batch)
+{
+    bool may_begin_epoch =
+        before->end_offset == before->start_offset || wire_batch_has(batch, WIRE_BATCH_CONTROL);
+    return batch->base_offset == before->end_offset &&
+           (batch->leader_epoch == before->last_epoch ||
+            (batch->leader_epoch > before->last_epoch && may_begin_epoch));
+}
+
 static enum err read_segment(struct survey *survey)
 {
     struct node_survey *out = survey->out;
@@ -109,6 +120,9 @@ static enum err read_segment(struct survey *survey)
             survey->damaged = true;
             out->unread_bytes = size - position;
             break;
+        }
+        if (out->implausible_offset < 0 && !is_plausible(out, &batch)) {
+            out->implausible_offset = out->end_offset;
         }
         if (survey->visitor != NULL) {
             survey->visitor->each(survey->visitor->arg, &batch, survey->path, (int64_t)position);
@@ -139,7 +153,7 @@ enum err node_survey_log(const struct store_fs *fs, const char *log_dir,
 {
     struct survey survey = {.fs = fs, .visitor = visitor, .out = out};
     struct names names = {0};
-    *out = (struct node_survey){.last_timestamp_ms = -1};
+    *out = (struct node_survey){.last_timestamp_ms = -1, .implausible_offset = -1};
     enum err e = store_fs_list(fs, log_dir, add_name, &names);
     if (e == ERR_NONE) {
         e = find_snapshot(&survey, log_dir);

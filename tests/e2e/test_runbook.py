@@ -226,6 +226,26 @@ def looking_changes_nothing():
 
 
 @case
+def a_flipped_epoch_does_not_make_a_log_the_best() -> None:
+    cluster = Cluster("flipped", controllers=1, brokers=1)
+    cluster.start()
+    cluster.stop()
+    folder = f"{cluster.dir}/controller-1"
+    with open(f"{folder}/__cluster_metadata-0/{0:020}.log", "r+b") as file:
+        for _ in range(3):
+            length = int.from_bytes(file.read(12)[8:], "big")
+            file.seek(length, os.SEEK_CUR)
+        file.truncate()
+        file.seek(2 - length, os.SEEK_CUR)  # into the last batch's epoch
+        file.write(b"\1")
+    before = contents(folder)
+    status, out, err = cluster.craft("quorum", "recover", "--config", f"{folder}.properties",
+                                     "--compare", f"{cluster.dir}/broker-1", "--yes")
+    assert status == 1 and out.count("a batch header is damaged") == 1, out + err
+    assert contents(folder) == before
+
+
+@case
 def a_running_controller_is_refused():
     cluster = Cluster("running", controllers=1, brokers=1)
     cluster.start("controller-1")

@@ -35,6 +35,7 @@ struct recovery {
     struct raft_epoch_start *epochs; /* of the own log */
     int epoch_count;
     bool another_is_better;
+    bool has_bad_header; /* one of the logs */
 };
 
 /* ---- this node ---- */
@@ -198,7 +199,16 @@ static const char *date_text(const struct recovery *r, int64_t ms)
     return text;
 }
 
-static void show_own(const struct recovery *r)
+static void check_headers(struct recovery *r, const struct node_survey *log)
+{
+    if (log->implausible_offset >= 0) {
+        printf("  a batch header is damaged near offset %" PRId64 ", so that end may be wrong\n",
+               log->implausible_offset);
+        r->has_bad_header = true;
+    }
+}
+
+static void show_own(struct recovery *r)
 {
     printf("controller %" PRId32 " of cluster %s, %s\n", r->node_id, r->meta.cluster_id, r->dir);
     printf("  its log ends at offset %" PRId64 ", epoch %" PRId32 ", last written %s\n",
@@ -207,6 +217,7 @@ static void show_own(const struct recovery *r)
         printf("  behind that, %" PRIu64 " bytes are torn or damaged; starting cuts them off\n",
                r->own.unread_bytes);
     }
+    check_headers(r, &r->own);
     if (r->own.snapshot.offset > 0) {
         printf("  its newest snapshot ends at offset %" PRId64 "\n", r->own.snapshot.offset);
     }
@@ -254,6 +265,11 @@ static void compare_with(struct recovery *r, const char *given)
     }
     printf("compared with %s\n  it ends at offset %" PRId64 ", epoch %" PRId32 "\n", dir,
            other.end_offset, other.last_epoch);
+    if (other.unread_bytes > 0) {
+        printf("  behind that, %" PRIu64 " bytes are torn or damaged, and are not compared\n",
+               other.unread_bytes);
+    }
+    check_headers(r, &other);
     fflush(stdout);
     if (node_survey_log(fs, dir, &(struct node_survey_visitor){show_lost, &c}, &other, &problem) !=
         ERR_NONE) {
@@ -355,6 +371,10 @@ static void recover(struct recovery *r)
     }
     if (cli_has(cli, "show")) {
         return;
+    }
+    if (r->has_bad_header && !cli_has(cli, "accept-loss")) {
+        cli_fail(cli, "a damaged log may look more complete than it is: use intact logs, or say "
+                      "--accept-loss. Nothing was changed");
     }
     if (r->another_is_better && !cli_has(cli, "accept-loss")) {
         cli_fail(cli, "another log has more: recover there, or copy that log; to give up "
