@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The settings files that are shipped or generated give topics three replicas, and a setting in
 the file of the wrong role gets a warning. Only ids, addresses and directories are changed."""
-from lib import ROOT, Cluster, case, main, wait_for
+from lib import ROOT, Cluster, case, create_topic, main, wait_for
 from own_nodes import Node, Site, listeners, must, site
 from ports import free_port
 from wire import Connection
@@ -64,6 +64,10 @@ def a_local_cluster_gives_three_replicas() -> None:
     cluster.start()
     assert replicas(cluster.port("broker-1"), "automatic", True) == [3]
     assert replicas(cluster.port("broker-1"), "explicit", False) == [3]
+    assert "each may lose a broker" in cluster.craft("doctor", "-b", cluster.bootstrap)[1]
+    create_topic(cluster, "single", 2, 1)
+    report = cluster.craft("doctor", "-b", cluster.bootstrap)[1]
+    assert "only one replica: 2, for example in single" in report, report
 
 
 @case

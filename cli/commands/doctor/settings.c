@@ -128,6 +128,29 @@ static void judge_topic(struct doctor *d, const struct wire_metadata_response_to
     all->text = NULL;
 }
 
+/* One replica may be intended, so it is reported without a warning. */
+static const char *summary_of(struct doctor *d)
+{
+    const struct wire_metadata_response *metadata = d->cli->metadata;
+    struct slice example = SLICE_NULL;
+    int32_t count = 0;
+    for (int32_t i = 0; i < metadata->topics_count; i++) {
+        const struct wire_metadata_response_topics *topic = &metadata->topics[i];
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            if (topic->partitions[k].replica_nodes_count == 1) {
+                example = topic->name;
+                count++;
+            }
+        }
+    }
+    if (count == 0) {
+        return "each may lose a broker";
+    }
+    return arena_printf(&d->cli->arena,
+                        "partitions with only one replica: %" PRId32 ", for example in %.*s", count,
+                        SLICE_ARG(example));
+}
+
 void doctor_topics(struct doctor *d)
 {
     struct finding f = {.check = "replicas", .target = "all topics", .start_ms = doctor_begin(d)};
@@ -147,7 +170,7 @@ void doctor_topics(struct doctor *d)
         doctor_add_failure(d, &f, e);
         return;
     }
-    f.text = "each may lose a broker";
+    f.text = summary_of(d);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
         judge_topic(d, &metadata->topics[i], min_isr_of(&answer->results[i]), &f);
     }

@@ -264,6 +264,11 @@ static void add_defaults(struct run_draft *d)
     if (is_single || d->is_bitnami) {
         default_to_one_replica(d);
     }
+    /* The number of brokers is not known here, and a factor above it would fail every creation. */
+    if (!is_single && run_draft_get(d, "default.replication.factor") == NULL) {
+        note(d, "default.replication.factor is not set: new topics get one replica. With three or "
+                "more brokers, set it to 3 on every node");
+    }
     run_listeners_advertise(d);
     default_log_dirs(d);
 }

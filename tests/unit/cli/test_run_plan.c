@@ -182,6 +182,14 @@ START_TEST(variables_override_the_mounted_file)
 }
 END_TEST
 
+START_TEST(a_cluster_without_a_replication_factor_gets_a_note)
+{
+    plan(LIST("KAFKA_PROCESS_ROLES=controller"), NONE);
+    ck_assert_uint_eq(t.plan.note_count, 1);
+    ck_assert_ptr_nonnull(strstr(t.plan.notes[0], "new topics get one replica"));
+}
+END_TEST
+
 START_TEST(only_a_misspelled_variable_and_jmx_get_a_note)
 {
     plan(LIST("KAFKA_PORT=tcp://10.0.0.1:9092", "KAFKA_PORT_9092_TCP_ADDR=10.0.0.1",
@@ -306,6 +314,7 @@ UNIT_MAIN("run plan", zookeeper_is_refused_with_what_to_write,
           a_listener_on_every_address_advertises_the_host,
           underscores_stand_for_periods_underscores_and_hyphens,
           variables_override_the_mounted_file, only_a_misspelled_variable_and_jmx_get_a_note,
+          a_cluster_without_a_replication_factor_gets_a_note,
           values_have_the_escapes_of_properties_and_survive_the_file, secrets_are_files,
           formatting_follows_each_image, bitnami_requires_client_certificates_by_default,
           bitnami_users_get_only_their_listeners)
