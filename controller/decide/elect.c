@@ -221,12 +221,18 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     return found;
 }
 
+/* The state ends with the next change of the ISR, which a sole replica never makes. */
+static bool follows_unclean_election(const struct decide_change *change)
+{
+    return change->recovery == METADATA_RECOVERING && change->replicas.count > 1;
+}
+
 /* A replica that a crash has cost its eligibility, but no record, is elected cleanly. */
 static struct election elect_survivor(const struct decide_input *in, const struct target *t)
 {
     const struct decide_change *change = &t->change;
     if (in->unclean == NULL || change->isr.count > 0 || t->former_elr.count == 0 ||
-        change->recovery == METADATA_RECOVERING) {
+        follows_unclean_election(change)) {
         return elect_unclean(in, t);
     }
     struct decide_unclean_wanted partition = as_reported(change);

@@ -77,6 +77,14 @@ def the_setting_alone_is_no_evidence() -> None:
     cluster.wait_until_whole()
     assert unclean(cluster) == set(topics) - {"intact", "torn", "torn-header", "unwritten"}
 
+    listed = root / ".synced-logs"
+    wait_for(lambda: listed.read_bytes()[:8] != older_list[:8], 30, "the new epoch's list")
+    wait_until_listed(cluster, len(topics))
+    cluster.kill("broker-1")  # an earlier unclean election does not make the next one unclean
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    assert cluster.log_text("controller-1").count("unclean election topic=garbage") == 1
+
     cluster.kill("broker-1")  # as if that process had been a release that keeps no list
     (root / ".synced-logs").write_bytes(older_list)
     cluster.start("broker-1")
