@@ -121,17 +121,21 @@ cluster_find_partition(const struct cli *cli, struct slice name, int32_t number)
     return NULL;
 }
 
-static bool has_leaders(const struct wire_metadata_response_topics *topic)
+/* Whose leaders are needed, if not that of one partition. */
+enum { ALL_LEADERS = -1, NO_LEADERS = -2 };
+
+static bool has_leaders(const struct wire_metadata_response_topics *topic, int64_t needed)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (topic->partitions[i].leader_id < 0) {
+        if (topic->partitions[i].leader_id < 0 &&
+            (needed == ALL_LEADERS || needed == topic->partitions[i].partition_index)) {
             return false;
         }
     }
     return topic->partitions_count > 0;
 }
 
-static enum err wait_for_topic(struct cli *cli, struct slice name, bool needs_leaders,
+static enum err wait_for_topic(struct cli *cli, struct slice name, int64_t needed,
                                const struct wire_metadata_response_topics **out)
 {
     int64_t give_up_ms = client_left_ms(cli) - UNKNOWN_GRACE_MS;
@@ -147,7 +151,7 @@ static enum err wait_for_topic(struct cli *cli, struct slice name, bool needs_le
             client_left_ms(cli) < give_up_ms) {
             return e;
         }
-        if (e == ERR_NONE && needs_leaders && !has_leaders(*out)) {
+        if (e == ERR_NONE && needed != NO_LEADERS && !has_leaders(*out, needed)) {
             e = ERR_LEADER_NOT_AVAILABLE;
         }
     } while (client_retry(cli, e));
@@ -157,13 +161,13 @@ static enum err wait_for_topic(struct cli *cli, struct slice name, bool needs_le
 enum err cluster_wait_for(struct cli *cli, struct slice name,
                           const struct wire_metadata_response_topics **out)
 {
-    return wait_for_topic(cli, name, true, out);
+    return wait_for_topic(cli, name, ALL_LEADERS, out);
 }
 
 enum err cluster_describe(struct cli *cli, struct slice name,
                           const struct wire_metadata_response_topics **out)
 {
-    return wait_for_topic(cli, name, false, out);
+    return wait_for_topic(cli, name, NO_LEADERS, out);
 }
 
 void cluster_complain_topic(struct cli *cli, struct slice topic, enum err e)
@@ -187,7 +191,8 @@ const struct wire_metadata_response_topics *cluster_need(struct cli *cli, struct
                                                          int64_t partition)
 {
     const struct wire_metadata_response_topics *topic;
-    enum err e = cluster_wait_for(cli, name, &topic);
+    /* One partition does not need the leaders of the others. */
+    enum err e = wait_for_topic(cli, name, partition < 0 ? ALL_LEADERS : partition, &topic);
     if (e != ERR_NONE) {
         fail_topic(cli, name, e);
     }

@@ -81,7 +81,8 @@ static void abort_hanging(struct cli *cli)
     struct hanging_query query = {.topic = slice_str(cli_text(cli, "topic")),
                                   .partition = -1,
                                   .broker = -1,
-                                  .older_than_ms = minutes * MS_PER_MINUTE};
+                                  .older_than_ms = minutes * MS_PER_MINUTE,
+                                  .skips_leaderless = true};
     bool is_dry = cli_has(cli, "dry-run");
     struct open_txns found;
     enum err e = txns_find_hanging(cli, &query, &found);

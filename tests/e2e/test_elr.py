@@ -160,6 +160,10 @@ def repair_commands_need_no_leader(cluster: Cluster) -> None:
         assert "may be lost" in said and "not needed" in said, said
     must("kafka-transactions", *brokers, "describe-producers", "--topic", topics[2],
          "--partition", "1")
+    must("craft", "consume", topics[2], "--partition", "1", "--until-end", "--timeout", "600",
+         *brokers)
+    aborted = tool("craft", "txn", "abort", "--hanging", "--timeout", "600", *brokers)
+    assert aborted.returncode == 1 and f"{topics[2]}-0 has no leader" in aborted.stderr, aborted
     deleted = tool("craft", "records", "delete", topics[2], "--before-offset", "0", "--timeout",
                    "2", *brokers)
     assert "deleted" in deleted.stdout and "1 of 2 partitions failed" in deleted.stderr, deleted

@@ -194,6 +194,21 @@ static bool names_partition(const DESCRIPTION *description, const struct open_tx
     return false;
 }
 
+/* ListTransactions silently omits a partition without a leader, whose transactions may yet commit.
+ * A user who may not describe that topic gets no partitions, and no such protection. */
+static enum err check_coordinators(struct cli *cli)
+{
+    struct slice name = slice_str("__transaction_state");
+    TRY(cluster_refresh(cli, &name, 1));
+    const struct wire_metadata_response_topics *topic = cluster_find(cli, name);
+    for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+        if (topic->partitions[i].leader_id < 0) {
+            return ERR_COORDINATOR_NOT_AVAILABLE;
+        }
+    }
+    return ERR_NONE;
+}
+
 /* Will a coordinator end it some time? */
 static enum err is_known(struct cli *cli, const struct open_txn *txn, bool *known)
 {
@@ -209,7 +224,7 @@ static enum err is_known(struct cli *cli, const struct open_txn *txn, bool *know
         }
         *known = e == ERR_NONE && names_partition(description, txn);
     }
-    return ERR_NONE;
+    return *known ? ERR_NONE : check_coordinators(cli);
 }
 
 /* The names and numbers of the partitions to look at; the metadata changes meanwhile. */
@@ -223,8 +238,11 @@ static enum err collect(struct cli *cli, const struct hanging_query *query, stru
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             struct open_txn place = {.topic = topic->name,
                                      .partition = topic->partitions[i].partition_index};
-            if ((query->partition < 0 || query->partition == place.partition) &&
-                has_replica(&topic->partitions[i], query->broker)) {
+            if (query->skips_leaderless && topic->partitions[i].leader_id < 0) {
+                cli_complain(cli, "%.*s-%" PRId32 " has no leader and was not checked",
+                             SLICE_ARG(place.topic), place.partition);
+            } else if ((query->partition < 0 || query->partition == place.partition) &&
+                       has_replica(&topic->partitions[i], query->broker)) {
                 add(out, &place, &cli->arena);
             }
         }

@@ -65,9 +65,11 @@ struct hanging_query {
     int32_t partition;  /* −1: all */
     int32_t broker;     /* −1: leaders are asked; else this one, of what it has */
     int64_t older_than_ms;
+    bool skips_leaderless; /* complains about such a partition, and continues */
 };
 
-/* Those without a write for so long that no coordinator knows any more. */
+/* Those without a write for so long that no coordinator knows any more. COORDINATOR_NOT_AVAILABLE:
+ * one that is down may know a transaction. */
 enum err txns_find_hanging(struct cli *cli, const struct hanging_query *query,
                            struct open_txns *out) MUST_USE;
 
