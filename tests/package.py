@@ -17,6 +17,8 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
+from harness.node import Node, end_nodes
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PORT = 29092  # of the broker; the controller has the next one
 FIRST = 21091  # of `craft cluster`: its --port-base
@@ -39,7 +41,7 @@ class Debian:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.nodes: list[subprocess.Popen[bytes]] = []
+        self.nodes: list[Node] = []
         run("mmdebstrap", "--variant=minbase", "--include=adduser", "--quiet", "bookworm", path)
         self.write("usr/sbin/policy-rc.d", "#!/bin/sh\nexit 101\n")  # packages start no servers
         os.chmod(os.path.join(path, "usr/sbin/policy-rc.d"), 0o755)
@@ -58,21 +60,18 @@ class Debian:
 
     def start(self, role: str) -> None:
         """As its unit does."""
-        self.nodes.append(subprocess.Popen(
-            ["chroot", "--userspec=craft:craft", self.path, f"/usr/bin/craft-{role}", "--config",
-             f"/etc/craft/{role}-1.properties"], stderr=subprocess.DEVNULL))
+        self.nodes.append(Node(f"{self.path}/tmp/{role}", command=[
+            "chroot", "--userspec=craft:craft", self.path, f"/usr/bin/craft-{role}", "--config",
+            f"/etc/craft/{role}-1.properties"]))
+        self.nodes[-1].start()
 
     def kill(self) -> None:
         """What is left of them, when the test has failed."""
-        for node in self.nodes:
-            node.kill()
-            node.wait()
+        end_nodes(self.nodes, kill=True)
 
     def stop(self) -> None:
         for node in reversed(self.nodes):  # the broker first
-            node.terminate()
-            if node.wait(60) != 0:
-                raise SystemExit(f"a node ended with {node.returncode}")
+            node.stop()
         self.nodes.clear()
 
 
@@ -242,10 +241,9 @@ def check(debian: Debian, package: str, folder: str) -> None:
     read = ["craft", "consume", "greetings", "--from-beginning", "--until-end", *server]
     assert debian.inside(*read).splitlines()[0] == "hello"
     done("a record was written and read")
-    alive = [node.pid for node in debian.nodes]
     debian.install(newer(package, folder))
     assert "9+" in debian.inside("dpkg-query", "-W", "craft")
-    assert [node.poll() for node in debian.nodes] == [None] * len(alive), "nodes go on"
+    assert all(node.runs() for node in debian.nodes), "nodes go on"
     assert debian.inside(*read).splitlines()[0] == "hello"
     done("upgraded, and no node was restarted")
     debian.stop()

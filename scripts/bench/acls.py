@@ -117,7 +117,7 @@ def instructions(guarded: bool) -> dict[int, float]:
             if guarded:
                 create_acls(node)
         cluster.stop(BROKER)
-        cluster.must("start", BROKER, *cluster.options, "--bin", directory)
+        cluster.must("start", BROKER, *cluster.options_of(BROKER), "--bin", directory)
         with open(os.path.join(cluster.dir, BROKER + ".pid")) as file:
             pid = file.read().strip()
         counts = {}

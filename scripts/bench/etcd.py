@@ -20,7 +20,6 @@ import glob
 import itertools
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import time
@@ -29,6 +28,7 @@ from grpc import Grpc, bytes_field, fields
 from measure import ROOT, Cluster, machine, options_of, save, show, wait_for
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
+from lib import Node  # noqa: E402
 from ports import is_free  # noqa: E402
 from wire import Connection, request  # noqa: E402
 
@@ -60,12 +60,11 @@ class Quorum:
         self.on_leader()
 
     def start(self, node):
-        with open(os.path.join(self.dir, f"{node}.log"), "a") as log:
-            self.running[node] = subprocess.Popen(self.command(node), stdout=log, stderr=log)
+        self.running[node] = Node(os.path.join(self.dir, node), command=self.command(node))
+        self.running[node].start()
 
     def kill(self, node):
-        self.running[node].send_signal(signal.SIGKILL)
-        self.running.pop(node).wait()
+        self.running.pop(node).kill()
 
     def stop(self):
         for node in list(self.running):

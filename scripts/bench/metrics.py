@@ -28,7 +28,7 @@ os.environ["CRAFT_BIN"] = PROGRAMS
 os.environ["CRAFT_TEST_DIR"] = os.path.join(ROOT, "build/bench/metrics")
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from acls import batch  # noqa: E402
-from lib import Cluster, wait_for  # noqa: E402
+from lib import Cluster, http_port, wait_for  # noqa: E402
 from wire import Connection  # noqa: E402
 
 BROKER = "broker-1"
@@ -96,7 +96,7 @@ def measure_scrapes(*overrides: str) -> None:
     with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
         node.call("CreateTopics", 5, Topics=[
             {"Name": "many", "NumPartitions": PARTITIONS, "ReplicationFactor": 1}])
-    port = int(re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(BROKER))[-1])
+    port = http_port(cluster.node(BROKER))
     led = f"kafka_server_replicamanager_leadercount {PARTITIONS}\n"
     wait_for(lambda: led in scrape(port), 60, "the broker leads all partitions")
     took, held, pid = [], [], pid_of(cluster)
@@ -198,7 +198,7 @@ def measure_counting() -> bool:
             node.call("CreateTopics", 5, Topics=[
                 {"Name": "few", "NumPartitions": 1, "ReplicationFactor": 1}])
         cluster.stop(BROKER)
-        cluster.must("start", BROKER, *cluster.options, "--bin", directory)
+        cluster.must("start", BROKER, *cluster.options_of(BROKER), "--bin", directory)
         pid = str(pid_of(cluster))
 
         def control(*words: str) -> None:

@@ -16,13 +16,12 @@ $KAFKA_TOOL_CACHE. Where Java, Maven or the jars cannot be had, this says so and
 import argparse
 import os
 import shutil
-import signal
 import subprocess
 import sys
 
 from bench import Craft
 from goals import GOAL_LOADS, show_goals
-from lib import free_port_base
+from lib import Node, free_port_base
 from measure import LOADS, ONCE, ROOT, SETTINGS, Cluster, FullPageCache, machine, options_of, save
 from measure import show, show_ratios, wait_for, wait_for_rest
 
@@ -111,21 +110,15 @@ class Kafka(Cluster):
         command += ["-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
         command += ["-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={settings}"]
         command += ["-cp", f"{self.jars_dir}/*", "kafka.Kafka", self.file(node, "properties")]
-        with open(self.file(node, "log"), "a") as log:
-            process = subprocess.Popen(
-                command,
-                stdout=log,
-                stderr=log,
-                stdin=subprocess.DEVNULL,
-                start_new_session=True,  # as craft's: Linux shares out busy cores by session
-            )
-        self.running[node] = process
+        # A session for each, as craft's have: Linux shares out busy cores by session.
+        self.running[node] = Node(os.path.join(self.dir, node), kafka=self.env["KAFKA_RELEASE"],
+                                  command=command, start_new_session=True)
+        self.running[node].start()
         with open(self.file(node, "pid"), "w") as f:
-            f.write(str(process.pid))
+            f.write(str(self.running[node].pid))
 
     def kill(self, node):
-        self.running[node].send_signal(signal.SIGKILL)
-        self.running.pop(node).wait()
+        self.running.pop(node).kill()
 
     def stop(self):
         for node in [n for n in reversed(self.nodes) if n in self.running]:

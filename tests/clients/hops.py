@@ -19,7 +19,7 @@ from typing import Any
 
 from ends import finish
 from moving import finalize, there
-from nodes import APACHE, TOOL, Node, run
+from nodes import APACHE, TOOL, run
 from on_zookeeper import OnZooKeeper
 from past import Past
 from stages import Stages
@@ -79,14 +79,9 @@ def join_controllers(cluster: Hopping, page: Page, stages: Stages) -> None:
         assert missing == ["controller.quorum.voters"], said
         cluster.write_old(node, **{name.replace(".", "_"): value for name, value in added.items()})
         stages.move(f"{node.name} joins the controllers", lambda: cluster.replace(node, APACHE))
-    wait_for(lambda: any(TAKEN_OVER in read_log(node) for node in cluster.controllers), 120,
-             "the controllers to take over")
+    wait_for(lambda: any(TAKEN_OVER in node.log(since_start=False)
+                         for node in cluster.controllers), 120, "the controllers to take over")
     assert "have taken over" in page.run_block("craft migrate plan --online")
-
-
-def read_log(node: Node) -> str:
-    with open(node.log(), encoding="utf-8", errors="replace") as file:
-        return file.read()
 
 
 def leave_zookeeper(cluster: Hopping, stages: Stages) -> None:

@@ -169,12 +169,12 @@ def features_are_upgraded(t):
 
 @case
 def static_voters_become_records(t):
-    from lib import wait_for  # as main() does
-    from quorum_lib import Controller, free_port, lonely
+    from lib import free_port, wait_for  # as main() does
+    from quorum_lib import lonely
     port = free_port()
-    alone = Controller(lonely(f"static-{t.release}"), 3001, "alone", port,
-                       controller_quorum_bootstrap_servers="",
-                       controller_quorum_voters=f"3001@127.0.0.1:{port}")
+    alone = lonely(f"static-{t.release}").add(
+        "controller", 3001, "alone", port, controller_quorum_bootstrap_servers="",
+        controller_quorum_voters=f"3001@127.0.0.1:{port}")
     alone.format()
     alone.start()
     where = "--bootstrap-controller", alone.address

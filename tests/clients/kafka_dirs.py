@@ -26,10 +26,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from ends import finish
 
-from lib import DIR, Cluster, free_port_base, wait_for  # isort: skip (ends.py finds it)
+from lib import KAFKA_TOOL, ROOT, Cluster, Node, free_port_base, fresh_dir, wait_for
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TOOL = os.path.join(ROOT, "scripts/kafka-tool.sh")
 RELEASES = ("3.9.1", "4.4.0")
 SKIPPED = 77
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
@@ -71,44 +69,26 @@ class Ours:
         self.cluster.stop()
 
 
-class Apache:
+class Apache(Node):
     """One process of Apache Kafka that is controller and broker."""
 
     def __init__(self, release: str) -> None:
-        self.dir = os.path.join(DIR, f"apache-{release}")
-        self.data = os.path.join(self.dir, "data")
-        self.environment = {**os.environ, "KAFKA_RELEASE": release}
+        self.data = os.path.join(fresh_dir(f"apache-{release}"), "data")
         port = free_port_base(1, 1)
         self.bootstrap = f"127.0.0.1:{port}"
-        self.process: subprocess.Popen[bytes] | None = None
-        shutil.rmtree(self.dir, ignore_errors=True)
-        os.makedirs(self.dir)
-        self.properties = os.path.join(self.dir, "server.properties")
         settings = {
             **ONE_OF_EACH, "process.roles": "broker,controller", "node.id": 1,
-            "log.dirs": self.data,
             "listeners": f"PLAINTEXT://{self.bootstrap},CONTROLLER://127.0.0.1:{port + 1000}",
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"1@127.0.0.1:{port + 1000}",
         }
-        with open(self.properties, "w", encoding="utf-8") as file:
-            file.writelines(f"{name}={value}\n" for name, value in settings.items())
-        subprocess.run([TOOL, "kafka-storage", "format", "-t", "bWFkZUJ5S2Fma2FDcmFmdA", "-c",
-                        self.properties], env=self.environment, check=True, capture_output=True)
+        super().__init__(self.data, settings, kafka=release)
+        self.format()
 
     def start(self) -> None:
-        with open(os.path.join(self.dir, "output.log"), "ab") as log:
-            self.process = subprocess.Popen([TOOL, "--class", "kafka.Kafka", self.properties],
-                                            env=self.environment, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL)
+        self.launch()
         client = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
         wait_for(lambda: client.list_topics(timeout=5).brokers, 120, "Apache Kafka to serve")
-
-    def stop(self) -> None:
-        if self.process is not None:
-            self.process.terminate()
-            self.process.wait(60)
-            self.process = None
 
 
 Side = Ours | Apache
@@ -289,7 +269,7 @@ def run(what: str, source: Side, target: Side) -> str:
 def main() -> None:
     ends = []
     for release in sys.argv[1:] or RELEASES:
-        fetch = subprocess.run([TOOL, "--fetch"], capture_output=True, text=True,
+        fetch = subprocess.run([KAFKA_TOOL, "--fetch"], capture_output=True, text=True,
                                env={**os.environ, "KAFKA_RELEASE": release})
         if fetch.returncode == SKIPPED:
             print(f"SKIPPED  Apache Kafka {release}: {fetch.stderr.strip()}", flush=True)

@@ -15,9 +15,9 @@ from collections import Counter
 from dataclasses import dataclass, replace
 
 from ends import finish
-from nodes import TOOL, run
+from nodes import run
 
-from guarded import CLUSTER_ID, Acl, Guarded  # isort: skip
+from guarded import Acl, Guarded  # isort: skip
 from probes import PROBES, STILL, Names, Probe, Scene, errors, leaves, served  # isort: skip
 
 RELEASE = os.environ.get("KAFKA_RELEASE", "4.4.0")
@@ -47,19 +47,6 @@ USERS: dict[str, list[Acl]] = {
     "processor": [acl("WRITE", "TRANSACTIONAL_ID"), acl("READ", "GROUP"), acl("READ", "TOPIC")],
     "blind-deleter": [acl("DELETE", "TOPIC")],  # and DESCRIBE is denied
 }
-
-
-class Apache(Guarded):
-    def format_command(self) -> list[str]:
-        return [TOOL, "kafka-storage", "format", "-t", CLUSTER_ID, "-c", self.properties]
-
-    def start_command(self) -> list[str]:
-        return [TOOL, "--class", "kafka.Kafka", self.properties]
-
-    def stop(self) -> None:
-        if self.process is not None:
-            self.process.kill()
-        super().stop()
 
 
 @dataclass(frozen=True)
@@ -178,7 +165,8 @@ def send(scene: Scene, call: Call) -> Outcome:
 
 def compare(_release: str) -> None:
     settings: dict[str, object] = {**STILL, "log.cleaner.dedupe.buffer.size": 8 << 20}
-    with Apache("apache", USERS, settings) as apache, Guarded("craft", USERS, settings) as craft:
+    with Guarded("apache", USERS, settings, RELEASE) as apache, \
+            Guarded("craft", USERS, settings) as craft:
         scenes = set_up(apache), set_up(craft)
         all_calls = calls([apache, craft], sys.argv[1:])
         explained = Counter[str]()

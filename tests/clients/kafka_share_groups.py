@@ -13,7 +13,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 from ends import finish
-from kafka_permissions import RELEASE, Apache
+from kafka_permissions import RELEASE
 from nodes import run
 from run import java  # type: ignore[attr-defined]  # mypy reads tests/run.py
 
@@ -241,7 +241,8 @@ def compare(_release: str) -> None:
     settings: dict[str, object] = {
         **STILL, "log.cleaner.dedupe.buffer.size": 8 << 20, "group.share.max.size": 2,
         "group.share.assignment.interval.ms": 0}
-    with Apache("apache", (), settings) as apache, Guarded("craft", (), settings) as craft:
+    with Guarded("apache", (), settings, RELEASE) as apache, \
+            Guarded("craft", (), settings) as craft:
         scripts = Script(apache), Script(craft)
         for script in scripts:
             script.run()

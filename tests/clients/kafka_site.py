@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from nodes import TOOL
 from on_zookeeper import CHROOT, authorizer_of
 
-from lib import BIN, DIR, FATAL_LINES, wait_for  # isort: skip (nodes.py finds it)
+from lib import (BIN, DIR, check_output, wait_for, wait_until_agreed)
 from namespaces import Machine, Unit  # isort: skip
 from old_site import DIGEST_MODULE, STORE_PASSWORD, make_stores, write  # isort: skip
 from zookeeper import JAR_DIR, JARS  # isort: skip
@@ -186,7 +186,7 @@ class Site:
 
     def runs_kafka(self) -> bool:
         """All machines must run and enable the same kind of broker, and only that kind."""
-        states = {tuple((unit.process is not None, unit.is_enabled) for unit in (
+        states = {tuple((unit.is_started(), unit.is_enabled) for unit in (
             machine.units["kafka"], machine.units[f"craft-broker@{machine.number}"]))
             for machine in self.machines}
         on, off = (True, True), (False, False)
@@ -198,11 +198,8 @@ class Site:
         groups without offsets."""
         unloaded = re.compile("Error loading (offsets|transactions)")
         for unit in (unit for machine in self.machines for unit in machine.units.values()):
-            with contextlib.suppress(FileNotFoundError), \
-                    open(unit.log, encoding="utf-8", errors="replace") as log:
-                pattern = FATAL_LINES if unit.name.startswith("craft") else unloaded
-                bad = [line for line in log if pattern.search(line)]
-                assert not bad, f"{unit}: {bad[0]}"
+            unit.check()
+            check_output(unit, unit.log(since_start=False), unloaded)
 
     def wait_until_served(self) -> None:
         """Each broker reports all three, with all replicas in sync."""
@@ -213,6 +210,9 @@ class Site:
                 len(p.isrs) == len(p.replicas) and p.leader > 0
                 for topic in view.topics.values() for p in topic.partitions.values())
         wait_for(lambda: all(map(is_whole, self.machines)), 300, "all replicas to be in sync")
+
+    def settle(self) -> None:
+        wait_until_agreed(self)
 
     def open_ports(self) -> list[int]:
         """Of 127.0.0.1, where lib.py looks."""

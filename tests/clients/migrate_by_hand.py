@@ -76,7 +76,7 @@ def back(cluster: OnZooKeeper) -> None:
 def expect_state_loaded(cluster: OnZooKeeper) -> None:
     """A coordinator that cannot read a record says so, and serves its groups without offsets."""
     for node in cluster.brokers:
-        with open(node.log(), encoding="utf-8", errors="replace") as log:
+        with open(node.log_path, encoding="utf-8", errors="replace") as log:
             bad = [line for line in log if re.search("Error loading (offsets|transactions)", line)]
         assert not bad, f"{node}: {bad[0]}"
 

@@ -23,7 +23,7 @@ from typing import Any
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 from ends import finish
-from nodes import APACHE, CLUSTER_ID, OURS, Node, Nodes, run
+from nodes import APACHE, OURS, MixedNode, Nodes, run
 
 from lib import BIN, unique, wait_for  # isort: skip (ends.py finds it)
 from load import Load  # isort: skip
@@ -74,7 +74,7 @@ class Admin(threading.Thread):
 
 
 # ---- who leads ----
-def leader(cluster: Nodes) -> Node | None:
+def leader(cluster: Nodes) -> MixedNode | None:
     """As any controller of ours knows it, else a broker."""
     ours = [node for node in cluster.controllers if node.process and node.kind == OURS]
     where = ("--bootstrap-controller", ours[0].address) if ours else \
@@ -85,10 +85,10 @@ def leader(cluster: Nodes) -> Node | None:
     return next((node for node in cluster.controllers if node.process and node.id == known), None)
 
 
-def let_lead(cluster: Nodes, kind: str) -> Node:
+def let_lead(cluster: Nodes, kind: str) -> MixedNode:
     """Whoever else leads is started again, until one of that kind is elected."""
     for _ in range(12):
-        node: Node = wait_for(lambda: leader(cluster), 60, "a controller to lead")
+        node: MixedNode = wait_for(lambda: leader(cluster), 60, "a controller to lead")
         if node.kind == kind:
             return node
         node.stop()
@@ -131,24 +131,23 @@ def static_voters(release: str) -> None:
 
 
 # ---- voters that are records ----
-def observe(cluster: Nodes, number: int) -> Node:
+def observe(cluster: Nodes, number: int) -> MixedNode:
     """A controller of ours, new and formatted by our own tool, follows the log."""
-    node = Node(cluster, f"controller-{number}", OURS)
+    node = MixedNode(cluster, f"controller-{number}", OURS)
     node.write_properties()
-    subprocess.run([f"{BIN}/craft", "format", "--config", node.properties, "--cluster-id",
-                    CLUSTER_ID, "--no-initial-controllers"], check=True, capture_output=True)
+    node.format("--no-initial-controllers")
     cluster.controllers.append(node)
     cluster.nodes.append(node)
     node.start()
     return node
 
 
-def restart(node: Node) -> None:
+def restart(node: MixedNode) -> None:
     node.stop()
     node.start()
 
 
-def change(cluster: Nodes, verb: str, nodes: list[Node]) -> None:
+def change(cluster: Nodes, verb: str, nodes: list[MixedNode]) -> None:
     """Controllers become voters, or are none any more."""
     said = {"add": "added controller", "remove": "removed controller"}[verb]
     for node in nodes:

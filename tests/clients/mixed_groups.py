@@ -18,7 +18,7 @@ from typing import Any
 
 from ends import finish
 from moving import page_of, safe_plan
-from nodes import APACHE, Node, Nodes, run
+from nodes import APACHE, MixedNode, Nodes, run
 from run import java  # type: ignore[attr-defined]  # mypy reads tests/run.py
 
 from crossing import elect_preferred  # isort: skip (ends.py finds it)
@@ -94,7 +94,7 @@ def move_there_and_back(cluster: Nodes, clients: Any) -> None:
         print(f"    {', '.join(map(str, cluster.nodes))}: {line}", flush=True)
         assert line.startswith("caught up"), line
 
-    def move(node: Node, block: str) -> None:
+    def move(node: MixedNode, block: str) -> None:
         page_of(node).run_block(block)
         cluster.wait_until_served()
         elect_preferred(cluster)

@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from nodes import APACHE, OURS, Node, Nodes
+from nodes import APACHE, OURS, MixedNode, Nodes
 from stages import Stages
 
 from crossing import check_transactions  # isort: skip (nodes.py finds it)
@@ -15,7 +15,7 @@ from lib import BIN, wait_for  # isort: skip
 from migration import Page  # isort: skip
 
 
-def page_of(node: Node) -> Page:
+def page_of(node: MixedNode) -> Page:
     """On the machine of the node."""
     def systemctl(verb: str, unit: str) -> None:
         if verb == "stop":
@@ -37,7 +37,7 @@ def safe_plan(cluster: Nodes) -> Any:
     return wait_for(plan, 120, "a plan that is safe")
 
 
-def move(stages: Stages, node: Node, block: str) -> None:
+def move(stages: Stages, node: MixedNode, block: str) -> None:
     stages.move(f"{node} moves", lambda: page_of(node).run_block(block))
     if len({broker.kind for broker in stages.cluster.brokers}) > 1:
         check_transactions(stages.cluster)

@@ -11,18 +11,20 @@ from __future__ import annotations
 
 import contextlib
 import os
+import signal
 import socket
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from lib import BIN, SKIPPED
+from lib import BIN, JVM_TERMINATED, KILLED, REFUSALS, SKIPPED, Node, wait_for
 
 NETWORK = "10.26.0"
 RESTART_S = 1
+STOP_S = 900  # Apache Kafka does not stop while it is cut off
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
 SYSTEMCTL = """#!/usr/bin/python3 -IS
 import socket, sys
@@ -63,54 +65,58 @@ def ip(*commands: str, prefix: tuple[str, ...] = ()) -> None:
     subprocess.run([*prefix, "ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
 
 
-class Unit:
+class Unit(Node):
+    """It has a `process`, running or not, as long as it is meant to run."""
+
     def __init__(self, machine: Machine, name: str, command: list[str], user: int = 0,
                  may_restart: Callable[[], bool] = lambda: True) -> None:
+        if user != 0:
+            command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", *command]
+        super().__init__(f"{machine.dir}.{name}", command=[*machine.enter, *command],
+                         env=machine.environment, start_new_session=True)
         self.machine = machine
         self.name = name
-        self.command = command
-        if user != 0:
-            self.command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups",
-                            *command]
         self.may_restart = may_restart
-        self.log = f"{machine.dir}.{name}.log"
         self.is_enabled = False
-        self.process: subprocess.Popen[bytes] | None = None  # None: it is meant to be stopped
         self.lock = threading.RLock()
 
     def __str__(self) -> str:
         return f"{self.name} on {self.machine}"
 
-    def runs(self) -> bool:
-        process = self.process
-        return process is not None and process.poll() is None
+    def tolerated(self) -> Sequence[int]:
+        """Units are killed, stopped while they start, and give up when they are cut off."""
+        return (0, *REFUSALS, KILLED, -signal.SIGTERM, JVM_TERMINATED)
+
+    def is_started(self) -> bool:
+        with self.lock:
+            return self.process is not None
 
     def start(self) -> None:
-        with self.lock, open(self.log, "ab") as log:
+        with self.lock:
             if not self.runs():
-                self.process = self.machine.launch(self.command, stdout=log, stderr=log,
-                                                   start_new_session=True)
+                self.launch()
 
     def stop(self) -> None:
         with self.lock:
-            if self.process is not None:
-                self.process.terminate()
-                self.process.wait()
-                self.process = None
+            self.terminate()
+            wait_for(lambda: not self.runs(), STOP_S, f"the exit of {self}")
+            self.reap()
 
     def kill(self) -> None:
         """It is restarted, unless it is being stopped."""
         process = self.process
-        if process is not None:
+        if isinstance(process, subprocess.Popen):
             process.kill()
             process.wait()
 
     def maybe_restart(self) -> None:
         if self.lock.acquire(blocking=False):
-            status = None if self.process is None else self.process.poll()
-            if status not in (None, 0, CONFIG_ERROR) and self.may_restart():
-                self.start()
-            self.lock.release()
+            try:
+                status = None if self.process is None else self.process.poll()
+                if status not in (None, 0, CONFIG_ERROR) and self.may_restart():
+                    self.start()
+            finally:
+                self.lock.release()
 
 
 class Machine:

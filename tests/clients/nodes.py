@@ -2,7 +2,6 @@
 a directory, a port and a file of settings that both kinds read."""
 from __future__ import annotations
 
-import atexit
 import os
 import shutil
 import socket
@@ -16,10 +15,10 @@ from confluent_kafka.admin import AdminClient
 
 import ends  # noqa: F401  finds lib
 
-from lib import BIN, DIR, FATAL_LINES, SKIPPED, free_port_base, wait_for  # isort: skip
+from lib import (BIN, DIR, KAFKA_TOOL, SKIPPED, Node, end_nodes, free_port_base, scope, settings_of,
+                 wait_for, wait_until_agreed)
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TOOL = os.path.join(ROOT, "scripts/kafka-tool.sh")
+TOOL = KAFKA_TOOL
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
 JOINING_MAX = 3
 OURS = "craft"
@@ -29,20 +28,31 @@ AUTHORIZER: Any = {
     "super.users": "User:ANONYMOUS"}
 
 
-class Node:
-    """`kind` is who runs it."""
+class MixedNode(Node):
+    """`kind` is who runs it. Its file is written only by write_properties(), or by a migration."""
+
+    cluster_id = CLUSTER_ID
 
     def __init__(self, cluster: Nodes, name: str, kind: str) -> None:
+        super().__init__(os.path.join(cluster.dir, name))
         self.cluster = cluster
-        self.name = name
-        self.kind = kind
         self.role, number = name.split("-")
-        self.id = int(number) + (3000 if self.role == "controller" else 0)
-        self.port = cluster.port_base + int(number) + (1000 if self.role == "controller" else 0)
-        self.address = f"127.0.0.1:{self.port}"
-        self.data = os.path.join(cluster.dir, name)
-        self.properties = self.data + ".properties"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.number = int(number)
+        self.port = cluster.port_base + self.number + (1000 if self.role == "controller" else 0)
+        self.data = self.path
+        self.become(kind)
+
+    @property
+    def id(self) -> int:
+        return self.number + (3000 if self.role == "controller" else 0)
+
+    @property
+    def roles(self) -> str:
+        return self.role
+
+    @property
+    def address(self) -> str:
+        return f"127.0.0.1:{self.port}"
 
     def __str__(self) -> str:
         return f"{self.name} of {self.kind}"
@@ -53,48 +63,25 @@ class Node:
         settings = {
             "process.roles": self.role, "node.id": self.id, "log.dirs": self.data,
             "listeners": f"{listener}://{self.address}",
-            "controller.listener.names": "CONTROLLER", **self.cluster.settings,
+            "controller.listener.names": "CONTROLLER",
+            **settings_of(self.role, self.cluster.settings),
             **{name.replace("_", "."): value for name, value in changes.items()},
         }
         with open(self.properties, "w", encoding="utf-8") as file:
             file.writelines(f"{name}={value}\n" for name, value in settings.items()
                             if value is not None)
 
-    def log(self) -> str:
-        return f"{self.data}.{self.kind}.log"
+    def become(self, kind: str) -> None:
+        assert self.process is None, f"{self.name} runs"
+        self.kind = kind
+        self.kafka = self.cluster.environment["KAFKA_RELEASE"] if kind == APACHE else None
+        self.log_path = f"{self.path}.{kind}.log"
 
     def start(self, kind: str | None = None) -> None:
-        assert self.process is None, f"{self.name} runs"
-        self.kind = kind or self.kind
+        self.become(kind or self.kind)
         self.cluster.before_start(self)
-        command = [TOOL, "--class", "kafka.Kafka", self.properties]
-        if self.kind == OURS:
-            command = [f"{BIN}/craft-{self.role}", "--config", self.properties]
-        with open(self.log(), "ab") as log:
-            self.process = subprocess.Popen(command, env=self.cluster.environment, stdout=log,
-                                            stderr=log, stdin=subprocess.DEVNULL)
-
-    def stop(self) -> None:
-        """As an operator does: SIGTERM, and its end is waited for."""
-        if self.process is not None:
-            self.process.terminate()
-            self.process.wait(90)
-            self.process = None
-
-    def kill(self) -> None:
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait(30)
-            self.process = None
-
-    def check(self) -> None:
-        """It has not ended by itself, and tells of no bug."""
-        status = None if self.process is None else self.process.poll()
-        assert status is None, f"{self.name} ended by itself ({status}); see {self.log()}"
-        if os.path.exists(self.data + ".craft.log"):
-            with open(self.data + ".craft.log", encoding="utf-8", errors="replace") as log:
-                bad = [line for line in log if FATAL_LINES.search(line)]
-            assert not bad, f"{self.name}: {bad[0]}"
+        self.options["env"] = self.cluster.environment
+        self.launch()
 
 
 class Nodes:
@@ -124,14 +111,13 @@ class Nodes:
             "transaction.state.log.min.isr": 1,
             "log.cleaner.dedupe.buffer.size": 8 << 20,  # the default is half of these JVMs' heap
             **settings}
-        self.controllers = [Node(self, f"controller-{i}", controllers)
+        self.controllers = [MixedNode(self, f"controller-{i}", controllers)
                             for i in range(1, controller_count + 1)]
-        self.brokers = [Node(self, f"broker-{i}", kind) for i, kind in enumerate(brokers, 1)]
+        self.brokers = [MixedNode(self, f"broker-{i}", kind) for i, kind in enumerate(brokers, 1)]
         self.nodes = self.controllers + self.brokers
         self.lasting: set[str] = set()  # topics; on ZooKeeper a broker listens before it knows any
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
-        atexit.register(self.end)
         self.format(dynamic)
 
     def __enter__(self) -> Nodes:
@@ -169,7 +155,7 @@ class Nodes:
         """All that run; each can be killed and started."""
         return [node for node in self.nodes if node.process]
 
-    def before_start(self, node: Node) -> None:
+    def before_start(self, node: MixedNode) -> None:
         """Waits for what it needs to start: nothing, without ZooKeeper."""
 
     def start(self) -> None:
@@ -179,6 +165,10 @@ class Nodes:
 
     def open_ports(self) -> list[int]:
         return [node.port for node in self.brokers if node.process]
+
+    def settle(self) -> None:
+        """Brokers on ZooKeeper have no metadata log."""
+        wait_until_agreed(self)
 
     def metadata(self, topic: str | None = None) -> Any:
         running = ",".join(node.address for node in self.brokers if node.process)
@@ -204,19 +194,14 @@ class Nodes:
                 for t in view.topics.values() for p in t.partitions.values()) for view in views)
         wait_for(served, 300, f"brokers {running} to serve, all replicas in sync")
 
-    def replace(self, node: Node, kind: str) -> None:
+    def replace(self, node: MixedNode, kind: str) -> None:
         """The node goes on as the other kind, with its id and its directory."""
         node.stop()
         node.start(kind)
         self.wait_until_served()
 
     def end(self) -> None:
-        """Apache Kafka's brokers would look for their controller for minutes."""
-        for node in self.nodes:
-            if node.kind == APACHE:
-                node.kill()
-        for node in reversed(self.nodes):
-            node.stop()
+        end_nodes(self.nodes)
 
 
 def run(release: str, check: Callable[[str], None], what: str) -> str:
@@ -228,7 +213,8 @@ def run(release: str, check: Callable[[str], None], what: str) -> str:
         return "skipped"
     print(f"         Apache Kafka {release}", flush=True)
     try:
-        check(release)
+        with scope():
+            check(release)
     except (AssertionError, KafkaException, subprocess.SubprocessError):
         print(f"FAIL     {release} {what}: {traceback.format_exc()[-5000:]}", flush=True)
         return "failed"

@@ -3,7 +3,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from nodes import APACHE, AUTHORIZER, Node, Nodes
+from nodes import APACHE, AUTHORIZER, MixedNode, Nodes
 
 from lib import wait_for  # isort: skip (nodes.py finds it)
 from zookeeper import ZooKeeper  # isort: skip
@@ -32,7 +32,7 @@ class OnZooKeeper(Nodes):
         for node in self.brokers:
             self.write_old(node)
 
-    def write_old(self, node: Node, **changes: Any) -> None:
+    def write_old(self, node: MixedNode, **changes: Any) -> None:
         node.write_properties(**{
             "process_roles": None, "node_id": None, "broker_id": node.id,
             "controller_quorum_voters": None, "controller_listener_names": None,
@@ -48,7 +48,7 @@ class OnZooKeeper(Nodes):
     def runs_kafka(self) -> bool:
         return self.brokers[0].kind == APACHE
 
-    def before_start(self, node: Node) -> None:
+    def before_start(self, node: MixedNode) -> None:
         """A broker ends at once if ZooKeeper still has the session of the one that was killed."""
         if node.role == "broker" and self.server.runs():
             with self.server.client() as client:

@@ -12,7 +12,7 @@ import subprocess
 import sys
 from typing import Any
 
-from nodes import APACHE, Node, Nodes
+from nodes import APACHE, MixedNode, Nodes
 
 from lib import BIN, create_topic  # isort: skip (nodes.py finds it)
 from recorded import Answers, pass_on, serve  # isort: skip
@@ -21,7 +21,7 @@ from recorded import save as save_answers  # isort: skip
 BEHIND = 4000  # from the port that is known to the one where the node listens
 
 
-def hide(node: Node) -> None:
+def hide(node: MixedNode) -> None:
     """It listens elsewhere; others still look for it at its port."""
     with open(node.properties, encoding="utf-8") as file:
         text = file.read()
@@ -34,7 +34,7 @@ def hide(node: Node) -> None:
         file.write(text)
 
 
-def record(node: Node, answers: Answers) -> None:
+def record(node: MixedNode, answers: Answers) -> None:
     found = answers.setdefault(str(node.port), {})
 
     def answer(request: bytes, key: str) -> bytes:

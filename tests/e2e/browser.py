@@ -3,11 +3,10 @@ from __future__ import annotations
 
 import importlib.util
 import os
-import re
 import shutil
 from typing import Any
 
-from lib import Cluster, wait_for
+from lib import Cluster, http_port, wait_for
 
 HOST = "127.0.0.1"
 LISTENER = f"craft.http.listener={HOST}:0"
@@ -26,7 +25,7 @@ def is_installed() -> bool:
 
 def port(cluster: Cluster, node: str) -> str:
     """The nodes choose their ports, and say so."""
-    return re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
+    return str(http_port(cluster.node(node)))
 
 
 def place(cluster: Cluster, node: str, at: str = HOST) -> str:

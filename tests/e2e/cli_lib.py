@@ -6,6 +6,8 @@ from typing import Any
 from lib import BIN, Cluster, unique
 
 OK, FAILED, USAGE = 0, 1, 2
+CHANGES_METADATA = {"alter", "apply", "cancel", "create", "delete", "drain", "elect", "finalize",
+                    "restore", "set", "unregister", "unset", "upgrade"}
 
 
 def craft(*words: str, text: Any = None, status: int = OK, timeout: float = 60) -> tuple[Any, Any]:
@@ -18,7 +20,10 @@ def craft(*words: str, text: Any = None, status: int = OK, timeout: float = 60) 
 
 
 def at(cluster: Cluster, *words: str, **options: Any) -> tuple[Any, Any]:
-    return craft(*words, "--bootstrap-server", cluster.bootstrap, **options)
+    output = craft(*words, "--bootstrap-server", cluster.bootstrap, **options)
+    if options.get("status", OK) == OK and CHANGES_METADATA & set(words[:3]):
+        cluster.settle()
+    return output
 
 
 def json_at(cluster: Cluster, *words: str) -> Any:

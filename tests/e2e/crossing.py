@@ -4,7 +4,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
-from lib import committed_offsets, new_topic, unique, wait_for, wait_until_agreed
+from lib import committed_offsets, new_topic, unique, wait_for
 from txn import producer_of, read_to_end
 from wire import Connection
 
@@ -36,7 +36,7 @@ def check_transactions(cluster: Any) -> None:
     elect_preferred(cluster)
     groups, ids = (wait_for(partial(key_for_each_broker, cluster, key_type), 60,
                             "a coordinator on every broker") for key_type in (GROUP, TRANSACTION))
-    wait_until_agreed(cluster, topic)
+    cluster.settle()
     assert len({p.leader for p in cluster.metadata(topic).partitions.values()}) == count
     consumers = [Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
                            "isolation.level": "read_committed"}) for group in groups]

@@ -5,7 +5,7 @@
         node.broker("alice").call("Metadata", 12, Topics=None)
 
 `admin` and `node` are super users; every other user starts without any right. The settings are
-ones that Apache Kafka reads too, so a subclass can run that instead.
+ones that Apache Kafka reads too, so `kafka` can name a release to run instead.
 """
 from __future__ import annotations
 
@@ -15,14 +15,12 @@ import hmac
 import os
 import shutil
 import socket
-import subprocess
 from collections.abc import Iterable
 from typing import Any
 
-from lib import BIN, DIR, FATAL_LINES, free_port_base, wait_for
+from lib import DIR, Node, end_nodes, free_port_base, wait_for
 from wire import APIS, Connection, Reader, decode_struct, request
 
-CLUSTER_ID = "Z3VhcmRlZC1vbmUtbm9kZQ"
 MODULES = "org.apache.kafka.common.security"
 SECRET = "delegation.token.secret.key"
 ALLOW, DENY = 3, 2
@@ -74,19 +72,19 @@ class Forwarded:
         return body
 
 
-class Guarded:
+class Guarded(Node):
     """Runs inside a `with` block. `settings` replace the defaults; None removes one."""
 
+    cluster_id = "Z3VhcmRlZC1vbmUtbm9kZQ"
+
     def __init__(self, name: str, users: Iterable[str] = (),
-                 settings: dict[str, Any] | None = None) -> None:
+                 settings: dict[str, Any] | None = None, kafka: str | None = None) -> None:
         self.dir = os.path.join(DIR, name)
         self.data = os.path.join(self.dir, "data")
-        self.properties = os.path.join(self.dir, "node.properties")
-        self.log = os.path.join(self.dir, "node.log")
+        super().__init__(os.path.join(self.dir, "node"), kafka=kafka)
         base = free_port_base(1, 1)
         self.port, self.controller_port = base + 1, base + 1001
         self.nodes_port, self.http_port = base + 2001, base + 3001
-        self.process: subprocess.Popen[bytes] | None = None
         self.sessions: dict[tuple[int, str], Session] = {}
         self.settings = {**self.default_settings(["admin", *users]), **(settings or {})}
 
@@ -125,30 +123,11 @@ class Guarded:
 
     # ---- the process ----
 
-    def format_command(self) -> list[str]:
-        return [f"{BIN}/craft", "format", "--config", self.properties, "--cluster-id", CLUSTER_ID]
-
-    def start_command(self) -> list[str]:
-        return [f"{BIN}/craft-broker", "--config", self.properties]
-
-    def write_properties(self) -> None:
-        with open(self.properties, "w", encoding="utf-8") as file:
-            file.writelines(f"{name}={value}\n" for name, value in self.settings.items()
-                            if value is not None)
-
-    def log_text(self) -> str:
-        with open(self.log, encoding="utf-8", errors="replace") as log:
-            return log.read()
-
     def start(self) -> None:
-        self.write_properties()
-        with open(self.log, "ab") as log:
-            process = subprocess.Popen(self.start_command(), stdout=log, stderr=log,
-                                       stdin=subprocess.DEVNULL)
-        self.process = process
+        self.launch()
 
         def serves() -> bool:
-            assert process.poll() is None, self.log_text()[-2000:]
+            self.check()
             self.disconnect()
             return bool(self.broker("admin").call("Metadata", 12, Topics=[])["Brokers"])
         wait_for(serves, 240, "the node serves")
@@ -160,13 +139,7 @@ class Guarded:
 
     def stop(self) -> None:
         self.disconnect()
-        process, self.process = self.process, None
-        if process is not None:
-            process.terminate()
-            try:
-                process.wait(90)
-            finally:
-                process.kill()
+        end_nodes([self])
 
     def restart(self, settings: dict[str, Any]) -> None:
         self.stop()
@@ -176,20 +149,12 @@ class Guarded:
     def __enter__(self) -> Guarded:
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
-        self.write_properties()
-        run = subprocess.run(self.format_command(), capture_output=True, text=True, timeout=240)
-        assert run.returncode == 0, run.stdout + run.stderr
-        try:
-            self.start()
-        except BaseException:
-            self.stop()
-            raise
+        self.format()
+        self.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self.stop()
-        fatal = [line for line in self.log_text().splitlines() if FATAL_LINES.search(line)]
-        assert not fatal, f"{self.log}: {fatal[0]}"
 
     # ---- its clients ----
 

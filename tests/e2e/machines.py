@@ -13,6 +13,7 @@ import glob
 import json
 import os
 import shutil
+import signal
 import socket
 import socketserver
 import subprocess
@@ -23,7 +24,7 @@ from typing import IO, Any
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 
-from lib import BIN, DIR, FATAL_LINES, wait_for
+from lib import BIN, DIR, REFUSALS, Node, end_nodes, wait_for
 from old_site import write
 from zookeeper import ZooKeeper, load, unpack
 
@@ -65,6 +66,12 @@ class Command:
         self.process.wait(60)
 
 
+class Unit(Node):
+    def tolerated(self) -> Sequence[int]:
+        """A migration that fails may stop a node before it handles signals, or make it give up."""
+        return (-signal.SIGTERM, 0, *REFUSALS)
+
+
 class Machines:
     """`network` tells the loopback addresses of several of them apart. `lines` are added to each
     server.properties. `owner` is the user and group id of craft's processes."""
@@ -74,8 +81,7 @@ class Machines:
         self.dir = os.path.join(DIR, f"site-{network}")
         self.root, self.host, self.owner = f"/site-{network}", f"127.0.{network}.1", owner
         self.settings_dir = f"{self.dir}/new"
-        self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self.log_starts: dict[str, int] = {}  # where the latest process began in a unit's log
+        self.nodes: dict[str, Unit] = {}
         self.commands: list[Command] = []
         self.locks: dict[int, list[IO[bytes]]] = {}
         self.enabled: set[tuple[int, str]] = set()
@@ -108,14 +114,9 @@ class Machines:
             event.set()
         self.units.shutdown()
         self.units.server_close()
-        for process in self.processes.values():
-            process.kill()
-            process.wait(60)
-        self.stack.close()
+        with self.stack:
+            end_nodes(self.nodes.values(), kill=True)
         assert failure is not None or not self.faults, self.faults
-        for path in glob.glob(f"{self.dir}/craft-*.log"):
-            with open(path, encoding="utf-8", errors="replace") as file:
-                assert not FATAL_LINES.search(file.read()), f"see {path}"
 
     def json(self, name: str) -> Any:
         with open(f"{self.dir}/{name}", encoding="utf-8") as file:
@@ -177,7 +178,7 @@ class Machines:
 
     # ---- craft ----
     def runs(self, unit: str) -> bool:
-        return unit in self.processes and self.processes[unit].poll() is None
+        return unit in self.nodes and self.nodes[unit].runs()
 
     def listens(self, n: int) -> bool:
         with socket.socket() as probe:
@@ -185,7 +186,7 @@ class Machines:
 
     def craft_serves(self) -> bool:
         """A broker binds its port when it starts, and accepts clients once it is unfenced."""
-        return any("lifecycle: unfenced" in self.log_since_start(f"craft-broker@{n}")
+        return any("lifecycle: unfenced" in self.nodes[f"craft-broker@{n}"].log()
                    for n in self.brokers if self.listens(n))
 
     def start(self, unit: str) -> None:
@@ -193,25 +194,17 @@ class Machines:
             return
         program, node = unit.split("@")
         settings = f"{self.settings_dir}/{program.removeprefix('craft-')}-{node}.properties"
-        with open(f"{self.dir}/{unit}.log", "ab") as log:
-            self.log_starts[unit] = log.tell()
-            self.processes[unit] = subprocess.Popen(
-                [f"{BIN}/{program}", "--config", settings], stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, user=self.owner, group=self.owner)
+        if unit not in self.nodes:
+            self.nodes[unit] = Unit(f"{self.dir}/{unit}", user=self.owner, group=self.owner,
+                                    command=[f"{BIN}/{program}", "--config"])
+        self.nodes[unit].launch(settings)
 
     def stop(self, unit: str) -> None:
-        if self.runs(unit):
-            self.processes[unit].terminate()
-            self.processes[unit].wait(120)
+        if unit in self.nodes:
+            self.nodes[unit].stop()
 
     def log_text(self, unit: str) -> str:
-        with open(f"{self.dir}/{unit}.log", encoding="utf-8", errors="replace") as file:
-            return file.read()
-
-    def log_since_start(self, unit: str) -> str:
-        with open(f"{self.dir}/{unit}.log", "rb") as file:
-            file.seek(self.log_starts[unit])
-            return file.read().decode(errors="replace")
+        return self.nodes[unit].log(since_start=False)
 
     # ---- systemd ----
     def systemctl(self, n: int, verb: str, unit: str) -> int:
@@ -282,10 +275,9 @@ class Machines:
 
     def start_controllers(self, nodes: Sequence[int]) -> None:
         for node in nodes:
-            write(f"{self.dir}/craft-controller@{node}.log", "")
             self.start(f"craft-controller@{node}")
-        wait_for(lambda: all("waiting for the copy" in self.log_text(f"craft-controller@{node}")
-                             for node in nodes), 60, "the controllers to wait")
+        for node in nodes:
+            self.nodes[f"craft-controller@{node}"].wait_for_line("waiting for the copy")
 
     # ---- outcomes ----
     def assert_kafka(self) -> None:

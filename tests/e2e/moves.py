@@ -34,3 +34,4 @@ def move(cluster: Cluster, topic: str, targets: dict[int, list[int]],
         now = replicas(cluster, topic)
         return all(now[p][2] == set(r) for p, r in targets.items())
     wait_for(in_sync, deadline_s, f"all replicas of {topic} are in sync")
+    cluster.settle()

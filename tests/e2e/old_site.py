@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL, make_acl, make_digest_acl
 
 from cli_lib import craft
-from lib import BIN, DIR, FATAL_LINES, free_port_base, wait_for
+from lib import BIN, DIR, Node, end_nodes, free_port_base, wait_for
 from zookeeper import ZooKeeper
 
 CLUSTER_ID = "b2xkU2l0ZU9uWm9vS2VlcA"
@@ -92,7 +92,9 @@ class Site:
         self.connect = ("127.0.0.1:1" if server is None else server.address) + self.root
         self.tree = f"{self.dir}/tree.json"
         self.base = free_port_base(len(CONTROLLERS), len(BROKERS))
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.nodes = {node: Node(f"{self.dir}/{node}", command=[
+            f"{BIN}/craft-{'broker' if node in BROKERS else 'controller'}", "--config",
+            self.settings(node)]) for node in (*BROKERS, *CONTROLLERS)}
         self.jaas = write(f"{self.dir}/jaas.conf",
                           f'Client {{ {DIGEST_MODULE} username="kafka" password="{PASSWORD}"; }};')
         self.voters = ",".join(f"{node}@{self.address(node)}" for node in CONTROLLERS)
@@ -108,11 +110,7 @@ class Site:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for process in self.processes.values():
-            process.kill()
-            process.wait(60)
-        for node in (*BROKERS, *CONTROLLERS):
-            assert not FATAL_LINES.search(self.log_text(node)), f"see {self.dir}/{node}.log"
+        end_nodes(self.nodes.values(), kill=True)
 
     # ---- what Apache Kafka left ----
     def put_tree(self, tree: dict[str, Any]) -> None:
@@ -179,10 +177,7 @@ class Site:
         return f"{self.dir}/{node}/server.properties"
 
     def log_text(self, node: int) -> str:
-        with contextlib.suppress(FileNotFoundError), \
-                open(f"{self.dir}/{node}.log", encoding="utf-8", errors="replace") as file:
-            return file.read()
-        return ""
+        return self.nodes[node].log(since_start=False)
 
     def migrate(self, node: int, *words: str, status: int = 0) -> str:
         """Runs `craft migrate` on that machine. A controller's remembers its options."""
@@ -195,29 +190,19 @@ class Site:
                             "--zookeeper-config", self.old_settings(1), *words, status=status)
 
     # ---- the nodes of craft ----
-    def launch(self, node: int) -> subprocess.Popen[bytes]:
-        program = "craft-broker" if node in BROKERS else "craft-controller"
-        with open(f"{self.dir}/{node}.log", "ab") as log:
-            self.processes[node] = subprocess.Popen(
-                [f"{BIN}/{program}", "--config", self.settings(node)], stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log)
-        return self.processes[node]
-
     def start(self, *nodes: int) -> None:
         for node in nodes:
-            self.launch(node)
+            self.nodes[node].start()
         for node in nodes:
             words = ["--broker", str(node), "-b"] if node in BROKERS else ["--bootstrap-controller"]
             craft("ready", *words, self.address(node), "--timeout", "100", timeout=120)
 
     def stop(self, *nodes: int) -> None:
         for node in nodes:
-            process = self.processes.pop(node)
-            process.terminate()
-            assert process.wait(120) == 0, f"see {self.dir}/{node}.log"
+            self.nodes[node].stop()
 
     def admin(self, *words: str, text: str | None = None) -> str:
-        broker = next(node for node in BROKERS if node in self.processes)
+        broker = next(node for node in BROKERS if self.nodes[node].runs())
         return str(craft(*words, "--bootstrap-server", self.address(broker), "--timeout", "50",
                          text=text)[0])
 

@@ -1,5 +1,4 @@
 """Nodes whose whole settings a test writes and rewrites, and certificates for them."""
-import os
 import socket
 import ssl
 import subprocess
@@ -7,11 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from lib import BIN, FATAL_LINES, wait_for
-from quorum_lib import lonely
+from lib import BIN, Node, fresh_dir, scope
 from raw import Raw
-
-CLUSTER_ID = "MTExMTExMTExMTExMTExMQ"
 
 
 def listeners(**ports: int) -> str:
@@ -29,48 +25,9 @@ def must(*words: str) -> str:
     return done.stdout
 
 
-class Node:
-    def __init__(self, directory: str, node_id: int, settings: dict[str, str]) -> None:
-        self.id = node_id
-        self.path = os.path.join(directory, f"node-{node_id}")
-        self.settings = {"node.id": str(node_id), "log.dirs": self.path, **settings}
-        self.process: subprocess.Popen[bytes] | None = None
-        self.log_start = 0
-
-    def write(self) -> str:
-        with open(self.path + ".properties", "w") as file:
-            file.writelines(f"{key}={value}\n" for key, value in self.settings.items())
-        return self.path + ".properties"
-
-    def format(self, *how: str) -> None:
-        must("craft", "format", "--config", self.write(), "--cluster-id", CLUSTER_ID, *how)
-
-    def start(self) -> None:
-        is_broker = "broker" in self.settings["process.roles"]
-        with open(self.path + ".log", "a") as log:
-            self.log_start = log.tell()
-            self.process = subprocess.Popen(
-                [f"{BIN}/craft-{'broker' if is_broker else 'controller'}", "--config",
-                 self.write()], stdout=log, stderr=log)
-
-    def stop(self) -> None:
-        process, self.process = self.process, None
-        if process is not None:
-            process.terminate()
-            assert process.wait(90) == 0, f"see {self.path}.log"
-            assert not FATAL_LINES.search(self.log()), f"see {self.path}.log"
-
-    def log(self, since_start: bool = True) -> str:
-        with open(self.path + ".log", "rb") as log:
-            return log.read()[self.log_start if since_start else 0:].decode(errors="replace")
-
-    def wait_for_line(self, text: str) -> None:
-        wait_for(lambda: text in self.log(), 90, f"{self.path}.log says {text}")
-
-
 class Site:
     def __init__(self, name: str) -> None:
-        self.dir = lonely(name).dir
+        self.dir = fresh_dir(name)
         self.nodes: list[Node] = []
         self.ca = f"{self.dir}/secure/ca.pem"
         self.key = self.issue("node")
@@ -83,7 +40,7 @@ class Site:
         return f"{self.dir}/{authority}/{name}.pem"
 
     def add(self, node_id: int, settings: dict[str, str]) -> Node:
-        self.nodes.append(Node(self.dir, node_id, settings))
+        self.nodes.append(Node(f"{self.dir}/node-{node_id}", {"node.id": str(node_id), **settings}))
         return self.nodes[-1]
 
     def connect(self, port: int, tls: bool = False, key: str | None = None) -> Any:
@@ -116,13 +73,5 @@ class Site:
 
 @contextmanager
 def site(name: str) -> Iterator[Site]:
-    made = Site(name)
-    try:
-        yield made
-        for node in reversed(made.nodes):
-            node.stop()
-    finally:
-        for node in made.nodes:
-            if node.process is not None:
-                node.process.kill()
-                node.process.wait()
+    with scope():
+        yield Site(name)

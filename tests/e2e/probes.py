@@ -15,14 +15,17 @@ from typing import Any
 
 from batches import AT_ATTRIBUTES, batch, seal
 from guarded import Body, Guarded
-from lib import wait_for
+from lib import Error, wait_for
 from wire import APIS, request
 
 # Errors. NONE: the request is served, with what the user may not know left out.
-NONE, TOPIC, GROUP, CLUSTER, TXN, TOKEN = 0, 29, 30, 31, 53, 65
+NONE = Error.NONE
+TOPIC = Error.TOPIC_AUTHORIZATION_FAILED
+GROUP = Error.GROUP_AUTHORIZATION_FAILED
+CLUSTER = Error.CLUSTER_AUTHORIZATION_FAILED
+TXN = Error.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+TOKEN = Error.DELEGATION_TOKEN_AUTHORIZATION_FAILED
 DENIALS = {TOPIC, GROUP, CLUSTER, TXN, TOKEN}
-ILLEGAL_SASL_STATE, INVALID_REQUEST, TOKEN_NOT_FOUND, OWNER_MISMATCH = 34, 42, 62, 63
-INVALID_PRINCIPAL_TYPE, UNKNOWN_TOPIC_ID, UNKNOWN_SUBSCRIPTION_ID = 67, 100, 117
 
 WAIT_MS = 30000
 OTHER_NODE = 77
@@ -366,15 +369,15 @@ PROBES = [
     Probe("CreateDelegationToken", "for another", TOKEN, lambda n: dict(
         OwnerPrincipalType="User", OwnerPrincipalName=n.user, MaxLifetimeMs=-1), since(3)),
     # Every user may create its own token; this renewer keeps the request from doing so.
-    Probe("CreateDelegationToken", "own", INVALID_PRINCIPAL_TYPE, lambda n: dict(
+    Probe("CreateDelegationToken", "own", Error.INVALID_PRINCIPAL_TYPE, lambda n: dict(
         OwnerPrincipalType=None, OwnerPrincipalName=None,
         Renewers=[dict(PrincipalType="Group", PrincipalName=n.user)])),
     Probe("DescribeDelegationToken", "all", NONE, lambda n: dict(Owners=None), reveals=True),
     Probe("DescribeDelegationToken", "", NONE, lambda n: dict(
         Owners=[dict(PrincipalType="User", PrincipalName=n.user)]), reveals=True),
-    Probe("RenewDelegationToken", "", OWNER_MISMATCH,
+    Probe("RenewDelegationToken", "", Error.DELEGATION_TOKEN_OWNER_MISMATCH,
           lambda n: dict(Hmac=n.hmac, RenewPeriodMs=-1)),
-    Probe("ExpireDelegationToken", "", OWNER_MISMATCH,
+    Probe("ExpireDelegationToken", "", Error.DELEGATION_TOKEN_OWNER_MISMATCH,
           lambda n: dict(Hmac=n.hmac, ExpiryTimePeriodMs=3600000)),
 
     # ---- the cluster ----
@@ -422,12 +425,13 @@ PROBES = [
     # ---- free for all ----
     Probe("ApiVersions", "", NONE, lambda n: dict(ClientSoftwareName="a",
                                                   ClientSoftwareVersion="1")),
-    Probe("SaslHandshake", "", ILLEGAL_SASL_STATE, lambda n: dict(Mechanism="PLAIN")),
-    Probe("SaslAuthenticate", "", ILLEGAL_SASL_STATE,
+    Probe("SaslHandshake", "", Error.ILLEGAL_SASL_STATE, lambda n: dict(Mechanism="PLAIN")),
+    Probe("SaslAuthenticate", "", Error.ILLEGAL_SASL_STATE,
           lambda n: dict(AuthBytes=b"\0admin\0admin-password")),
     Probe("GetTelemetrySubscriptions", "", NONE,
           lambda n: dict(ClientInstanceId=next(SERIAL).to_bytes(16, "big"))),
-    Probe("PushTelemetry", "", UNKNOWN_SUBSCRIPTION_ID, lambda n: dict(ClientInstanceId=SOME_ID)),
+    Probe("PushTelemetry", "", Error.UNKNOWN_SUBSCRIPTION_ID,
+          lambda n: dict(ClientInstanceId=SOME_ID)),
 ]
 
 

@@ -8,7 +8,7 @@ import os
 import struct
 from typing import Any
 
-from lib import ROOT, create_topic, read_all, wait_for
+from lib import ROOT, Error, create_topic, read_all, wait_for
 from wire import Connection
 
 Body = dict[str, Any]
@@ -21,7 +21,8 @@ SETTINGS: Body = {
     "group.streams.session.timeout.ms": 3600000,
     "group.streams.max.session.timeout.ms": 3600000}
 ROLES = "ActiveTasks", "StandbyTasks", "WarmupTasks"
-COORDINATOR_ERRORS = 14, 15, 16
+COORDINATOR_ERRORS = (Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE,
+                      Error.NOT_COORDINATOR)
 KEY_GROUP, KEY_TARGET_EPOCH, KEY_TOPOLOGY = 17, 20, 23
 
 

@@ -6,11 +6,9 @@ from typing import Any
 
 from batches import batch, seal
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from lib import BIN, Cluster, case, create_topic, main, wait_for
+from lib import BIN, Cluster, Error, case, create_topic, main, wait_for
 from wire import Connection
 
-READ_DENIED = 29
-CORRUPT_MESSAGE = 2
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -38,7 +36,8 @@ def an_acl_closes_a_topic_for_all_others(cluster: Cluster) -> None:
     assert "there are ACLs about this" in acl(
         cluster, "check", "may User:ANONYMOUS read topic closed, and why?", status=1)
     assert "allow User:alice" in acl(cluster, "check", "User:alice", "read", "topic", "closed")
-    wait_for(lambda: produce_one(cluster, "closed").code() == READ_DENIED, 10, "it is refused")
+    wait_for(lambda: produce_one(cluster, "closed").code() == Error.TOPIC_AUTHORIZATION_FAILED, 10,
+             "it is refused")
     assert produce_one(cluster, "open") is None
     assert "closed" not in cluster.metadata().topics and "open" in cluster.metadata().topics
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})
@@ -62,8 +61,8 @@ def the_fetch_of_a_repair_needs_only_cluster_action(cluster: Cluster) -> None:
         return int(response["Responses"][0]["Partitions"][0]["ErrorCode"])
     create_topic(cluster, "private", replicas=1)
     acl(cluster, "add", "allow", "User:alice", "read", "topic", "private")
-    wait_for(lambda: error(-1) == READ_DENIED, 10, "it is refused")
-    assert error(-2) != READ_DENIED
+    wait_for(lambda: error(-1) == Error.TOPIC_AUTHORIZATION_FAILED, 10, "it is refused")
+    assert error(-2) != Error.TOPIC_AUTHORIZATION_FAILED
     acl(cluster, "remove", "allow", "User:alice", "read", "topic", "private")
 
 
@@ -83,9 +82,11 @@ def batches_behind_a_denied_topic_are_judged_by_their_own_bytes(cluster: Cluster
                                      TopicData=topics)
         return {topic["Name"]: topic["PartitionResponses"][0]["ErrorCode"]
                 for topic in answer["Responses"]}
-    wait_for(lambda: errors(good, good)["denied"] == READ_DENIED, 10, "it is refused")
-    assert errors(good, bad) == {"denied": READ_DENIED, "behind": CORRUPT_MESSAGE}
-    assert errors(bad, good) == {"denied": READ_DENIED, "behind": 0}
+    wait_for(lambda: errors(good, good)["denied"] == Error.TOPIC_AUTHORIZATION_FAILED, 10,
+             "it is refused")
+    assert errors(good, bad) == {"denied": Error.TOPIC_AUTHORIZATION_FAILED,
+                                 "behind": Error.CORRUPT_MESSAGE}
+    assert errors(bad, good) == {"denied": Error.TOPIC_AUTHORIZATION_FAILED, "behind": 0}
     acl(cluster, "remove", "allow", "User:alice", "write", "topic", "denied")
 
 

@@ -8,7 +8,7 @@ import socket
 import struct
 import subprocess
 
-from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, read_all, refusal, wait_for
 
 SEED = int(os.environ.get("SEED", "20261121"))
 GARBAGE_CONNECTIONS = 60
@@ -47,12 +47,7 @@ def broker_settings(name, **changes):
 
 def refused(path, *more):
     """Starts a broker that must end by itself, with an error; what it said."""
-    run = subprocess.run([BIN + "/craft-broker", "--config", path, *more], capture_output=True,
-                         text=True, timeout=20, stdin=subprocess.DEVNULL)
-    said = run.stdout + run.stderr
-    assert run.returncode > 0, f"exit {run.returncode}: {said}"
-    assert "Sanitizer" not in said and "BUG" not in said, said
-    return said
+    return refusal(BIN + "/craft-broker", "--config", path, *more)
 
 
 @case
@@ -111,17 +106,13 @@ def missing_files_and_unknown_options():
     assert "/nonexistent.properties" in refused("/nonexistent.properties")
     for words in ([], ["--config"], ["--no-such-option"], ["extra"]):
         for program in ("craft-broker", "craft-controller"):
-            run = subprocess.run([f"{BIN}/{program}", *words], capture_output=True, text=True,
-                                 timeout=20)
-            assert run.returncode > 0 and run.stderr, (program, words)
+            assert refusal(f"{BIN}/{program}", *words), (program, words)
 
 
 @case
 def a_controller_refuses_a_brokers_file():
-    run = subprocess.run([BIN + "/craft-controller", "--config", broker_settings("role")],
-                         capture_output=True, text=True, timeout=20)
-    assert run.returncode > 0
-    assert "process.roles" in run.stderr, run.stderr
+    said = refusal(BIN + "/craft-controller", "--config", broker_settings("role"))
+    assert "process.roles" in said, said
 
 
 @case
@@ -165,27 +156,14 @@ def format_twice_and_with_another_id():
 def a_broker_of_another_cluster_stays_out():
     cluster = small("ours")
     cluster.start()
-    with open(os.path.join(cluster.dir, "broker-1.properties")) as file:
-        ours = dict(line.strip().split("=", 1) for line in file)
-    stranger = {**ours, "node.id": "7", "listeners": "PLAINTEXT://127.0.0.1:0",
-                "advertised.listeners": None,
-                "log.dirs": os.path.join(DIR, "stranger/data")}
-    path = broker_settings("stranger", **stranger)
-    status, said = formatted(path, OTHER_CLUSTER)
-    assert status == 0, said
-    log = os.path.join(DIR, "stranger/stranger.log")
-    with open(log, "wb") as out:
-        broker = subprocess.Popen([BIN + "/craft-broker", "--config", path], stdout=out,
-                                  stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL)
-    try:
-        def told():
-            with open(log, errors="replace") as file:
-                return re.search(r"INCONSISTENT_CLUSTER_ID|cluster.?id", file.read(), re.I)
-        wait_for(told, 30, f"{log} tells of the cluster id")
-        assert cluster.unfenced() == {1}, "the stranger is not a member"
-    finally:
-        broker.kill()
-        broker.wait()
+    stranger = cluster.add("broker", 7, "stranger")
+    stranger.cluster_id = OTHER_CLUSTER
+    stranger.format()
+    stranger.start()
+    wait_for(lambda: re.search(r"INCONSISTENT_CLUSTER_ID|cluster.?id", stranger.log(), re.I), 30,
+             f"{stranger.log_path} tells of the cluster id")
+    assert cluster.unfenced() == {1}, "the stranger is not a member"
+    stranger.kill()
     cluster.stop()
 
 
@@ -193,11 +171,9 @@ def a_broker_of_another_cluster_stays_out():
 def a_directory_has_one_owner():
     cluster = small("owner")
     cluster.start()
-    run = subprocess.run([BIN + "/craft-broker", "--config", cluster.dir + "/broker-1.properties",
-                          "--override", "listeners=PLAINTEXT://127.0.0.1:0"],
-                         capture_output=True, text=True, timeout=20, stdin=subprocess.DEVNULL)
-    said = run.stdout + run.stderr
-    assert run.returncode > 0 and "lock" in said.lower(), said
+    said = refused(cluster.dir + "/broker-1.properties", "--override",
+                   "listeners=PLAINTEXT://127.0.0.1:0")
+    assert "lock" in said.lower(), said
     cluster.stop()
 
 

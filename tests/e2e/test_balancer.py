@@ -9,7 +9,8 @@ from typing import Any
 
 from cli_lib import FAILED, at, json_at, topic_of
 from guarded import MODULES, Guarded, password_of
-from lib import BIN, Cluster, case, main, new_topic, produce_all, read_all, unique, views, wait_for
+from lib import (BIN, Cluster, Error, case, main, new_topic, produce_all, read_all, unique, views,
+                 wait_for)
 from moves import move, raw
 from wire import Connection
 
@@ -17,7 +18,6 @@ PATIENCE_S = 60
 RECORDS = 4  # of a partition; a follower gets one with each fetch
 STALLED, FAST = 1, 100_000_000  # bytes per second
 TOPIC, BROKER = 2, 4  # resource types
-INVALID_REPLICA_ASSIGNMENT = 39
 OPERATORS_RATE, OPERATORS_LIST = "leader.replication.throttled.rate", \
     "leader.replication.throttled.replicas"
 
@@ -28,8 +28,7 @@ def configure(cluster: Cluster, **settings: object) -> None:
         for name, value in settings.items():
             key, text = "craft.balancer." + name.replace("_", "."), str(value)
             admin.set_config(BROKER, "", key, text)
-            wait_for(lambda: all(stored(port, BROKER, "").get(key) == text
-                                 for port in cluster.open_ports()), PATIENCE_S, f"{key} is known")
+    cluster.settle()
 
 
 def stored(port: int, kind: int, name: str) -> dict[str, str]:
@@ -193,7 +192,7 @@ def a_drained_broker_gets_no_new_partitions(cluster: Cluster) -> None:
         refused = connection.call("CreateTopics", 7, timeoutMs=30000, Topics=[
             {"Name": unique("named"), "NumPartitions": -1, "ReplicationFactor": -1,
              "Assignments": [{"PartitionIndex": 0, "BrokerIds": [4]}]}])["Topics"][0]
-    assert refused["ErrorCode"] == INVALID_REPLICA_ASSIGNMENT, refused
+    assert refused["ErrorCode"] == Error.INVALID_REPLICA_ASSIGNMENT, refused
     assert "craft.drained.brokers" in refused["ErrorMessage"]
     assert reaches(cluster, "balanced")["drainedBrokers"] == [4]
     assert not [p for name in (topic, other) for view in views(cluster, name)

@@ -9,26 +9,11 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
-from lib import (case, committed_offsets, create_topic, main, new_topic, produce_all, read_all,
-                 unique, wait_for)
+from lib import (Error, case, committed_offsets, create_topic, main, new_topic, produce_all,
+                 read_all, unique, wait_for)
 from wire import Connection, request
 
 OFFSETS_TOPIC = "__consumer_offsets"
-NONE = 0
-OFFSET_OUT_OF_RANGE = 1
-UNKNOWN_TOPIC_OR_PARTITION = 3
-NOT_LEADER_OR_FOLLOWER = 6
-REQUEST_TIMED_OUT = 7
-NOT_COORDINATOR = 16
-INVALID_TOPIC_EXCEPTION = 17
-UNSUPPORTED_VERSION = 35
-INVALID_REQUEST = 42
-POLICY_VIOLATION = 44
-NON_EMPTY_GROUP = 68
-GROUP_ID_NOT_FOUND = 69
-UNSUPPORTED_COMPRESSION_TYPE = 76
-REBOOTSTRAP_REQUIRED = 129
-GROUP_SUBSCRIBED_TO_TOPIC = 86
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -3, -4, -5
 EARLIEST_PENDING_UPLOAD = -6
@@ -76,15 +61,15 @@ def deleted_records_are_gone_on_all_replicas(cluster):
     produce(cluster, topic, 100)
     leader = cluster.leader_of(topic, 0)
     for version, offset in ((0, 10), (1, 20), (2, 40)):
-        assert delete(cluster, leader, topic, offset, version) == (NONE, offset)
+        assert delete(cluster, leader, topic, offset, version) == (Error.NONE, offset)
         assert earliest(cluster, topic) == offset
-    assert delete(cluster, leader, topic, 30) == (NONE, 40), "the log start never goes back"
+    assert delete(cluster, leader, topic, 30) == (Error.NONE, 40), "the log start never goes back"
     assert [m.offset() for m in read_all(cluster, topic)[0]] == list(range(40, 100))
     for node in cluster.brokers:
         # A debugging client may ask followers, too.
         found = list_offset(cluster, node, topic, EARLIEST, ReplicaId=-2)
-        assert (found["ErrorCode"], found["Offset"]) == (NONE, 40), node
-    assert delete(cluster, leader, topic, -1) == (NONE, 100), "-1 is the high watermark"
+        assert (found["ErrorCode"], found["Offset"]) == (Error.NONE, 40), node
+    assert delete(cluster, leader, topic, -1) == (Error.NONE, 100), "-1 is the high watermark"
     assert read_all(cluster, topic)[0] == []
     produce(cluster, topic, 1)
     assert [m.offset() for m in read_all(cluster, topic)[0]] == [100]
@@ -96,14 +81,14 @@ def what_cannot_be_deleted(cluster):
     compacted = new_topic(cluster, "compacted", cleanup_policy="compact")
     produce(cluster, topic, 10)
     leader = cluster.leader_of(topic, 0)
-    assert delete(cluster, leader, topic, 11) == (OFFSET_OUT_OF_RANGE, -1)
-    assert delete(cluster, leader, topic, -2) == (OFFSET_OUT_OF_RANGE, -1)
-    assert delete(cluster, leader, unique("nothing"), 0) == (UNKNOWN_TOPIC_OR_PARTITION, -1)
-    assert delete(cluster, leader, OFFSETS_TOPIC, 0) == (INVALID_TOPIC_EXCEPTION, -1)
+    assert delete(cluster, leader, topic, 11) == (Error.OFFSET_OUT_OF_RANGE, -1)
+    assert delete(cluster, leader, topic, -2) == (Error.OFFSET_OUT_OF_RANGE, -1)
+    assert delete(cluster, leader, unique("nothing"), 0) == (Error.UNKNOWN_TOPIC_OR_PARTITION, -1)
+    assert delete(cluster, leader, OFFSETS_TOPIC, 0) == (Error.INVALID_TOPIC_EXCEPTION, -1)
     other = followers(cluster, topic)[0]
-    assert delete(cluster, other, topic, 5) == (NOT_LEADER_OR_FOLLOWER, -1)
+    assert delete(cluster, other, topic, 5) == (Error.NOT_LEADER_OR_FOLLOWER, -1)
     leader = cluster.leader_of(compacted, 0)
-    assert delete(cluster, leader, compacted, 0) == (POLICY_VIOLATION, -1)
+    assert delete(cluster, leader, compacted, 0) == (Error.POLICY_VIOLATION, -1)
     assert earliest(cluster, topic) == 0
 
 
@@ -115,13 +100,13 @@ def a_silent_follower_is_waited_for_and_a_dead_one_is_not(cluster):
     silent = followers(cluster, topic)[0]
     cluster.pause(silent)
     try:
-        assert delete(cluster, leader, topic, 7, timeout_ms=300) == (REQUEST_TIMED_OUT, 0)
+        assert delete(cluster, leader, topic, 7, timeout_ms=300) == (Error.REQUEST_TIMED_OUT, 0)
         assert earliest(cluster, topic) == 7, "the leader's log begins there all the same"
     finally:
         cluster.resume(silent)
-    wait_for(lambda: delete(cluster, leader, topic, 7) == (NONE, 7), 20, "the low watermark")
+    wait_for(lambda: delete(cluster, leader, topic, 7) == (Error.NONE, 7), 20, "the low watermark")
     cluster.kill(silent)
-    wait_for(lambda: delete(cluster, leader, topic, 9) == (NONE, 9), 20, "the rest to count")
+    wait_for(lambda: delete(cluster, leader, topic, 9) == (Error.NONE, 9), 20, "the rest to count")
     cluster.start(silent)
     cluster.wait_until_whole()
 
@@ -138,7 +123,7 @@ def segments_below_the_log_start_are_removed(cluster):
     leader = cluster.leader_of(topic, 0)
     before = {node: segments(cluster, node, topic) for node in cluster.brokers}
     assert all(len(found) >= 4 for found in before.values()), before
-    assert delete(cluster, leader, topic, 39) == (NONE, 39)
+    assert delete(cluster, leader, topic, 39) == (Error.NONE, 39)
     wait_for(lambda: all(segments(cluster, node, topic) == found[-1:]
                          for node, found in before.items()), 20, "old segments to go")
     assert [m.offset() for m in read_all(cluster, topic)[0]] == [39]
@@ -148,7 +133,7 @@ def segments_below_the_log_start_are_removed(cluster):
 def the_log_start_survives_kill_9(cluster):
     topic = new_topic(cluster, "restart")
     produce(cluster, topic, 50)
-    assert delete(cluster, cluster.leader_of(topic, 0), topic, 33) == (NONE, 33)
+    assert delete(cluster, cluster.leader_of(topic, 0), topic, 33) == (Error.NONE, 33)
     cluster.kill()
     cluster.start()
     cluster.wait_until_whole()
@@ -161,7 +146,7 @@ def coordinator(cluster, group):
     with connect(cluster, "broker-1") as connection:
         def ask():
             found = connection.call("FindCoordinator", 3, Key=group, KeyType=0)
-            return found if found["ErrorCode"] == NONE else None
+            return found if found["ErrorCode"] == Error.NONE else None
         return f"broker-{wait_for(ask, 30, 'a coordinator')['NodeId']}"
 
 
@@ -198,8 +183,9 @@ def groups_are_deleted_each_by_its_coordinator(cluster):
     nobody = next(name for name in (unique("nobody") for _ in range(1000))
                   if coordinator(cluster, name) == node)
     answers = delete_groups(cluster, node, *groups, nobody, groups[0])
-    expected = {group: NONE if at[group] == node else NOT_COORDINATOR for group in groups}
-    assert answers == {**expected, nobody: GROUP_ID_NOT_FOUND}, answers
+    expected = {group: Error.NONE if at[group] == node else Error.NOT_COORDINATOR
+                for group in groups}
+    assert answers == {**expected, nobody: Error.GROUP_ID_NOT_FOUND}, answers
     for group in groups:
         left = 5 if at[group] != node else -1001
         assert committed_offset(cluster, group, topic) == left, group
@@ -215,12 +201,12 @@ def a_group_with_members_stays(cluster):
     consumer.subscribe([topic])
     wait_for(lambda: consumer.poll(0.1) or consumer.assignment(), 30, "an assignment")
     node = coordinator(cluster, group)
-    assert delete_groups(cluster, node, group) == {group: NON_EMPTY_GROUP}
+    assert delete_groups(cluster, node, group) == {group: Error.NON_EMPTY_GROUP}
     consumer.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
     found = delete_offsets(cluster, node, group, topic, [0])
-    assert found == {(topic, 0): GROUP_SUBSCRIBED_TO_TOPIC}, found
+    assert found == {(topic, 0): Error.GROUP_SUBSCRIBED_TO_TOPIC}, found
     consumer.close()
-    assert delete_groups(cluster, node, group) == {group: NONE}
+    assert delete_groups(cluster, node, group) == {group: Error.NONE}
 
 
 @case
@@ -241,12 +227,12 @@ def members_of_the_new_protocol_notice_topics(cluster):
 
         def beat(*args, **more):
             answer = ask(*args, **more)
-            assert answer["ErrorCode"] == NONE, answer
+            assert answer["ErrorCode"] == Error.NONE, answer
             return answer
 
         def join():  # the coordinator may be loading still
             answer = ask(0, RebalanceTimeoutMs=60000, SubscribedTopicRegex=prefix + "-.*")
-            return answer if answer["ErrorCode"] == NONE else None
+            return answer if answer["ErrorCode"] == Error.NONE else None
 
         epoch = wait_for(join, 30, "a member")["MemberEpoch"]
 
@@ -280,7 +266,7 @@ def delete_offsets(cluster, node, group, topic, partitions):
     with connect(cluster, node) as connection:
         answer = connection.call("OffsetDelete", 0, GroupId=group, Topics=[
             {"Name": topic, "Partitions": [{"PartitionIndex": p} for p in partitions]}])
-    if answer["ErrorCode"] != NONE:
+    if answer["ErrorCode"] != Error.NONE:
         return answer["ErrorCode"]
     return {(t["Name"], p["PartitionIndex"]): p["ErrorCode"]
             for t in answer["Topics"] for p in t["Partitions"]}
@@ -293,13 +279,14 @@ def offsets_are_deleted(cluster):
     commit(cluster, group, topic, 3)
     node = coordinator(cluster, group)
     found = delete_offsets(cluster, node, group, topic, [0, 9])
-    assert found == {(topic, 0): NONE, (topic, 9): UNKNOWN_TOPIC_OR_PARTITION}, found
+    assert found == {(topic, 0): Error.NONE, (topic, 9): Error.UNKNOWN_TOPIC_OR_PARTITION}, found
     assert committed_offset(cluster, group, topic) == -1001
     nowhere = unique("nowhere")
     found = delete_offsets(cluster, node, group, nowhere, [0])
-    assert found in ({(nowhere, 0): UNKNOWN_TOPIC_OR_PARTITION}, GROUP_ID_NOT_FOUND), found
+    assert found in ({(nowhere, 0): Error.UNKNOWN_TOPIC_OR_PARTITION}, Error.GROUP_ID_NOT_FOUND), \
+        found
     stranger = next(n for n in cluster.brokers if n != node)
-    assert delete_offsets(cluster, stranger, group, topic, [0]) == NOT_COORDINATOR
+    assert delete_offsets(cluster, stranger, group, topic, [0]) == Error.NOT_COORDINATOR
 
 
 # ---- what there is ----
@@ -315,15 +302,15 @@ def producers_are_described(cluster):
         return answer["Topics"][0]["Partitions"][0]
     leader = cluster.leader_of(topic, 0)
     found = describe(leader, topic)
-    assert found["ErrorCode"] == NONE and len(found["ActiveProducers"]) == 1, found
+    assert found["ErrorCode"] == Error.NONE and len(found["ActiveProducers"]) == 1, found
     producer = found["ActiveProducers"][0]
     assert producer["ProducerId"] >= 0 and producer["LastSequence"] == 29, producer
     assert producer["LastTimestamp"] == 1029 and producer["CurrentTxnStartOffset"] == -1, producer
     for node, name, index, error in (
-            (followers(cluster, topic)[0], topic, 0, NOT_LEADER_OR_FOLLOWER),
-            (leader, topic, 1, UNKNOWN_TOPIC_OR_PARTITION),
-            (leader, unique("nothing"), 0, UNKNOWN_TOPIC_OR_PARTITION),
-            (leader, "not legal", 0, INVALID_TOPIC_EXCEPTION)):
+            (followers(cluster, topic)[0], topic, 0, Error.NOT_LEADER_OR_FOLLOWER),
+            (leader, topic, 1, Error.UNKNOWN_TOPIC_OR_PARTITION),
+            (leader, unique("nothing"), 0, Error.UNKNOWN_TOPIC_OR_PARTITION),
+            (leader, "not legal", 0, Error.INVALID_TOPIC_EXCEPTION)):
         found = describe(node, name, index)
         assert found["ErrorCode"] == error and found["ErrorMessage"], found
 
@@ -343,7 +330,7 @@ def topic_partitions_are_described_page_by_page(cluster):
                 page = [(t["Name"], p["PartitionIndex"])
                         for t in answer["Topics"] for p in t["Partitions"]]
                 assert len(page) <= limit, page
-                assert all(t["ErrorCode"] == NONE and len(p["ReplicaNodes"]) == 3
+                assert all(t["ErrorCode"] == Error.NONE and len(p["ReplicaNodes"]) == 3
                            and p["LeaderId"] > 0 and p["EligibleLeaderReplicas"] == []
                            for t in answer["Topics"] for p in t["Partitions"]), answer
                 found += page
@@ -358,12 +345,12 @@ def topic_partitions_are_described_page_by_page(cluster):
         answer = connection.call("DescribeTopicPartitions", 0, Topics=[
             {"Name": unique("nothing")}, {"Name": "not legal"}])
         assert [t["ErrorCode"] for t in answer["Topics"]] == [
-            INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_OR_PARTITION], answer
+            Error.INVALID_TOPIC_EXCEPTION, Error.UNKNOWN_TOPIC_OR_PARTITION], answer
         for cursor in ({"TopicName": "elsewhere", "PartitionIndex": 0},
                        {"TopicName": names[0], "PartitionIndex": -1}):
             answer = connection.call("DescribeTopicPartitions", 0, Topics=[{"Name": names[0]}],
                                      Cursor=cursor)
-            assert [t["ErrorCode"] for t in answer["Topics"]] == [INVALID_REQUEST], answer
+            assert [t["ErrorCode"] for t in answer["Topics"]] == [Error.INVALID_REQUEST], answer
 
 
 @case
@@ -372,14 +359,15 @@ def config_resources_are_listed(cluster):
     with connect(cluster, "broker-3") as connection:
         def listed(version, **fields):
             answer = connection.call("ListConfigResources", version, **fields)
-            assert answer["ErrorCode"] == NONE, answer
+            assert answer["ErrorCode"] == Error.NONE, answer
             return {(r["ResourceType"], r["ResourceName"]) for r in answer["ConfigResources"]}
         assert listed(0) == set(), "version 0 knows client metrics only"
         brokers = {(kind, str(n)) for kind in (4, 8) for n in (1, 2, 3)}
         assert listed(1) >= brokers | {(2, topic)}
         assert listed(1, ResourceTypes=[4, 8]) == brokers
         answer = connection.call("ListConfigResources", 1, ResourceTypes=[2, 77])
-        assert answer["ErrorCode"] == UNSUPPORTED_VERSION and not answer["ConfigResources"], answer
+        assert answer["ErrorCode"] == Error.UNSUPPORTED_VERSION and not answer["ConfigResources"], \
+            answer
 
 
 @case
@@ -393,22 +381,22 @@ def timestamps_with_a_meaning(cluster):
     def ask(timestamp, version=10, **more):
         found = list_offset(cluster, leader, topic, timestamp, version, **more)
         return found["ErrorCode"], found["Offset"], found["Timestamp"]
-    assert ask(LATEST) == (NONE, 3, -1)
-    assert ask(EARLIEST) == ask(EARLIEST_LOCAL) == (NONE, 1, -1)
-    assert ask(MAX_TIMESTAMP) == (NONE, 1, 9000)
-    assert ask(LATEST_TIERED) == (NONE, -1, -1), "there is no tiered storage"
-    assert ask(EARLIEST_PENDING_UPLOAD, 11) == (NONE, -1, -1)
-    assert ask(6000) == (NONE, 1, 9000)
-    assert ask(9001) == (NONE, -1, -1)
+    assert ask(LATEST) == (Error.NONE, 3, -1)
+    assert ask(EARLIEST) == ask(EARLIEST_LOCAL) == (Error.NONE, 1, -1)
+    assert ask(MAX_TIMESTAMP) == (Error.NONE, 1, 9000)
+    assert ask(LATEST_TIERED) == (Error.NONE, -1, -1), "there is no tiered storage"
+    assert ask(EARLIEST_PENDING_UPLOAD, 11) == (Error.NONE, -1, -1)
+    assert ask(6000) == (Error.NONE, 1, 9000)
+    assert ask(9001) == (Error.NONE, -1, -1)
     for timestamp, version in ((MAX_TIMESTAMP, 6), (EARLIEST_LOCAL, 7), (LATEST_TIERED, 8),
                                (EARLIEST_PENDING_UPLOAD, 10), (-7, 11), (-2**63, 11)):
-        assert ask(timestamp, version) == (UNSUPPORTED_VERSION, -1, -1), (timestamp, version)
+        assert ask(timestamp, version) == (Error.UNSUPPORTED_VERSION, -1, -1), (timestamp, version)
     with connect(cluster, leader) as connection:
         twice = [{"PartitionIndex": 0, "Timestamp": LATEST}] * 2
         answer = connection.call("ListOffsets", 9, ReplicaId=-1,
                                  Topics=[{"Name": topic, "Partitions": twice}])
     errors = [p["ErrorCode"] for p in answer["Topics"][0]["Partitions"]]
-    assert errors == [INVALID_REQUEST] * 2, errors
+    assert errors == [Error.INVALID_REQUEST] * 2, errors
 
 
 @case
@@ -416,11 +404,11 @@ def who_means_another_node_is_told(cluster):
     """KIP-1242: an address may belong to another node, or another cluster, by now."""
     cluster_id = cluster.metadata().cluster_id
     for node, number in (("broker-2", 2), ("controller-1", 3001)):
-        for meant, expected in (((None, -1), NONE), ((cluster_id, number), NONE),
-                                ((cluster_id, number + 1), REBOOTSTRAP_REQUIRED),
-                                (("another", number), REBOOTSTRAP_REQUIRED),
-                                ((cluster_id, -1), INVALID_REQUEST),
-                                ((None, number), INVALID_REQUEST)):
+        for meant, expected in (((None, -1), Error.NONE), ((cluster_id, number), Error.NONE),
+                                ((cluster_id, number + 1), Error.REBOOTSTRAP_REQUIRED),
+                                (("another", number), Error.REBOOTSTRAP_REQUIRED),
+                                ((cluster_id, -1), Error.INVALID_REQUEST),
+                                ((None, number), Error.INVALID_REQUEST)):
             with connect(cluster, node) as connection:
                 answer = connection.call("ApiVersions", 5, ClusterId=meant[0], NodeId=meant[1])
             assert answer["ErrorCode"] == expected, (node, meant, answer["ErrorCode"])
@@ -431,12 +419,13 @@ def consumers_that_may_not_know_zstd_are_told(cluster):
     topic = new_topic(cluster, "zstd", compression_type="zstd")
     produce(cluster, topic, 3)
     with connect(cluster, cluster.leader_of(topic, 0)) as leader:
-        for version, code in (9, UNSUPPORTED_COMPRESSION_TYPE), (10, NONE):
+        for version, code in (9, Error.UNSUPPORTED_COMPRESSION_TYPE), (10, Error.NONE):
             answer = leader.call("Fetch", version, ReplicaId=-1, MaxWaitMs=100, MaxBytes=10000,
                                  SessionEpoch=-1, Topics=[{"Topic": topic, "Partitions": [
                                      {"Partition": 0, "PartitionMaxBytes": 10000}]}])
             found = answer["Responses"][0]["Partitions"][0]
-            assert found["ErrorCode"] == code and bool(found["Records"]) == (code == NONE), found
+            assert found["ErrorCode"] == code and bool(found["Records"]) == (code == Error.NONE), \
+                found
 
 
 def quota(cluster, verb, kind, name, setting):
@@ -452,8 +441,8 @@ def quota(cluster, verb, kind, name, setting):
         return any(entity["EntityName"] == name and value["Key"] == setting.split("=")[0]
                    for entry in described["Entries"] or [] for entity in entry["Entity"]
                    for value in entry["Values"])
-    for node in cluster.brokers:
-        wait_for(lambda: knows(node) == (verb == "set"), 30, f"{node} knows the quotas")
+    cluster.settle()
+    assert all(knows(node) == (verb == "set") for node in cluster.brokers)
 
 
 @case
@@ -542,7 +531,7 @@ def who_creates_too_much_waits_for_what_the_controller_says(cluster):
     quota(cluster, "set", "client", client, "controller_mutation_rate=1")
     with connect(cluster, "broker-1") as connection:
         error, wait_ms = create(connection, 5)
-        assert error == NONE and 1000 < wait_ms <= 2000, (error, wait_ms)
+        assert error == Error.NONE and 1000 < wait_ms <= 2000, (error, wait_ms)
         began = time.monotonic()
         connection.call("ApiVersions", 0)
         assert time.monotonic() - began > wait_ms / 1000 - 0.2

@@ -474,8 +474,6 @@ def topics_are_refused_with_reasons(cluster):
 def settings_that_cannot_be_read_do_not_look_like_none(cluster):
     describe_configs = 32
     name = topic_of(cluster, "unread", "--config", "retention.ms=1000")
-    wait_for(lambda: all(name in craft("topic", "list", "-b", address)[0]
-                         for address in cluster.bootstrap.split(",")), 30, "all brokers to know it")
     with relay(cluster.port("broker-1"),
                lambda key, ask: b"" if key == describe_configs else ask()) as address:
         out, err = craft("topic", "describe", name, "-b", address, "--timeout", "3", status=FAILED)

@@ -98,7 +98,8 @@ def leaders_are_elected(cluster):
     assert "failed" in out and "1 of 1" in err, out + err
     # The leader is another one while the preferred one is away, and comes back when it is told.
     cluster.stop("broker-1")
-    wait_for(lambda: cluster.metadata(topic).partitions[0].leader != 1, 30, "another leader")
+    cluster.settle()
+    assert cluster.metadata(topic).partitions[0].leader != 1
     cluster.start("broker-1")
     cluster.wait_until_whole()
     controllers = ",".join(cluster.address(c) for c in cluster.controllers)
@@ -107,7 +108,8 @@ def leaders_are_elected(cluster):
         out = craft("partition", "elect", f"{topic}:0", "--bootstrap-controller", controllers)[0]
         return "elected" in out or "not needed" in out
     wait_for(elected, 30, "the election")
-    wait_for(lambda: cluster.metadata(topic).partitions[0].leader == 1, 30, "the first leader")
+    cluster.settle()
+    assert cluster.metadata(topic).partitions[0].leader == 1
 
 
 @case

@@ -50,12 +50,7 @@ def advertise(cluster, node, address):
         lines.append(f"advertised.listeners=PLAINTEXT://{address}\n")
     with open(path, "w") as file:
         file.writelines(lines)
-    with open(cluster.log(node), "a") as log:  # cluster.sh would write its own properties again
-        broker = subprocess.Popen([BIN + "/craft-broker", "--config", path], stdout=log,
-                                  stderr=log)
-    with open(os.path.join(cluster.dir, node + ".pid"), "w") as file:
-        file.write(f"{broker.pid}\n")
-    cluster.up.add(node)
+    cluster.node(node).start()
 
 
 # ---- doctor ----

@@ -153,7 +153,8 @@ def a_partition_without_a_leader_holds_nothing_up(cluster):
     group = unique("half")
     commit(cluster, group, topic, {0: 0, 1: 0})
     cluster.stop("broker-3")
-    wait_for(lambda: cluster.metadata(topic).partitions[1].leader == -1, 20, "one leader is gone")
+    cluster.settle()
+    assert cluster.metadata(topic).partitions[1].leader == -1
 
     def kafka(*words):
         began = time.monotonic()

@@ -10,8 +10,20 @@ import subprocess
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 
 
+class Plain(Cluster):
+    """One command starts all nodes, with the same overrides."""
+
+    def start(self, node=None, quiet=True):
+        for each in self.nodes:
+            self.node(each).allows_misplaced_settings = True
+        output = self.must("start", *([node] if node else []), *self.options,
+                           *(["--quiet"] if quiet else []))
+        self.up |= self.targets(node)
+        return output
+
+
 def small(name, **options):
-    return Cluster(name, controllers=1, brokers=2, **options)
+    return Plain(name, controllers=1, brokers=2, **options)
 
 
 def pids(cluster):

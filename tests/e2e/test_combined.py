@@ -2,16 +2,14 @@
 """Nodes that are broker and controller in one process, as small sites have them."""
 import json
 import os
-import signal
 import subprocess
 import time
-import urllib.request
 from collections import Counter
 
 from kafka import KafkaConsumer, KafkaProducer
 
-from lib import (BIN, DIR, Cluster, case, create_topic, enter_own_network, main, produce_all,
-                 read_all, unique)
+from lib import (BIN, Cluster, Node, case, create_topic, enter_own_network, fresh_dir, http_get,
+                 main, produce_all, read_all, refusal, scrape, unique)
 
 PAGES = "craft.http.listener=127.0.0.1:0"
 
@@ -110,28 +108,17 @@ def three_serve_every_client() -> None:
         assert "clean=1" in cluster.log_text(node), node
 
 
-def page(cluster: Cluster, node: str, path: str) -> str:
-    port = cluster.log_text(node).rsplit("http: listening host=127.0.0.1 port=", 1)[1].split()[0]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
-        return str(answer.read().decode())
-
-
 def pages_tell_of_both(cluster: Cluster) -> None:
-    active = cluster.active_controller()
-    text = page(cluster, active, "/metrics")
-    lines = text.splitlines()
-    series = Counter(line.rsplit(" ", 1)[0] for line in lines if not line.startswith("#"))
-    assert series and max(series.values()) == 1, series.most_common(3)
-    heads = Counter(line.split()[2] for line in lines if line.startswith("# TYPE"))
-    assert max(heads.values()) == 1, heads.most_common(3)
-    assert "kafka_controller_kafkacontroller_activecontrollercount 1" in lines
-    assert "kafka_controller_kafkacontroller_activebrokercount 3" in lines
-    assert "kafka_server_kafkaserver_brokerstate 3" in lines
-    for listener in "PLAINTEXT", "CONTROLLER":
-        assert f'connection_count{{listener="{listener}"' in text, listener
-    for request in "Produce", "BrokerHeartbeat":
-        assert f'requests_total{{request="{request}"' in text, request
-    assert page(cluster, active, "/health/ready") == "ready\n"
+    active = cluster.node(cluster.active_controller())
+    samples = scrape(active)
+    assert samples.value("kafka_controller_kafkacontroller_activecontrollercount") == 1
+    assert samples.value("kafka_controller_kafkacontroller_activebrokercount") == 3
+    assert samples.value("kafka_server_kafkaserver_brokerstate") == 3
+    assert {"PLAINTEXT", "CONTROLLER"} <= set(
+        samples.by("kafka_server_socket_server_metrics_connection_count", "listener"))
+    assert {"Produce", "BrokerHeartbeat"} <= set(
+        samples.by("kafka_network_requestmetrics_requests_total", "request"))
+    assert http_get(active, "/health/ready") == (200, "ready\n")
 
 
 @case
@@ -180,15 +167,10 @@ def one_becomes_a_broker_alone() -> None:
         lines = [line.split(",CONTROLLER://")[0].strip() for line in file]
     with open(path, "w") as file:
         file.write("\n".join([*lines, "process.roles=broker"]))
-    with open(cluster.log("broker-1"), "a") as log:
-        node = subprocess.Popen([f"{BIN}/craft-broker", "--config", path], stderr=log)
-    try:
-        cluster.wait_until_whole()
-        sent += write(cluster, topic, "after")
-        assert values(cluster, topic) == Counter(sent)
-    finally:
-        node.terminate()
-        assert node.wait(30) == 0
+    cluster.node("broker-1").start()
+    cluster.wait_until_whole()
+    sent += write(cluster, topic, "after")
+    assert values(cluster, topic) == Counter(sent)
     cluster.stop()
 
 
@@ -210,36 +192,26 @@ def all_stop_at_once() -> None:
 
 @case
 def settings_of_kafka_are_taken_as_they_are() -> None:
-    folder = os.path.join(DIR, "kafka")
-    os.makedirs(folder, exist_ok=True)
-    data = os.path.join(folder, "data")
-    subprocess.run(["rm", "-rf", data], check=True)
-    path = os.path.join(folder, "server.properties")
+    node = Node(fresh_dir("kafka") + "/server")
+    data, path = node.path, node.properties
     with open(path, "w") as file:
         file.write(OF_KAFKA.format(dir=data))
-    wrong = subprocess.run([f"{BIN}/craft-controller", "--config", path], capture_output=True,
-                           text=True, timeout=30)
-    assert wrong.returncode == 2 and "run craft-broker with these settings" in wrong.stderr, wrong
-    subprocess.run([f"{BIN}/craft", "format", "--config", path, "--standalone", "--cluster-id",
-                    "4L6g3nShT-eMCtK--X86sw"], check=True, capture_output=True, timeout=30)
+    wrong = refusal(f"{BIN}/craft-controller", "--config", path, statuses=[2])
+    assert "run craft-broker with these settings" in wrong, wrong
+    node.format("--standalone")
     craft = f"{BIN}/craft"
     server = ["--bootstrap-server", "localhost:9092"]
     create = [craft, "topic", "create", "greetings", "--if-not-exists", *server]
-    for time_of_day in "morning", "evening":
-        with open(os.path.join(folder, "log"), "a") as log:
-            node = subprocess.Popen([f"{BIN}/craft-broker", "--config", path], stderr=log)
-        try:
-            subprocess.run([craft, "ready", "--timeout", "30", *server], check=True, timeout=60)
-            subprocess.run(create, check=True, timeout=30)
-            subprocess.run([craft, "produce", "greetings", *server], input=f"{time_of_day}\n",
-                           text=True, check=True, timeout=30, capture_output=True)
-        finally:
-            node.send_signal(signal.SIGKILL if time_of_day == "morning" else signal.SIGTERM)
-            began = time.monotonic()
-            status = node.wait(30)
-    assert status == 0 and time.monotonic() - began < 8, status
-    with open(os.path.join(folder, "log")) as log:
-        assert "ERROR" not in log.read()
+    for time_of_day, end in ("morning", node.kill), ("evening", node.stop):
+        node.start()
+        subprocess.run([craft, "ready", "--timeout", "30", *server], check=True, timeout=60)
+        subprocess.run(create, check=True, timeout=30)
+        subprocess.run([craft, "produce", "greetings", *server], input=f"{time_of_day}\n",
+                       text=True, check=True, timeout=30, capture_output=True)
+        began = time.monotonic()
+        end()
+    assert time.monotonic() - began < 8
+    assert "ERROR" not in node.log(since_start=False)
     found = subprocess.run([craft, "log", "dump", f"{data}/greetings-0"], capture_output=True,
                            text=True, timeout=30).stdout
     assert "morning" in found and "evening" in found, found

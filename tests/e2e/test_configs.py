@@ -7,12 +7,10 @@ import socket
 
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_LOG_APPEND_TIME
 
-from lib import case, main, new_topic, produce_all, read_all, wait_for
+from lib import Error, case, main, new_topic, produce_all, read_all, wait_for
 from ports import free_port
 from raw import APPEND, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Raw, SET, SUBTRACT, TOPIC
 
-UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG, INVALID_REQUEST = 3, 40, 42
-BROKER_ID_NOT_REGISTERED = 102
 SOURCE_TOPIC, SOURCE_BROKER, SOURCE_CLUSTER, SOURCE_STATIC, SOURCE_DEFAULT = 1, 2, 3, 4, 5
 TYPE_PASSWORD, TYPE_LIST = 9, 7
 
@@ -39,32 +37,33 @@ def refusals(cluster):
     with raw(cluster) as admin:
         def alter(kind, name, key="retention.ms", value="1", operation=SET):
             return admin.alter_configs(kind, name, [(key, operation, value)])
-        assert alter(TOPIC, "nothing")[0] == UNKNOWN_TOPIC_OR_PARTITION
+        assert alter(TOPIC, "nothing")[0] == Error.UNKNOWN_TOPIC_OR_PARTITION
         error, why = alter(TOPIC, topic, "retention.sm")
-        assert error == INVALID_CONFIG and "retention.ms" in why, why
+        assert error == Error.INVALID_CONFIG and "retention.ms" in why, why
         error, why = alter(TOPIC, topic, "min.insync.replicas", "0")
-        assert error == INVALID_CONFIG and "at least 1" in why, why
-        assert alter(TOPIC, topic, value=None)[0] == INVALID_REQUEST
-        assert alter(TOPIC, topic, "retention.ms", "1", APPEND)[0] == INVALID_CONFIG
-        assert alter(TOPIC, topic, "retention.ms", "1", 9)[0] == INVALID_REQUEST
-        assert admin.alter_configs(TOPIC, topic, [("retention.ms", SET, "1"),
-                                                  ("retention.ms", SET, "2")])[0] == INVALID_REQUEST
-        assert alter(BROKER, "99", "max.connections")[0] == BROKER_ID_NOT_REGISTERED
-        assert alter(BROKER, "one", "max.connections")[0] == INVALID_REQUEST
+        assert error == Error.INVALID_CONFIG and "at least 1" in why, why
+        assert alter(TOPIC, topic, value=None)[0] == Error.INVALID_REQUEST
+        assert alter(TOPIC, topic, "retention.ms", "1", APPEND)[0] == Error.INVALID_CONFIG
+        assert alter(TOPIC, topic, "retention.ms", "1", 9)[0] == Error.INVALID_REQUEST
+        assert admin.alter_configs(TOPIC, topic, [
+            ("retention.ms", SET, "1"), ("retention.ms", SET, "2")])[0] == Error.INVALID_REQUEST
+        assert alter(BROKER, "99", "max.connections")[0] == Error.BROKER_ID_NOT_REGISTERED
+        assert alter(BROKER, "one", "max.connections")[0] == Error.INVALID_REQUEST
         error, why = alter(BROKER, "1", "node.id", "7")
-        assert error == INVALID_REQUEST and "Cannot update these configs dynamically" in why, why
+        assert error == Error.INVALID_REQUEST, why
+        assert "Cannot update these configs dynamically" in why, why
         error, why = alter(BROKER, "", "advertised.listeners", "PLAINTEXT://h:1")
-        assert error == INVALID_REQUEST, why
+        assert error == Error.INVALID_REQUEST, why
         for text in "h:1", "PLAINTEXT://0.0.0.0:9092", "A://h:1,A://h:2":
             error, why = alter(BROKER, "1", "advertised.listeners", text)
-            assert error == INVALID_CONFIG, (text, error, why)
-        assert alter(GROUP, "", "consumer.session.timeout.ms", "45000")[0] == INVALID_REQUEST
+            assert error == Error.INVALID_CONFIG, (text, error, why)
+        assert alter(GROUP, "", "consumer.session.timeout.ms", "45000")[0] == Error.INVALID_REQUEST
         for kind in CLIENT_METRICS, BROKER_LOGGER, 1, 77:
-            assert alter(kind, "x", "interval.ms")[0] == INVALID_REQUEST, kind
-            assert admin.describe_configs(kind, "x") == ({}, INVALID_REQUEST), kind
-        assert admin.describe_configs(TOPIC, "nothing") == ({}, UNKNOWN_TOPIC_OR_PARTITION)
-        assert admin.describe_configs(BROKER, "2") == ({}, INVALID_REQUEST)
-        assert admin.describe_configs(GROUP, "") == ({}, INVALID_REQUEST)
+            assert alter(kind, "x", "interval.ms")[0] == Error.INVALID_REQUEST, kind
+            assert admin.describe_configs(kind, "x") == ({}, Error.INVALID_REQUEST), kind
+        assert admin.describe_configs(TOPIC, "nothing") == ({}, Error.UNKNOWN_TOPIC_OR_PARTITION)
+        assert admin.describe_configs(BROKER, "2") == ({}, Error.INVALID_REQUEST)
+        assert admin.describe_configs(GROUP, "") == ({}, Error.INVALID_REQUEST)
         assert not [e for e in admin.describe_configs(TOPIC, topic)[0].values()
                     if e["config_source"] == SOURCE_TOPIC], "a refusal changes nothing"
 
@@ -225,7 +224,8 @@ def the_isr_that_is_asked_for_follows(cluster):
     other = next(r for r in partition.replicas if r != partition.leader)
     with raw(cluster, f"broker-{partition.leader}") as admin:
         cluster.stop(f"broker-{other}")
-        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 1, 10, "it left")
+        cluster.settle()
+        assert len(cluster.metadata(topic).partitions[0].isrs) == 1
         assert refused(cluster, topic, 10) is None
         admin.set_config(TOPIC, topic, "min.insync.replicas", "2")
         why = refused(cluster, topic, 10)
@@ -315,7 +315,7 @@ def listeners_come_and_go(cluster):
         # Not without the one that brokers use: it stays as it is, and says why.
         error, why = admin.alter_configs(BROKER, "3",
                                          [("listeners", SET, f"EXTRA://127.0.0.1:{second}")])
-        assert error == INVALID_REQUEST and "PLAINTEXT is not one of" in why, (error, why)
+        assert error == Error.INVALID_REQUEST and "PLAINTEXT is not one of" in why, (error, why)
         assert extra.describe_configs(BROKER, "3", ["node.id"])[1] == 0
         admin.set_config(BROKER, "3", "listeners", None)
         wait_for(lambda: not is_open(second), 10, "nobody listens there")

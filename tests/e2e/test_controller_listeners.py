@@ -3,8 +3,7 @@
 each restart a topic is created, and every controller has it."""
 import itertools
 
-from lib import case, enter_own_network, main, wait_for
-from quorum_lib import free_port
+from lib import case, enter_own_network, free_port, main, wait_for
 from own_nodes import Node, Site, listeners, must, site, tool
 
 IDS = [3001, 3002, 3003]

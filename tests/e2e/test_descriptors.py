@@ -4,11 +4,10 @@ one another. Leaders die and are replaced, logs begin new segments, clients are 
 import resource
 import selectors
 import socket
-import subprocess
 import threading
 import time
 
-from lib import ROOT, Cluster, case, create_topic, main, unique
+from lib import Cluster, case, create_topic, main, unique
 from load import Load
 
 DESCRIPTORS = 256
@@ -19,11 +18,7 @@ TOPICS = 40
 class SmallCluster(Cluster):
     """Its nodes begin with few descriptors and cannot have more."""
 
-    def script(self, *words: str) -> tuple[int, str]:
-        run = subprocess.run(
-            ["prlimit", f"--nofile={DESCRIPTORS}:{DESCRIPTORS}", ROOT + "/scripts/cluster.sh",
-             *words, "--dir", self.dir], capture_output=True, text=True, timeout=150, check=False)
-        return run.returncode, run.stdout + run.stderr
+    wrapper = ["prlimit", f"--nofile={DESCRIPTORS}:{DESCRIPTORS}"]
 
 
 class Crowd:

@@ -10,7 +10,7 @@ import subprocess
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient
 
-from lib import BIN, DIR, case, main, unique, wait_for
+from lib import BIN, DIR, case, check_end, main, unique, wait_for
 
 DEADLINE_S = 60
 
@@ -35,8 +35,7 @@ class Dev:
     def __exit__(self, *_):
         self.process.send_signal(signal.SIGTERM)
         _, errors = self.process.communicate(timeout=DEADLINE_S)
-        assert self.process.returncode == 0, errors
-        assert "Sanitizer" not in errors, errors
+        check_end("craft dev", self.process.returncode, [0], errors)
 
     def write(self, topic, values):
         failed = []

@@ -116,10 +116,8 @@ def damage_an_eligible_replica(cluster: Cluster, damage: Callable[[str], None]) 
     for node in reversed(cluster.brokers):
         cluster.stop(node)
     damage(*glob.glob(f"{cluster.dir}/broker-2*/**/{topic}-0", recursive=True))
-    cluster.script("start", "broker-2", *cluster.options)
-    wait_for(lambda: not cluster.runs("broker-2"), 30, "broker 2 to refuse its directory")
     assert any(topic in line and "at the clean stop it ended at 10" in line
-               for line in cluster.log_text("broker-2").splitlines())
+               for line in cluster.refuses("broker-2").splitlines())
     for node in ("broker-2", "broker-3", "broker-1"):
         cluster.start(node)
     cluster.wait_until_whole()

@@ -9,8 +9,6 @@ import shutil
 import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache
@@ -20,13 +18,13 @@ from typing import Any
 from confluent_kafka import Consumer
 
 from batches import batch
-from lib import BIN, DIR, FATAL_LINES, ROOT, SKIPPED, case, free_port_base, main, wait_for
+from lib import (BIN, DIR, ROOT, SKIPPED, Error, Node, case, free_port_base, http_get, main, metric,
+                 settings_of, wait_for)
 from wire import Connection
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from disk import cut_power  # noqa: E402
 
-NONE, NOT_LEADER, STORAGE_ERROR, PREFERRED_LEADER_NOT_AVAILABLE = 0, 6, 56, 80
 PATIENCE_S = 60
 MKFS = {"ext4": (96, ["mkfs.ext4", "-q", "-F", "-m", "0", "-b", "4096"]),
         "xfs": (304, ["mkfs.xfs", "-q", "-f"])}  # it makes none that is smaller
@@ -77,14 +75,11 @@ def mounted(kind: str, path: str) -> Iterator[Disk]:
         os.unlink(image.name)
 
 
-class Node:
+class DiskNode(Node):
     """Node 1 is the controller of all."""
 
     def __init__(self, site: "Site", id: int, roles: str, settings: dict[str, object]) -> None:
-        self.site, self.id, self.port = site, id, site.base + id
-        self.file = os.path.join(site.dir, f"node-{id}.properties")
-        self.program = BIN + ("/craft-broker" if "broker" in roles else "/craft-controller")
-        self.process: subprocess.Popen[bytes] | None = None
+        self.port = site.base + id
         controller = f"127.0.0.1:{site.base + 1001}"
         listeners = {"broker": f"PLAINTEXT://127.0.0.1:{self.port}",
                      "controller": f"CONTROLLER://{controller}"}
@@ -93,46 +88,17 @@ class Node:
                  "controller.listener.names": "CONTROLLER",
                  "controller.quorum.voters": f"1@{controller}",
                  "craft.http.listener": f"127.0.0.1:{self.port + 2000}",
-                 "log.dirs": os.path.join(site.dir, f"node-{id}"),
                  "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 4,
                  "share.coordinator.state.topic.num.partitions": 1,
                  "group.initial.rebalance.delay.ms": 0,
                  # What a full disk sets going must not wait for these.
                  "replica.lag.time.max.ms": 3600000, "log.initial.task.delay.ms": 3600000,
-                 "log.segment.delete.delay.ms": 3600000, **settings}
-        with open(self.file, "w") as file:
-            file.writelines(f"{name}={value}\n" for name, value in lines.items())
-        subprocess.run([BIN + "/craft", "format", "--config", self.file, "--cluster-id",
-                        "4L6g3nShT-eMCtK--X86sw"], check=True, capture_output=True)
-
-    def start(self) -> None:
-        with open(self.file + ".log", "w") as log:
-            self.process = subprocess.Popen([self.program, "--config", self.file], stdout=log,
-                                            stderr=log)
-
-    def kill(self) -> None:
-        if self.process is not None:
-            ended = self.process.poll()
-            self.process.kill()
-            self.process.wait()
-            self.process = None
-            assert ended is None, f"node {self.id} has ended by itself: {self.file}.log"
-            assert not FATAL_LINES.search(self.log()), f"{self.file}.log"
-
-    def log(self) -> str:
-        with open(self.file + ".log") as log:
-            return log.read()
+                 "log.segment.delete.delay.ms": 3600000}
+        super().__init__(f"{site.dir}/node-{id}", settings_of(roles, lines) | settings)
+        self.format()
 
     def health(self) -> str:
-        return self.page("/health/ready")
-
-    def page(self, path: str) -> str:
-        try:
-            url = f"http://127.0.0.1:{self.port + 2000}{path}"
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as page:
-                return str(page.read().decode())
-        except urllib.error.HTTPError as refusal:
-            return refusal.read().decode()
+        return http_get(self, "/health/ready")[1]
 
     def wait_until_ready(self) -> None:
         wait_for(lambda: self.health() == "ready\n", PATIENCE_S, f"node {self.id} is ready")
@@ -168,7 +134,7 @@ class Node:
 
     def produce_megabytes(self, topic: str, count: int) -> None:
         for _ in range(2 * count):
-            wait_for(lambda: self.produce(topic, 1 << 19) == NONE, PATIENCE_S, "a write")
+            wait_for(lambda: self.produce(topic, 1 << 19) == Error.NONE, PATIENCE_S, "a write")
 
     def partitions(self, topic: str) -> list[tuple[int, list[int]]]:
         """Leader and ISR of each."""
@@ -182,7 +148,7 @@ class Node:
             self.call("FindCoordinator", 6, KeyType=2, CoordinatorKeys=[f"g:{'A' * 22}:0"])
             answer = self.call(api, 0, GroupId="queue", Topics=[
                 {"TopicId": found, "Partitions": [{"StartOffset": start_offset}]}])
-            return bool(answer["Results"][0]["Partitions"][0]["ErrorCode"] == NONE)
+            return bool(answer["Results"][0]["Partitions"][0]["ErrorCode"] == Error.NONE)
         wait_for(is_stored, PATIENCE_S, api)
 
     def read_in_a_group(self, topic: str, count: int) -> None:
@@ -215,9 +181,9 @@ class Site(ExitStack):
     def disk(self, kind: str) -> Disk:
         return self.enter_context(mounted(kind, os.path.join(self.dir, kind)))
 
-    def node(self, id: int, roles: str, **settings: object) -> Node:
+    def node(self, id: int, roles: str, **settings: object) -> DiskNode:
         """Dots are '_' in settings."""
-        node = Node(self, id, roles, {k.replace("_", "."): v for k, v in settings.items()})
+        node = DiskNode(self, id, roles, {k.replace("_", "."): v for k, v in settings.items()})
         self.callback(node.kill)
         node.start()
         return node
@@ -234,7 +200,7 @@ def one_node(kind: str) -> None:
         node.call_share_coordinator("InitializeShareGroupState", "aged", 0)
 
         node.fill(disk)
-        assert [node.produce("aged") for _ in range(20)] == [STORAGE_ERROR] * 20
+        assert [node.produce("aged") for _ in range(20)] == [Error.KAFKA_STORAGE_ERROR] * 20
         assert node.health() == "not ready: the disk of a log directory is full\n"
         assert node.full_disks() == [f"broker 1, {disk.path}/data"]
         complaints = [line for line in node.log().splitlines() if "WARN" in line or "ERROR" in line]
@@ -245,8 +211,8 @@ def one_node(kind: str) -> None:
         node.start()
         node.read_in_a_group("aged", 20)
         node.call_share_coordinator("WriteShareGroupState", "aged", 20)
-        assert "\ncraft_share_coordinator_share_partitions 1\n" in node.page("/metrics")
-        assert node.produce("aged") == STORAGE_ERROR
+        assert metric(node, "craft_share_coordinator_share_partitions") == 1
+        assert node.produce("aged") == Error.KAFKA_STORAGE_ERROR
 
         for remedy in (("topic", "alter", "aged", "--config", "retention.ms=1"),
                        ("records", "delete", "cut", "--all"),
@@ -254,7 +220,7 @@ def one_node(kind: str) -> None:
             node.fill(disk)
             node.craft(*remedy)
             node.wait_until_ready()
-            assert node.produce("cut") == NONE, remedy
+            assert node.produce("cut") == Error.NONE, remedy
 
 
 @case
@@ -286,16 +252,16 @@ def two_brokers(kind: str, metadata_apart: bool) -> None:
             return int(answer["ReplicaElectionResults"][0]["PartitionResult"][0]["ErrorCode"])
 
         disk.fill()  # XFS has blocks ready behind the end of a growing file
-        wait_for(lambda: full.produce("shared") in (STORAGE_ERROR, NOT_LEADER), PATIENCE_S,
-                 "a refusal")
-        wait_for(lambda: sound.produce("shared") == NONE, PATIENCE_S, "broker 1 takes writes")
-        assert sound.produce("followed") == NONE
+        wait_for(lambda: full.produce("shared") in (
+            Error.KAFKA_STORAGE_ERROR, Error.NOT_LEADER_OR_FOLLOWER), PATIENCE_S, "a refusal")
+        wait_for(lambda: sound.produce("shared") == Error.NONE, PATIENCE_S, "broker 1 takes writes")
+        assert sound.produce("followed") == Error.NONE
         assert sound.partitions("shared") == sound.partitions("followed") == [(1, [1])]
         assert sound.partitions("idle") == [(1, [1, 2])]
-        assert elect("idle") == PREFERRED_LEADER_NOT_AVAILABLE
+        assert elect("idle") == Error.PREFERRED_LEADER_NOT_AVAILABLE
         assert {leader for leader, _ in sound.partitions("__consumer_offsets")} == {1}
         assert sound.partitions("own") == [(2, [2])]
-        assert full.produce("own") == STORAGE_ERROR
+        assert full.produce("own") == Error.KAFKA_STORAGE_ERROR
 
         sound.craft("topic", "create", "placed", "--partitions", "4", "--replication-factor", "1")
         sound.craft("topic", "create", "assigned", "--assignment", "2:1")
@@ -307,13 +273,13 @@ def two_brokers(kind: str, metadata_apart: bool) -> None:
         disk.fill()
         full.start()
         wait_for(lambda: full.partitions("own") == [(2, [2])], PATIENCE_S, "broker 2 serves")
-        assert elect("idle") == PREFERRED_LEADER_NOT_AVAILABLE
+        assert elect("idle") == Error.PREFERRED_LEADER_NOT_AVAILABLE
 
         disk.empty()
         for topic in "shared", "idle", "followed", "assigned":
             wait_for(lambda: sound.partitions(topic) == [(1, [1, 2])], PATIENCE_S, "it is in sync")
-        wait_for(lambda: elect("shared") == NONE, PATIENCE_S, "broker 2 may lead")
-        wait_for(lambda: full.produce("shared") == NONE, PATIENCE_S, "broker 2 takes writes")
+        wait_for(lambda: elect("shared") == Error.NONE, PATIENCE_S, "broker 2 may lead")
+        wait_for(lambda: full.produce("shared") == Error.NONE, PATIENCE_S, "broker 2 takes writes")
 
 
 @case
@@ -342,7 +308,7 @@ def disks_of_metadata_alone() -> None:
         wait_for(lambda: broker.full_disks() == ["controller 1, metadata log",
                                                  "node 2, metadata log"], PATIENCE_S, "doctor")
         broker.craft("topic", "create", "new", "--partitions", "100")
-        assert broker.produce("new") == NONE
+        assert broker.produce("new") == Error.NONE
         for node, disk in (controller, first), (broker, second):
             disk.empty()
             node.wait_until_ready()
@@ -375,9 +341,6 @@ def journal_on_a_full_disk(kind: str) -> None:
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata", craft_disk_reserve_bytes=524288)
 
-        def metric(name: str) -> float:
-            return float(node.page("/metrics").split(f"\n{name}{{")[1].split()[1])
-
         def end_offset() -> int:
             latest = {"PartitionIndex": 0, "CurrentLeaderEpoch": -1, "Timestamp": -1}
             answer = node.call("ListOffsets", 4, ReplicaId=-1,
@@ -385,11 +348,11 @@ def journal_on_a_full_disk(kind: str) -> None:
             return int(answer["Topics"][0]["Partitions"][0]["Offset"])
 
         def write(count: int) -> None:
-            wait_for(lambda: node.produce("synced") == NONE, PATIENCE_S, "a write")
-            wait_for(lambda: metric("craft_journal_size_bytes"), PATIENCE_S, "a journal")
-            before = metric("craft_journal_entries_total")
-            assert [node.produce("synced") for _ in range(count - 1)] == [NONE] * (count - 1)
-            assert metric("craft_journal_entries_total") == before + count - 1
+            wait_for(lambda: node.produce("synced") == Error.NONE, PATIENCE_S, "a write")
+            wait_for(lambda: metric(node, "craft_journal_size_bytes"), PATIENCE_S, "a journal")
+            before = metric(node, "craft_journal_entries_total")
+            assert [node.produce("synced") for _ in range(count - 1)] == [Error.NONE] * (count - 1)
+            assert metric(node, "craft_journal_entries_total") == before + count - 1
         node.wait_until_ready()
         node.craft("topic", "create", "synced", "--config", "flush.messages=1")
         write(100)
@@ -401,7 +364,7 @@ def journal_on_a_full_disk(kind: str) -> None:
         node.start()
         wait_for(lambda: "journal: postponed" in node.log() and "is full" in node.health(),
                  PATIENCE_S, "the node runs, and the replay waits for space")
-        assert node.produce("synced") in (STORAGE_ERROR, NOT_LEADER)
+        assert node.produce("synced") in (Error.KAFKA_STORAGE_ERROR, Error.NOT_LEADER_OR_FOLLOWER)
         disk.empty()
         wait_for(lambda: end_offset() == 100, PATIENCE_S, "all records are back")
 
@@ -424,15 +387,15 @@ def a_journal_survives_a_power_cut_on_a_full_xfs() -> None:
     journal_on_a_full_disk("xfs")
 
 
-def write_journaled(node: Node, count: int) -> None:
+def write_journaled(node: DiskNode, count: int) -> None:
     node.wait_until_ready()
     node.craft("topic", "create", "synced", "--config", "flush.messages=1")
-    wait_for(lambda: node.produce("synced") == NONE, PATIENCE_S, "a write")
+    wait_for(lambda: node.produce("synced") == Error.NONE, PATIENCE_S, "a write")
     wait_for(lambda: "journal: created" in node.log(), PATIENCE_S, "a journal")
-    assert [node.produce("synced") for _ in range(count - 1)] == [NONE] * (count - 1)
+    assert [node.produce("synced") for _ in range(count - 1)] == [Error.NONE] * (count - 1)
 
 
-def check_restart_has(node: Node, segment: str, content: bytes) -> None:
+def check_restart_has(node: DiskNode, segment: str, content: bytes) -> None:
     node.start()
     node.wait_until_ready()
     assert Path(segment).read_bytes() == content, "acknowledged records are lost"
@@ -472,17 +435,15 @@ def failed_writeback(kind: str) -> None:
                          metadata_log_dir=site.dir + "/metadata")
         write_journaled(node, 20)
         content = Path(segment).read_bytes()
-        assert node.process is not None
-        descriptors = Path(f"/proc/{node.process.pid}/fd")
+        descriptors = Path(f"/proc/{node.pid}/fd")
         wait_for(lambda: segment not in map(os.path.realpath, descriptors.iterdir()), PATIENCE_S,
                  "the idle segment is closed")
 
         backing.fill()
         assert subprocess.run(["sync", segment], capture_output=True).returncode != 0
         backing.empty()
-        node.process.terminate()
-        node.process.wait(PATIENCE_S)
-        node.process = None
+        node.terminate()
+        node.exits(0, 1)
         disk.lose_power()
         assert Path(segment).read_bytes() != content
         check_restart_has(node, segment, content)
@@ -515,7 +476,7 @@ def the_balancer_relieves_a_disk_before_it_is_full() -> None:
         small.craft("config", "set", "defaults", "craft.balancer.enable=true")
         wait_for(lambda: "partition=big-0 reason=\"a disk of broker 2 is " in controller.log(),
                  PATIENCE_S, "the large partition leaves")
-        wait_for(lambda: 'craft_balancer_state{state="balanced"} 1' in controller.page("/metrics"),
+        wait_for(lambda: metric(controller, "craft_balancer_state", state="balanced") == 1,
                  PATIENCE_S, "the disk has space, and the brokers are even")
         assert controller.log().count("partition=big-0") == 1
         large.produce_megabytes("big", 1)

@@ -168,14 +168,12 @@ def a_token_closes_the_metrics_and_nothing_else() -> None:
         for right in "Bearer s3cret", "bearer  s3cret":
             assert scraper.send("/metrics", Authorization=right) == OK and "craft_" in scraper.text
         assert scraper.send("/health/live") == OK
-        assert "s3cret" not in node.log_text()
+        assert "s3cret" not in node.log(since_start=False)
         node.stop()
         for unusable in "", "two words":
             node.settings["craft.http.metrics.token"] = unusable
-            node.write_properties()
-            run = subprocess.run(node.start_command(), capture_output=True, text=True, timeout=60)
-            said = run.stdout + run.stderr
-            assert run.returncode != 0 and "craft.http.metrics.token must" in said, said
+            said = node.refuses()
+            assert "craft.http.metrics.token must" in said, said
             assert "two words" not in said
 
 
@@ -245,7 +243,8 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
         assert node.end_offset("secret") == 1
         assert admin.send("/console/message?topic=secret&offset=0") == OK
         assert admin.text == "<b>é\0"
-        audited = [line for line in node.log_text().splitlines() if "audit: console" in line]
+        audited = [line for line in node.log(since_start=False).splitlines()
+                   if "audit: console" in line]
         assert len(audited) == 2 * len(CHANGES), audited
         assert "principal=User:alice" in audited[0] and "result=TOPIC_AUTHORIZATION" in audited[0]
         assert audited[1].endswith("principal=User:admin host=127.0.0.1 request=Produce "

@@ -12,7 +12,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import (BIN, Cluster, Skip, admin, case, committed_offsets, create_topic, main,
-                 produce_all, read_all, wait_for)
+                 produce_all, read_all, refusal, wait_for)
 from released.builds import bin_of
 from txn import producer_of, read_to_end, write
 
@@ -106,7 +106,7 @@ def a_topic_that_is_created_again_gets_no_old_records(cluster: Cluster) -> None:
     produce_round(cluster, topic, "third")
     client = admin(cluster)
     client.delete_topics([topic], operation_timeout=20)[topic].result(30)
-    wait_for(lambda: topic not in cluster.metadata().topics, 30, "the deletion")
+    cluster.settle()
     create_topic(cluster, topic, PARTITIONS)
     produce_round(cluster, topic, "other")
     cluster.kill()
@@ -169,10 +169,8 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
         for half in BLOCK, (os.path.getsize(journal.name) + BLOCK) // 2:
             journal.seek(half)
             journal.write(b"damage")
-    run = subprocess.run([BIN + "/craft-broker", "--config", path + ".properties"],
-                         capture_output=True, text=True, timeout=60)
-    assert run.returncode != 0 and re.search(
-        r"log directory has failed .*\.journal is damaged at byte", run.stderr), run.stderr
+    log = cluster.node("broker-1").refuses()
+    assert re.search(r"log directory has failed .*\.journal is damaged at byte", log), log
     assert cluster.craft("log", "replay", path)[0] == 1
     assert cluster.craft_json("log", "replay", "--skip-damage", path)[0]["journal"] == "damaged"
 
@@ -187,9 +185,8 @@ def older_releases_refuse_a_directory_with_a_journal(cluster: Cluster) -> None:
     with open(log_dir(cluster, "broker-1") + ".properties") as ours, \
             open(cluster.dir + "/old.properties", "w") as old:
         old.writelines(line for line in ours if not line.startswith("craft."))
-    run = subprocess.run([programs + "/craft-broker", "--config", old.name], capture_output=True,
-                         text=True, timeout=60)
-    assert run.returncode != 0 and "run craft log replay" in run.stderr, run.stderr
+    log = refusal(programs + "/craft-broker", "--config", old.name)
+    assert "run craft log replay" in log, log
 
 
 main(needs_nodes=True, controllers=1,

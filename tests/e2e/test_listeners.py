@@ -7,12 +7,10 @@ import urllib.error
 import urllib.request
 from typing import Any
 
-from lib import case, enter_own_network, main, wait_for
-from quorum_lib import free_port
+from lib import Error, case, enter_own_network, free_port, main, settings_of, wait_for
 from raw import APPEND, BROKER, BROKER_LOGGER, DELETE, SET, TOPIC
 from own_nodes import Node, Site, listeners, must, site, tool
 
-CLUSTER_AUTHORIZATION_FAILED, INVALID_CONFIG, INVALID_REQUEST = 31, 40, 42
 SOURCE_BROKER, SOURCE_CLUSTER, SOURCE_LOGGER = 2, 3, 6
 MAP = "listener.security.protocol.map"
 OVERRIDES = "max.connections.per.ip.overrides"
@@ -30,7 +28,7 @@ def add_node(at: Site, node_id: int, roles: str, quorum: int, ports: dict[str, i
              more: dict[str, str] | None = None) -> Node:
     node = at.add(node_id, {
         "process.roles": roles, "listeners": listeners(**ports), MAP: protocols(),
-        "controller.quorum.election.timeout.ms": "100",  # there is one voter
+        **settings_of(roles, {"controller.quorum.election.timeout.ms": "100"}),  # one voter
         "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "NODES",
         "controller.quorum.bootstrap.servers": f"127.0.0.1:{quorum}", **at.stores, **(more or {})})
     how = "--standalone" if ports.get("CONTROLLER") == quorum else "--no-initial-controllers"
@@ -167,19 +165,20 @@ def what_a_broker_cannot_do_is_refused_wherever_it_is_sent() -> None:
         with at.connect(ports["NODES"]) as own:
             for port in ports["NODES"], other_ports["NODES"], quorum:
                 with at.connect(port) as admin:
-                    wait_for(lambda: alter(admin, 2, bad[0][0], True)[0] == INVALID_REQUEST, 30,
-                             "the node knows that the broker runs")
+                    wait_for(lambda: alter(admin, 2, bad[0][0], True)[0] == Error.INVALID_REQUEST,
+                             30, "the node knows that the broker runs")
                     for changes, reason in bad:
                         for error, why in (alter(admin, 2, changes), alter(admin, 2, changes, True),
                                            replace(admin, 2, changes)):
-                            assert error == INVALID_REQUEST and reason in why, (changes, error, why)
+                            assert error == Error.INVALID_REQUEST and reason in why, \
+                                (changes, error, why)
                             assert "hunter2" not in why
                     assert admin.alter_configs(BROKER, "2", [
                         ("ssl.enabled.protocols", SET, "TLSv1.3"),
-                        ("sasl.enabled.mechanisms", APPEND, "NTLM")])[0] == INVALID_REQUEST
+                        ("sasl.enabled.mechanisms", APPEND, "NTLM")])[0] == Error.INVALID_REQUEST
                     for target in 2, "":  # no name has an empty label
                         error, why = alter(admin, target, {OVERRIDES: "no..host:5"})
-                        assert error == INVALID_CONFIG and "no..host" in why, (error, why)
+                        assert error == Error.INVALID_CONFIG and "no..host" in why, (error, why)
                     assert stored(own, 2) == {}
                     assert alter(admin, 2, {"ssl.keystore.location": renewed}, True) == (0, None)
                     assert at.shows(ports["TLS"], at.key)
@@ -192,13 +191,13 @@ def what_a_broker_cannot_do_is_refused_wherever_it_is_sent() -> None:
                 file.write("hunter2")
             for name in "secret", "none":
                 error, why = alter(own, 2, {"ssl.keystore.location": f"${{dir:{at.dir}:{name}}}"})
-                assert error == INVALID_REQUEST and "in its log" in why, (error, why)
+                assert error == Error.INVALID_REQUEST and "in its log" in why, (error, why)
                 assert "hunter2" not in why
             # What the older request leaves out it deletes.
             added: Changes = {"listeners": more, MAP: protocols(**known, NEW="PLAINTEXT")}
             change(own, 2, added)
             wait_for(lambda: stored(own, 2) == added, 30, "it is stored")
-            assert replace(own, 2, {"listeners": more})[0] == INVALID_REQUEST
+            assert replace(own, 2, {"listeners": more})[0] == Error.INVALID_REQUEST
             # A store that is broken keeps no other setting from changing.
             os.remove(at.key)
             change(own, 2, {"log.retention.ms": "1000000", jaas: f'{PLAIN} user_bob="y";'})
@@ -212,7 +211,7 @@ def what_a_broker_cannot_do_is_refused_wherever_it_is_sent() -> None:
                                                (BROKER_LOGGER, "2", "root", "INFO"),
                                                (TOPIC, "t2", "retention.ms", "1")]])["responses"]
             assert [(r["resource_name"], r["error_code"]) for r in results] == [
-                ("2", INVALID_REQUEST), ("t", 0), ("2", 0), ("t2", 3)], results
+                ("2", Error.INVALID_REQUEST), ("t", 0), ("2", 0), ("t2", 3)], results
             wait_for(lambda: own.describe_configs(TOPIC, "t")[0]["retention.ms"]["value"] ==
                      "123456", 30, "the topic has it")
 
@@ -231,10 +230,10 @@ def brokers_follow_their_own_login() -> None:
         add_node(at, 2, "broker", ports["CONTROLLER"], second, more).wait_for_line("unfenced")
         with at.connect(ports["CLIENT"]) as one, at.connect(second["CLIENT"]) as two:
             error, why = alter(one, 1, {jaas: f'{PLAIN} user_node="new";'})
-            assert error == INVALID_REQUEST and "no username" in why, why
+            assert error == Error.INVALID_REQUEST and "no username" in why, why
             for key in "sasl.enabled.mechanisms", "listener.name.nodes.sasl.enabled.mechanisms":
                 error, why = alter(one, 1, {key: "SCRAM-SHA-256"})
-                assert error == INVALID_REQUEST and "must include PLAIN" in why, (error, why)
+                assert error == Error.INVALID_REQUEST and "must include PLAIN" in why, (error, why)
                 assert alter(one, 1, {key: "SCRAM-SHA-256,PLAIN"}, True) == (0, None)
             change(two, 2, {jaas: line("new")})
             # Broker 1 cannot ask broker 2 now, and confirms nothing in its name.
@@ -279,7 +278,7 @@ def a_trial_is_not_passed_around_when_brokers_advertise_one_address() -> None:
         with at.connect(ports["NODES"]) as broker, at.connect(ports["CONTROLLER"]) as controller:
             wait_for(lambda: alter(broker, 2, repair, True)[0] != 0, 30, "it knows broker 2")
             error, why = alter(broker, 2, repair)
-            assert error == INVALID_REQUEST and "another node answers" in why, (error, why)
+            assert error == Error.INVALID_REQUEST and "another node answers" in why, (error, why)
             change(controller, 2, repair)
             wait_for(lambda: alter(broker, 2, repair, True) == (0, None), 30, "it is reached")
 
@@ -305,7 +304,8 @@ def a_default_is_tried_by_every_broker() -> None:
                 wait_for(lambda: alter(admin, "", bad[0], True)[0] != 0, 30, "it asks broker 2")
                 for changes in bad:
                     error, why = alter(admin, "", changes)
-                    assert error == INVALID_REQUEST and "Broker 2: " in why, (changes, error, why)
+                    assert error == Error.INVALID_REQUEST and "Broker 2: " in why, \
+                        (changes, error, why)
                 change(admin, "", {"max.connections.per.ip": "1000"})
 
 
@@ -356,7 +356,7 @@ def a_listener_that_a_stored_map_leaves_out_is_not_opened() -> None:
         with at.connect(ports["NODES"]) as admin:
             moved: Changes = {"listeners": listeners(**ports | {"CLIENT": free_port()})}
             error, why = alter(admin, 1, partial | moved)
-            assert error == INVALID_REQUEST and "protocol of CLIENT" in why, (error, why)
+            assert error == Error.INVALID_REQUEST and "protocol of CLIENT" in why, (error, why)
         # Stored untried, as while a broker is down.
         node.settings["craft.ignored.stored.settings"] = MAP
         restart(node)
@@ -376,7 +376,7 @@ def a_stored_protocol_of_the_inter_broker_listener_is_deleted() -> None:
         del node.settings["craft.ignored.stored.settings"]
         restart(node)
         with at.connect(ports["CLIENT"]) as admin:
-            assert alter(admin, 1, {MAP: None})[0] == INVALID_REQUEST
+            assert alter(admin, 1, {MAP: None})[0] == Error.INVALID_REQUEST
         node.settings["craft.ignored.stored.settings"] = MAP
         restart(node)
         with at.connect(ports["NODES"]) as admin:
@@ -402,7 +402,7 @@ def controllers_follow_their_keys_and_log_levels() -> None:
                 wait_for(lambda: alter(admin, node.id, {key: renewed}, True)[0] == 0, 90, "known")
                 stranger = at.issue(f"stranger-{node.id}", "other")
                 for changes in {key: "/none"}, {key: stranger}, {"listeners": listeners(X=1)}:
-                    assert alter(admin, node.id, {**changes})[0] == INVALID_REQUEST, changes
+                    assert alter(admin, node.id, {**changes})[0] == Error.INVALID_REQUEST, changes
                 change(admin, node.id, {key: renewed})
                 wait_for(lambda: at.shows(ports[node.id], renewed), 30, "it is made")
                 logger = ["--broker-logger", str(node.id)]
@@ -429,25 +429,25 @@ def the_log_level_of_a_broker_is_set() -> None:
                 entry = admin.describe_configs(BROKER_LOGGER, "1")[0]["root"]
                 return entry["value"], entry["config_source"]
             for name, operation, expected in [
-                    ("1", ("root", SET, "LOUD"), INVALID_CONFIG),
-                    ("1", ("kafka.server", SET, "WARN"), INVALID_CONFIG),
-                    ("1", ("root", DELETE, None), INVALID_REQUEST),
-                    ("1", ("root", APPEND, "WARN"), INVALID_REQUEST),
-                    ("1", ("root", SET, None), INVALID_REQUEST),
-                    ("2", ("root", SET, "WARN"), INVALID_REQUEST),
-                    ("", ("root", SET, "WARN"), INVALID_REQUEST)]:
+                    ("1", ("root", SET, "LOUD"), Error.INVALID_CONFIG),
+                    ("1", ("kafka.server", SET, "WARN"), Error.INVALID_CONFIG),
+                    ("1", ("root", DELETE, None), Error.INVALID_REQUEST),
+                    ("1", ("root", APPEND, "WARN"), Error.INVALID_REQUEST),
+                    ("1", ("root", SET, None), Error.INVALID_REQUEST),
+                    ("2", ("root", SET, "WARN"), Error.INVALID_REQUEST),
+                    ("", ("root", SET, "WARN"), Error.INVALID_REQUEST)]:
                 assert admin.alter_configs(BROKER_LOGGER, name, [operation])[0] == expected
             assert admin.alter_configs(BROKER_LOGGER, "1", [("root", SET, "WARN")], True)[0] == 0
-            assert admin.describe_configs(BROKER_LOGGER, "2") == ({}, INVALID_REQUEST)
+            assert admin.describe_configs(BROKER_LOGGER, "2") == ({}, Error.INVALID_REQUEST)
             for port, tls, key in ((ports["CLIENT"], False, None),
                                    (ports["CONTROLLER"], True, at.dir + "/secure/admin.pem")):
                 with at.connect(port, tls, key) as nobody:
                     assert nobody.alter_configs(BROKER_LOGGER, "1", [("root", SET, "WARN")])[0] \
-                        == CLUSTER_AUTHORIZATION_FAILED
+                        == Error.CLUSTER_AUTHORIZATION_FAILED
                     assert nobody.describe_configs(BROKER_LOGGER, "1") == (
-                        {}, CLUSTER_AUTHORIZATION_FAILED)
+                        {}, Error.CLUSTER_AUTHORIZATION_FAILED)
                     error, why = alter(nobody, 1, {"ssl.keystore.location": "/none"})
-                    assert error == CLUSTER_AUTHORIZATION_FAILED and "/none" not in why
+                    assert error == Error.CLUSTER_AUTHORIZATION_FAILED and "/none" not in why
             assert root() == ("INFO", SOURCE_LOGGER)
             login = at.dir + "/node.properties"
             with open(login, "w") as file:

@@ -13,17 +13,11 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 
 from cli_lib import FAILED, at
-from lib import BIN, Cluster, admin, case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import (BIN, Cluster, Error, admin, case, main, new_topic, produce_all, read_all, unique,
+                 wait_for)
 from wire import Connection
 
 DIRS = 3
-NONE = 0
-KAFKA_STORAGE_ERROR = 56
-NOT_LEADER_OR_FOLLOWER = 6
-LOG_DIR_NOT_FOUND = 57
-REPLICA_NOT_AVAILABLE = 9
-INVALID_TOPIC_EXCEPTION = 17
-INVALID_REPLICA_ASSIGNMENT = 39
 
 
 def connect(cluster, node):
@@ -110,7 +104,7 @@ def directories_are_described(cluster):
             found = describe(cluster, node, wanted, version)
             entries = [entry for _, logs in found.values() for each in logs.values()
                        for entry in each]
-            assert all(error == NONE for error, _ in found.values()), found
+            assert all(error == Error.NONE for error, _ in found.values()), found
             assert len(entries) == 1 and entries[0]["PartitionSize"] > 10000, found
             assert not entries[0]["IsFutureKey"] and entries[0]["OffsetLag"] == 0, entries
     assert not any(logs for _, logs in describe(cluster, "broker-1", []).values())
@@ -123,13 +117,13 @@ def directories_are_described(cluster):
 def what_cannot_be_moved(cluster):
     topic = new_topic(cluster, "refused")
     first = paths(cluster, "broker-1")[0]
-    assert move(cluster, "broker-1", "/nowhere", topic) == LOG_DIR_NOT_FOUND
-    assert move(cluster, "broker-1", first, unique("nothing")) == REPLICA_NOT_AVAILABLE
-    assert move(cluster, "broker-1", first, topic, partition=7) == REPLICA_NOT_AVAILABLE
-    assert move(cluster, "broker-1", first, "x" * 249) == INVALID_TOPIC_EXCEPTION
+    assert move(cluster, "broker-1", "/nowhere", topic) == Error.LOG_DIR_NOT_FOUND
+    assert move(cluster, "broker-1", first, unique("nothing")) == Error.REPLICA_NOT_AVAILABLE
+    assert move(cluster, "broker-1", first, topic, partition=7) == Error.REPLICA_NOT_AVAILABLE
+    assert move(cluster, "broker-1", first, "x" * 249) == Error.INVALID_TOPIC_EXCEPTION
     for version in range(3):
         assert move(cluster, "broker-1", where(cluster, "broker-1", topic), topic,
-                    version=version) == NONE
+                    version=version) == Error.NONE
 
 
 class Load:
@@ -181,7 +175,7 @@ def a_replica_moves_under_load(cluster):
         for node in cluster.brokers:  # the leader and its followers
             for _ in range(2):
                 to = other_dir(cluster, node, topic)
-                assert move(cluster, node, to, topic) == NONE
+                assert move(cluster, node, to, topic) == Error.NONE
                 moved(cluster, node, to, topic)
     finally:
         acked += load.end()
@@ -204,17 +198,17 @@ def a_move_survives_a_restart_and_can_be_taken_back(cluster):
     node = cluster.leader_of(topic, 0)
     start = where(cluster, node, topic)
     first, second = [path for path in paths(cluster, node) if path != start]
-    assert move(cluster, node, first, topic) == NONE
-    assert move(cluster, node, second, topic) == NONE, "another destination"
-    assert move(cluster, node, start, topic) == NONE, "back again"
+    assert move(cluster, node, first, topic) == Error.NONE
+    assert move(cluster, node, second, topic) == Error.NONE, "another destination"
+    assert move(cluster, node, start, topic) == Error.NONE, "back again"
     wait_for(lambda: where(cluster, node, topic) == start, 10, "nothing to move")
-    assert move(cluster, node, second, topic) == NONE
+    assert move(cluster, node, second, topic) == Error.NONE
     cluster.kill(node)
     cluster.start(node)
     cluster.wait_until_whole()
     moved(cluster, node, second, topic)
     same(cluster, topic, acked)
-    assert move(cluster, node, first, topic) == NONE
+    assert move(cluster, node, first, topic) == Error.NONE
     cluster.stop(node)
     cluster.start(node)
     cluster.wait_until_whole()
@@ -249,7 +243,7 @@ def a_move_is_cancelled_by_the_name_of_kafkas_tool(cluster):
         """A move may be quicker than the tool; then another one is begun."""
         start = where(cluster, node, topic)
         target = other_dir(cluster, node, topic)
-        assert move(cluster, node, target, topic) == NONE
+        assert move(cluster, node, target, topic) == Error.NONE
         out = reassign(cluster, "--cancel", plan(target))
         assert "None of the specified partition reassignments are active." in out, out
         if "None of the specified partition moves are active." in out:
@@ -288,7 +282,7 @@ def only_on_broker_1(cluster: Cluster, ways: list[tuple[str, str]]) -> str:
     produce_all(cluster, topic, [{"value": b"%d" % p, "partition": p} for p in range(len(ways))])
     for p, way in enumerate(ways):
         for path in way:
-            assert move(cluster, "broker-1", path, topic, p) == NONE
+            assert move(cluster, "broker-1", path, topic, p) == Error.NONE
             moved(cluster, "broker-1", path, topic, p)
     return topic
 
@@ -372,18 +366,19 @@ def a_failed_directory_takes_only_its_replicas_offline(cluster):
     # Something has to be written for a failure to be found.
     produce_all(cluster, topic, [{"value": b"during", "partition": p} for p in range(9)],
                 acks="all")
-    wait_for(lambda: describe(cluster, node)[victim][0] == KAFKA_STORAGE_ERROR, 20, "the failure")
+    wait_for(lambda: describe(cluster, node)[victim][0] == Error.KAFKA_STORAGE_ERROR, 20,
+             "the failure")
     for p in lost:
         wait_for(lambda p=p: offline(cluster, topic, p) == [1], 20, f"replica of {p} offline")
         wait_for(lambda p=p: cluster.leader_of(topic, p) != node, 20, f"a new leader of {p}")
     with Connection("127.0.0.1", cluster.port(node)) as connection:
-        for version, code in (5, NOT_LEADER_OR_FOLLOWER), (6, KAFKA_STORAGE_ERROR):
+        for version, code in (5, Error.NOT_LEADER_OR_FOLLOWER), (6, Error.KAFKA_STORAGE_ERROR):
             answer = connection.call("Fetch", version, ReplicaId=-1, MaxBytes=1000, Topics=[
                 {"Topic": topic, "Partitions": [{"Partition": min(lost)}]}])
             assert answer["Responses"][0]["Partitions"][0]["ErrorCode"] == code, answer
     for p in kept:
         assert offline(cluster, topic, p) == [] and cluster.leader_of(topic, p) == leaders[p]
-    assert move(cluster, node, victim, topic, min(kept)) == KAFKA_STORAGE_ERROR
+    assert move(cluster, node, victim, topic, min(kept)) == Error.KAFKA_STORAGE_ERROR
     # Nobody waits for the replicas that are gone, not even replica.lag.time.max.ms.
     produce_all(cluster, topic, [{"value": b"without", "partition": p} for p in range(9)],
                 acks="all", **{"message.timeout.ms": 10000})
@@ -393,7 +388,7 @@ def a_failed_directory_takes_only_its_replicas_offline(cluster):
     # It starts without the directory, too.
     cluster.stop(node)
     cluster.start(node)
-    assert describe(cluster, node)[victim][0] == KAFKA_STORAGE_ERROR
+    assert describe(cluster, node)[victim][0] == Error.KAFKA_STORAGE_ERROR
     wait_for(lambda: all(len(cluster.metadata(topic).partitions[p].isrs) == 3 for p in kept), 30,
              "the other replicas in sync")
     assert all(offline(cluster, topic, p) == [1] for p in lost)
@@ -405,7 +400,7 @@ def a_failed_directory_takes_only_its_replicas_offline(cluster):
     for p in range(9):
         values = [m.value() for m in read_all(cluster, topic)[p]]
         assert values == [b"before", b"during", b"without"], (p, values)
-    assert all(error == NONE for error, _ in describe(cluster, node).values())
+    assert all(error == Error.NONE for error, _ in describe(cluster, node).values())
 
 
 @case
@@ -424,7 +419,8 @@ def a_damaged_partition_takes_only_its_directory_offline(cluster):
     with open(path, "wb"):
         pass  # after a clean stop no power cut can have done that
     cluster.start(node)
-    wait_for(lambda: describe(cluster, node)[victim][0] == KAFKA_STORAGE_ERROR, 20, "the failure")
+    wait_for(lambda: describe(cluster, node)[victim][0] == Error.KAFKA_STORAGE_ERROR, 20,
+             "the failure")
     wait_for(lambda: all(len(cluster.metadata(topic).partitions[p].isrs) == 3 for p in kept), 30,
              "the other replicas in sync")
     assert all(2 not in cluster.metadata(topic).partitions[p].isrs for p in lost)
@@ -480,7 +476,7 @@ def cordoned_directories_take_nothing_new(cluster):
     assert all(where(cluster, node, kept, p) for p in range(3)), "what was there stays"
     p = next((p for p in range(3) if where(cluster, node, kept, p) != dirs[0]), None)
     if p is not None:
-        assert move(cluster, node, dirs[0], kept, p) == INVALID_REPLICA_ASSIGNMENT
+        assert move(cluster, node, dirs[0], kept, p) == Error.INVALID_REPLICA_ASSIGNMENT
     cordon("*")
     wait_for(lambda: cordoned() == dirs, 20, "all directories are cordoned")
     name = unique("no-room")

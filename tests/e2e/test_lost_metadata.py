@@ -2,10 +2,9 @@
 import glob
 import os
 import shutil
-import signal
 from pathlib import Path
 
-from lib import FATAL_LINES, case, main, wait_for
+from lib import case, main, wait_for
 from own_nodes import Node, Site, listeners, must, site
 from ports import free_port
 from wire import Connection
@@ -38,13 +37,6 @@ def serve(node: Node) -> None:
     node.wait_for_line("lifecycle: unfenced")
 
 
-def kill(node: Node) -> None:
-    assert node.process is not None
-    node.process.kill()
-    node.process.wait()
-    node.process = None
-
-
 def address(node: Node) -> str:
     return node.settings["listeners"].split(",")[0].split("//")[1]
 
@@ -66,12 +58,7 @@ def partitions(broker: Node) -> dict[str, bytes]:
 
 
 def refuses(broker: Node) -> None:
-    assert broker.process is not None
-    wait_for(lambda: REFUSAL in broker.log() or broker.process is None or
-             broker.process.poll() is not None, 30, f"{broker.path}.log has the refusal")
-    assert broker.process.wait(30) == 1 and REFUSAL in broker.log(), broker.log()
-    assert not FATAL_LINES.search(broker.log()), broker.log()
-    broker.process = None
+    assert REFUSAL in broker.exits(1), broker.log()
 
 
 def refuses_every_start(broker: Node) -> None:
@@ -105,12 +92,12 @@ def start_and_grow(controller: Node, broker: Node, more: dict[str, str]) -> None
 def set_back(at: Site) -> list[Node]:
     """The stopped controller has a disk from before the topic, and will reuse the topic's epoch."""
     controller, broker = add_nodes(at, "controller", "broker")
-    kill(controller)
+    controller.kill()
     shutil.copytree(controller.path, controller.path + "-image")
     controller.start()
     create_topic(broker)
-    kill(broker)
-    kill(controller)
+    broker.kill()
+    controller.kill()
     replace(controller.path, controller.path + "-image")
     return at.nodes
 
@@ -132,7 +119,7 @@ def a_snapshot_is_refused_until_the_controller_gets_the_brokers_log() -> None:
     with site("snapshot") as at:
         controller, broker = set_back(at)
         start_and_grow(controller, broker, TRIMS_ITS_LOG)
-        kill(controller)  # so that it knows its past only from the snapshot
+        controller.kill()  # so that it knows its past only from the snapshot
         controller.start()
         refuses_every_start(broker)
         controller.stop()
@@ -147,10 +134,10 @@ def a_snapshot_is_refused_until_the_controller_gets_the_brokers_log() -> None:
 def a_new_quorum_with_a_lower_epoch_is_refused() -> None:
     with site("formatted") as at:
         controller, broker = add_nodes(at, "controller", "broker")
-        kill(controller)
+        controller.kill()
         controller.start()
         create_topic(broker)
-        kill(controller)
+        controller.kill()
         format_again(controller)
         controller.start()
         refuses(broker)
@@ -162,8 +149,8 @@ def a_long_absence_is_no_loss() -> None:
     with site("absent") as at:
         controller, broker = add_nodes(at, "controller", "broker")
         create_topic(broker)
-        kill(broker)
-        kill(controller)
+        broker.kill()
+        controller.kill()
         start_and_grow(controller, broker, TRIMS_ITS_LOG)
         serve(broker)
         assert "goes on from a snapshot" in broker.log()
@@ -191,18 +178,17 @@ def a_running_broker_deletes_only_by_a_snapshot_that_continues_its_log() -> None
         with site(suffix) as at:
             controller, broker = add_nodes(at, "controller", "broker")
             create_topic(broker)
-            assert broker.process is not None
-            broker.process.send_signal(signal.SIGSTOP)
-            kill(controller)  # so that no waiting fetch gets the deletion
+            broker.pause()
+            controller.kill()  # so that no waiting fetch gets the deletion
             controller.start()
             delete_topic(controller)
-            kill(controller)
+            controller.kill()
             start_and_grow(controller, broker, TRIMS_ITS_LOG)
             if suffix == "stray":
                 controller.stop()
                 drop_history(controller)
                 controller.start()
-            broker.process.send_signal(signal.SIGCONT)
+            broker.resume()
             renamed, = wait_for(lambda: glob.glob(f"{broker.path}/kept-0.*"), 30, "the renaming")
             assert renamed.endswith(suffix) and "goes on from a snapshot" in broker.log(), renamed
 
@@ -224,15 +210,14 @@ def a_combined_node_without_its_metadata_log_refuses() -> None:
 def a_combined_node_keeps_its_log_from_a_majority_that_lacks_it() -> None:
     with site("majority") as at:
         emptied, behind, node = add_nodes(at, "controller", "controller", "broker,controller")
-        kill(behind)
+        behind.kill()
         create_topic(node)
-        kill(node)
-        kill(emptied)
+        node.kill()
+        emptied.kill()
         format_again(emptied)
         for _ in range(3):  # until their epoch is surely the newest
             for voter in emptied, behind:
-                if voter.process is not None:
-                    kill(voter)
+                voter.kill()
                 voter.settings["controller.quorum.election.timeout.ms"] = "200"
                 voter.start()
             must("craft", "config", "set", "defaults", "log.retention.ms=-1",

@@ -40,6 +40,7 @@ def led_topic(cluster, leader):
     for future in client.create_topics([topic]).values():
         future.result(20)
     wait_for(lambda: len(cluster.metadata(name).partitions[0].isrs) == 3, 30, "an ISR of three")
+    cluster.settle()
     return name
 
 

@@ -1,21 +1,13 @@
 """What nodes tell Prometheus, and whether they are ready."""
 import gzip
-import re
 import struct
 import time
-import urllib.error
-import urllib.request
 from typing import Any
 
 from confluent_kafka import Consumer
 
-from lib import Cluster, case, main, new_topic, produce_all, unique, wait_for
+from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, unique, wait_for
 from wire import Connection, uvarint
-
-LINE = re.compile(r'^([a-z_]+)(?:\{(.*)\})? (\S+)$')
-LABEL = re.compile(r'([A-Za-z]+)="((?:[^"\\]|\\.)*)"')
-
-Samples = dict[str, list[tuple[dict[str, str], float]]]
 
 # Series that the boards of Strimzi, of kafka_exporter and Confluent's are made of, by who has them.
 OF_ALL = """
@@ -68,50 +60,12 @@ OF_SOME_BROKERS = """
     """.split()
 
 
-def url(cluster: Cluster, node: str, path: str) -> str:
-    """The nodes choose their ports, and say so."""
-    found = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))
-    return f"http://127.0.0.1:{found[-1]}{path}"
-
-
 def get(cluster: Cluster, node: str, path: str) -> tuple[int, str]:
-    try:
-        with urllib.request.urlopen(url(cluster, node, path), timeout=10) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
-
-
-def scrape(cluster: Cluster, node: str) -> Samples:
-    """Every sample by its name; each series must be there once, behind the one TYPE of its name."""
-    status, text = get(cluster, node, "/metrics")
-    assert status == 200, text
-    samples: Samples = {}
-    series = set()
-    types = []
-    for line in text.splitlines():
-        if line.startswith("#"):
-            types += [line.split()[2]] if line.startswith("# TYPE") else []
-            continue
-        match = LINE.match(line)
-        assert match, line
-        name, labels, value = match.groups()
-        assert name.startswith(types[-1]), (types[-1], line)
-        assert (name, labels) not in series, line
-        series.add((name, labels))
-        samples.setdefault(name, []).append((dict(LABEL.findall(labels or "")), float(value)))
-    assert len(types) == len(set(types)), "a name has two places"
-    return samples
-
-
-def value(samples: Samples, name: str, **labels: str) -> float | None:
-    """The sum of the series that have these labels; None: there is none."""
-    found = [v for have, v in samples.get(name, []) if labels.items() <= have.items()]
-    return sum(found) if found else None
+    return http_get(cluster.node(node), path)
 
 
 def of_cluster(cluster: Cluster, name: str, **labels: str) -> float | None:
-    found = [value(scrape(cluster, node), name, **labels) for node in cluster.nodes
+    found = [scrape(cluster.node(node)).value(name, **labels) for node in cluster.nodes
              if node in cluster.up]
     return sum(v for v in found if v is not None) if any(v is not None for v in found) else None
 
@@ -124,7 +78,7 @@ def known_boards_find_their_series(cluster: Cluster) -> None:
     read_some(cluster, topic, group, 300)
     wait_for(lambda: of_cluster(cluster, "kafka_consumergroup_lag", consumergroup=group) == 0, 20,
              "the leaders are asked")
-    pages = {node: scrape(cluster, node) for node in cluster.nodes}
+    pages = {node: scrape(cluster.node(node)) for node in cluster.nodes}
     active = cluster.active_controller()
     for node, samples in pages.items():
         wanted = OF_ALL + (OF_BROKERS if node in cluster.brokers else OF_CONTROLLERS)
@@ -207,11 +161,11 @@ def what_clients_push_is_shown(cluster: Cluster) -> None:
     bomb = gzip.compress(bytes(4 << 20))
     assert pushed(Metrics=bomb, CompressionType=gzip_type) == too_large
     assert pushed(Metrics=gzip.compress(data), CompressionType=gzip_type) == 0
-    shown = value(scrape(cluster, node), "craft_client_metric",
-                  metric="org.apache.kafka.consumer.lag")
+    shown = scrape(cluster.node(node)).value("craft_client_metric",
+                                             metric="org.apache.kafka.consumer.lag")
     assert shown == 42.5, shown
     assert pushed(Metrics=data, Terminating=True) == 0
-    assert "craft_client_metric" not in scrape(cluster, node)
+    assert "craft_client_metric" not in scrape(cluster.node(node))
 
 
 @case

@@ -88,14 +88,13 @@ def the_newest_log_of_a_majority_is_written_back() -> None:
         change(site)
         site.stop(SECOND, THIRD)
         refuses(site, SECOND, "broker 2 runs at", "--brokers-are-stopped")
-        site.processes[2].kill()
-        site.processes.pop(2).wait(60)
+        site.nodes[2].kill()
         refuses(site, FIRST, "--retire` on the machines of the other controllers (3002 and 3003)",
                 "--brokers-are-stopped")
         refuses(site, 1, "no metadata log of a controller is on this machine")
         site.migrate(SECOND, "rollback", "--retire")
         refuses(site, FIRST, "controller 3002 has a newer log", "--brokers-are-stopped")
-        assert site.launch(SECOND).wait(60) != 0 and "retired" in site.log_text(SECOND)
+        assert "retired" in site.nodes[SECOND].refuses()
         site.migrate(FIRST, "rollback", "--retire")
         refuses(site, SECOND, "say --brokers-are-stopped")
 

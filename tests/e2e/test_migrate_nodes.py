@@ -60,7 +60,7 @@ def the_last_step_is_asked_for() -> None:
                                        status=FAILED)[1]
     assert plan(cluster)["encoding"] == "kafka"
     assert "no way back" in at(cluster, "migrate", "finalize", text="yes\n")[0]
-    wait_for(lambda: plan(cluster)["encoding"] == "craft", 20, "the brokers know the encoding")
+    assert plan(cluster)["encoding"] == "craft"
     assert plan(cluster)["metadataVersion"] == "4.1-IV0"
     assert "already" in at(cluster, "migrate", "finalize")[1]
     cluster.stop()

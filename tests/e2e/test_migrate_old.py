@@ -67,9 +67,7 @@ class Old:
 
     def refused(self, broker: str) -> str:
         """It ends by itself; the line that says why."""
-        self.cluster.script("start", broker, *self.cluster.options)
-        wait_for(lambda: not self.cluster.runs(broker), 30, f"{broker} to end")
-        return [line for line in self.cluster.log_text(broker).splitlines()
+        return [line for line in self.cluster.refuses(broker).splitlines()
                 if " stopping " in line][-1]
 
     def replica(self, broker: int, topic: str) -> str:

@@ -214,7 +214,7 @@ def a_secured_cluster_starts_on_the_written_files() -> None:
     at = "--bootstrap-server", site.address(1), "--command-config", client, "--timeout", "100"
     with site:
         for node in (*CONTROLLERS[:2], *BROKERS):
-            site.launch(node)
+            site.nodes[node].start()
         craft("ready", "--brokers", "2", "--in-sync", *at, timeout=120)
         craft("topic", "create", "new", *at, timeout=120)
         described = craft("topic", "describe", "new", "--format", "json", *at, timeout=120)[0]

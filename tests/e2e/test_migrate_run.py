@@ -18,7 +18,7 @@ from typing import Any
 
 from browser import Browser, is_installed
 from cli_lib import FAILED, craft
-from lib import BIN, DIR, Skip, case, enter_own_network, main, wait_for
+from lib import BIN, DIR, REFUSALS, Error, Skip, case, enter_own_network, main, wait_for
 from machines import NEW, Machines, cable
 from migration import AUTHORIZER, compare_with_stored, line_of
 from old_site import write
@@ -26,7 +26,6 @@ from wire import Connection
 from zookeeper import ZooKeeper
 
 KAFKA_ID, CRAFT_ID = 64001, 64002
-INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, CLUSTER_AUTHORIZATION_FAILED = 42, 104, 31
 DESCRIBE, STORE, START, FINALIZE, ROLL_BACK, RESET = range(6)
 COPIED, ROLLING_BACK, FINALIZED, WAITING = range(1, 5)
 CONSOLE_PORT = 9404
@@ -161,7 +160,7 @@ def the_lines_of_the_manual() -> None:
         site.shell(2, line_of("finalize")).end()
         assert "finalized" in site.shell(1, line_of("rollback")).end(FAILED)
         attempt = site.znode("/controller")["craftMigration"]
-        assert (INVALID_REQUEST, FINALIZED) in [
+        assert (Error.INVALID_REQUEST, FINALIZED) in [
             migrate_request(site, f"kafka-{n}", 9093, ROLL_BACK, Attempt=attempt)
             for n in (1, 2, 3)]
         site.assert_craft()
@@ -171,12 +170,12 @@ def the_lines_of_the_manual() -> None:
 def waiting_is_harmless(site: Machines) -> None:
     request = functools.partial(migrate_request, site, site.host, 9300)
     assert request(DESCRIBE) == (0, WAITING)
-    assert request(DESCRIBE, ClusterId="another")[0] == INCONSISTENT_CLUSTER_ID
-    assert request(START)[0] == INVALID_REQUEST
+    assert request(DESCRIBE, ClusterId="another")[0] == Error.INCONSISTENT_CLUSTER_ID
+    assert request(START)[0] == Error.INVALID_REQUEST
     for part in (dict(Size=3, Data=b"abc"), dict(Size=1, Data=b"abc"),
                  dict(Size=2 ** 31, Data=b"a"), dict(Size=9, Position=5, Data=b"a"),
                  dict(Size=1, Data=b"a", Attempt="no id")):
-        assert request(STORE, **part)[0] == INVALID_REQUEST, part
+        assert request(STORE, **part)[0] == Error.INVALID_REQUEST, part
     craft("ready", "--bootstrap-controller", f"{site.host}:9300", "--timeout", "1", status=FAILED)
     assert os.listdir(f"{site.dir}/controller-3001") == [".lock"]
 
@@ -192,7 +191,8 @@ def only_a_super_user_may_send_the_copy() -> None:
     with Machines(server(), 2, lines=lines) as site:
         site.prepare()
         for action in range(6):
-            assert migrate_request(site, site.host, 9300, action)[0] == CLUSTER_AUTHORIZATION_FAILED
+            assert migrate_request(site, site.host, 9300,
+                                   action)[0] == Error.CLUSTER_AUTHORIZATION_FAILED
         said = site.migrate(1, "run").end(FAILED)
         assert "nothing was changed" in said and "super.users" in said, said
         site.assert_kafka()
@@ -213,8 +213,7 @@ def a_broker_that_may_not_ask_for_the_cluster_id_says_so() -> None:
         site.shell(1, "craft migrate copy --broker $SERVER --controller "
                       f"{site.settings_dir}/controller-3001.properties").end()
         site.start("craft-broker@1")
-        assert site.processes["craft-broker@1"].wait(60) != 0
-        assert "may not ask the controllers" in site.log_text("craft-broker@1")
+        assert "may not ask the controllers" in site.nodes["craft-broker@1"].exits(*REFUSALS)
 
 
 # ---- failures ----
@@ -270,8 +269,7 @@ def a_controller_dies(site: Machines) -> None:
     release = hold(site)
     commands = [site.migrate(n, "run") for n in site.brokers]
     commands[1].wait_for("stop: ")
-    site.processes["craft-controller@3001"].kill()
-    site.processes["craft-controller@3001"].wait(60)
+    site.nodes["craft-controller@3001"].kill()
     release.set()
     for command in commands:
         assert "controller 3001" in command.end(FAILED)
@@ -324,8 +322,7 @@ def a_controller_misses_the_decision(site: Machines) -> None:
     release = hold(site, "start", "craft-broker@2")
     commands = [site.migrate(n, "run") for n in site.brokers]
     commands[0].wait_for("this machine is prepared")
-    site.processes["craft-controller@3001"].kill()
-    site.processes["craft-controller@3001"].wait(60)
+    site.nodes["craft-controller@3001"].kill()
     release.set()
     commands[0].wait_for("0 of 1 controllers")
     site.start_controllers([3001])
@@ -353,12 +350,12 @@ def the_log_is_closed_for_the_rollback(site: Machines) -> None:
     request = functools.partial(migrate_request, site, site.host, 9300,
                                 Attempt=site.znode("/controller")["craftMigration"])
     for action in (STORE, RESET):
-        assert request(action) == (INVALID_REQUEST, COPIED)
-    assert request(ROLL_BACK, Attempt=ATTEMPT) == (INVALID_REQUEST, COPIED)
+        assert request(action) == (Error.INVALID_REQUEST, COPIED)
+    assert request(ROLL_BACK, Attempt=ATTEMPT) == (Error.INVALID_REQUEST, COPIED)
     release = site.held[1, "start", "kafka"] = hold(site, "start")
     commands = [site.migrate(n, "rollback") for n in site.brokers]
     commands[0].wait_for("starting Apache Kafka")
-    assert request(FINALIZE) == (INVALID_REQUEST, ROLLING_BACK)
+    assert request(FINALIZE) == (Error.INVALID_REQUEST, ROLLING_BACK)
     with Connection(site.host, 9300) as connection:
         refused, = connection.call("DeleteTopics", 5, TopicNames=["history"])["Responses"]
     assert "going back to ZooKeeper" in refused["ErrorMessage"], refused

@@ -4,9 +4,8 @@ nodes make them look like an older release."""
 from typing import Any
 
 from crossing import check_transactions
-from lib import External, admin, case, main, new_topic, wait_for
+from lib import External, admin, case, free_port, main, new_topic, wait_for
 from own_nodes import Site, listeners, site
-from quorum_lib import free_port
 from relay import OlderRelease
 from wire import APIS, Connection
 
@@ -25,11 +24,11 @@ class Relayed(External):
         self.ports = [free_port() for _ in range(brokers)]
         common = {
             "controller.quorum.voters": f"9@127.0.0.1:{self.to_controller.port}",
-            "controller.quorum.election.timeout.ms": "100",  # there is one voter
             "controller.listener.names": "CONTROLLER",
             "listener.security.protocol.map":
                 "CONTROLLER:PLAINTEXT,NODES:PLAINTEXT,CLIENT:PLAINTEXT"}
         at.add(9, {**common, "process.roles": "controller",
+                   "controller.quorum.election.timeout.ms": "100",  # there is one voter
                    "listeners": listeners(CONTROLLER=self.to_controller.behind)})
         for node_id, (relay, port) in enumerate(zip(self.to_brokers, self.ports), 1):
             at.add(node_id, {

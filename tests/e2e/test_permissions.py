@@ -11,14 +11,12 @@ from dataclasses import replace
 from typing import Any
 
 from guarded import Body, Forwarded, Guarded, Session
-from lib import ROOT, Cluster, case, main, wait_for
-from probes import (DENIALS, GROUP, INVALID_REQUEST, METADATA_LOG, NAMED, PROBES, STILL,
-                    TOKEN_NOT_FOUND, TOPIC, UNKNOWN_TOPIC_ID, SOME_ID, Names, Probe, Scene,
-                    add_partitions, errors, fetch, leaves, list_offsets, metadata, offset_fetch,
-                    produce, quorum, served)
+from lib import ROOT, Cluster, Error, case, main, wait_for
+from probes import (DENIALS, GROUP, METADATA_LOG, NAMED, PROBES, SOME_ID, STILL, TOPIC, Names,
+                    Probe, Scene, add_partitions, errors, fetch, leaves, list_offsets, metadata,
+                    offset_fetch, produce, quorum, served)
 from wire import Connection, request
 
-UNKNOWN_TOPIC, INVALID_TOPIC, NOT_CONTROLLER, NOT_ATTEMPTED, THROTTLED = 3, 17, 41, 55, 89
 INTERNAL_TOPICS = "__consumer_offsets", "__transaction_state", "__share_group_state"
 # With these a broker serves client telemetry, too.
 SETTINGS = {**STILL, "craft.http.listener": "127.0.0.1:0",
@@ -82,14 +80,15 @@ def check_refusal(scene: Scene, path: str, probe: Probe, version: int) -> None:
         body = probe.body(names)
         responses.append(client.call(probe.api, version, **body))
         assert not scene.revealed(probe, version, body, responses[-1]), f"reveals {responses[-1]}"
-    if responses[0] == responses[1] == {"EnvelopeErrorCode": INVALID_REQUEST}:
+    if responses[0] == responses[1] == {"EnvelopeErrorCode": Error.INVALID_REQUEST}:
         return  # brokers do not forward it
     refusal = probe.refusal if path == "broker" else probe.at_controller or probe.refusal
     assert errors(responses[0]) == {refusal} - {0}, f"expected {refusal}: {responses[0]}"
     sent = request(probe.api, version, **probe.body(existing))
     if any(key in sent for key in (existing.topic_id, existing.doomed_topic_id, existing.hmac)):
         # As in Kafka, a client that holds a random id may learn whether it is still in use.
-        assert errors(responses[1]) in ({refusal}, {UNKNOWN_TOPIC_ID}, {TOKEN_NOT_FOUND}), responses
+        assert errors(responses[1]) in ({refusal}, {Error.UNKNOWN_TOPIC_ID},
+                                        {Error.DELEGATION_TOKEN_NOT_FOUND}), responses
     else:
         assert nameless(responses[0], existing) == nameless(responses[1], absent), responses
 
@@ -162,7 +161,8 @@ def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
                        ("quorum", ("DESCRIBE", "CLUSTER", "kafka-cluster"))])
         for client in node.paths("topics"):
             for version in 0, 6:
-                for name, error in (names.topic, TOPIC), ("absent", UNKNOWN_TOPIC):
+                for name, error in (names.topic, TOPIC), ("absent",
+                                                          Error.UNKNOWN_TOPIC_OR_PARTITION):
                     assert errors(client.call("DeleteTopics", version, TopicNames=[name],
                                               Topics=[{"Name": name}])) == {error}
         topic = node.broker("topics").call("Metadata", 12, **metadata([{"Name": "absent"}]))
@@ -170,7 +170,7 @@ def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
         groups = node.broker("groups")
         for api, version, body in (("OffsetFetch", 10, offset_fetch(names.absent(), True)),
                                    ("Metadata", 12, metadata([{"Name": "", "TopicId": SOME_ID}]))):
-            assert errors(groups.call(api, version, **body)) == {UNKNOWN_TOPIC_ID}, api
+            assert errors(groups.call(api, version, **body)) == {Error.UNKNOWN_TOPIC_ID}, api
         group = groups.call("ConsumerGroupDescribe", 1, GroupIds=[names.consumers])["Groups"][0]
         assert (group["ErrorCode"], group["GroupState"], group["Members"]) == (TOPIC, "", [])
         for client in node.paths("quorum"):  # Kafka's brokers forward it
@@ -211,8 +211,8 @@ def a_standby_sends_a_forwarded_describe_quorum_on_to_the_active_controller() ->
         with Connection("127.0.0.1", cluster.port(node)) as connection:
             return Forwarded(connection, "alice").call(
                 "DescribeQuorum", 2, Topics=quorum()["Topics"]).get("EnvelopeErrorCode", 0)
-    wait_for(lambda: sorted(map(envelope_error, cluster.controllers)) == [0, NOT_CONTROLLER], 30,
-             "one controller responds, the other says that it is not the active one")
+    wait_for(lambda: sorted(map(envelope_error, cluster.controllers)) == [0, Error.NOT_CONTROLLER],
+             30, "one controller responds, the other says that it is not the active one")
 
 
 @case
@@ -229,14 +229,17 @@ def no_client_writes_to_an_internal_topic() -> None:
                 body["V3AndBelowTopics"].append({"Name": names.doomed_topic, "Partitions": [0]})
                 for version in range(4):
                     response = client.call("AddPartitionsToTxn", version, **body)
-                    assert errors(response) == {TOPIC, NOT_ATTEMPTED}, (user, topic, response)
+                    assert errors(response) == {TOPIC, Error.OPERATION_NOT_ATTEMPTED}, \
+                        (user, topic, response)
                 for version in 3, 11, 12, 13:  # from 12 on it adds its partition to the transaction
                     for transactional in False, True:
                         response = client.call("Produce", version,
                                                **produce(internal, transactional))
-                        assert errors(response) == {INVALID_TOPIC}, (user, topic, response)
+                        assert errors(response) == {Error.INVALID_TOPIC_EXCEPTION}, \
+                            (user, topic, response)
                 assert errors(client.call("DeleteRecords", 2, Topics=[
-                    {"Name": topic, "Partitions": [{"Offset": -1}]}])) == {INVALID_TOPIC}
+                    {"Name": topic, "Partitions": [{"Offset": -1}]}])) == \
+                    {Error.INVALID_TOPIC_EXCEPTION}
         assert state(node) == before
 
 
@@ -268,7 +271,7 @@ def topics_that_are_created_automatically_count_for_the_clients_quota() -> None:
         assert set(node.topics()) == {"alice-1", "bob-1", "carol-1"}
         response = node.controller("alice").call("CreateTopics", 7, Topics=[
             {"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}])
-        assert errors(response) == {THROTTLED}
+        assert errors(response) == {Error.THROTTLING_QUOTA_EXCEEDED}
 
 
 @case

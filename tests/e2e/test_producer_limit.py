@@ -1,30 +1,21 @@
 #!/usr/bin/python3
 """Brokers evict idle producers above craft.producer.ids.max, and store no retry twice for that."""
 import os
-import re
 import shutil
 import time
-import urllib.request
 
 from confluent_kafka import Producer
 
 import tiers
 from batches import batch
-from lib import Cluster, case, main, new_topic, read_all, wait_for
+from lib import Cluster, Error, case, main, metric, new_topic, read_all, wait_for
 from txn import producer_of
 from wire import Connection
 
 LIMIT = 20
 FIRST_ID = 10**6
-NOT_LEADER, UNKNOWN_PRODUCER_ID = 6, 59
 COUNT = "kafka_server_replicamanager_produceridcount"
 NOW_MS = int(time.time() * 1000)
-
-
-def metric(cluster: Cluster, node: str, name: str) -> float:
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=30) as page:
-        return float(re.findall(rf"^{name} (\S+)$", page.read().decode(), re.M)[0])
 
 
 def send(cluster: Cluster, node: str, topic: str, records: bytearray) -> int:
@@ -35,7 +26,7 @@ def send(cluster: Cluster, node: str, topic: str, records: bytearray) -> int:
                                        TopicData=[{"Name": topic, "PartitionData": [
                                            {"Index": 0, "Records": bytes(records)}]}])
         error = response["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
-        return [] if error == NOT_LEADER else [error]
+        return [] if error == Error.NOT_LEADER_OR_FOLLOWER else [error]
     return int(wait_for(attempt, 30, f"{node} leads {topic}")[0])
 
 
@@ -45,7 +36,7 @@ def flood(cluster: Cluster, topic: str) -> str:
     for n in range(3 * LIMIT):
         assert send(cluster, leader, topic, batch([NOW_MS], producer=(FIRST_ID + n, 0, 0))) == 0
     for node in cluster.brokers:
-        wait_for(lambda: metric(cluster, node, COUNT) <= LIMIT, 30, f"evictions on {node}")
+        wait_for(lambda: metric(cluster.node(node), COUNT) <= LIMIT, 30, f"evictions on {node}")
     return leader
 
 
@@ -66,9 +57,10 @@ def librdkafka_goes_on_after_its_eviction(cluster: Cluster) -> None:
     transactional.commit_transaction(30)
     records = read_all(cluster, topic, **{"isolation.level": "read_uncommitted"})[0]
     assert [m.value() for m in records if not m.key()] == [b"before"] * 2 + [b"after"] * 2
-    assert metric(cluster, leader, "craft_producer_refused_batches_total") == 1
-    assert metric(cluster, leader, "craft_producer_evictions_total") >= 2 * LIMIT
-    assert sum(metric(cluster, node, "craft_transactional_ids") for node in cluster.brokers) == 1
+    assert metric(cluster.node(leader), "craft_producer_refused_batches_total") == 1
+    assert metric(cluster.node(leader), "craft_producer_evictions_total") >= 2 * LIMIT
+    assert sum(metric(cluster.node(node), "craft_transactional_ids")
+               for node in cluster.brokers) == 1
     assert "too many producer ids" in cluster.log_text(leader)
 
 
@@ -79,7 +71,7 @@ def a_retry_is_refused_by_every_later_leader(cluster: Cluster) -> None:
     retry = batch([NOW_MS], producer=(FIRST_ID, 0, 0))
     for topic in plain, tiered:
         leader = flood(cluster, topic)
-        assert send(cluster, leader, topic, retry) == UNKNOWN_PRODUCER_ID
+        assert send(cluster, leader, topic, retry) == Error.UNKNOWN_PRODUCER_ID
     for _ in range(2):
         assert send(cluster, leader, tiered, batch([NOW_MS], value=bytes(600000))) == 0
     tiers.wait_until_local_start(cluster, tiered, 0, 3 * LIMIT)
@@ -93,7 +85,7 @@ def a_retry_is_refused_by_every_later_leader(cluster: Cluster) -> None:
     assert send(cluster, leader, tiered, batch([NOW_MS])) == 0
     cluster.stop(leader)
     for topic in plain, tiered:
-        assert send(cluster, follower, topic, retry) == UNKNOWN_PRODUCER_ID
+        assert send(cluster, follower, topic, retry) == Error.UNKNOWN_PRODUCER_ID
         assert send(cluster, follower, topic, batch([NOW_MS + 1], producer=(FIRST_ID, 0, 1))) == 0
 
 

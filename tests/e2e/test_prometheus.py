@@ -14,7 +14,8 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 import tiers
-from lib import DIR, ROOT, SKIPPED, Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from lib import (DIR, ROOT, SKIPPED, Cluster, case, http_port, main, new_topic, produce_all,
+                 read_all, wait_for)
 from ports import free_port
 from queues import Queue
 from wire import Connection
@@ -36,8 +37,7 @@ class Prometheus:
             self.rules = file.read()
         with open(self.dir + "/alerts.yml", "w") as file:
             file.write(re.sub(r"for: \w+", "for: 0s", self.rules))
-        ports = [re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
-                 for node in cluster.nodes]
+        ports = [http_port(cluster.node(node)) for node in cluster.nodes]
         with open(self.dir + "/prometheus.yml", "w") as file:
             json.dump({"global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
                        "rule_files": ["alerts.yml"],

@@ -1,21 +1,17 @@
 #!/usr/bin/python3
 """ShareFetch and ShareAcknowledge, dead letters and their metrics, on three brokers."""
 import re
-import urllib.request
 from contextlib import ExitStack
 
 from batches import GZIP
 from confluent_kafka import Message
 from guarded import Guarded, Session
-from lib import Cluster, case, main, read_all, unique, wait_for
+from lib import Cluster, Error, case, main, metric, read_all, scrape, unique, wait_for
 from queues import (ACCEPT, GAP, PATIENCE_S, REJECT, RELEASE, RENEW, TOPIC, Member, Queue, acquired,
                     offsets_in)
 from txn import producer_of, write
 from wire import Connection
 
-UNKNOWN_SERVER_ERROR, NOT_LEADER, TOPIC_DENIED, GROUP_DENIED = -1, 6, 29, 30
-UNSUPPORTED_VERSION, INVALID_REQUEST, UNKNOWN_TOPIC_ID, INVALID_RECORD_STATE = 35, 42, 100, 121
-SESSION_NOT_FOUND, INVALID_EPOCH, SESSION_LIMIT = 122, 123, 133
 SESSIONS_MAX = 8
 LONG_MS = 600000  # a fetch that waits so long must be woken
 ENABLED = {"errors_deadletterqueue_group_enable": "true"}
@@ -36,7 +32,7 @@ def topic_on(cluster: Cluster, name: str, replicas: list[int], **settings: objec
                         for key, value in settings.items()]}])
     assert response["Topics"][0]["ErrorCode"] == 0, response
     for node in {1, *replicas}:
-        expected = 0 if node == replicas[0] else NOT_LEADER
+        expected = 0 if node == replicas[0] else Error.NOT_LEADER_OR_FOLLOWER
         with Connection("127.0.0.1", cluster.port(f"broker-{node}")) as connection:
             wait_for(lambda: connection.call("ListOffsets", 6, ReplicaId=-1, Topics=[
                 {"Name": name, "Partitions": [{"CurrentLeaderEpoch": -1, "Timestamp": -2}]}]
@@ -44,16 +40,9 @@ def topic_on(cluster: Cluster, name: str, replicas: list[int], **settings: objec
     return name
 
 
-def metric(cluster: Cluster, node: int, name: str, label: str = "") -> float | None:
-    log = cluster.log_text(f"broker-{node}")
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", log)[-1]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE_S) as page:
-        found = re.search(rf"^{name}\b.*{re.escape(label)}.* (\S+)$", page.read().decode(), re.M)
-    return float(found[1]) if found else None
-
-
 def gauge(cluster: Cluster, queue: Queue, name: str) -> float | None:
-    return metric(cluster, queue.leader(), "craft_share_" + name, queue.group)
+    leader = cluster.node(f"broker-{queue.leader()}")
+    return scrape(leader).value("craft_share_" + name, group=queue.group)
 
 
 # ---- sessions ----
@@ -62,28 +51,28 @@ def gauge(cluster: Cluster, queue: Queue, name: str) -> float | None:
 def sessions_check_their_epochs(cluster: Cluster) -> None:
     queue = queue_on(cluster, [1])
     with queue.member() as ann:
-        for fields, error in (({"ShareSessionEpoch": 1}, SESSION_NOT_FOUND),
-                              ({"ShareSessionEpoch": -1}, SESSION_NOT_FOUND),
-                              ({"acks": [(0, 0, ACCEPT)]}, INVALID_REQUEST),
-                              ({"GroupId": None}, INVALID_REQUEST),
-                              ({"MemberId": "m" * 37}, INVALID_REQUEST),
-                              ({"ShareAcquireMode": 2}, INVALID_REQUEST),
-                              ({"IsRenewAck": True}, INVALID_REQUEST)):
+        for fields, error in (({"ShareSessionEpoch": 1}, Error.SHARE_SESSION_NOT_FOUND),
+                              ({"ShareSessionEpoch": -1}, Error.SHARE_SESSION_NOT_FOUND),
+                              ({"acks": [(0, 0, ACCEPT)]}, Error.INVALID_REQUEST),
+                              ({"GroupId": None}, Error.INVALID_REQUEST),
+                              ({"MemberId": "m" * 37}, Error.INVALID_REQUEST),
+                              ({"ShareAcquireMode": 2}, Error.INVALID_REQUEST),
+                              ({"IsRenewAck": True}, Error.INVALID_REQUEST)):
             ann.fetch(**fields)  # type: ignore[arg-type]
             assert ann.last["ErrorCode"] == error, (fields, ann.last)
-        assert ann.acknowledge() == INVALID_EPOCH
+        assert ann.acknowledge() == Error.INVALID_SHARE_SESSION_EPOCH
         assert ann.fetch(MaxRecords=0, MaxWaitMs=LONG_MS)["Records"] == b""  # KAFKA-18889
         assert ann.last["AcquisitionLockTimeoutMs"] == 30000
-        assert ann.acknowledge(ShareSessionEpoch=2) == INVALID_EPOCH
+        assert ann.acknowledge(ShareSessionEpoch=2) == Error.INVALID_SHARE_SESSION_EPOCH
         assert ann.fetch(Topics=[], MaxWaitMs=0) == {}
         queue.produce(1)
         forgotten = [{"TopicId": queue.topic_id, "Partitions": [0]}]
         assert ann.fetch(Topics=[], ForgottenTopicsData=forgotten) == {}
         unknown = [{"TopicId": b"?" * 16, "Partitions": [{}]}]
-        assert ann.fetch(Topics=unknown, MaxWaitMs=LONG_MS)["ErrorCode"] == UNKNOWN_TOPIC_ID
+        assert ann.fetch(Topics=unknown, MaxWaitMs=LONG_MS)["ErrorCode"] == Error.UNKNOWN_TOPIC_ID
     with queue.member() as stranger:
         got = stranger.fetch(GroupId="nobody", MaxWaitMs=LONG_MS)
-        assert got["ErrorCode"] == UNKNOWN_SERVER_ERROR
+        assert got["ErrorCode"] == Error.UNKNOWN_SERVER_ERROR
 
 
 @case
@@ -94,15 +83,16 @@ def sessions_are_bounded(cluster: Cluster) -> None:
         for member in members[1:]:
             wait_for(lambda: member.fetch(MaxWaitMs=0), PATIENCE_S, "a session")
         members[0].fetch(MaxWaitMs=1)
-        assert members[0].last["ErrorCode"] == SESSION_LIMIT
-        count = metric(cluster, 2, "kafka_server_sharesessioncache_sharesessionscount")
+        assert members[0].last["ErrorCode"] == Error.SHARE_SESSION_LIMIT_REACHED
+        count = metric(cluster.node("broker-2"),
+                       "kafka_server_sharesessioncache_sharesessionscount")
         assert count == SESSIONS_MAX
         assert members[1].acknowledge(ShareSessionEpoch=-1) == 0
         assert members[0].fetch(MaxWaitMs=0)["ErrorCode"] == 0
         many = [{"PartitionIndex": n} for n in range(1, 10001)]
         members[0].fetch(Topics=[{"TopicId": queue.topic_id, "Partitions": many}])
         errors = [p["ErrorCode"] for p in members[0].last["Responses"][0]["Partitions"]]
-        assert errors.count(SESSION_LIMIT) == 1
+        assert errors.count(Error.SHARE_SESSION_LIMIT_REACHED) == 1
 
 
 @case
@@ -132,8 +122,8 @@ def records_are_shared_acknowledged_and_counted(cluster: Cluster) -> None:
         assert ann.take(MaxRecords=3) == [(0, 9, 1)]
         got = bob.fetch(MaxRecords=3, ShareAcquireMode=1)
         assert (acquired(got), offsets_in(got)) == ([(10, 12, 1)], list(range(10, 20)))
-        assert bob.acknowledge((9, 10, ACCEPT)) == INVALID_RECORD_STATE
-        assert bob.acknowledge((10, 10, RENEW)) == INVALID_REQUEST
+        assert bob.acknowledge((9, 10, ACCEPT)) == Error.INVALID_RECORD_STATE
+        assert bob.acknowledge((10, 10, RENEW)) == Error.INVALID_REQUEST
         assert bob.acknowledge((10, 10, RENEW), IsRenewAck=True) == 0
         got = ann.fetch([(0, 4, ACCEPT), (5, 5, RELEASE), (6, 9, REJECT)], MaxBytes=1)
         assert (got["AcknowledgeErrorCode"], acquired(got)) == (0, [(5, 5, 2)])
@@ -142,8 +132,9 @@ def records_are_shared_acknowledged_and_counted(cluster: Cluster) -> None:
                 ("lag", "records_acquired", "deliveries_total")] == [21, 4, 14]
         assert wait_for(lambda: gauge(cluster, queue, "oldest_record_age_seconds"), PATIENCE_S,
                         "an age") >= 999
-        assert metric(cluster, 2, "kafka_server_sharegroupmetrics_recordacknowledgements_total",
-                      "Renew") == 1
+        assert metric(cluster.node("broker-2"),
+                      "kafka_server_sharegroupmetrics_recordacknowledgements_total",
+                      ackType="Renew") == 1
     wait_for(lambda: gauge(cluster, queue, "consumers") == 0, PATIENCE_S, "no consumers")
     assert gauge(cluster, queue, "lag") == 21
 
@@ -166,7 +157,7 @@ def waiting_fetches_are_woken(cluster: Cluster) -> None:
         assert acquired(bob.receive()) == [(200, 200, 1)]
         bob.send("ShareFetch", MaxWaitMs=LONG_MS)
         queue.call(1, "DeleteTopics", 5, TopicNames=[queue.topic], TimeoutMs=60000)
-        assert bob.receive()["ErrorCode"] == UNKNOWN_TOPIC_ID  # KAFKA-20533
+        assert bob.receive()["ErrorCode"] == Error.UNKNOWN_TOPIC_ID  # KAFKA-20533
 
 
 @case
@@ -178,8 +169,9 @@ def locks_expire_and_redeliveries_back_off(cluster: Cluster) -> None:
         assert ann.take() == [(0, 0, 1)]
         queue.configure(share_record_lock_duration_ms=60000)
         assert acquired(bob.fetch(MaxWaitMs=LONG_MS)) == [(0, 0, 2)]
-        assert ann.acknowledge((0, 0, ACCEPT)) == INVALID_RECORD_STATE
-        assert metric(cluster, 3, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total")
+        assert ann.acknowledge((0, 0, ACCEPT)) == Error.INVALID_RECORD_STATE
+        assert metric(cluster.node("broker-3"),
+                      "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total")
         queue.configure(craft_share_redelivery_backoff_ms=LONG_MS,
                         craft_share_redelivery_backoff_max_ms=LONG_MS)
         assert bob.acknowledge((0, 0, RELEASE)) == 0
@@ -208,7 +200,7 @@ def a_group_starts_by_its_setting_and_follows_resets(cluster: Cluster) -> None:
     with queue.member() as ann:
         assert ann.take() == [(3, 4, 1)]
         queue.initialize(2, 1)
-        assert ann.acknowledge((3, 4, ACCEPT)) == NOT_LEADER
+        assert ann.acknowledge((3, 4, ACCEPT)) == Error.NOT_LEADER_OR_FOLLOWER
         assert ann.take() == [(1, 4, 1)]
         assert ann.acknowledge((1, 4, ACCEPT), ShareSessionEpoch=-1) == 0
     queue.configure(share_auto_offset_reset="earliest")
@@ -241,7 +233,7 @@ def a_start_beyond_the_end_of_the_log_is_logged(cluster: Cluster) -> None:
         assert acquired(ann.fetch()) == []
         wait_for(lambda: re.search(f'state is ahead of the log.* group="{queue.group}"',
                                    cluster.log_text("broker-1")), PATIENCE_S, "the warning")
-        assert ann.acknowledge((2**63 - 1, 2**63 - 1, ACCEPT)) == INVALID_RECORD_STATE
+        assert ann.acknowledge((2**63 - 1, 2**63 - 1, ACCEPT)) == Error.INVALID_RECORD_STATE
 
 
 @case
@@ -300,25 +292,27 @@ def consumers_need_read_on_group_and_topic(_: Cluster) -> None:
         queue = Queue(lambda _: Session(node.port, "admin"), "jobs")
         queue.produce(2)
         with Member(queue, Session(node.port, "ann")) as ann:
-            assert (ann.fetch(), ann.last["ErrorCode"]) == ({}, GROUP_DENIED)
-            assert ann.acknowledge(ShareSessionEpoch=1) == GROUP_DENIED
+            assert (ann.fetch(), ann.last["ErrorCode"]) == ({}, Error.GROUP_AUTHORIZATION_FAILED)
+            assert ann.acknowledge(ShareSessionEpoch=1) == Error.GROUP_AUTHORIZATION_FAILED
             node.allow("ann", ("READ", "GROUP", queue.group), ("DESCRIBE", "TOPIC", "jobs"))
-            assert ann.fetch()["ErrorCode"] == TOPIC_DENIED
+            assert ann.fetch()["ErrorCode"] == Error.TOPIC_AUTHORIZATION_FAILED
             node.allow("ann", ("READ", "TOPIC", "jobs"))
             assert ann.take(MaxRecords=1, ShareAcquireMode=1) == [(0, 0, 1)]
             node.deny("ann", ("READ", "TOPIC", "jobs"))
             got = ann.fetch(Topics=[])  # the session remembers the topic, but not the permission
-            assert (got["ErrorCode"], got["Records"]) == (TOPIC_DENIED, b"")
-            assert ann.fetch([(0, 0, ACCEPT)])["AcknowledgeErrorCode"] == TOPIC_DENIED
-            assert ann.acknowledge((0, 0, ACCEPT)) == TOPIC_DENIED
+            assert (got["ErrorCode"], got["Records"]) == (Error.TOPIC_AUTHORIZATION_FAILED, b"")
+            assert ann.fetch([(0, 0, ACCEPT)])["AcknowledgeErrorCode"] == \
+                Error.TOPIC_AUTHORIZATION_FAILED
+            assert ann.acknowledge((0, 0, ACCEPT)) == Error.TOPIC_AUTHORIZATION_FAILED
         assert queue.stored_start() == 0
         with queue.member() as admin:
             admin.take()
             response = node.broker("admin").call("UpdateFeatures", 1, FeatureUpdates=[
                 {"Feature": "share.version", "MaxVersionLevel": 0, "UpgradeType": 2}])
             assert response["ErrorCode"] == 0, response
-            wait_for(lambda: admin.acknowledge() == UNSUPPORTED_VERSION, PATIENCE_S, "level 0")
-            assert (admin.fetch(), admin.last["ErrorCode"]) == ({}, UNSUPPORTED_VERSION)
+            wait_for(lambda: admin.acknowledge() == Error.UNSUPPORTED_VERSION, PATIENCE_S,
+                     "level 0")
+            assert (admin.fetch(), admin.last["ErrorCode"]) == ({}, Error.UNSUPPORTED_VERSION)
 
 
 # ---- dead letters ----
@@ -335,7 +329,8 @@ def wait_for_cause(cluster: Cluster, queue: Queue, cause: str) -> None:
     node = queue.leader()
     wait_for(lambda: re.search(f'group="{queue.group}".* cause={cause} ',
                                cluster.log_text(f"broker-{node}")), PATIENCE_S, cause)
-    assert metric(cluster, node, "craft_share_dead_letter_failures_total", cause)
+    assert metric(cluster.node(f"broker-{node}"), "craft_share_dead_letter_failures_total",
+                  cause=cause)
     assert gauge(cluster, queue, "dead_letters_waiting")
 
 
@@ -419,9 +414,10 @@ def a_new_leader_goes_on(cluster: Cluster) -> None:
         queue.call(1, "AlterPartitionReassignments", 0, TimeoutMs=60000, Topics=[
             {"Name": queue.topic, "Partitions": [{"Replicas": [1]}]}])
         got = bob.receive()  # KAFKA-19567
-        assert (got["ErrorCode"], got["CurrentLeader"]["LeaderId"]) == (NOT_LEADER, 1), got
+        assert (got["ErrorCode"],
+                got["CurrentLeader"]["LeaderId"]) == (Error.NOT_LEADER_OR_FOLLOWER, 1), got
         assert [node["Port"] for node in bob.last["NodeEndpoints"]] == [cluster.port("broker-1")]
-        assert ann.acknowledge((3, 3, ACCEPT)) == NOT_LEADER
+        assert ann.acknowledge((3, 3, ACCEPT)) == Error.NOT_LEADER_OR_FOLLOWER
     with Member(queue, queue.dial(1)) as cat:
         assert cat.take() == [(2, 2, 2), (3, 3, 1)]
         assert cat.acknowledge((2, 3, ACCEPT)) == 0

@@ -17,7 +17,7 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from lib import (BIN, DIR, FATAL_LINES, ROOT, Skip, case, enter_own_network, free_port_base, main,
+from lib import (BIN, DIR, ROOT, Skip, case, check_end, enter_own_network, free_port_base, main,
                  wait_for)
 
 ISOLATE = ["unshare", "--user", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child"]
@@ -58,7 +58,7 @@ class Home:
         run = subprocess.run(["bash", "-ec", self.localize(line)], cwd=self.dir, input=typed,
                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                              timeout=90)
-        assert run.returncode == status, f"{line}: exit {run.returncode}: {run.stdout}"
+        check_end(line, run.returncode, [status], run.stdout)
         return run.stdout
 
     def start(self, line: str, output: str) -> subprocess.Popen[str]:
@@ -102,11 +102,10 @@ def the_quickstart_runs_word_for_word() -> None:
         assert home.run(produce, EVENTS) == ""
         consumer = home.start(consume, "consumer.out")
         wait_for(lambda: home.read("consumer.out") == EVENTS, 60, "both events")
-        for process, status in (consumer, 130), (server, 0):
+        for process, status, output in (consumer, 130, "consumer.out"), (server, 0, "server.out"):
             process.send_signal(signal.SIGINT)
-            assert process.wait(60) == status
+            check_end(output, process.wait(60), [status], home.read(output))
         assert home.read("consumer.out") == EVENTS + "Processed a total of 2 messages\n"
-        assert not FATAL_LINES.search(home.read("server.out"))
         assert "note" not in home.read("server.out"), "a setting of the file has no effect"
         home.run(remove)
         assert os.listdir(f"{home.dir}/tmp") == []
@@ -147,18 +146,20 @@ def nodes_are_stopped_by_id_by_role_or_all() -> None:
         home.run(f"export SIGNAL=KILL; {stop} --process-role=broker,controller")
         home.wait_until_ready()
         assert "take precedence" in home.run(f"{stop} --node-id=2 --process-role=controller")
-        assert broker.wait(60) == 0
+        check_end("broker", broker.wait(60), [0], home.read("broker.out"))
 
         broker = home.start(f"{start_broker} --override broker.rack=north", "broker.out")
         home.wait_until_ready()
         endpoints = "bin/kafka-cluster.sh list-endpoints -b localhost:9092"
         wait_for(lambda: "north" in home.run(endpoints), 60, "the overridden rack")
         home.run(f"export SIGNAL=KILL; {stop} --process-role=broker")
-        assert broker.wait(60) == -signal.SIGKILL
+        check_end("broker", broker.wait(60), [-signal.SIGKILL], home.read("broker.out"))
 
         assert "stopp" not in home.read("logs/kafkaServer.out")
+        daemon = int(home.run("pgrep -P 1 -f config/controller[.]properties"))  # we are process 1
         assert home.run(stop) == ""
         wait_for(lambda: "stopped" in home.read("logs/kafkaServer.out"), 60, "its exit")
+        check_end("controller", os.waitpid(daemon, 0)[1], [0], home.read("logs/kafkaServer.out"))
         assert bystander.poll() is None
 
 

@@ -4,10 +4,9 @@ import struct
 
 from confluent_kafka.admin import ConfigResource
 
-from lib import admin, case, create_topic, main, unique, wait_for
+from lib import Error, admin, case, create_topic, main, unique, wait_for
 
 DESCRIBE_CONFIGS = 32
-NOT_CONTROLLER = 41
 TOPIC = 2
 
 
@@ -94,7 +93,7 @@ def a_controller_that_was_replaced_tells_nothing_old(cluster):
         finally:
             cluster.resume(old)
         error, value = read_value(sock)
-        assert (error, value) in ((NOT_CONTROLLER, None), (0, "2222222")), (error, value)
+        assert (error, value) in ((Error.NOT_CONTROLLER, None), (0, "2222222")), (error, value)
 
 
 @case
@@ -105,7 +104,7 @@ def a_standby_refers_to_the_active_controller(cluster):
     for node in ("controller-1", "controller-2", "controller-3"):
         with connect(cluster, node) as sock:
             sock.sendall(describe_configs_request(topic, "retention.ms"))
-            want = (0, "1111111") if node == active else (NOT_CONTROLLER, None)
+            want = (0, "1111111") if node == active else (Error.NOT_CONTROLLER, None)
             assert read_value(sock) == want, node
 
 

@@ -9,18 +9,13 @@ import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import (BIN, case, create_topic, main, new_topic, produce_all, read_all, unique, views,
+from lib import (BIN, Error, case, create_topic, main, new_topic, produce_all, read_all, unique,
                  wait_for)
 from load import Load
 from moves import move, raw, replicas, wait_until_known
 from raw import BROKER, DELETE, PREFERRED, TOPIC, UNCLEAN
 from steady import OLD_S
 from wire import Connection
-
-INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR = 39, 38
-UNKNOWN_TOPIC_OR_PARTITION, NO_REASSIGNMENT_IN_PROGRESS = 3, 85
-NOT_LEADER_OR_FOLLOWER = 6
-ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE = 84, 80, 83
 
 
 def directories(cluster, topic):
@@ -48,13 +43,13 @@ def refusals(cluster):
     with raw(cluster) as admin:
         def ask(target, partition=0, name=topic, **how):
             return admin.alter_reassignments({(name, partition): target}, **how)[name, partition]
-        assert ask(None) == NO_REASSIGNMENT_IN_PROGRESS
-        assert ask([1, 2, 3], partition=7) == UNKNOWN_TOPIC_OR_PARTITION
-        assert ask([1, 2, 3], name="nothing") == UNKNOWN_TOPIC_OR_PARTITION
-        assert ask([]) == INVALID_REPLICA_ASSIGNMENT
-        assert ask([1, 1]) == INVALID_REPLICA_ASSIGNMENT
-        assert ask([1, 2, 99]) == INVALID_REPLICA_ASSIGNMENT
-        assert ask([1, 2], allow_factor_change=False) == INVALID_REPLICATION_FACTOR
+        assert ask(None) == Error.NO_REASSIGNMENT_IN_PROGRESS
+        assert ask([1, 2, 3], partition=7) == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert ask([1, 2, 3], name="nothing") == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert ask([]) == Error.INVALID_REPLICA_ASSIGNMENT
+        assert ask([1, 1]) == Error.INVALID_REPLICA_ASSIGNMENT
+        assert ask([1, 2, 99]) == Error.INVALID_REPLICA_ASSIGNMENT
+        assert ask([1, 2], allow_factor_change=False) == Error.INVALID_REPLICATION_FACTOR
         assert admin.list_reassignments() == {}
 
 
@@ -271,10 +266,12 @@ def preferred_leaders_are_elected(cluster):
     topic = create_topic(cluster, unique("elected"), 4, 3)
     was = replicas(cluster, topic)
     with raw(cluster) as admin:
-        assert admin.elect_leaders(PREFERRED, [(topic, 0)]) == {(topic, 0): ELECTION_NOT_NEEDED}
-        assert admin.elect_leaders(PREFERRED, [(topic, 9), ("nothing", 0)]) == {
-            (topic, 9): UNKNOWN_TOPIC_OR_PARTITION, ("nothing", 0): UNKNOWN_TOPIC_OR_PARTITION}
-        assert admin.elect_leaders(UNCLEAN, [(topic, 0)]) == {(topic, 0): ELECTION_NOT_NEEDED}
+        assert admin.elect_leaders(PREFERRED,
+                                   [(topic, 0)]) == {(topic, 0): Error.ELECTION_NOT_NEEDED}
+        assert admin.elect_leaders(PREFERRED, [(topic, 9), ("nothing", 0)]) == \
+            {(topic, 9): Error.UNKNOWN_TOPIC_OR_PARTITION,
+             ("nothing", 0): Error.UNKNOWN_TOPIC_OR_PARTITION}
+        assert admin.elect_leaders(UNCLEAN, [(topic, 0)]) == {(topic, 0): Error.ELECTION_NOT_NEEDED}
     targets = {p: [r[1], r[2], r[0]] for p, (r, _, _) in was.items()}
     move(cluster, topic, targets)
     assert {p: leader for p, (_, leader, _) in replicas(cluster, topic).items()} == \
@@ -297,18 +294,19 @@ def a_leader_is_elected_uncleanly_when_that_is_asked_for(cluster):
     cluster.stop(f"broker-{first}")
     with raw(cluster) as admin:
         assert admin.elect_leaders(UNCLEAN, [(topic, 0)]) == {
-            (topic, 0): ELIGIBLE_LEADERS_NOT_AVAILABLE}
+            (topic, 0): Error.ELIGIBLE_LEADERS_NOT_AVAILABLE}
     cluster.start(f"broker-{second}")  # it listens, and may still be fenced
     wait_for(lambda: second in cluster.unfenced(), 20, f"broker {second} to be unfenced")
     with raw(cluster) as admin:
         assert admin.elect_leaders(PREFERRED, [(topic, 0)]) == {
-            (topic, 0): PREFERRED_LEADER_NOT_AVAILABLE}
+            (topic, 0): Error.PREFERRED_LEADER_NOT_AVAILABLE}
         assert cluster.metadata(topic).partitions[0].leader == -1
     [row] = cluster.craft_json("partition", "elect", f"{topic}:0", "--unclean", "-b",
                                cluster.address(f"broker-{second}"))
     assert row["status"] == "elected", row
     assert row["reason"] == "records from offset 0 on may be lost", row
-    wait_for(lambda: cluster.metadata(topic).partitions[0].leader == second, 10, "it leads")
+    cluster.settle()
+    assert cluster.metadata(topic).partitions[0].leader == second
     cluster.start(f"broker-{first}")
     cluster.wait_until_whole()
     assert read_all(cluster, topic) == {0: []}
@@ -345,8 +343,8 @@ def lead(cluster, topic, partition, brokers):
     move(cluster, topic, {partition: brokers})
     with raw(cluster) as admin:
         admin.elect_leaders(PREFERRED, [(topic, partition)])
-    wait_for(lambda: all(view[partition]["LeaderId"] == brokers[0]
-                         for view in views(cluster, topic)), 10, "all know that it leads")
+    cluster.settle()
+    assert cluster.metadata(topic).partitions[partition].leader == brokers[0]
 
 
 def produce_code(connection, topic, partition):
@@ -371,10 +369,12 @@ def a_producer_keeps_the_connection_that_other_partitions_need(cluster):
         assert produce_code(connection, topic, 0) == 0
         until(OLD_S, 1, 0)
         lead(cluster, topic, 0, [2, 1])
-        wait_for(lambda: produce_code(connection, topic, 0) == NOT_LEADER_OR_FOLLOWER, 10, "told")
+        wait_for(lambda: produce_code(connection, topic, 0) == Error.NOT_LEADER_OR_FOLLOWER, 10,
+                 "told")
         until(0.5, 1, 0)
         lead(cluster, topic, 1, [2, 1])
-        wait_for(lambda: produce_code(connection, topic, 1) == NOT_LEADER_OR_FOLLOWER, 10, "told")
+        wait_for(lambda: produce_code(connection, topic, 1) == Error.NOT_LEADER_OR_FOLLOWER, 10,
+                 "told")
         assert connection.socket.recv(1) == b"", "nothing is left for it here"
 
 
@@ -389,7 +389,7 @@ def consumers_are_sent_to_the_new_leader(cluster):
             def ask(connection=connection):
                 ask_for_records(connection, topic)
                 return connection.answer("Fetch", 11)["Responses"][0]["Partitions"][0]
-            wait_for(lambda ask=ask: ask()["ErrorCode"] == NOT_LEADER_OR_FOLLOWER, 10, "told")
+            wait_for(lambda ask=ask: ask()["ErrorCode"] == Error.NOT_LEADER_OR_FOLLOWER, 10, "told")
             assert ask()["PreferredReadReplica"] == wanted
 
 
@@ -397,7 +397,7 @@ def told_to_look_elsewhere(connection, topic):
     answer = connection.call("Produce", 7, Acks=-1, TimeoutMs=1000, TopicData=[
         {"Name": topic, "PartitionData": [{"Index": 0, "Records": b""}]}])
     code = answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
-    return code == NOT_LEADER_OR_FOLLOWER
+    return code == Error.NOT_LEADER_OR_FOLLOWER
 
 
 def ask_for_records(connection, topic, epoch=-1):
@@ -428,7 +428,7 @@ def a_leaving_broker_sends_clients_on_before_it_may_leave(cluster):
                 assert consumer.socket.recv(1) == b"", "it is closed without an answer"
             ask_for_records(other, topic)
             told = other.answer("Fetch", 11)["Responses"][0]["Partitions"][0]["ErrorCode"]
-            assert told == NOT_LEADER_OR_FOLLOWER, "the broker still serves"
+            assert told == Error.NOT_LEADER_OR_FOLLOWER, "the broker still serves"
         finally:
             cluster.resume(bystander)
     cluster.stop(leader)

@@ -7,10 +7,8 @@ from typing import Any, Dict
 from confluent_kafka import Consumer, TopicPartition
 
 from batches import AT_MAX_TIMESTAMP, AT_RECORDS, GZIP, NONE, batch, seal
-from lib import Cluster, case, main, new_topic
+from lib import Cluster, Error, case, main, new_topic
 from wire import Connection
-
-INVALID_RECORD = 87
 
 
 def send(cluster: Cluster, topic: str, data: bytes) -> Dict[str, Any]:
@@ -59,7 +57,7 @@ def records_that_nobody_can_read_are_refused(cluster: Cluster) -> None:
     for codec in (NONE, GZIP):
         data = batch([1000] * 3, codec=codec)
         data[AT_RECORDS:] = b"\x7f" * (len(data) - AT_RECORDS)
-        assert send(cluster, topic, seal(data))["ErrorCode"] == INVALID_RECORD, codec
+        assert send(cluster, topic, seal(data))["ErrorCode"] == Error.INVALID_RECORD, codec
     assert send(cluster, topic, seal(batch([1000])))["BaseOffset"] == 0
 
 
@@ -68,7 +66,7 @@ def records_that_a_topic_does_not_take_are_named(cluster: Cluster) -> None:
     """KIP-467: a client fails these and sends the others again."""
     topic = new_topic(cluster, "compacted", cleanup_policy="compact")
     answer = send(cluster, topic, seal(batch([1000] * 4, [b"a", None, b"c", None])))
-    assert answer["ErrorCode"] == INVALID_RECORD and answer["BaseOffset"] == -1, answer
+    assert answer["ErrorCode"] == Error.INVALID_RECORD and answer["BaseOffset"] == -1, answer
     assert [error["BatchIndex"] for error in answer["RecordErrors"]] == [1, 3], answer
     assert all("key" in error["BatchIndexErrorMessage"] for error in answer["RecordErrors"])
     assert "key" in answer["ErrorMessage"], answer

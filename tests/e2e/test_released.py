@@ -7,13 +7,12 @@ from functools import partial
 from typing import Any
 
 import tiers
-from lib import (BIN, Cluster, Skip, case, create_topic, enter_own_network, main, produce_all,
-                 read_all, wait_for)
+from lib import (BIN, Cluster, Error, Skip, case, create_topic, enter_own_network, main,
+                 produce_all, read_all, wait_for)
 from load import Load
 from released import PORT_BASE, contents, expected, unpack
 from released.builds import bin_of
 
-UNSUPPORTED_VERSION, OUT_OF_ORDER_SEQUENCE_NUMBER = 35, 45
 NEW_GROUPS = "share.version=2", "streams.version=1"
 
 
@@ -36,7 +35,7 @@ def everybody_goes_on(cluster: Cluster, wanted: dict[str, Any]) -> None:
     producer = wanted["producer: id"]
     assert contents.produce_sequence(cluster, producer, 20, 10) == (0, 20), "it came before"
     refused = contents.produce_sequence(cluster, producer, 40, 10)
-    assert refused[0] == OUT_OF_ORDER_SEQUENCE_NUMBER, refused
+    assert refused[0] == Error.OUT_OF_ORDER_SEQUENCE_NUMBER, refused
     assert contents.produce_sequence(cluster, producer, 30, 10) == (0, 30)
     read = sum(wanted[f"classic: codec-zstd-{p}"][0] for p in (0, 1))
     there = sum(wanted[f"codec-zstd-{p}: records"] for p in (0, 1))
@@ -66,7 +65,7 @@ def levels_are_raised(cluster: Cluster) -> None:
 def refused_by_version(cluster: Cluster) -> list[bool]:
     """Requests that need a feature. They name no member, so that they change nothing."""
     with contents.connect(cluster, "broker-1") as connection:
-        return [connection.call(api, 1, GroupId="new")["ErrorCode"] == UNSUPPORTED_VERSION
+        return [connection.call(api, 1, GroupId="new")["ErrorCode"] == Error.UNSUPPORTED_VERSION
                 for api in ("ShareGroupHeartbeat", "ShareFetch", "ShareAcknowledge",
                             "StreamsGroupHeartbeat")]
 

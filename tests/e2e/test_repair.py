@@ -5,11 +5,10 @@ import os
 import pathlib
 import struct
 
-from lib import Cluster, case, main, new_topic, produce_all, read_all, wait_for
+from lib import Cluster, Error, case, main, new_topic, produce_all, read_all, wait_for
 from wire import Connection
 
 RECORDS = 40
-CORRUPT_MESSAGE = 2
 VALUES = [b"%01000d" % i for i in range(RECORDS)]
 
 
@@ -108,7 +107,7 @@ def the_last_copy_is_kept_and_reported(cluster: Cluster) -> None:
     wait_for(lambda: f"{topic}-0 at offset 10: wrong checksum" in cluster.craft(
         "doctor", "--bootstrap-server", cluster.bootstrap)[1], 30, "the doctor's finding")
     wait_for(lambda: fetch(cluster, leader, topic, 0) == (0, good[:10 * size]), 30, "a leader")
-    assert fetch(cluster, leader, topic, 10) == (CORRUPT_MESSAGE, b"")
+    assert fetch(cluster, leader, topic, 10) == (Error.CORRUPT_MESSAGE, b"")
     assert fetch(cluster, leader, topic, 11) == (0, good[11 * size:])
     assert path.read_bytes() == damaged
     with Connection("127.0.0.1", cluster.port(leader)) as connection:

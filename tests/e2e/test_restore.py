@@ -7,7 +7,6 @@ import shutil
 import subprocess
 import sys
 import time
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
@@ -20,14 +19,12 @@ import tiers
 import txn
 from cli_lib import FAILED, USAGE, at, json_at
 from guarded import Guarded
-from lib import (DIR, Cluster, External, case, create_topic, free_port_base, main, produce_all,
-                 read_all, views, wait_for)
+from lib import (DIR, Cluster, Error, External, Node, case, create_topic, free_port_base, main,
+                 metric, produce_all, read_all, scope, settings_of, views, wait_for)
 from load import Writer
 from mock_s3 import MockS3
-from own_nodes import Node
 from wire import Connection
 
-CLUSTER_AUTHORIZATION_FAILED = 31
 OFFSETS = "__consumer_offsets"
 SMALL = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "1",
          "group.initial.rebalance.delay.ms": "0"}
@@ -55,12 +52,12 @@ class Nodes(External):
         common = {**store_settings(store), **SMALL, **SINGLE_COPIES, **extra,
                   "controller.quorum.voters": f"{ids[0]}@{quorum}",
                   "controller.listener.names": "CONTROLLER"}
-        self.members = [
-            Node(self.dir, id, {**common, "process.roles": "broker",
-                                "listeners": f"PLAINTEXT://127.0.0.1:{port}"})
-            for id, port in zip(ids, self.ports)]
-        first = self.members[0].settings
-        first["process.roles"] = "broker,controller"
+        self.servers = [
+            Node(f"{self.dir}/node-{id}", {
+                **settings_of("broker", common), "process.roles": "broker", "node.id": id,
+                "listeners": f"PLAINTEXT://127.0.0.1:{port}"}) for id, port in zip(ids, self.ports)]
+        first = self.servers[0].settings
+        first |= {**common, "process.roles": "broker,controller"}
         first["listeners"] += f",CONTROLLER://{quorum}"
         first["craft.http.listener"] = f"127.0.0.1:{self.http_port}"
 
@@ -69,7 +66,7 @@ class Nodes(External):
         return ",".join(f"127.0.0.1:{port}" for port in self.open_ports())
 
     def open_ports(self) -> list[int]:
-        return [port for node, port in zip(self.members, self.ports) if node.process]
+        return [port for node, port in zip(self.servers, self.ports) if node.process]
 
     def metadata(self, topic: str | None = None) -> Any:
         client = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
@@ -87,28 +84,18 @@ class Nodes(External):
         wait_for(all_see_all, 90, "all brokers serve")
 
     def metric(self, name: str) -> float:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://127.0.0.1:{self.http_port}/metrics", timeout=30) as page:
-            lines = page.read().decode().splitlines()
-        return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
+        return metric(self.servers[0], name)
 
 
 @contextmanager
 def nodes(name: str, store: str | list[str], ids: list[int], **settings: str) -> Iterator[Nodes]:
-    made = Nodes(name, store, ids, {key.replace("_", "."): v for key, v in settings.items()})
-    try:
-        for node in made.members:
+    with scope():
+        made = Nodes(name, store, ids, {key.replace("_", "."): v for key, v in settings.items()})
+        for node in made.servers:
             node.format()
             node.start()
         made.wait_until_serving()
         yield made
-        for node in reversed(made.members):
-            node.stop()
-    finally:
-        for node in made.members:
-            if node.process is not None:
-                node.process.kill()
-                node.process.wait()
 
 
 def archive_of(cluster: Cluster) -> str:
@@ -256,7 +243,6 @@ def all_disks_are_destroyed_under_load() -> None:
         payer.wait()
     with open(payments) as lines:
         acknowledged = [json.loads(line) for line in lines if line.endswith("\n")]
-    old.check_logs()
     for name in os.listdir(old.dir):
         if os.path.isdir(os.path.join(old.dir, name)):
             shutil.rmtree(os.path.join(old.dir, name))
@@ -269,7 +255,7 @@ def all_disks_are_destroyed_under_load() -> None:
         plan = json_at(new, "restore", archive, "--dry-run")
         assert "Restored." in at(new, "restore", archive, "--timeout", "60", text="yes\r\n")[0]
         assert restore(new, archive)["alreadyRestored"]
-        wait_for(lambda: all(views(new, topic)), 60, "all brokers know the restored topics")
+        assert all(views(new, topic))
 
         stated = seconds(plan["recordsUpTo"])
         print(f"the stated time is {destroyed - stated:.1f} s before the loss")
@@ -341,7 +327,7 @@ def an_old_cluster_that_still_runs_harms_nothing() -> None:
         wait_for(lambda: tiers.offset(first, rolling, 0, "earliest") > 0, 60, "retention works")
         plan = restore(second, archive)
         at(first, "topic", "delete", doomed)
-        first.members[0].wait_for_line("has taken this cluster's archive over")
+        first.servers[0].wait_for_line("has taken this cluster's archive over")
         assert state(first)["Superseded"] and first.metric("craft_archive_superseded") == 1
         assert "archive over" in at(first, "restore", "--topic", doomed, "--yes", status=FAILED)[1]
         wait_for_rounds(second, 3)
@@ -362,8 +348,8 @@ def an_old_cluster_that_still_runs_harms_nothing() -> None:
             assert values(third, kept) == list(range(200))
             assert committed(third, "reader", kept, 1) == [150]
             commit(third, "reader", kept, 160)
-            third.members[0].stop()
-            third.members[0].start()
+            third.servers[0].stop()
+            third.servers[0].start()
             third.wait_until_serving()
             assert committed(third, "reader", kept, 1) == [160]
 
@@ -401,7 +387,7 @@ def a_guarded_cluster_comes_back_from_an_encrypted_backup() -> None:
                  {**store_settings(store), passphrase: "wrong"}) as new:
         new.allow("operator", ("ALTER", "CLUSTER", "kafka-cluster"))
         new.allow("bob", ("DESCRIBE", "CLUSTER", "kafka-cluster"))
-        assert call_restore(new, "bob", archive)["ErrorCode"] == CLUSTER_AUTHORIZATION_FAILED
+        assert call_restore(new, "bob", archive)["ErrorCode"] == Error.CLUSTER_AUTHORIZATION_FAILED
         assert "encrypted with another" in call_restore(new, "operator", archive)["ErrorMessage"]
         assert len(os.listdir(owners)) == 1
         new.restart({passphrase: "right"})
@@ -410,7 +396,8 @@ def a_guarded_cluster_comes_back_from_an_encrypted_backup() -> None:
         assert response["Warnings"] == ["The newest backup is damaged. This is the one before it."]
         wait_for(lambda: "secret-topic" in new.topics(), 60, "the topic is back")
         assert len(os.listdir(owners)) == 2
-        assert call_restore(new, "operator", archive)["ErrorCode"] == CLUSTER_AUTHORIZATION_FAILED
+        assert call_restore(new, "operator",
+                            archive)["ErrorCode"] == Error.CLUSTER_AUTHORIZATION_FAILED
 
 
 # ---- one topic ----
@@ -427,11 +414,8 @@ def a_deleted_topic_comes_back_within_its_grace_time() -> None:
         at(cluster, "config", "set", "topic", topic, "remote.log.copy.disable=true",
            "local.retention.bytes=-2")
         fill(cluster, topic, range(100, 110))
-        away = cluster.members[1]
-        assert away.process is not None
-        away.process.kill()
-        away.process.wait()
-        away.process = None
+        away = cluster.servers[1]
+        away.kill()
         wait_for(lambda: cluster.metadata(topic).partitions[0].isrs == [1], 60, "it is fenced")
         at(cluster, "topic", "delete", topic)
 
@@ -495,11 +479,11 @@ def the_controller_keeps_its_archive_tidy() -> None:
 
         owners = os.path.join(store, archive, "owners")
         os.rename(owners, cluster.dir + "/owners")
-        cluster.members[0].wait_for_line("the store has no claim of this cluster under")
+        cluster.servers[0].wait_for_line("the store has no claim of this cluster under")
         assert cluster.metric("craft_archive_backup_failing") == 1
         assert "no claim" in state(cluster)["Problem"]
         os.rename(cluster.dir + "/owners", owners)
-        cluster.members[0].wait_for_line("backups work again")
+        cluster.servers[0].wait_for_line("backups work again")
         assert values(cluster, kept) == list(range(10))
 
 
@@ -509,9 +493,9 @@ def the_restore_lag_grows_while_a_new_controller_knows_no_time() -> None:
         at(cluster, "topic", "create", "orphan", "--assignment", "2", "--config",
            "remote.storage.enable=true")
         wait_for_backup(cluster)
-        cluster.members.pop().stop()
-        cluster.members[0].stop()
-        cluster.members[0].start()
+        cluster.servers.pop().stop()
+        cluster.servers[0].stop()
+        cluster.servers[0].start()
         cluster.wait_until_serving()
         wait_for(lambda: cluster.metric("craft_archive_restore_lag_seconds") > 1, 60, "the lag")
         assert state(cluster)["CopiedUpToMs"] == -1
@@ -551,7 +535,7 @@ def metadata_that_were_set_back_delete_nothing() -> None:
 def a_missing_store_is_reported_and_stops_nothing() -> None:
     store = os.path.join(tiers.new_store(), "missing")
     with nodes("missing", store, [1]) as cluster:
-        cluster.members[0].wait_for_line("archive: no backup")
+        cluster.servers[0].wait_for_line("archive: no backup")
         assert store in state(cluster)["Problem"]
         assert store in at(cluster, "restore", status=FAILED)[1]
         os.mkdir(store)
@@ -570,7 +554,6 @@ def a_broker_stops_while_it_uploads_offsets() -> None:
     commit(cluster, "reader", create_topic(cluster, "plain", 1, 1), 1)
     wait_for(lambda: ".offsets" in str(s3.requests), 60, "an upload of the offsets")
     cluster.stop("broker-1")
-    cluster.check_logs()
 
 
 @case

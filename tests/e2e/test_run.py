@@ -7,7 +7,8 @@ import signal
 import subprocess
 from collections.abc import Iterator
 
-from lib import BIN, DIR, FATAL_LINES, Skip, case, free_port_base, main, unique, wait_for
+from lib import (BIN, DIR, Node, Skip, case, check_end, check_output, free_port_base, main, unique,
+                 wait_for)
 
 DEADLINE_S = 60
 READY = "Transitioning from RECOVERY to RUNNING"
@@ -15,51 +16,41 @@ ID, OTHER_ID = "4L6g3nShT-eMCtK--X86sw", "pMyjhhPRSNaOYp0PMSGYFw"
 PASSWORD = 'hunter"2,]'
 
 
-class Node:
+class Container(Node):
     """A single node on free ports; `prefix` is that of its variables."""
 
     def __init__(self, prefix: str = "KAFKA_", **settings: str) -> None:
         base = free_port_base(1, 1)
-        self.address = f"127.0.0.1:{base + 1}"
+        self.bootstrap = f"127.0.0.1:{base + 1}"
         self.dir = os.path.join(DIR, unique(f"node-{os.getpid()}"))
-        self.log = self.dir + ".log"
-        settings = {"LISTENERS": f"PLAINTEXT://{self.address},CONTROLLER://127.0.0.1:{base + 1001}",
+        settings = {"LISTENERS":
+                    f"PLAINTEXT://{self.bootstrap},CONTROLLER://127.0.0.1:{base + 1001}",
                     "LOG_DIRS": self.dir, **settings}
         self.env = {name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}
         self.env |= {prefix + name: value for name, value in settings.items()}
+        super().__init__(self.dir, command=[f"{BIN}/craft", "run"], env=self.env)
 
     def craft_run(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([f"{BIN}/craft", "run", *words], env=self.env, text=True,
-                              capture_output=True, timeout=DEADLINE_S)
-
-    def logged(self) -> str:
-        with open(self.log, encoding="utf-8") as file:
-            return file.read()
+        run = subprocess.run([*self.command, *words], env=self.env, text=True, capture_output=True,
+                             timeout=DEADLINE_S)
+        check_output("craft run", run.stderr)
+        return run
 
     @contextlib.contextmanager
-    def running(self, *words: str, until: str = READY) -> Iterator[subprocess.Popen[bytes]]:
-        with open(self.log, "wb") as log:
-            process = subprocess.Popen([f"{BIN}/craft", "run", *words], env=self.env, stderr=log)
-        try:
-            wait_for(lambda: until in self.logged() or process.poll() is not None, DEADLINE_S,
-                     until)
-            assert process.poll() is None, self.logged()
-            yield process
-            process.terminate()
-            assert process.wait(DEADLINE_S) == 0, self.logged()
-            assert not FATAL_LINES.search(self.logged()), self.logged()
-        finally:
-            process.kill()
-            process.wait()
+    def running(self, *words: str, until: str = READY) -> Iterator[None]:
+        self.launch(*words)
+        self.wait_for_line(until)
+        yield
+        self.stop()
 
     def kcat(self, *words: str, text: str = "") -> str:
-        return subprocess.run(["kcat", "-b", self.address, *words], input=text, text=True,
+        return subprocess.run(["kcat", "-b", self.bootstrap, *words], input=text, text=True,
                               stdout=subprocess.PIPE, check=True, timeout=DEADLINE_S).stdout
 
 
 @case
 def mistakes_name_their_variable_and_format_nothing() -> None:
-    node = Node()
+    node = Container()
     for variable, said in (
             ("KAFKA_NUM_PARTITIONS=many", "KAFKA_NUM_PARTITIONS: num.partitions = many is wrong"),
             ("KAFKA_ZOOKEEPER_CONNECT=zk:2181", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@"),
@@ -75,13 +66,13 @@ def mistakes_name_their_variable_and_format_nothing() -> None:
 
 @case
 def data_survives_a_restart_and_keeps_its_cluster_id() -> None:
-    node = Node(PORT="tcp://10.0.0.1:9092", HEAP_OPTS="-Xmx1g")
+    node = Container(PORT="tcp://10.0.0.1:9092", HEAP_OPTS="-Xmx1g")
     os.makedirs(f"{node.dir}/lost+found")
     assert node.craft_run("--health").returncode == 1
     with node.running(f"CLUSTER_ID={ID}"):
         assert node.craft_run("--health").returncode == 0
         node.kcat("-P", "-t", "kept", text="one\n")
-    assert "KAFKA_" not in node.logged(), node.logged()
+    assert "KAFKA_" not in node.log(), node.log()
     refused = node.craft_run(f"CLUSTER_ID={OTHER_ID}")
     assert refused.returncode == 2 and f"set CLUSTER_ID={ID}" in refused.stderr, refused
     with node.running():
@@ -90,20 +81,21 @@ def data_survives_a_restart_and_keeps_its_cluster_id() -> None:
 
 @case
 def a_broker_without_controllers_is_not_healthy() -> None:
-    node = Node(PROCESS_ROLES="broker", NODE_ID="1", CONTROLLER_LISTENER_NAMES="CONTROLLER")
+    node = Container(PROCESS_ROLES="broker", NODE_ID="1", CONTROLLER_LISTENER_NAMES="CONTROLLER")
     own, controller = node.env["KAFKA_LISTENERS"].split(",CONTROLLER://")
     node.env |= {"KAFKA_LISTENERS": own, "KAFKA_CONTROLLER_QUORUM_VOTERS": f"2@{controller}"}
     with node.running(until="network threads"):
         wait_for(lambda: "does not serve yet" in node.craft_run("--health").stderr, DEADLINE_S,
                  "the port is bound, and the check still fails")
-        assert READY not in node.logged()
+        assert READY not in node.log()
 
 
 @case
 def bitnami_users_authenticate_and_no_password_is_shown() -> None:
-    node = Node("KAFKA_CFG_", SASL_MECHANISM_INTER_BROKER_PROTOCOL="SCRAM-SHA-512",
-                LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-                INTER_BROKER_LISTENER_NAME="PLAINTEXT", SASL_MECHANISM_CONTROLLER_PROTOCOL="PLAIN")
+    node = Container(
+        "KAFKA_CFG_", SASL_MECHANISM_INTER_BROKER_PROTOCOL="SCRAM-SHA-512",
+        LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+        INTER_BROKER_LISTENER_NAME="PLAINTEXT", SASL_MECHANISM_CONTROLLER_PROTOCOL="PLAIN")
     node.env |= {"KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "hunter1",
                  "KAFKA_CONTROLLER_USER": "voter", "KAFKA_CONTROLLER_PASSWORD": "hunter3",
                  "KAFKA_INTER_BROKER_USER": "node", "KAFKA_INTER_BROKER_PASSWORD": PASSWORD}
@@ -111,7 +103,7 @@ def bitnami_users_authenticate_and_no_password_is_shown() -> None:
     def authenticates(mechanism: str, user: str, password: str) -> bool:
         options = ["security.protocol=SASL_PLAINTEXT", f"sasl.mechanism={mechanism}",
                    f"sasl.username={user}", f"sasl.password={password}"]
-        with subprocess.Popen(["kcat", "-b", node.address, "-L", "-m", str(DEADLINE_S),
+        with subprocess.Popen(["kcat", "-b", node.bootstrap, "-L", "-m", str(DEADLINE_S),
                                *(word for option in options for word in ("-X", option))],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as kcat:
             assert kcat.stdout is not None
@@ -119,18 +111,18 @@ def bitnami_users_authenticate_and_no_password_is_shown() -> None:
             kcat.kill()
         return "Metadata for" in line
 
-    with node.running() as process:
+    with node.running():
         assert authenticates("PLAIN", "ann", "hunter1")
         assert authenticates("SCRAM-SHA-256", "ann", "hunter1")
         assert authenticates("PLAIN", "node", PASSWORD)
         assert authenticates("SCRAM-SHA-512", "node", PASSWORD)
         assert not authenticates("PLAIN", "user", "bitnami")
         assert not authenticates("PLAIN", "voter", "hunter3")
-        with open(f"/proc/{process.pid}/cmdline", encoding="utf-8") as file:
+        with open(f"/proc/{node.pid}/cmdline", encoding="utf-8") as file:
             arguments = file.read()
     printed = node.craft_run("--print").stdout
     assert "plain.sasl.jaas.config=[hidden]" in printed, printed
-    assert "hunter" not in arguments + printed + node.logged()
+    assert "hunter" not in arguments + printed + node.log()
 
 
 @case
@@ -138,7 +130,7 @@ def the_first_process_of_a_container_stops_on_an_early_sigterm() -> None:
     first = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"]
     if subprocess.run([*first, "true"], capture_output=True).returncode != 0:
         raise Skip("no PID namespace can be made")
-    node = Node(PROCESS_ROLES="broker,controller", NODE_ID="1")  # with a quorum there is no note
+    node = Container(PROCESS_ROLES="broker,controller", NODE_ID="1")  # with a quorum: no note
     controller = node.env["KAFKA_LISTENERS"].split("CONTROLLER://")[1]
     node.env |= {"KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{controller}",
                  "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER"}
@@ -153,7 +145,8 @@ def the_first_process_of_a_container_stops_on_an_early_sigterm() -> None:
         os.kill(int(subprocess.check_output(["pgrep", "-P", str(process.pid)])), signal.SIGTERM)
         log = subprocess.run(["cat"], stdin=source, stdout=subprocess.PIPE, text=True,
                              timeout=DEADLINE_S).stdout.strip()
-        assert process.wait() == 0 and "stopping reason=signal" in log, log
+        check_end("craft run", process.wait(), [0], log)
+        assert "stopping reason=signal" in log, log
     finally:
         process.kill()
         process.wait()

@@ -6,7 +6,7 @@ import shutil
 import signal
 import subprocess
 
-from lib import BIN, ROOT, Cluster, case, create_topic, main, unique, wait_for
+from lib import BIN, ROOT, Cluster, Node, case, create_topic, main, unique, wait_for
 
 RUNBOOK = ROOT + "/docs/runbook-quorum-lost.md"
 
@@ -24,7 +24,7 @@ class Runbook:
 
     def __init__(self, cluster, survivor, others, broker_dir):
         self.cluster = cluster
-        self.log = os.path.join(cluster.dir, "runbook.log")
+        self.log = Node(f"{cluster.dir}/runbook").log_path  # the nodes that it starts log here
         with open(os.path.join(cluster.dir, "cluster.conf")) as conf:
             cluster_id = re.search(r"^cluster-id=(.*)$", conf.read(), re.M).group(1)
         settings = {
@@ -75,6 +75,7 @@ class Runbook:
             if words[0].endswith(b"craft-controller") and settings.encode() in words:
                 with open(f"{self.cluster.dir}/{node}.pid", "w") as file:
                     file.write(f"{pid}\n")
+                self.cluster.node(node).adopt()
                 self.cluster.up.add(node)
 
 
@@ -180,7 +181,7 @@ def what_nobody_has_is_given_up():
     # The broker that has more gives it up, after a restart if it must.
     cluster.up.discard("broker-1")
     cluster.start(survivor)
-    cluster.must("stop", "broker-1")
+    cluster.stop("broker-1")
     cluster.start("broker-1")
     wait_for(lambda: topics(cluster) & (kept | gone) == kept, 60, "what is gone is gone")
     create_topic(cluster, unique("after"), 1, 1)

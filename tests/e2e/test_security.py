@@ -210,8 +210,7 @@ def an_open_cluster_is_locked_while_it_serves(_: Cluster) -> None:
 
     def restart_with(node: str, producer: Producer, *lines: str) -> None:
         cluster.stop(node)
-        cluster.must("start", node, *cluster.options, "--quiet",
-                     *(word for line in lines for word in ("--override", line)))
+        cluster.start(node, overrides=lines)
         produce_some(producer)
 
     old = client("PLAINTEXT", {})

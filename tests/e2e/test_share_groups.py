@@ -1,14 +1,11 @@
 #!/usr/bin/python3
 """Share groups on three brokers: members, the state of their partitions, and the admin requests."""
-import re
-import urllib.request
 from typing import Any
 
 from guarded import Guarded
-from lib import Cluster, case, main, new_topic, produce_all, unique, wait_for
+from lib import Cluster, Error, case, main, new_topic, produce_all, scrape, unique, wait_for
 from wire import Connection
 
-UNKNOWN_TOPIC, UNSUPPORTED_VERSION, NON_EMPTY, NOT_FOUND, FULL = 3, 35, 68, 69, 81
 RETRIABLE = (14, 15, 16)
 
 
@@ -90,12 +87,11 @@ def codes(items: list[Any]) -> list[int]:
     return [item["ErrorCode"] for item in items]
 
 
-def group_counts(cluster: Cluster, node: str) -> dict[str, str]:
+def group_counts(cluster: Cluster, node: str) -> dict[str, float]:
     """By type, and of share groups by state."""
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(node))[-1]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as page:
-        return dict(re.findall(r'metrics_(?:share_)?group_count\{\w+="(\w+)"\} (\d+)',
-                               page.read().decode()))
+    samples, prefix = scrape(cluster.node(node)), "kafka_server_group_coordinator_metrics_"
+    return (samples.by(prefix + "group_count", "protocol")
+            | samples.by(prefix + "share_group_count", "state"))
 
 
 @case
@@ -105,7 +101,7 @@ def members_share_the_partitions(cluster: Cluster) -> None:
     group.settle(topic, a=1, b=1)
     assert group.assigned["a"] != group.assigned["b"]
     assert group.heartbeat("c", [topic])["ErrorCode"] == 0
-    assert group.heartbeat("d", [topic])["ErrorCode"] == FULL
+    assert group.heartbeat("d", [topic])["ErrorCode"] == Error.GROUP_MAX_SIZE_REACHED
     described = group.describe()
     assert (described["GroupState"], len(described["Members"])) == ("Stable", 3), described
     with Connection("127.0.0.1", cluster.port(group.coordinator())) as connection:
@@ -119,11 +115,11 @@ def members_share_the_partitions(cluster: Cluster) -> None:
                                    Groups=[{"GroupId": group.id, "Topics": None}] * 3)
         assert len(repeated["Groups"]) == 1, repeated
     assert group_counts(cluster, group.coordinator()) == {
-        "classic": "0", "consumer": "0", "share": "1", "streams": "0",
-        "Empty": "0", "Stable": "1", "Dead": "0"}
-    assert group.alter(topic, {0: 0})["ErrorCode"] == NON_EMPTY
-    assert group.delete_offsets(topic)["ErrorCode"] == NON_EMPTY
-    assert group.delete() == NON_EMPTY
+        "classic": 0, "consumer": 0, "share": 1, "streams": 0,
+        "Empty": 0, "Stable": 1, "Dead": 0}
+    assert group.alter(topic, {0: 0})["ErrorCode"] == Error.NON_EMPTY_GROUP
+    assert group.delete_offsets(topic)["ErrorCode"] == Error.NON_EMPTY_GROUP
+    assert group.delete() == Error.NON_EMPTY_GROUP
 
 
 @case
@@ -132,19 +128,19 @@ def offsets_are_altered_described_and_deleted(cluster: Cluster) -> None:
     produce_all(cluster, topic, [{"value": b"v", "partition": p} for p in range(3)] * 10)
     named = [{"TopicName": topic, "Partitions": [0, 9]}, {"TopicName": "none", "Partitions": [0]}]
     assert set(group.offsets(named).values()) == {(-1, -1)}
-    assert group.delete_offsets(topic)["ErrorCode"] == NOT_FOUND
+    assert group.delete_offsets(topic)["ErrorCode"] == Error.GROUP_ID_NOT_FOUND
     altered = group.alter(topic, {0: 1, 1: 4, 2: 10, 3: 0})["Responses"][0]
-    assert codes(altered["Partitions"]) == [0, 0, 0, UNKNOWN_TOPIC], altered
+    assert codes(altered["Partitions"]) == [0, 0, 0, Error.UNKNOWN_TOPIC_OR_PARTITION], altered
     expected = {(topic, 0): (1, 9), (topic, 1): (4, 6), (topic, 2): (10, 0)}
     assert group.offsets() == expected
     group.settle(topic, a=3)
     group.leave("a")
     assert group.offsets() == expected
     assert codes(group.delete_offsets(topic)["Responses"]) == [0]
-    assert codes(group.delete_offsets(topic)["Responses"]) == [UNKNOWN_TOPIC]
+    assert codes(group.delete_offsets(topic)["Responses"]) == [Error.UNKNOWN_TOPIC_OR_PARTITION]
     assert (group.offsets(), group.offsets(named)[topic, 0]) == ({}, (-1, -1))
     assert codes(group.alter(topic, {0: 2})["Responses"][0]["Partitions"]) == [0]
-    assert (group.delete(), group.describe()["ErrorCode"]) == (0, NOT_FOUND)
+    assert (group.delete(), group.describe()["ErrorCode"]) == (0, Error.GROUP_ID_NOT_FOUND)
     assert group.offsets(named)[topic, 0] == (-1, -1)
 
 
@@ -159,7 +155,8 @@ def one_request_deletes_groups_of_several_types(cluster: Cluster) -> None:
                         Topics=[{"Name": topic, "Partitions": [{"CommittedOffset": 1}]}])
         names = [first.id, classic.id, "none", second.id]
         results = connection.call("DeleteGroups", 2, GroupsNames=names)["Results"]
-    assert {r["GroupId"]: r["ErrorCode"] for r in results} == dict(zip(names, (0, 0, NOT_FOUND, 0)))
+    assert {r["GroupId"]: r["ErrorCode"]
+            for r in results} == dict(zip(names, (0, 0, Error.GROUP_ID_NOT_FOUND, 0)))
 
 
 @case
@@ -196,8 +193,8 @@ def a_node_stops_while_it_waits_for_share_state(_cluster: Cluster) -> None:
         node.create_topic("t")
         node.broker("admin").send("DescribeShareGroupOffsets", 1, Groups=[
             {"GroupId": "g", "Topics": [{"TopicName": "t", "Partitions": [0]}]}])
-        wait_for(lambda: "__share_group_state" in node.log_text(), 60, "the topic is refused")
-    assert "stopped code=0" in node.log_text(), node.log_text()[-2000:]
+        wait_for(lambda: "__share_group_state" in node.log(), 60, "the topic is refused")
+    assert "stopped code=0" in node.log(), node.log()[-2000:]
 
 
 @case
@@ -207,10 +204,11 @@ def share_version_0_turns_them_off(cluster: Cluster) -> None:
     with Connection("127.0.0.1", cluster.open_ports()[0]) as connection:
         assert not connection.call("UpdateFeatures", 2, FeatureUpdates=[
             {"Feature": "share.version", "MaxVersionLevel": 0, "UpgradeType": 2}])["ErrorCode"]
-    wait_for(lambda: group.describe()["ErrorCode"] == UNSUPPORTED_VERSION, 30, "the feature is off")
+    wait_for(lambda: group.describe()["ErrorCode"] == Error.UNSUPPORTED_VERSION, 30,
+             "the feature is off")
     offsets = group.call("DescribeShareGroupOffsets", 1, Groups=[{"GroupId": group.id}])
     assert codes([group.heartbeat("a", ["t"]), group.alter("t", {0: 0}), group.delete_offsets("t"),
-                  offsets]) == [UNSUPPORTED_VERSION] * 4
+                  offsets]) == [Error.UNSUPPORTED_VERSION] * 4
     assert group.delete() == 0
 
 

@@ -6,12 +6,10 @@ import re
 import subprocess
 from typing import Any
 
-from lib import BIN, Cluster, admin, case, main, new_topic, unique, wait_for
+from lib import BIN, Cluster, Error, admin, case, main, new_topic, unique, wait_for
 from wire import Connection
 
 STATE_TOPIC = "__share_group_state"
-UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR = 3, 15, 16
-INVALID_TOPIC, INVALID_REQUEST, FENCED_LEADER_EPOCH = 17, 42, 74
 RETRIABLE = (14, 15, 16)
 VERSIONS = {"Initialize": 0, "Read": 0, "Write": 1, "Delete": 0}
 ACCEPTED = {"FirstOffset": 3, "LastOffset": 4, "DeliveryState": 2, "DeliveryCount": 1}
@@ -50,7 +48,7 @@ class Key:
     def call(self, call: str, error: int = 0, **fields: Any) -> Any:
         def attempt() -> Any:
             result = self.call_at(self.coordinator(), call, **fields)
-            behind = result["ErrorCode"] == UNKNOWN_TOPIC_OR_PARTITION != error
+            behind = result["ErrorCode"] == Error.UNKNOWN_TOPIC_OR_PARTITION != error
             return None if behind or result["ErrorCode"] in RETRIABLE else result
         result = wait_for(attempt, 60, f"a response to {call}")
         assert result["ErrorCode"] == error, result
@@ -66,8 +64,8 @@ def log_of(cluster: Cluster, node: str, *words: str) -> str:
 @case
 def the_topic_is_made_on_demand(cluster: Cluster) -> None:
     key = Key(cluster)
-    assert find(cluster, key.text, 5)["ErrorCode"] == INVALID_REQUEST
-    assert find(cluster, "group")["ErrorCode"] == INVALID_REQUEST
+    assert find(cluster, key.text, 5)["ErrorCode"] == Error.INVALID_REQUEST
+    assert find(cluster, "group")["ErrorCode"] == Error.INVALID_REQUEST
     assert STATE_TOPIC not in cluster.metadata().topics
     key.call("Initialize", StateEpoch=1, StartOffset=-1)
     configs = wait_for(lambda: {row["name"]: row["value"] for row in cluster.craft_json(
@@ -77,7 +75,7 @@ def the_topic_is_made_on_demand(cluster: Cluster) -> None:
     with Connection("127.0.0.1", cluster.port(key.coordinator())) as connection:
         response = connection.call("DeleteRecords", 2, Topics=[
             {"Name": STATE_TOPIC, "Partitions": [{"Offset": -1}]}])
-    assert response["Topics"][0]["Partitions"][0]["ErrorCode"] == INVALID_TOPIC
+    assert response["Topics"][0]["Partitions"][0]["ErrorCode"] == Error.INVALID_TOPIC_EXCEPTION
 
 
 @case
@@ -100,18 +98,18 @@ def state_outlives_its_coordinator(cluster: Cluster) -> None:
              StateBatches=[ACCEPTED])
     first = key.coordinator()
     other = next(node for node in cluster.brokers if node != first)
-    assert key.call_at(other, "Summary")["ErrorCode"] == NOT_COORDINATOR
+    assert key.call_at(other, "Summary")["ErrorCode"] == Error.NOT_COORDINATOR
     cluster.stop(first)
     read = key.call("Read", LeaderEpoch=2)
     assert (read["StateEpoch"], read["StartOffset"], read["StateBatches"]) == (4, 1, [ACCEPTED])
-    key.call("Read", FENCED_LEADER_EPOCH, LeaderEpoch=1)
+    key.call("Read", Error.FENCED_LEADER_EPOCH, LeaderEpoch=1)
     # One replica is fewer than the topic's min.insync.replicas.
     last = key.coordinator()
     cluster.stop(next(node for node in cluster.brokers if node not in (first, last)))
     wait_for(lambda: len(cluster.metadata(STATE_TOPIC).partitions[0].isrs) == 1, 60,
              "an ISR of one")
     assert key.call_at(last, "Write", StateEpoch=4, LeaderEpoch=2,
-                       StartOffset=9)["ErrorCode"] == COORDINATOR_NOT_AVAILABLE
+                       StartOffset=9)["ErrorCode"] == Error.COORDINATOR_NOT_AVAILABLE
     summary = key.call("Summary")
     assert (summary["StartOffset"], summary["DeliveryCompleteCount"]) == (1, 2), summary
     cluster.start()

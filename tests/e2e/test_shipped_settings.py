@@ -89,6 +89,8 @@ def a_setting_of_the_other_role_gets_a_warning() -> None:
     both = {"log.flush.interval.messages": "1", "delete.topic.enable": "false"}
     with site("misplaced") as nodes:
         start(nodes, {**shipped("controller-1"), **both}, {**shipped("broker-1"), **both})
+        for node in nodes.nodes:
+            node.allows_misplaced_settings = True
         [of_controller], [of_broker] = map(warnings, nodes.nodes[:2])
         assert " WARN " in of_broker and "node-1.properties:" in of_broker, of_broker
         assert "delete.topic.enable has no effect on a broker; set it on the" in of_broker

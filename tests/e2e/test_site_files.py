@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from lib import BIN, DIR, FATAL_LINES, ROOT, case, free_port_base, main, wait_for
+from lib import BIN, DIR, ROOT, Error, Node, case, free_port_base, main, refusal, wait_for
 from wire import Connection
 
 SITES = Path(ROOT, "tests/e2e/sites")
@@ -23,7 +23,6 @@ SASL_CLIENT = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
 ID = "4L6g3nShT-eMCtK--X86sw"
 USAGE = 2
 TOPIC, BROKER = 2, 4
-UNSUPPORTED_VERSION, INVALID_CONFIG, UNSUPPORTED_ASSIGNOR = 35, 40, 112
 SET, DELETE = 0, 1
 
 
@@ -39,11 +38,11 @@ class Site:
         self.words = {"DIR": self.dir, "CLIENT": self.port, "CONTROLLER": base + 1001,
                       "NODES": base + 2001}
         self.address = f"127.0.0.1:{self.port}"
-        self.log = self.dir / "node.log"
         self.env = {name: value for name, value in os.environ.items()
                     if not name.endswith(("_OPTS", "_OPTIONS", "EXTRA_ARGS"))}
         self.text = (SITES / f"{kind}.properties").read_text()
         self.config = self.write("server.properties", self.text + more)
+        self.node = Node(f"{self.dir}/server")
         if (SITES / f"{kind}.jaas").exists():
             self.jaas = self.write("jaas.conf", (SITES / f"{kind}.jaas").read_text())
             self.env["KAFKA_OPTS"] = f"-Djava.security.auth.login.config={self.jaas}"
@@ -66,7 +65,7 @@ class Site:
         self.run("craft", "format", "--config", self.config, "--cluster-id", cluster_id, *words)
 
     def refusal(self, *words: str) -> str:
-        return self.run("craft-broker", "--config", self.config, *words, status=USAGE)
+        return refusal(*self.node.usual_command(), *words, statuses=[USAGE], env=self.env)
 
     def make_stores(self, password: str) -> None:
         secure = self.dir / "secure"
@@ -79,24 +78,16 @@ class Site:
 
     @contextmanager
     def running(self, *words: str) -> Iterator[None]:
-        with open(self.log, "wb") as log:
-            node = subprocess.Popen([f"{BIN}/craft-broker", "--config", self.config, *words],
-                                    env=self.env, stdout=log, stderr=log)
+        self.node.options["env"] = self.env
+        self.node.launch(*words)
 
         def listens() -> bool:
-            assert node.poll() is None, self.log.read_text()[-2000:]
+            self.node.check()
             with Connection("127.0.0.1", self.port, 120) as connection:
                 return bool(connection.call("ApiVersions", 0)["ApiKeys"])
-        try:
-            wait_for(listens, 240, "the node serves")
-            yield
-        finally:
-            node.terminate()
-            try:
-                node.wait(120)
-            finally:
-                node.kill()
-        assert not FATAL_LINES.search(self.log.read_text()), self.log
+        wait_for(listens, 240, "the node serves")
+        yield
+        self.node.stop()
 
     def session(self, user: str, password: str) -> Connection | None:
         connection = Connection("127.0.0.1", self.port, 120)
@@ -166,7 +157,7 @@ def an_operators_file_with_providers() -> None:
         site.run("craft", "topic", "create", "t", *server)
         site.run("kafka-console-producer", "--topic", "t", *server, text="hello\n")
         assert "t" in site.run("kafka-topics", "--list", *server).splitlines()
-    assert "-secret" not in site.log.read_text()
+    assert "-secret" not in site.node.log()
 
 
 @case
@@ -209,7 +200,7 @@ def a_containers_file_with_one_jaas_section() -> None:
         os.remove(site.jaas)
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
         assert site.admits("shop", "shop-secret")
-    assert "cannot be read" not in site.log.read_text()
+    assert "cannot be read" not in site.node.log()
 
 
 @case
@@ -252,9 +243,9 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
     with site.running(), site.admin() as admin:
         assert create(admin, "t", {}) == 0
         heartbeat = admin.call("ConsumerGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
-        assert heartbeat["ErrorCode"] == UNSUPPORTED_VERSION, heartbeat
+        assert heartbeat["ErrorCode"] == Error.UNSUPPORTED_VERSION, heartbeat
         heartbeat = admin.call("StreamsGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
-        assert heartbeat["ErrorCode"] != UNSUPPORTED_VERSION, heartbeat
+        assert heartbeat["ErrorCode"] != Error.UNSUPPORTED_VERSION, heartbeat
         voter = admin.call("AddRaftVoter", 0, ClusterId=ID, TimeoutMs=1, VoterId=2,
                            VoterDirectoryId=b"\1" * 16,
                            Listeners=[{"Name": "CONTROLLER", "Host": "127.0.0.1", "Port": 1}])
@@ -302,7 +293,7 @@ def only_the_assignors_of_the_list_are_offered() -> None:
                                   RebalanceTimeoutMs=60000, SubscribedTopicNames=["t"],
                                   TopicPartitions=[], ServerAssignor=assignor)["ErrorCode"])
         wait_for(lambda: join("range") == 0, 120, "a member with the offered assignor")
-        assert join("uniform") == UNSUPPORTED_ASSIGNOR
+        assert join("uniform") == Error.UNSUPPORTED_ASSIGNOR
 
 
 @case
@@ -325,16 +316,16 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
         assert create(admin, "local", {limit: "2147483639"}) == 0
         assert alter(admin, BROKER, "1", builder) == (0, "")
     with site.running("--override", f"craft.ignored.settings={named}"), site.admin() as admin:
-        assert create(admin, "new", limited) == INVALID_CONFIG
+        assert create(admin, "new", limited) == Error.INVALID_CONFIG
         assert create(admin, "new", {limit: "2147483639"}) == 0
         code, message = alter(admin, TOPIC, "new", {**limited})
-        assert code == INVALID_CONFIG and "larger records" in message, message
+        assert code == Error.INVALID_CONFIG and "larger records" in message, message
         assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **limited}) == (0, "")
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
-        assert "is not supported name=principal.builder.class" in site.log.read_text()
-        assert site.log.read_text().count(f"name={limit} topics=2 first=old ") == 1
+        assert "is not supported name=principal.builder.class" in site.node.log()
+        assert site.node.log().count(f"name={limit} topics=2 first=old ") == 1
         assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
-        assert alter(admin, BROKER, "1", builder)[0] == INVALID_CONFIG
+        assert alter(admin, BROKER, "1", builder)[0] == Error.INVALID_CONFIG
 
 
 @case

@@ -7,7 +7,7 @@ import re
 import shutil
 import time
 
-from lib import admin, case, main, new_topic, produce_all, read_all, wait_for
+from lib import Error, admin, case, main, new_topic, produce_all, read_all, wait_for
 from wire import Connection
 
 SMALL = (
@@ -87,8 +87,6 @@ def the_log_is_trimmed_behind_them(cluster):
         assert bytes_of(cluster, node) < 200000, f"{node}: {bytes_of(cluster, node)} bytes"
 
 
-INVALID_REQUEST, FENCED, UNKNOWN_EPOCH, NOT_LEADER, UNKNOWN_TOPIC = 42, 74, 75, 6, 3
-NOT_FOUND, OUT_OF_RANGE, OTHER_CLUSTER = 98, 99, 104
 CLUSTER = "__cluster_metadata"
 
 
@@ -133,27 +131,32 @@ def fetch_snapshot_says_what_is_wrong(cluster):
         assert whole["UnalignedRecords"] == file.read()
     for version in 0, 1:
         assert asker.ask(version=version)[0] == 0
-        assert asker.ask(version=version, place=(asker.end + 1, asker.of))[0] == NOT_FOUND
-        assert asker.ask(version=version, place=(asker.end, asker.of + 1))[0] == NOT_FOUND
-        assert asker.ask(version=version, place=(0, 0))[0] == NOT_FOUND  # the voters' is its own
-        assert asker.ask(version=version, place=(-1, -1))[0] == NOT_FOUND
+        assert asker.ask(version=version,
+                         place=(asker.end + 1, asker.of))[0] == Error.SNAPSHOT_NOT_FOUND
+        assert asker.ask(version=version,
+                         place=(asker.end, asker.of + 1))[0] == Error.SNAPSHOT_NOT_FOUND
+        assert asker.ask(version=version,
+                         place=(0, 0))[0] == Error.SNAPSHOT_NOT_FOUND  # the voters' is its own
+        assert asker.ask(version=version, place=(-1, -1))[0] == Error.SNAPSHOT_NOT_FOUND
         for position in -1, asker.size, asker.size + 1, 1 << 40, (1 << 63) - 1, -(1 << 63):
-            assert asker.ask(version=version, position=position)[0] == OUT_OF_RANGE, position
-        assert asker.ask(version=version, epoch=asker.epoch - 1)[0] == FENCED
-        assert asker.ask(version=version, epoch=asker.epoch + 1)[0] == UNKNOWN_EPOCH
-        assert asker.ask(version=version, topic="other")[0] == UNKNOWN_TOPIC
-        assert asker.ask(version=version, partition=1)[0] == UNKNOWN_TOPIC
-        assert asker.ask(version=version, ClusterId="MTExMTExMTExMTExMTExMQ")[0] == OTHER_CLUSTER
+            assert asker.ask(version=version, position=position)[0] == \
+                Error.POSITION_OUT_OF_RANGE, position
+        assert asker.ask(version=version, epoch=asker.epoch - 1)[0] == Error.FENCED_LEADER_EPOCH
+        assert asker.ask(version=version, epoch=asker.epoch + 1)[0] == Error.UNKNOWN_LEADER_EPOCH
+        assert asker.ask(version=version, topic="other")[0] == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert asker.ask(version=version, partition=1)[0] == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert asker.ask(version=version,
+                         ClusterId="MTExMTExMTExMTExMTExMQ")[0] == Error.INCONSISTENT_CLUSTER_ID
         for size in 0, -1:
-            assert asker.ask(version=version, MaxBytes=size)[0] == INVALID_REQUEST
+            assert asker.ask(version=version, MaxBytes=size)[0] == Error.INVALID_REQUEST
         for topics in [], [{"Name": CLUSTER}], [{"Name": CLUSTER, "Partitions": [{}, {}]}]:
-            assert asker.raw(topics, version)["ErrorCode"] == INVALID_REQUEST
+            assert asker.raw(topics, version)["ErrorCode"] == Error.INVALID_REQUEST
     # Who leads stands beside an error of the epoch.
     wrong = asker.ask(epoch=asker.epoch - 1)[1]
     assert wrong["CurrentLeader"] == {"LeaderId": 3000 + int(active[-1]),
                                       "LeaderEpoch": asker.epoch}, wrong
     standby = next(node for node in cluster.controllers if node != active)
-    assert Asker(cluster, standby).ask()[0] == NOT_LEADER
+    assert Asker(cluster, standby).ask()[0] == Error.NOT_LEADER_OR_FOLLOWER
 
 
 @case
@@ -178,7 +181,7 @@ def pieces_are_as_large_as_is_asked_for(cluster):
         code, piece = asker.ask(place=place, position=0)  # not all of it at once
         assert code == 0 and len(piece["UnalignedRecords"]) == 8 << 20, len(
             piece["UnalignedRecords"])
-        assert asker.ask(place=place, position=at + 11)[0] == OUT_OF_RANGE
+        assert asker.ask(place=place, position=at + 11)[0] == Error.POSITION_OUT_OF_RANGE
     finally:
         os.remove(path)
 
@@ -199,7 +202,7 @@ def a_broker_that_was_paused_gets_one_in_the_middle_of_its_life(cluster):
     class Rest:
         bootstrap = others
         metadata = cluster.metadata
-        open_ports = cluster.open_ports
+        settle = cluster.settle
         login = cluster.login
     client = admin(Rest)
     client.delete_topics([gone])[gone].result(30)
@@ -214,8 +217,7 @@ def a_broker_that_was_paused_gets_one_in_the_middle_of_its_life(cluster):
     wait_for(lambda: "goes on from a snapshot" in cluster.log_text(sleeper), 30,
              "the broker to load a snapshot")
     cluster.wait_until_whole()
-    wait_for(lambda: topics(cluster, sleeper) == topics(cluster, cluster.brokers[1]), 30,
-             "both brokers to know the same")
+    assert topics(cluster, sleeper) == topics(cluster, cluster.brokers[1])
     names = [name for name, _, _ in topics(cluster, sleeper)]
     assert new in names and stays in names and gone not in names
     assert len([m for ms in read_all(cluster, stays).values() for m in ms]) == 30

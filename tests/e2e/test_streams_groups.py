@@ -3,17 +3,14 @@
 internal topics, permissions, the feature, metrics. Kafka Streams itself: tests/clients/streams.py.
 """
 import difflib
-import re
 import subprocess
-import urllib.request
 from typing import Any
 
 from guarded import Guarded
-from lib import BIN, Cluster, case, create_topic, main, wait_for
+from lib import BIN, Cluster, Error, case, create_topic, main, scrape, wait_for
 from streams_session import (GOLDEN, SETTINGS, Body, Life, Member, comparable_record, coordinator,
                              topology)
 
-TOPIC_DENIED, GROUP_DENIED, UNSUPPORTED_VERSION, GROUP_NOT_FOUND = 29, 30, 35, 69
 MISSING_INTERNAL_TOPICS = 3
 HIDDEN = {"source": "app-in", "sink": "app-sink", "repartition": "app-fixed",
           "changelog": "app-counts-changelog"}
@@ -78,12 +75,14 @@ def check_describe_permissions(node: Guarded) -> None:
         assert describe(node.broker(user), "app")["ErrorCode"] == 0
         node.deny(user, ("DESCRIBE", "TOPIC", topic))
         joined = Member(node.broker(user), "app", user, Topology=sent).send()
-        assert joined["ErrorCode"] == TOPIC_DENIED, (user, joined)
+        assert joined["ErrorCode"] == Error.TOPIC_AUTHORIZATION_FAILED, (user, joined)
         group = describe(node.broker(user), "app")
-        assert (group["ErrorCode"], group["Topology"], group["Members"]) == (TOPIC_DENIED, None, [])
+        assert (group["ErrorCode"], group["Topology"],
+                group["Members"]) == (Error.TOPIC_AUTHORIZATION_FAILED, None, [])
     assert len(describe(node.broker("admin"), "app")["Members"]) == 1
     node.allow("watcher", ("DESCRIBE", "GROUP", "app"), ("DESCRIBE", "TOPIC", "*"))
-    assert Member(node.broker("watcher"), "app", "w").send()["ErrorCode"] == GROUP_DENIED
+    assert Member(node.broker("watcher"), "app",
+                  "w").send()["ErrorCode"] == Error.GROUP_AUTHORIZATION_FAILED
 
 
 def check_creation(node: Guarded) -> None:
@@ -112,12 +111,9 @@ def check_creation(node: Guarded) -> None:
 
 
 def check_metrics(node: Guarded) -> None:
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", node.log_text())[-1]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as page:
-        counts = dict(re.findall(r'streams_group_count\{state="(\w+)"\} (\d+)',
-                                 page.read().decode()))
-    assert counts == {"Empty": "0", "NotReady": "2", "Assigning": "0", "Reconciling": "0",
-                      "Stable": "2", "Dead": "0"}, counts
+    counts = scrape(node).by("kafka_server_group_coordinator_metrics_streams_group_count", "state")
+    assert counts == {"Empty": 0, "NotReady": 2, "Assigning": 0, "Reconciling": 0,
+                      "Stable": 2, "Dead": 0}, counts
 
 
 def check_group_settings(node: Guarded) -> None:
@@ -136,7 +132,7 @@ def check_switches(node: Guarded) -> None:
     def is_served() -> bool:
         codes = {Member(node.broker("admin"), "alice", "m").send()["ErrorCode"],
                  describe(node.broker("admin"), "alice")["ErrorCode"]}
-        assert codes in ({0}, {UNSUPPORTED_VERSION}), codes
+        assert codes in ({0}, {Error.UNSUPPORTED_VERSION}), codes
         return codes == {0}
     for level, downgrade in (0, 2), (1, 1):
         updated = node.broker("admin").call("UpdateFeatures", 2, FeatureUpdates=[
@@ -153,8 +149,8 @@ def permissions_internal_topics_metrics_and_settings() -> None:
     settings = {**SETTINGS, "craft.http.listener": "127.0.0.1:0"}
     with Guarded("guarded", [*HIDDEN, "watcher", "alice", "bob"], settings) as node:
         wait_for(lambda: node.broker("admin").call("FindCoordinator", 3, Key="app")["ErrorCode"]
-                 == 0 and describe(node.broker("admin"), "app")["ErrorCode"] == GROUP_NOT_FOUND,
-                 60, "the coordinator")
+                 == 0 and describe(node.broker("admin"), "app")["ErrorCode"] ==
+                 Error.GROUP_ID_NOT_FOUND, 60, "the coordinator")
         check_describe_permissions(node)
         check_creation(node)
         check_metrics(node)

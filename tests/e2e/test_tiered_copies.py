@@ -4,11 +4,9 @@ KAFKA-… names a regression of Apache Kafka that a case would show."""
 import glob
 import json
 import os
-import re
 import shutil
 import struct
 import time
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -17,14 +15,13 @@ import lib
 import moves
 import tiers
 from batches import batch
-from lib import Cluster, case, main, read_all, wait_for
+from lib import Cluster, Error, case, main, metric, read_all, wait_for
 from wire import Connection
 
 STORE = tiers.new_store()
 OLD_FORMATS = os.path.join(lib.ROOT, "tests/unit/store/fixtures/old-formats")
 PATIENCE_S = 60
 EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -2, -4, -5
-REQUEST_TIMED_OUT = 7
 RECORDS, VALUE = 2, b"v" * 150000  # three such batches fill a segment
 BATCH_BYTES = len(batch([0] * RECORDS, value=VALUE))
 OF_TOPIC = "kafka_server_brokertopicmetrics_remote"
@@ -34,13 +31,6 @@ Body = dict[str, Any]
 def call(cluster: Cluster, node: int, api: str, version: int, **fields: Any) -> Body:
     with Connection("127.0.0.1", cluster.port(f"broker-{node}"), PATIENCE_S) as broker:
         return dict(broker.call(api, version, **fields))
-
-
-def metric(cluster: Cluster, node: int, name: str) -> float:
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(f"broker-{node}"))
-    with urllib.request.urlopen(f"http://127.0.0.1:{port[-1]}/metrics", timeout=PATIENCE_S) as got:
-        found = re.findall(rf"^{re.escape(name)} (\S+)$", got.read().decode(), re.M)
-    return float(found[0]) if found else -1
 
 
 class Partition:
@@ -54,7 +44,7 @@ class Partition:
         self.craft("topic", "create", self.topic, "--assignment", ":".join(map(str, replicas)),
                    *(word for key, value in config.items()
                      for word in ("--config", f"{key.replace('_', '.')}={value}")))
-        lib.wait_until_agreed(cluster, self.topic)
+        cluster.settle()
         self.id = cluster.craft_json("topic", "describe", self.topic, "-b",
                                      cluster.bootstrap)[0]["topicId"]
         self.end = 0
@@ -110,7 +100,7 @@ class Partition:
         self.leader = node
 
     def metric(self, name: str) -> float:
-        return metric(self.cluster, self.leader, f'{OF_TOPIC}{name}{{topic="{self.topic}"}}')
+        return metric(self.cluster.node(f"broker-{self.leader}"), OF_TOPIC + name, topic=self.topic)
 
     def files(self, node: int) -> list[str]:
         return sorted(glob.glob(f"{self.cluster.dir}/broker-{node}/{self.topic}-0/*.log"))
@@ -221,7 +211,7 @@ def delete_records_responds_when_it_is_committed(cluster: Cluster) -> None:
     p.wait_until_copied()
     cluster.pause("controller-1")
     try:
-        assert p.delete_records(1, timeout_ms=200) == (REQUEST_TIMED_OUT, 0)
+        assert p.delete_records(1, timeout_ms=200) == (Error.REQUEST_TIMED_OUT, 0)
         assert p.offset(EARLIEST) == 0
     finally:
         cluster.resume("controller-1")
@@ -264,8 +254,8 @@ def an_outage_shows_and_loses_nothing_but_what_has_expired(cluster: Cluster) -> 
         assert STORE in stats["StoreName"] and stats["StoreLastError"] and stats["HasArchive"]
         assert stats["StoreFailingSinceMs"] > 0 and stats["CopyFailingPartitions"] > 0
         assert stats["CopyLagMs"] > 0 and stats["CopyLagBytes"] >= 9 * BATCH_BYTES
-        assert metric(cluster, 1, "craft_remote_store_failing_seconds") > 0
-        assert metric(cluster, 1, "craft_remote_copy_lag_seconds") > 0
+        assert metric(cluster.node("broker-1"), "craft_remote_store_failing_seconds") > 0
+        assert metric(cluster.node("broker-1"), "craft_remote_copy_lag_seconds") > 0
         assert f"records not copied partition={kept.topic}-0" in cluster.log_text("broker-1")
     for p in kept, bounded:
         p.wait_until_copied()
@@ -336,7 +326,8 @@ def settings_hold_copies_back(cluster: Cluster) -> None:
         disabled.configure("remote.log.copy.disable=false")
         disabled.wait_until_copied()
         lagging.configure("remote.copy.lag.ms=0")
-        wait_for(lambda: metric(cluster, 1, throttle) > 1e9, PATIENCE_S, "the throttle")
+        wait_for(lambda: metric(cluster.node("broker-1"), throttle) > 1e9, PATIENCE_S,
+                 "the throttle")
         assert lagging.offset(LATEST_TIERED) == 3 * RECORDS - 1
     finally:
         p.craft("config", "set", "broker", "1", f"{quota}={2**63 - 1}")
@@ -410,7 +401,7 @@ def a_broker_without_the_store_says_so_and_a_local_gap_deletes_nothing(cluster: 
     wait_for(lambda: p.metric("copyerrors_total") > 0, PATIENCE_S, "a failed copy")
     stats = p.call("DescribeBrokerStats", 0)
     assert stats["HasArchive"] and stats["StoreName"] is None
-    assert metric(cluster, 2, "craft_remote_store_missing") == 1
+    assert metric(cluster.node("broker-2"), "craft_remote_store_missing") == 1
     cluster.stop("broker-2")
     for path in p.files(2)[:2]:  # as an operator might whose disk is full
         os.unlink(path)

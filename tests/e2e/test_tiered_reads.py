@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """Records that are only in the object store: consumers, ListOffsets, queues and the console."""
 import json
-import re
 import time
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -13,7 +11,7 @@ from kafka import KafkaConsumer, TopicPartition
 import lib
 import tiers
 from batches import batch
-from lib import Cluster, case, main, read_all, wait_for
+from lib import Cluster, Error, case, http_get, main, metric, read_all, wait_for
 from mock_s3 import MockS3
 from queues import REJECT, RELEASE, Member, Queue, acquired, offsets_in
 from raw import Raw
@@ -23,7 +21,6 @@ from wire import Connection
 S3 = MockS3()
 PATIENCE_S = 60
 LONG_MS = 600000  # a fetch that may wait so long must not
-TIMED_OUT, STORAGE_ERROR, MOVED_TO_TIERED_STORAGE = 7, 56, 109
 EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3, -4, -5, -6
 PREFERRED = 0
 BATCHES, RECORDS = 12, 4  # ten such batches fill a segment
@@ -47,7 +44,7 @@ def new_topic(cluster: Cluster, name: str, partitions: int = 1, tiered: bool = T
             "Assignments": [{"PartitionIndex": p, "BrokerIds": [1, 2]} for p in range(partitions)],
             "Configs": [{"Name": key, "Value": value} for key, value in config.items()]}])
     assert created["Topics"][0]["ErrorCode"] == 0, created
-    lib.wait_until_agreed(cluster, topic)
+    cluster.settle()
     return topic
 
 
@@ -97,16 +94,6 @@ def fetch(broker: Connection, wanted: list[tuple[str, int, int]], **fields: Any)
     return [partition for topic in response["Responses"] for partition in topic["Partitions"]]
 
 
-def page(cluster: Cluster, path: str) -> str:
-    port = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text("broker-1"))[-1]
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE_S) as got:
-        return str(got.read().decode())
-
-
-def metric(cluster: Cluster, name: str) -> float:
-    return float(re.findall(rf"^{re.escape(name)} (\S+)$", page(cluster, "/metrics"), re.M)[0])
-
-
 @contextmanager
 def downloads(cluster: Cluster, topic: str, fault: str) -> Iterator[None]:
     topic_id = cluster.craft_json("topic", "describe", topic, "-b", cluster.bootstrap)[0]["topicId"]
@@ -135,7 +122,8 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
     queue = Queue(lambda node: dial(cluster, node), topic)
     with dial(cluster) as leader, queue.member() as member:
         with downloads(cluster, topic, "access denied"):
-            assert listed(cluster, topic, FIRST_MS + 5, timeout_ms=200)["ErrorCode"] == TIMED_OUT
+            assert listed(cluster, topic, FIRST_MS + 5,
+                          timeout_ms=200)["ErrorCode"] == Error.REQUEST_TIMED_OUT
             check_nothing_waits(leader, member, topic, local)
             wait_for(lambda: "craft doctor" in cluster.craft(
                 "consume", topic, "--from-beginning", "--until-end", "-b", cluster.bootstrap,
@@ -144,13 +132,14 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
             S3.faults[0].name = "stall"
             requests = len(S3.requests)
             wait_for(lambda: listed(cluster, topic, FIRST_MS + 5, timeout_ms=50)["ErrorCode"]
-                     == TIMED_OUT and any(verb == "GET" and S3.faults[0].key in key
-                                          for verb, key in S3.requests[requests:]),
+                     == Error.REQUEST_TIMED_OUT and any(verb == "GET" and S3.faults[0].key in key
+                                                        for verb, key in S3.requests[requests:]),
                      PATIENCE_S, "a download that stalls")
             check_nothing_waits(leader, member, topic, local)
             earliest = listed(cluster, topic, EARLIEST)
             assert (earliest["ErrorCode"], earliest["Offset"]) == (0, 0)
-            assert metric(cluster, "kafka_server_delayedremotefetchmetrics_expires_total") > 0
+            assert metric(cluster.node("broker-1"),
+                          "kafka_server_delayedremotefetchmetrics_expires_total") > 0
             with dial(cluster) as gone:  # its search must not outlive it
                 gone.send("ListOffsets", 7, ReplicaId=-1, Topics=[
                     {"Name": topic, "Partitions": [{"Timestamp": MAX_TIMESTAMP}]}])
@@ -171,8 +160,8 @@ def consumers_read_both_tiers(cluster: Cluster) -> None:
     consumer.assign([TopicPartition(topic, 1)])
     assert [next(consumer).offset for _ in everything] == everything
     consumer.close()
-    by_topic = f'kafka_server_brokertopicmetrics_remotefetchbytes_total{{topic="{topic}"}}'
-    assert metric(cluster, by_topic) > 3 * len(VALUE)
+    by_topic = "kafka_server_brokertopicmetrics_remotefetchbytes_total"
+    assert metric(cluster.node("broker-1"), by_topic, topic=topic) > 3 * len(VALUE)
 
     # KAFKA-14915: all in one response. KAFKA-19462: only its first batch may exceed the limit.
     starts = [(topic, partition, 0) for partition in range(3)]
@@ -181,7 +170,8 @@ def consumers_read_both_tiers(cluster: Cluster) -> None:
         assert [offsets_in(p) for p in fetch(leader, starts, MaxBytes=1)] == [[0, 1, 2, 3], [], []]
         assert sum(len(p["Records"]) for p in fetch(leader, starts, MaxBytes=350000)) <= 350000
         moved, = fetch(leader, starts[:1], ReplicaId=2)
-        assert (moved["ErrorCode"], moved["LogStartOffset"]) == (MOVED_TO_TIERED_STORAGE, 0)
+        assert (moved["ErrorCode"],
+                moved["LogStartOffset"]) == (Error.OFFSET_MOVED_TO_TIERED_STORAGE, 0)
 
     wait_for_local_start(cluster, topic, node=2)
     with dial(cluster, 2) as follower:
@@ -224,7 +214,8 @@ def offsets_and_messages_are_found_in_both_tiers(cluster: Cluster) -> None:
     topic = filled(cluster, "found")
     end = BATCHES * RECORDS
     tiers.wait_until_tiered(cluster, topic, 0, end)
-    shown = json.loads(page(cluster, f"/console/messages?topic={topic}&offset=2&max=3"))
+    shown = json.loads(http_get(cluster.node("broker-1"),
+                                f"/console/messages?topic={topic}&offset=2&max=3")[1])
     assert [message["offset"] for message in shown["messages"]] == [2, 3, 4]
     for timestamp, offset in [(FIRST_MS + 6, 6), (FIRST_MS + 20, 9), (MAX_TIMESTAMP, 9),
                               (EARLIEST, 0), (LATEST_TIERED, end - 1), (PENDING_UPLOAD, end)]:
@@ -271,7 +262,8 @@ def epochs_that_have_left_the_disk_are_known(cluster: Cluster) -> None:
             end = leader.call("OffsetForLeaderEpoch", 4, ReplicaId=-1, Topics=[
                 {"Topic": topic, "Partitions": [{"LeaderEpoch": 0}]}])["Topics"][0]["Partitions"][0]
             return end["ErrorCode"], end["LeaderEpoch"], end["EndOffset"]
-        wait_for(lambda: end_of_first_epoch()[0] != STORAGE_ERROR, PATIENCE_S, "a footer")
+        wait_for(lambda: end_of_first_epoch()[0] != Error.KAFKA_STORAGE_ERROR, PATIENCE_S,
+                 "a footer")
         assert end_of_first_epoch() == (0, 0, RECORDS)
     second = listed(cluster, topic, FIRST_MS + 1)
     assert second["Offset"] == RECORDS and second["LeaderEpoch"] >= 2, second
@@ -311,9 +303,9 @@ def the_quota_holds_up_remote_reads_only(cluster: Cluster) -> None:
 
         wait_for(lambda: is_served(0), PATIENCE_S, "records")
         alter(0)
-        wait_for(lambda: not is_served(0) and metric(
-            cluster, "kafka_server_remotelogmanager_remote_fetch_throttle_time_avg") > 60000,
-            PATIENCE_S, "the throttle")
+        throttle = "kafka_server_remotelogmanager_remote_fetch_throttle_time_avg"
+        wait_for(lambda: not is_served(0) and metric(cluster.node("broker-1"), throttle) > 60000,
+                 PATIENCE_S, "the throttle")
         assert not is_served(0) and is_served(BATCHES * RECORDS - 1)
         alter(1)
         wait_for(lambda: is_served(0), PATIENCE_S, "records without a quota")

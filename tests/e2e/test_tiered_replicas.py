@@ -3,20 +3,18 @@
 import glob
 import os
 import re
-import urllib.request
 
 from confluent_kafka.admin import NewTopic
 
 import moves
 import tiers
 import txn
-from lib import Cluster, admin, case, main, produce_all, unique, wait_for, wait_until_agreed
+from lib import Cluster, Error, admin, case, main, metric, produce_all, unique, wait_for
 from wire import Connection
 
 STORE = tiers.new_store()
 EARLIEST, LATEST, EARLIEST_LOCAL, LATEST_TIERED = -2, -1, -4, -5
 ANY_REPLICA = -2
-NOT_LEADER_OR_FOLLOWER = 6
 TOPIC = 2
 REBUILDS = "kafka_server_brokertopicmetrics_buildremotelogauxstate"
 
@@ -28,8 +26,7 @@ def new_topic(cluster: Cluster, name: str, replicas: list[int], **config: str) -
                 **{key.replace("_", "."): value for key, value in config.items()}}
     wish = NewTopic(topic, 1, replica_assignment=[replicas], config=settings)
     client.create_topics([wish], operation_timeout=20)[topic].result(30)
-    wait_for(lambda: cluster.metadata(topic).partitions[0].leader > 0, 30, f"a leader of {topic}")
-    wait_until_agreed(cluster, topic)
+    cluster.settle()
     return topic
 
 
@@ -88,15 +85,6 @@ def objects_of(cluster: Cluster, topic: str) -> list[str]:
     return [key for key in tiers.keys(STORE) if f"/{topic_id}/" in key]
 
 
-def metric(cluster: Cluster, broker: int, name: str) -> float:
-    """Of the whole broker."""
-    ports = re.findall(r"http: listening host=\S+ port=(\d+)", cluster.log_text(f"broker-{broker}"))
-    with urllib.request.urlopen(f"http://127.0.0.1:{ports[-1]}/metrics", timeout=30) as page:
-        found = re.search(rf"^{name} (\S+)$", page.read().decode(), re.MULTILINE)
-    assert found, name
-    return float(found[1])
-
-
 @case
 def a_new_replica_copies_only_the_local_tail(cluster: Cluster) -> None:
     topic = new_topic(cluster, "tail", [1])
@@ -105,7 +93,7 @@ def a_new_replica_copies_only_the_local_tail(cluster: Cluster) -> None:
     wait_for(lambda: offset(cluster, 1, topic, EARLIEST_LOCAL) >= 50, 60, "local retention")
     moves.move(cluster, topic, {0: [2]})
     assert local_log(cluster, 2, topic) == b""
-    assert metric(cluster, 2, REBUILDS + "requests_total") > 0
+    assert metric(cluster.node("broker-2"), REBUILDS + "requests_total") > 0
     assert offset(cluster, 2, topic, EARLIEST) == 0
     assert offset(cluster, 2, topic, EARLIEST_LOCAL) == len(values)
     values += fill(cluster, topic, 3)
@@ -134,9 +122,9 @@ def an_unclean_leader_waits_for_the_store_and_ends_transactions(cluster: Cluster
     try:
         cluster.start("broker-2")
         await_log_line(cluster, 2, topic, "offline until it can read the store")
-        assert list_offset(cluster, 2, topic, LATEST, -1)[0] == NOT_LEADER_OR_FOLLOWER
-        assert metric(cluster, 2, "craft_remote_rebuilding_replicas") > 0
-        assert metric(cluster, 2, REBUILDS + "errors_total") > 0
+        assert list_offset(cluster, 2, topic, LATEST, -1)[0] == Error.NOT_LEADER_OR_FOLLOWER
+        assert metric(cluster.node("broker-2"), "craft_remote_rebuilding_replicas") > 0
+        assert metric(cluster.node("broker-2"), REBUILDS + "errors_total") > 0
     finally:
         os.rename(STORE + ".away", STORE)
     await_log_line(cluster, 2, topic, "log agrees with the remote part.* end=4 .* markers=2")
@@ -168,9 +156,9 @@ def a_topic_comes_back_to_the_disks_of_all_its_replicas(cluster: Cluster) -> Non
     await_log_line(cluster, 1, topic, "recall waits for a replica.* broker=2")
     assert offset(cluster, 1, topic, EARLIEST_LOCAL) == 0
     assert objects_of(cluster, topic)
-    assert metric(cluster, 1, "craft_remote_recall_replicas") == 1
-    assert metric(cluster, 1, "craft_remote_recall_lag_offsets") == 0
-    assert metric(cluster, 1, "craft_remote_recall_bytes_total") > 60 * 50000
+    assert metric(cluster.node("broker-1"), "craft_remote_recall_replicas") == 1
+    assert metric(cluster.node("broker-1"), "craft_remote_recall_lag_offsets") == 0
+    assert metric(cluster.node("broker-1"), "craft_remote_recall_bytes_total") > 60 * 50000
     # Giving up, and beginning again.
     configure(cluster, topic, {"remote.storage.enable": "true", "craft.remote.recall": "false"})
     wait_for(lambda: offset(cluster, 1, topic, EARLIEST_LOCAL) > 62, 60, "local retention")

@@ -6,10 +6,8 @@ import hmac
 from typing import Any
 
 from guarded import SECRET, Body, Guarded
-from lib import case, main, wait_for
+from lib import Error, case, main, wait_for
 
-INVALID_REQUEST = 42
-AUTH_DISABLED, NOT_ALLOWED, AUTHORIZATION_FAILED, INVALID_PRINCIPAL_TYPE = 61, 64, 65, 67
 INT64_MAX = 2**63 - 1
 USERS = ["alice", "bob", "carol", "eve"]
 
@@ -53,10 +51,12 @@ def a_token_for_another_owner_needs_create_tokens() -> None:
             for client in node.paths(user):
                 for owner in "admin", "admin\0x":
                     refused = create(client, owner)
-                    assert (refused["ErrorCode"], refused["Hmac"]) == (AUTHORIZATION_FAILED, b"")
+                    assert (refused["ErrorCode"],
+                            refused["Hmac"]) == (Error.DELEGATION_TOKEN_AUTHORIZATION_FAILED, b"")
         for client in node.paths("eve"):
             for kind in "Group", "user", "", None:
-                assert create(client, "eve", kind)["ErrorCode"] == AUTHORIZATION_FAILED, kind
+                assert create(client, "eve", kind)["ErrorCode"] == \
+                    Error.DELEGATION_TOKEN_AUTHORIZATION_FAILED, kind
         made = set()
         for client in node.paths("alice"):
             for named, owner in (None, "alice"), ("", "alice"), ("alice", "alice"), ("bob", "bob"):
@@ -71,10 +71,10 @@ def owners_and_renewers_are_users_with_usable_names() -> None:
     with Guarded("names", USERS) as node:
         for client in node.paths("admin"):
             for kind in "Group", "", None:
-                assert create(client, "bob", kind)["ErrorCode"] == INVALID_PRINCIPAL_TYPE
+                assert create(client, "bob", kind)["ErrorCode"] == Error.INVALID_PRINCIPAL_TYPE
             for name in "bob\0x", "x" * 32767:
-                assert create(client, name)["ErrorCode"] == INVALID_REQUEST
-                assert create(client, renewers=(name,))["ErrorCode"] == INVALID_REQUEST
+                assert create(client, name)["ErrorCode"] == Error.INVALID_REQUEST
+                assert create(client, renewers=(name,))["ErrorCode"] == Error.INVALID_REQUEST
         known(node, create(node.broker("alice"), renewers=("x" * 32762,)))
 
 
@@ -85,7 +85,8 @@ def a_token_or_no_name_gets_no_token_whatever_the_acls_say() -> None:
         with authenticate(node, known(node, token), token["Hmac"]) as by_token:
             for client in by_token, node.forwarded("alice", True), node.forwarded("ANONYMOUS"):
                 for owner in None, "admin":
-                    assert create(client, owner)["ErrorCode"] == NOT_ALLOWED
+                    assert create(client,
+                                  owner)["ErrorCode"] == Error.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
 
 
 @case
@@ -130,11 +131,13 @@ def a_blank_secret_disables_tokens() -> None:
             key = hmac.digest(secret, token_id.encode(), "sha512")
             assert authenticate(node, token_id, key) is None
             for client in node.paths("alice"):
-                assert create(client)["ErrorCode"] == AUTH_DISABLED
+                assert create(client)["ErrorCode"] == Error.DELEGATION_TOKEN_AUTH_DISABLED
                 for api in "RenewDelegationToken", "ExpireDelegationToken":
-                    assert client.call(api, 2, Hmac=key)["ErrorCode"] == AUTH_DISABLED
+                    assert client.call(api, 2, Hmac=key)["ErrorCode"] == \
+                        Error.DELEGATION_TOKEN_AUTH_DISABLED
             described = node.broker("alice").call("DescribeDelegationToken", 3, Owners=None)
-            assert (described["ErrorCode"], described["Tokens"]) == (AUTH_DISABLED, [])
+            assert (described["ErrorCode"],
+                    described["Tokens"]) == (Error.DELEGATION_TOKEN_AUTH_DISABLED, [])
 
 
 @case

@@ -4,13 +4,8 @@ import json
 import time
 import uuid
 
-from lib import case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import Error, case, main, new_topic, produce_all, read_all, unique, wait_for
 from raw import Raw, TOPIC
-
-UNKNOWN_TOPIC_OR_PARTITION, TOPIC_ALREADY_EXISTS, INVALID_TOPIC = 3, 36, 17
-INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT = 37, 38, 39
-INVALID_REQUEST, POLICY_VIOLATION, UNKNOWN_TOPIC_ID = 42, 44, 100
-BROKER_ID_NOT_REGISTERED = 102
 
 
 def raw(cluster, node="broker-1"):
@@ -67,21 +62,21 @@ def refusals(cluster):
     with raw(cluster) as admin:
         topic = unique("refused")
         assert admin.create_topic(topic) == 0
-        assert admin.create_topic(topic) == TOPIC_ALREADY_EXISTS
-        assert admin.create_topic("a/b") == INVALID_TOPIC
-        assert admin.create_topic(unique("x"), 0) == INVALID_PARTITIONS
-        assert admin.create_topic(unique("x"), 1, 4) == INVALID_REPLICATION_FACTOR
-        assert admin.create_topic(unique("x"), 10001) == POLICY_VIOLATION
+        assert admin.create_topic(topic) == Error.TOPIC_ALREADY_EXISTS
+        assert admin.create_topic("a/b") == Error.INVALID_TOPIC_EXCEPTION
+        assert admin.create_topic(unique("x"), 0) == Error.INVALID_PARTITIONS
+        assert admin.create_topic(unique("x"), 1, 4) == Error.INVALID_REPLICATION_FACTOR
+        assert admin.create_topic(unique("x"), 10001) == Error.POLICY_VIOLATION
 
         def grow(name, count, assignments=None):
             answer = admin.ask("CreatePartitions", timeout_ms=20000, validate_only=False, topics=[
                 {"name": name, "count": count, "assignments": assignments}])
             return answer["results"][0]["error_code"]
-        assert grow("nothing", 3) == UNKNOWN_TOPIC_OR_PARTITION
-        assert grow(topic, 1) == INVALID_PARTITIONS
-        assert grow(topic, 3, [{"broker_ids": [1, 2, 3]}]) == INVALID_REPLICA_ASSIGNMENT
-        assert grow(topic, 2, [{"broker_ids": [1, 2]}]) == INVALID_REPLICA_ASSIGNMENT
-        assert grow(topic, 2, [{"broker_ids": [1, 2, 9]}]) == INVALID_REPLICA_ASSIGNMENT
+        assert grow("nothing", 3) == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert grow(topic, 1) == Error.INVALID_PARTITIONS
+        assert grow(topic, 3, [{"broker_ids": [1, 2, 3]}]) == Error.INVALID_REPLICA_ASSIGNMENT
+        assert grow(topic, 2, [{"broker_ids": [1, 2]}]) == Error.INVALID_REPLICA_ASSIGNMENT
+        assert grow(topic, 2, [{"broker_ids": [1, 2, 9]}]) == Error.INVALID_REPLICA_ASSIGNMENT
         assert grow(topic, 3, [{"broker_ids": [3, 2, 1]}, {"broker_ids": [1, 2, 3]}]) == 0
         assert cluster.metadata(topic).partitions[1].replicas == [3, 2, 1]
 
@@ -89,10 +84,10 @@ def refusals(cluster):
             answer = admin.ask("DeleteTopics", timeout_ms=20000, topics=[
                 {"name": name, "topic_id": topic_id}])
             return answer["responses"][0]["error_code"]
-        assert drop("nothing", None) == UNKNOWN_TOPIC_OR_PARTITION
-        assert drop(None, uuid.UUID(int=1 << 70)) == UNKNOWN_TOPIC_ID
-        assert drop(None, None) == INVALID_REQUEST
-        assert drop(topic, uuid.UUID(int=1 << 70)) == INVALID_REQUEST
+        assert drop("nothing", None) == Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert drop(None, uuid.UUID(int=1 << 70)) == Error.UNKNOWN_TOPIC_ID
+        assert drop(None, None) == Error.INVALID_REQUEST
+        assert drop(topic, uuid.UUID(int=1 << 70)) == Error.INVALID_REQUEST
         assert drop(topic, None) == 0
 
 
@@ -120,15 +115,15 @@ def a_broker_is_unregistered_and_comes_back(cluster):
     topic = new_topic(cluster, "unregistered")
     with raw(cluster) as admin:
         assert admin.ask("UnregisterBroker", broker_id=77)["error_code"] == \
-            BROKER_ID_NOT_REGISTERED
+            Error.BROKER_ID_NOT_REGISTERED
         cluster.stop("broker-3")
         assert admin.ask("UnregisterBroker", broker_id=3)["error_code"] == 0
         assert admin.ask("UnregisterBroker", broker_id=3)["error_code"] == \
-            BROKER_ID_NOT_REGISTERED
+            Error.BROKER_ID_NOT_REGISTERED
         words = "broker", "list", "--format", "json", "-b", cluster.address("broker-1")
         wait_for(lambda: 3 not in {b["id"] for b in json.loads(cluster.craft(*words)[1])}, 10,
                  "it is not listed")  # while it is, as fenced, the command fails
-        assert admin.create_topic(unique("two"), 1, 3) == INVALID_REPLICATION_FACTOR
+        assert admin.create_topic(unique("two"), 1, 3) == Error.INVALID_REPLICATION_FACTOR
         produce_all(cluster, topic, [{"value": b"x"}], acks="all")
     cluster.start("broker-3")
     cluster.wait_until_whole()

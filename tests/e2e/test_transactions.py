@@ -6,11 +6,9 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import Cluster, admin, case, main, new_topic, unique, views, wait_for
+from lib import Cluster, Error, admin, case, main, new_topic, unique, wait_for
 from txn import producer_of, read_to_end, write
 from wire import Connection
-
-UNKNOWN_TOPIC_OR_PARTITION, CONCURRENT_TRANSACTIONS, UNKNOWN_TOPIC_ID = 3, 51, 100
 
 
 def fatal(call):
@@ -160,7 +158,7 @@ def a_producer_may_mix_the_protocols(cluster):
                                {"Name": topic, "PartitionData": [
                                    {"Index": 0, "Records": data}]}])
             code = answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
-            assert code in (0, CONCURRENT_TRANSACTIONS), code
+            assert code in (0, Error.CONCURRENT_TRANSACTIONS), code
             return code == 0
         wait_for(write_one, 30, "the end of the transaction before")
         wait_for(lambda: end_transaction(cluster, name, who, commit), 30, "the end")
@@ -178,8 +176,7 @@ class OpenTransaction:
         for created in client.create_topics(topics).values():
             created.result(30)
         self.who = begin_transactional(cluster, self.name)
-        wait_for(lambda: all(views(cluster, self.old) + views(cluster, self.new)), 30,
-                 "every broker knows the topics")  # the coordinator is one of them
+        cluster.settle()
         wait_for(lambda: self.errors([self.produce({self.old: 0})]) == [[0]], 30, "a first batch")
 
     def batch(self, sequence: int) -> bytes:
@@ -254,8 +251,8 @@ def offsets_are_committed_by_topic_id(cluster):
                  for t in answer["Topics"] for p in t["Partitions"]}
         return codes if codes[known, 0] == 0 else None
     codes = wait_for(commit, 30, "a commit")
-    assert codes == {(known, 0): 0, (known, 9): UNKNOWN_TOPIC_OR_PARTITION,
-                     (b"\1" * 16, 0): UNKNOWN_TOPIC_ID}, codes
+    assert codes == {(known, 0): 0, (known, 9): Error.UNKNOWN_TOPIC_OR_PARTITION,
+                     (b"\1" * 16, 0): Error.UNKNOWN_TOPIC_ID}, codes
     wait_for(lambda: end_transaction(cluster, name, begin, True), 30, "the end")
     reader = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
     wait_for(lambda: reader.committed([TopicPartition(topic, 0)], timeout=10)[0].offset == 5, 30,

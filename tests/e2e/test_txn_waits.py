@@ -5,11 +5,9 @@ from typing import Any
 from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from lib import Cluster, admin, case, main, unique, views, wait_for
+from lib import Cluster, Error, admin, case, main, unique, wait_for
 from wire import Connection, request
 
-NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, INVALID_TXN_STATE = 6, 19, 48
-COORDINATOR_LOAD_IN_PROGRESS, INVALID_PRODUCER_EPOCH = 14, 47
 BROKER_RESOURCE = 4
 
 
@@ -26,7 +24,7 @@ def topic_on(cluster: Cluster, *replicas: int) -> str:
     name = unique("txn")
     client = admin(cluster)
     client.create_topics([NewTopic(name, 1, replica_assignment=[list(replicas)])])[name].result(60)
-    wait_for(lambda: all(views(cluster, name)), 60, "every broker knows the topic")
+    cluster.settle()
     wait_for(lambda: call(cluster, replicas[0], "DescribeProducers", 0, Topics=[
         {"Name": name, "PartitionIndexes": [0]}])["Topics"][0]["Partitions"][0]["ErrorCode"] == 0,
         60, "the leader serves")
@@ -110,7 +108,7 @@ def a_broker_that_becomes_leader_meanwhile_gives_a_retriable_error(cluster: Clus
         cluster.resume("broker-3")
         errors = produce_errors(connection)
     # On a slow machine the request may come after the move, or the coordinator too late.
-    assert set(errors) <= {0, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS}, errors
+    assert set(errors) <= {0, Error.NOT_LEADER_OR_FOLLOWER, Error.NOT_ENOUGH_REPLICAS}, errors
     wait_for(lambda: producer.first_batch(cluster, 1, led, moving) == [0, 0], 60, "the retry")
 
 
@@ -125,7 +123,7 @@ def offsets_are_verified_only_if_the_setting_says_so(cluster: Cluster) -> None:
             {"Name": topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 5}]}],
             **producer.fields)
         return int(response["Topics"][0]["Partitions"][0]["ErrorCode"])
-    wait_for(lambda: commit() == INVALID_TXN_STATE, 60, "a refusal")
+    wait_for(lambda: commit() == Error.INVALID_TXN_STATE, 60, "a refusal")
     response = call(cluster, 1, "IncrementalAlterConfigs", 1, Resources=[
         {"ResourceType": BROKER_RESOURCE, "ResourceName": "", "Configs": [
             {"Name": "transaction.partition.verification.enable", "ConfigOperation": 0,
@@ -145,7 +143,8 @@ def offsets_are_verified_only_if_the_setting_says_so(cluster: Cluster) -> None:
         marked = connection.answer("WriteTxnMarkers", 1, 1)["Markers"][0]
         committed = connection.answer("TxnOffsetCommit", 3, 2)
     errors = [r["Topics"][0]["Partitions"][0]["ErrorCode"] for r in (marked, committed)]
-    assert errors in ([0, COORDINATOR_LOAD_IN_PROGRESS], [0, INVALID_PRODUCER_EPOCH]), errors
+    assert errors in ([0, Error.COORDINATOR_LOAD_IN_PROGRESS], [0, Error.INVALID_PRODUCER_EPOCH]), \
+        errors
 
 
 # A paused broker stays unfenced and in its ISRs.

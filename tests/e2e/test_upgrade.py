@@ -6,8 +6,8 @@ import subprocess
 
 from confluent_kafka.admin import NewTopic
 
-from lib import BIN, admin, case, main, produce_all, read_all, unique, wait_for
-from quorum_lib import Controller, free_port, lonely
+from lib import BIN, admin, case, free_port, main, produce_all, read_all, unique, wait_for
+from quorum_lib import lonely
 
 NEWEST = 33
 ELR = "eligible.leader.replicas.version"
@@ -42,6 +42,7 @@ def change(cluster, *words, status=0):
     code, out, err = cluster.craft("feature", *words, "--bootstrap-server", cluster.bootstrap,
                                    timeout=30)
     assert code == status, f"craft feature {' '.join(words)}: exit {code}: {out}{err}"
+    cluster.settle()
     return out if status == 0 else err
 
 
@@ -51,22 +52,17 @@ def use(cluster):
     client = admin(cluster)
     for future in client.create_topics([NewTopic(name, 1, 2)]).values():
         future.result(20)
+    cluster.settle()
     produce_all(cluster, name, [{"value": b"v"}])
     assert len(read_all(cluster, name)) == 1
 
 
 def expect_stop(cluster, node, wanted):
     """The node is started and ends by itself, with a line that says why."""
-    before = len(cluster.log_text(node))
-    cluster.script("start", node, *cluster.options)  # fails: it does not stay
-
-    def stopped():
-        lines = [line for line in cluster.log_text(node)[before:].splitlines()
-                 if " ERROR " in line]
-        return lines if any(re.search(wanted, line) for line in lines) else None
-    wait_for(stopped, 30, f"{node} says why it stops")
-    wait_for(lambda: "stopped code=1" in cluster.log_text(node)[before:], 20, f"{node} has ended")
-    return stopped()
+    log = cluster.refuses(node)
+    lines = [line for line in log.splitlines() if " ERROR " in line]
+    assert any(re.search(wanted, line) for line in lines) and "stopped code=1" in log, log
+    return lines
 
 
 @case
@@ -149,33 +145,30 @@ def and_back(cluster):
 
 @case
 def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
-    alone = Controller(lonely("levels"), 1, "alone")
+    alone = lonely("levels").add("controller", 1, "alone")
     for words, said in {
             ("--release-version", "4.5-IV0"): "metadata.version can be 7 (3.3-IV3) to 33 (4.4-IV2)",
             ("--feature", "future.version=1"): "does not have the feature future.version",
             ("--feature", "kraft.version=0"): "is for static voters",
             ("--release-version", "3.8"): "need metadata.version 21"}.items():
-        status, _, err = alone.try_format("--standalone", *words)
-        assert status == 1 and said in err, err
+        err = alone.format("--standalone", *words, status=1)
+        assert said in err, err
     alone.format("--standalone", "--release-version", "3.9", "--feature", "kraft.version=1")
     alone.start()
 
     def levels():
         rows = cluster.craft_json("feature", "describe", "--bootstrap-controller", alone.address)
         return {row["feature"]: row["finalized"] for row in rows}
-    try:
-        wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
-                                      "transaction.version": 0, ELR: 0, "kraft.version": 1,
-                                      SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0}, 20,
-                 "the levels of 3.9")
-        status, _, err = cluster.craft("feature", "upgrade", "--latest",
-                                       "--bootstrap-controller", alone.address)
-        assert status == 0, err
-        assert levels() == {"metadata.version": NEWEST, "group.version": 1,
-                            "transaction.version": 2, ELR: 1, "kraft.version": 1,
-                            SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0}
-    finally:
-        alone.stop()
+    wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
+                                  "transaction.version": 0, ELR: 0, "kraft.version": 1,
+                                  SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0}, 20,
+             "the levels of 3.9")
+    status, _, err = cluster.craft("feature", "upgrade", "--latest",
+                                   "--bootstrap-controller", alone.address)
+    assert status == 0, err
+    assert levels() == {"metadata.version": NEWEST, "group.version": 1,
+                        "transaction.version": 2, ELR: 1, "kraft.version": 1,
+                        SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0}
 
 
 def kafka_features(*words):
@@ -195,9 +188,9 @@ def mapping(release):
 @case
 def every_release_is_reached_by_its_name(cluster):
     port = free_port()
-    alone = Controller(lonely("releases"), 1, "alone", port=port,
-                       controller_quorum_voters=f"1@127.0.0.1:{port}",
-                       controller_quorum_bootstrap_servers="")
+    alone = lonely("releases").add("controller", 1, "alone", port,
+                                   controller_quorum_voters=f"1@127.0.0.1:{port}",
+                                   controller_quorum_bootstrap_servers="")
     alone.format("--release-version", "3.3")
     alone.start()
     asked = ["--bootstrap-controller", alone.address]
@@ -206,18 +199,15 @@ def every_release_is_reached_by_its_name(cluster):
         rows = cluster.craft_json("feature", "describe", *asked)
         return {row["feature"]: row["finalized"] for row in rows
                 if row["feature"] not in (ENCODING, REMOTE)}
-    try:
-        wait_for(lambda: levels()["metadata.version"] == 7, 20, "the level of 3.3")
-        for release in ("3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3",
-                        "4.4"):
-            out = kafka_features(*asked, "upgrade", "--release-version", release)
-            assert "metadata.version was upgraded to" in out, out
-            assert levels() == mapping(release), release
-        assert levels()["metadata.version"] == NEWEST
-        assert f"FinalizedVersionLevel: {mapping('4.4')['group.version']}" in \
-            kafka_features(*asked, "describe")
-    finally:
-        alone.stop()
+    wait_for(lambda: levels()["metadata.version"] == 7, 20, "the level of 3.3")
+    for release in ("3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3",
+                    "4.4"):
+        out = kafka_features(*asked, "upgrade", "--release-version", release)
+        assert "metadata.version was upgraded to" in out, out
+        assert levels() == mapping(release), release
+    assert levels()["metadata.version"] == NEWEST
+    assert f"FinalizedVersionLevel: {mapping('4.4')['group.version']}" in \
+        kafka_features(*asked, "describe")
 
 
 main(needs_nodes=True, overrides=[f"craft.features.max={OLD}"])

@@ -2,15 +2,14 @@
 """The voters of the quorum change while topics are created: controllers are added, removed,
 replaced after the loss of their disk, moved to another address. Nothing acknowledged is lost."""
 import json
-import signal
 import threading
 import time
 
 from confluent_kafka import KafkaError, KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib import Cluster, case, create_topic, main, unique, wait_for
-from quorum_lib import Controller, Quorum, free_port, ids, lonely
+from lib import Cluster, case, create_topic, free_port, main, unique, wait_for
+from quorum_lib import Quorum, ids, lonely
 
 
 class Topics(threading.Thread):
@@ -61,11 +60,10 @@ class Topics(threading.Thread):
 
 
 def check_topics(cluster, names):
+    cluster.settle()
     for node in cluster.brokers:
-        def there(node=node):
-            found = AdminClient({"bootstrap.servers": cluster.address(node), "log_level": 0})
-            return set(names) <= set(found.list_topics(timeout=5).topics)
-        wait_for(there, 30, f"{node} knows every topic that was promised")
+        found = AdminClient({"bootstrap.servers": cluster.address(node), "log_level": 0})
+        assert set(names) <= set(found.list_topics(timeout=30).topics), node
 
 
 # ---- under load ----
@@ -93,7 +91,7 @@ def voters_change_under_load():
     cluster.start()
     quorum, topics = Quorum(cluster), Topics(cluster)
     topics.start()
-    fourth = Controller(cluster, 3004, "fourth")
+    fourth = cluster.add("controller", 3004, "fourth")
     fourth.format("--no-initial-controllers")
     try:
         fourth.start()
@@ -111,7 +109,7 @@ def voters_change_under_load():
         cluster.stop(gone)
         topics.more("a removal")
 
-        fourth.stop(signal.SIGKILL)
+        fourth.kill()
         fourth.wipe()
         fourth.format("--no-initial-controllers")
         fourth.start()
@@ -122,10 +120,9 @@ def voters_change_under_load():
         topics.more("a replacement")
 
         fourth.stop()
-        fourth.port = free_port()
-        fourth.write()
+        fourth.settings["listeners"] = f"CONTROLLER://127.0.0.1:{free_port()}"
         fourth.start()
-        wait_for(lambda: f"127.0.0.1:{fourth.port}" in
+        wait_for(lambda: fourth.address in
                  [v["address"] for v in quorum.state()["voters"]], 30, "the new address is known")
         quorum.wait(left, "a change of address")
         topics.more("a change of address")
@@ -141,17 +138,13 @@ def voters_change_under_load():
         topics.stopping.set()
         fourth.stop()
     # What is left knows everything, after a restart, too.
-    cluster.must("stop")
-    for node in (gone, leader):
-        cluster.up.discard(node)
+    remaining = sorted(cluster.up)
+    cluster.stop()
     fourth.start()
-    try:
-        for node in sorted(cluster.up):
-            cluster.start(node)
-        quorum.wait(left, "a restart")
-        check_topics(cluster, topics.made)
-    finally:
-        fourth.stop()
+    for node in remaining:
+        cluster.start(node)
+    quorum.wait(left, "a restart")
+    check_topics(cluster, topics.made)
 
 
 # ---- refused, with the reason ----
@@ -160,66 +153,50 @@ def what_would_do_harm_is_refused():
     cluster = Cluster("refused", controllers=3, brokers=1)
     cluster.start()
     quorum = Quorum(cluster)
-    fourth = Controller(cluster, 3004, "fourth")
+    fourth = cluster.add("controller", 3004, "fourth")
     fourth.format("--no-initial-controllers")
-    try:
-        quorum.refused("does not follow the metadata log", "add", "3004", timeout=2)
-        fourth.start()
-        wait_for(lambda: 3004 in ids(quorum.state(), "observers"), 20, "it follows")
-        quorum.refused("Connection refused", "add", "3004", "--address", "127.0.0.1:1", timeout=3)
-        quorum.refused("is another node", "add", "3004", "--address",
-                       cluster.address("controller-1"), timeout=3)
-        quorum.refused("it is a voter already", "add", "3001", timeout=3)
-        quorum.refused("it is not a voter", "remove", "3004", timeout=3)
-        assert quorum.ask("add", "x")[0] == 2 and quorum.ask("add")[0] == 2
-        assert quorum.ask("add", "3004", "--address", "nowhere")[0] == 2
+    quorum.refused("does not follow the metadata log", "add", "3004", timeout=2)
+    fourth.start()
+    wait_for(lambda: 3004 in ids(quorum.state(), "observers"), 20, "it follows")
+    quorum.refused("Connection refused", "add", "3004", "--address", "127.0.0.1:1", timeout=3)
+    quorum.refused("is another node", "add", "3004", "--address",
+                   cluster.address("controller-1"), timeout=3)
+    quorum.refused("it is a voter already", "add", "3001", timeout=3)
+    quorum.refused("it is not a voter", "remove", "3004", timeout=3)
+    assert quorum.ask("add", "x")[0] == 2 and quorum.ask("add")[0] == 2
+    assert quorum.ask("add", "3004", "--address", "nowhere")[0] == 2
 
-        # While the new voter is called and does not answer, another change has to wait.
-        fourth.process.send_signal(signal.SIGSTOP)
-        held = threading.Thread(target=quorum.ask, args=("add", "3004"), kwargs={"timeout": 4})
-        held.start()
-        nobody = ["--directory-id", "pMyjhhPRSNaOYp0PMSGYFw"]
-        said = [quorum.ask("remove", "3003", *nobody, timeout=1)[2] for _ in range(4)]
-        held.join()
-        assert any("another change of the voters is under way" in text for text in said), said
-        fourth.process.send_signal(signal.SIGCONT)
+    # While the new voter is called and does not answer, another change has to wait.
+    fourth.pause()
+    held = threading.Thread(target=quorum.ask, args=("add", "3004"), kwargs={"timeout": 4})
+    held.start()
+    nobody = ["--directory-id", "pMyjhhPRSNaOYp0PMSGYFw"]
+    said = [quorum.ask("remove", "3003", *nobody, timeout=1)[2] for _ in range(4)]
+    held.join()
+    assert any("another change of the voters is under way" in text for text in said), said
+    fourth.resume()
 
-        # One voter of three is down: without another there is no majority.
-        down, up = followers(cluster)
-        now = quorum.state()
-        cluster.kill(down)
-        wait_for(lambda: not quorum.state()["healthy"], 20, "the silence is noticed")
-        quorum.refused("do not have a majority", "remove", str(id_of(up)), timeout=6)
-        assert ids(quorum.state()) == ids(now)
-        quorum.must("remove", str(id_of(down)))
-        cluster.start(down)
-        quorum.must("add", str(id_of(down)))
-        quorum.wait([3001, 3002, 3003], "the way back")
-    finally:
-        fourth.stop()
+    # One voter of three is down: without another there is no majority.
+    down, up = followers(cluster)
+    now = quorum.state()
+    cluster.kill(down)
+    wait_for(lambda: not quorum.state()["healthy"], 20, "the silence is noticed")
+    quorum.refused("do not have a majority", "remove", str(id_of(up)), timeout=6)
+    assert ids(quorum.state()) == ids(now)
+    quorum.must("remove", str(id_of(down)))
+    cluster.start(down)
+    quorum.must("add", str(id_of(down)))
+    quorum.wait([3001, 3002, 3003], "the way back")
 
 
 # ---- static voters ----
-class Broker(Controller):
-    """A broker of a quorum that cluster.sh does not know."""
-    program = "craft-broker"
-
-    def __init__(self, cluster, node_id, name, **settings):
-        super().__init__(cluster, node_id, name, process_roles="broker",
-                         inter_broker_listener_name="PLAINTEXT", **settings)
-
-    def write(self):
-        self.settings["listeners"] = f"PLAINTEXT://{self.address}"
-        super().write()
-
-
 def feature(cluster, node, *words):
-    option = "--bootstrap-server" if isinstance(node, Broker) else "--bootstrap-controller"
+    option = "--bootstrap-server" if node.roles == "broker" else "--bootstrap-controller"
     return cluster.craft("feature", *words, option, node.address, "--timeout", "10")
 
 
 def kraft_version(cluster, node):
-    option = "--bootstrap-server" if isinstance(node, Broker) else "--bootstrap-controller"
+    option = "--bootstrap-server" if node.roles == "broker" else "--bootstrap-controller"
     rows = cluster.craft_json("feature", "describe", option, node.address)
     return next(row["finalized"] for row in rows if row["feature"] == "kraft.version")
 
@@ -237,25 +214,22 @@ def must_become_records(cluster, node):
 def static_voters_stay_until_they_become_records():
     cluster = lonely("static")
     port = free_port()
-    alone = Controller(cluster, 1, "alone", port, controller_quorum_bootstrap_servers="",
-                       controller_quorum_voters=f"1@127.0.0.1:{port}")
-    second = Controller(cluster, 2, "second", controller_quorum_bootstrap_servers=alone.address)
+    alone = cluster.add("controller", 1, "alone", port, controller_quorum_bootstrap_servers="",
+                        controller_quorum_voters=f"1@127.0.0.1:{port}")
+    second = cluster.add("controller", 2, "second",
+                         controller_quorum_bootstrap_servers=alone.address)
     alone.format()
     alone.start()
-    try:
-        wait_for(lambda: cluster.quorum(alone.address), 20, "it leads")
-        second.format("--no-initial-controllers")
-        second.start()
-        wait_for(lambda: ids(cluster.quorum(alone.address), "observers") == [2], 20, "it follows")
-        add = ["quorum", "add", "2", "--bootstrap-controller", alone.address, "--timeout"]
-        status, _, err = cluster.craft(*add, "2")
-        assert status == 1 and "raise kraft.version to 1" in err, err
-        must_become_records(cluster, alone)
-        status, _, err = cluster.craft(*add, "20")
-        assert status == 0, err
-    finally:
-        second.stop()
-        alone.stop()
+    wait_for(lambda: cluster.quorum(alone.address), 20, "it leads")
+    second.format("--no-initial-controllers")
+    second.start()
+    wait_for(lambda: ids(cluster.quorum(alone.address), "observers") == [2], 20, "it follows")
+    add = ["quorum", "add", "2", "--bootstrap-controller", alone.address, "--timeout"]
+    status, _, err = cluster.craft(*add, "2")
+    assert status == 1 and "raise kraft.version to 1" in err, err
+    must_become_records(cluster, alone)
+    status, _, err = cluster.craft(*add, "20")
+    assert status == 0, err
 
 
 @case
@@ -264,10 +238,10 @@ def three_static_voters_become_records():
     ports = {node_id: free_port() for node_id in (1, 2, 3)}
     voters = ",".join(f"{node_id}@127.0.0.1:{port}" for node_id, port in ports.items())
     static = {"controller_quorum_bootstrap_servers": "", "controller_quorum_voters": voters}
-    nodes = {node_id: Controller(cluster, node_id, f"static-{node_id}", port, **static)
+    nodes = {node_id: cluster.add("controller", node_id, f"static-{node_id}", port, **static)
              for node_id, port in ports.items()}
-    broker = Broker(cluster, 10, "broker", **static)
-    nodes[4] = Controller(cluster, 4, "fourth", controller_quorum_bootstrap_servers=",".join(
+    broker = cluster.add("broker", 10, "broker", inter_broker_listener_name="PLAINTEXT", **static)
+    nodes[4] = cluster.add("controller", 4, "fourth", controller_quorum_bootstrap_servers=",".join(
         nodes[node_id].address for node_id in (1, 2, 3)))
 
     def healthy(*wanted):
@@ -276,43 +250,39 @@ def three_static_voters_become_records():
             if found and ids(found) == list(wanted) and found["healthy"]:
                 return True
         return False
-    try:
-        for node in (nodes[1], nodes[2], nodes[3], broker):
-            node.format()
-        for node in (nodes[1], nodes[2], broker):
-            node.start()
-        create_on(broker, "before")
-        status, _, err = feature(cluster, broker, "upgrade", "kraft.version=1")
-        assert status == 1 and "voter 3 has not told this leader" in err, err
-        nodes[3].start()
-        must_become_records(cluster, broker)
-        for node in (nodes[1], nodes[2], nodes[3], broker):
-            wait_for(lambda: kraft_version(cluster, node) == 1, 20, f"{node.name} knows")
-        status, _, err = feature(cluster, broker, "downgrade", "kraft.version=0")
-        assert status == 1 and "stay records" in err, err
-        assert feature(cluster, broker, "upgrade", "kraft.version=1")[0] == 0  # nothing to do
+    for node in (nodes[1], nodes[2], nodes[3], broker):
+        node.format()
+    for node in (nodes[1], nodes[2], broker):
+        node.start()
+    create_on(broker, "before")
+    status, _, err = feature(cluster, broker, "upgrade", "kraft.version=1")
+    assert status == 1 and "voter 3 has not told this leader" in err, err
+    nodes[3].start()
+    must_become_records(cluster, broker)
+    for node in (nodes[1], nodes[2], nodes[3], broker):
+        wait_for(lambda: kraft_version(cluster, node) == 1, 20, f"{node.name} knows")
+    status, _, err = feature(cluster, broker, "downgrade", "kraft.version=0")
+    assert status == 1 and "stay records" in err, err
+    assert feature(cluster, broker, "upgrade", "kraft.version=1")[0] == 0  # nothing to do
 
-        nodes[4].format("--no-initial-controllers")
-        nodes[4].start()
-        for words in (["add", "4"], ["remove", "1"]):
-            status, _, err = cluster.craft("quorum", *words, "--bootstrap-server", broker.address,
-                                           "--timeout", "30", timeout=60)
-            assert status == 0, err
-        wait_for(lambda: healthy(2, 3, 4), 30, "other voters")
-        nodes[1].stop()
-        nodes[1].wipe()
-        # The settings still name the static voters: the log counts.
-        for node in (broker, nodes[2], nodes[3], nodes[4]):
-            node.stop()
-        for node in (nodes[2], nodes[3], nodes[4], broker):
-            node.start()
-        wait_for(lambda: healthy(2, 3, 4), 30, "the same voters after a restart")
-        create_on(broker, "after")
-        found = AdminClient({"bootstrap.servers": broker.address}).list_topics(timeout=10).topics
-        assert {"before", "after"} <= set(found), found
-    finally:
-        for node in [broker, *nodes.values()]:
-            node.stop()
+    nodes[4].format("--no-initial-controllers")
+    nodes[4].start()
+    for words in (["add", "4"], ["remove", "1"]):
+        status, _, err = cluster.craft("quorum", *words, "--bootstrap-server", broker.address,
+                                       "--timeout", "30", timeout=60)
+        assert status == 0, err
+    wait_for(lambda: healthy(2, 3, 4), 30, "other voters")
+    nodes[1].stop()
+    nodes[1].wipe()
+    # The settings still name the static voters: the log counts.
+    for node in (broker, nodes[2], nodes[3], nodes[4]):
+        node.stop()
+    for node in (nodes[2], nodes[3], nodes[4], broker):
+        node.start()
+    wait_for(lambda: healthy(2, 3, 4), 30, "the same voters after a restart")
+    create_on(broker, "after")
+    found = AdminClient({"bootstrap.servers": broker.address}).list_topics(timeout=10).topics
+    assert {"before", "after"} <= set(found), found
 
 
 def create_on(broker, name):
@@ -328,38 +298,35 @@ def create_on(broker, name):
 @case
 def one_controller_becomes_three():
     cluster = lonely("grows")
-    first = Controller(cluster, 1, "first")
+    first = cluster.add("controller", 1, "first")
     first.format("--standalone")
-    others = [Controller(cluster, i, f"other-{i}", controller_quorum_auto_join_enable="true",
-                         controller_quorum_bootstrap_servers=first.address +
-                         ",no-such-host.invalid:9") for i in (2, 3)]
+    others = [cluster.add("controller", i, f"other-{i}",
+                          controller_quorum_auto_join_enable="true",
+                          controller_quorum_bootstrap_servers=first.address +
+                          ",no-such-host.invalid:9") for i in (2, 3)]
 
     def voters():
         found = cluster.quorum(first.address)
         return ids(found) if found and found["healthy"] else None
-    try:
-        first.start()
-        wait_for(lambda: voters() == [1], 20, "it leads alone")
-        for other in others:
-            other.format("--no-initial-controllers")
-            other.start()
-        wait_for(lambda: voters() == [1, 2, 3], 40, "the others have joined")
-        # One that has lost its disk takes its own place again.
-        others[0].stop(signal.SIGKILL)
-        others[0].wipe()
-        others[0].format("--no-initial-controllers")
-        others[0].start()
+    first.start()
+    wait_for(lambda: voters() == [1], 20, "it leads alone")
+    for other in others:
+        other.format("--no-initial-controllers")
+        other.start()
+    wait_for(lambda: voters() == [1, 2, 3], 40, "the others have joined")
+    # One that has lost its disk takes its own place again.
+    others[0].kill()
+    others[0].wipe()
+    others[0].format("--no-initial-controllers")
+    others[0].start()
 
-        def again():
-            found = cluster.quorum(first.address)
-            with open(others[0].path + "/meta.properties") as meta:
-                text = meta.read()
-            return voters() == [1, 2, 3] and f"directory.id={found['voters'][1]['directoryId']}" \
-                in text
-        wait_for(again, 40, "the wiped one is a voter under its new directory id")
-    finally:
-        for controller in [first, *others]:
-            controller.stop()
+    def again():
+        found = cluster.quorum(first.address)
+        with open(others[0].path + "/meta.properties") as meta:
+            text = meta.read()
+        return voters() == [1, 2, 3] and f"directory.id={found['voters'][1]['directoryId']}" \
+            in text
+    wait_for(again, 40, "the wiped one is a voter under its new directory id")
 
 
 @case

@@ -7,7 +7,7 @@ import re
 import shutil
 
 from lib import Cluster, admin, case, main, new_topic, unique, wait_for
-from quorum_lib import Controller, Quorum, ids
+from quorum_lib import Quorum, ids
 
 SMALL = ("metadata.log.max.record.bytes.between.snapshots=10000",
          "metadata.max.retention.bytes=20000")
@@ -50,35 +50,32 @@ def a_new_voter_loads_a_snapshot_and_leads():
     quorum = Quorum(cluster)
     kept = new_topic(cluster, "kept", partitions=3, replicas=1)
     trim(cluster)
-    fourth = Controller(cluster, 3004, "fourth")
+    fourth = cluster.add("controller", 3004, "fourth")
     fourth.format("--no-initial-controllers")
-    try:
-        fourth.start()
-        quorum.must("add", "3004")
-        assert loaded(fourth.path + ".log") and log_start(fourth.path) > 0
-        active = cluster.active_controller()
-        behind, gone = (node for node in cluster.controllers if node != active)
-        quorum.must("remove", str(id_of(gone)))
-        cluster.stop(gone)
-        left = sorted([id_of(active), id_of(behind), 3004])
-        quorum.wait(left, "one comes, one goes")
-        # What is committed now one of the two that stay does not have: the new voter has to lead.
-        # Two topics, as the answer to a fetch that waits may still reach the one that is paused.
-        cluster.pause(behind)
-        missed = {new_topic(cluster, "missed", partitions=1, replicas=1) for _ in range(2)}
-        cluster.kill(active)
-        cluster.resume(behind)
+    fourth.start()
+    quorum.must("add", "3004")
+    assert loaded(fourth.path + ".log") and log_start(fourth.path) > 0
+    active = cluster.active_controller()
+    behind, gone = (node for node in cluster.controllers if node != active)
+    quorum.must("remove", str(id_of(gone)))
+    cluster.stop(gone)
+    left = sorted([id_of(active), id_of(behind), 3004])
+    quorum.wait(left, "one comes, one goes")
+    # What is committed now one of the two that stay does not have: the new voter has to lead.
+    # Two topics, as the answer to a fetch that waits may still reach the one that is paused.
+    cluster.pause(behind)
+    missed = {new_topic(cluster, "missed", partitions=1, replicas=1) for _ in range(2)}
+    cluster.kill(active)
+    cluster.resume(behind)
 
-        def leader():
-            found = cluster.quorum(fourth.address)
-            return found and found["leaderId"]
-        wait_for(lambda: leader() == 3004, 30, "the new voter leads")
-        after = new_topic(cluster, "after", partitions=1, replicas=1)
-        assert missed | {kept, after} <= topics(cluster)
-        cluster.start(active)
-        quorum.wait(left, "the return of the one that was killed")
-    finally:
-        fourth.stop()
+    def leader():
+        found = cluster.quorum(fourth.address)
+        return found and found["leaderId"]
+    wait_for(lambda: leader() == 3004, 30, "the new voter leads")
+    after = new_topic(cluster, "after", partitions=1, replicas=1)
+    assert missed | {kept, after} <= topics(cluster)
+    cluster.start(active)
+    quorum.wait(left, "the return of the one that was killed")
 
 
 @case

@@ -5,11 +5,10 @@ import subprocess
 
 import kdc
 from kdc import ENV, HOME, KEYS, MODULE, REALM
-from lib import BIN, Cluster, case, new_topic, produce_all, wait_for
+from lib import BIN, Cluster, Error, case, new_topic, produce_all, wait_for
 from logins import MECHANISMS, port_of, run, servers
 from wire import Connection
 
-SASL_AUTHENTICATION_FAILED = 58
 SERVICE = f"kafka/127.0.0.1@{REALM}"
 ALICE = f"alice/admin@{REALM}"
 KINIT = f"kinit -k -t {HOME}/alice.keytab {ALICE}"
@@ -92,5 +91,5 @@ def who_has_a_ticket_gets_in(cluster: Cluster) -> None:
     with Connection("127.0.0.1", port_of(cluster, cluster.brokers[0])) as other:
         assert other.call("SaslHandshake", 1, Mechanism="GSSAPI")["ErrorCode"] == 0
         answer = other.call("SaslAuthenticate", 1, AuthBytes=b"no ticket")
-        assert answer["ErrorCode"] == SASL_AUTHENTICATION_FAILED
+        assert answer["ErrorCode"] == Error.SASL_AUTHENTICATION_FAILED
     assert "the ticket is not good" in cluster.log_text(cluster.brokers[0])
