@@ -211,7 +211,7 @@ static enum err recover_segment(struct store_log *log, const struct store_log_op
         return ERR_CORRUPT;
     }
     if (*stop) {
-        TRY(cut(log, i, &scan, options->last_copy));
+        TRY(cut(log, i, &scan, options->last_copy || options->clean));
     }
     return i + 1 < log->segment_count ? finish_closed(log, &log->segments[i]) : ERR_NONE;
 }

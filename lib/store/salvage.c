@@ -156,7 +156,7 @@ enum err salvage_save_tail(struct store_log *log, struct segment *seg,
     uint32_t from = scan->valid_bytes;
     bool only_zeroes = false;
     TRY(segment_ends_in_zeroes(seg, from, &only_zeroes));
-    if (only_zeroes || scan->is_torn) {
+    if (only_zeroes || (scan->is_torn && scan->next_offset >= log->recovery_point)) {
         return ERR_NONE;
     }
     find_saved_name(log, scan->next_offset, path);
@@ -204,6 +204,8 @@ enum err salvage_txn_indexes(struct store_log *log)
         } else if (seg->damage_count > 0) { /* then after the repair */
             log->skipped_from = min_i64(store_log_skipped_from(log), seg->base);
             log->has_skipped = true;
+            log->last_aborted = log_segment_end(log, i) - 1;
+            seg->txns.is_lost = true;
         } else {
             if (log_segment_end(log, i) < log->recovery_point) { /* else recovery has removed it */
                 log_warn(log->log, "store", "rebuilding aborted transactions",

@@ -22,7 +22,7 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
                          struct store_damage *tail) MUST_USE;
 
 /* Before the last copy is truncated where the scan has stopped: saves the rest of the segment,
- * unless that is only zeroes or one torn batch. */
+ * unless that is only zeroes or one torn batch that was never synced. */
 enum err salvage_save_tail(struct store_log *log, struct segment *seg,
                            const struct segment_scan *scan) MUST_USE;
 

@@ -75,7 +75,7 @@ void seal_update(struct store_log *log, struct segment *seg)
 {
     struct seal seal = {.size = whole_size(seg), .txns = seg->seal.txns};
     /* With fewer entries it is still to be rebuilt, also after another crash. */
-    if (seg->txn_index_synced && seg->txns.count >= seal.txns.count) {
+    if (seg->txn_index_synced && !seg->txns.is_lost && seg->txns.count >= seal.txns.count) {
         seal.txns = txn_index_sum(&seg->txns);
     }
     (void)!write_seal(log, seg, seal);
@@ -93,7 +93,7 @@ void seals_close(struct store_log *log)
 {
     for (uint32_t i = 0; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
-        if (seg->damage_count == 0 || seg->txns.count >= seg->seal.txns.count) {
+        if (!seg->txns.is_lost) {
             uint32_t size = seg == log_active(log) ? 0 : whole_size(seg);
             (void)!write_seal(log, seg,
                               (struct seal){.size = size, .txns = txn_index_sum(&seg->txns)});

@@ -247,6 +247,7 @@ enum err store_log_add_aborted(struct store_log *log, const struct store_aborted
 enum err txn_index_truncate(struct store_log *log, struct segment *seg, int64_t offset)
 {
     struct txn_index *x = &seg->txns;
+    x->is_lost = x->is_lost && offset > seg->base;
     if (x->file == NULL) {
         return ERR_NONE;
     }
@@ -303,6 +304,9 @@ static enum err search_index(const struct segment *seg, struct search *s)
 {
     const struct txn_index *x = &seg->txns;
     uint32_t blocks = block_count(x);
+    if (x->is_lost) {
+        return ERR_CORRUPT;
+    }
     for (uint32_t b = find_block(x, s->from); b < blocks && !s->done; b++) {
         s->done = x->blocks[b].stable_offset >= s->to;
         if (x->blocks[b].lowest_first >= s->to) {

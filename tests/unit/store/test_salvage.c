@@ -216,6 +216,15 @@ START_TEST(damage_that_the_first_flush_meets_is_kept)
 }
 END_TEST
 
+START_TEST(what_is_truncated_after_a_clean_stop_is_saved)
+{
+    spoil(END - RECORDS, LENGTH_AT);
+    b.options.last_copy = _i == 1;
+    open_log(true);
+    ck_assert(store_fs_exists(b.fs, path_of(END - RECORDS, ".log.truncated")));
+}
+END_TEST
+
 START_TEST(the_last_copy_keeps_its_end_after_a_clean_stop)
 {
     spoil(END - RECORDS, _i == 0 ? ZEROES : OFFSET_AT);
@@ -370,6 +379,24 @@ START_TEST(a_wrong_txn_index_is_left_to_the_owner_to_rebuild)
 }
 END_TEST
 
+/* A transaction that was aborted there may have begun in any segment before. */
+START_TEST(a_txn_index_that_is_lost_with_its_segment_fails_the_reads_before_it)
+{
+    int count = 0;
+    open_log(true);
+    ck_assert_int_eq(store_log_roll(b.log, 2000), ERR_NONE);
+    log_bench_close(&b);
+    remove_file(ACTIVE, ".log");
+    spoil_txn_index(_i == 1);
+    for (int start = 0; start < 2; start++) {
+        open_log(true);
+        ck_assert_int_eq(store_log_aborted(b.log, 0, SPAN, count_txn, &count), ERR_CORRUPT);
+        ck_assert_int_eq(aborted_count(END, END + 1), 0);
+        log_bench_close(&b);
+    }
+}
+END_TEST
+
 static void verify(int64_t offset)
 {
     struct store_verify *v = store_verify_new(b.log, offset, true);
@@ -513,6 +540,9 @@ int main(void)
     tcase_add_loop_test(tc, a_wrong_txn_index_is_left_to_the_owner_to_rebuild, 0, 4);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification, 0, 2);
     tcase_add_loop_test(tc, verification_rebuilds_a_wrong_index_and_no_other, 0, 4);
+    tcase_add_loop_test(tc, a_txn_index_that_is_lost_with_its_segment_fails_the_reads_before_it, 0,
+                        2);
+    tcase_add_loop_test(tc, what_is_truncated_after_a_clean_stop_is_saved, 0, 2);
     tcase_add_test(tc, preallocated_space_in_a_closed_segment_is_no_damage);
     tcase_add_loop_test(tc, leader_epochs_that_were_reset_are_no_damage, 0, 2);
     tcase_add_loop_test(tc, an_oversized_segment_is_split, 0, 56);
