@@ -251,6 +251,15 @@ static void default_log_dirs(struct run_draft *d)
     run_draft_default(d, "log.dirs", d->is_bitnami ? "/bitnami/kafka/data" : "/var/lib/kafka/data");
 }
 
+/* As in the usual Compose file for one container. */
+static bool is_sole_combined_voter(const struct run_draft *d)
+{
+    const char *roles = run_draft_get(d, "process.roles");
+    const char *voters = run_draft_get(d, "controller.quorum.voters");
+    return roles != NULL && strchr(roles, ',') != NULL && voters != NULL &&
+           strchr(voters, ',') == NULL;
+}
+
 static void add_defaults(struct run_draft *d)
 {
     bool is_single = is_single_node(d);
@@ -265,7 +274,7 @@ static void add_defaults(struct run_draft *d)
         default_to_one_replica(d);
     }
     /* The number of brokers is not known here, and a factor above it would fail every creation. */
-    if (!is_single && run_draft_get(d, "default.replication.factor") == NULL) {
+    if (!is_sole_combined_voter(d) && run_draft_get(d, "default.replication.factor") == NULL) {
         note(d, "default.replication.factor is not set: new topics get one replica. With three or "
                 "more brokers, set it to 3 on every node");
     }
