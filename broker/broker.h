@@ -37,6 +37,7 @@ struct acl_guard;
 struct broker_assign;
 struct broker_channel;
 struct broker_cleaner;
+struct broker_clock;
 struct broker_codecs;
 struct broker_dirs;
 struct broker_fetchers;
@@ -110,7 +111,8 @@ struct broker {
     struct daemon_front *front;
     const struct net_security *to_brokers; /* how it dials them */
     const struct net_security *to_controllers;
-    int64_t epoch; /* broker epoch given at registration; −1 before */
+    int64_t epoch;            /* broker epoch given at registration; −1 before */
+    int64_t session_until_ms; /* monotonic: when the controller may fence it; 0: it is fenced */
 
     /* To be called when the broker cannot go on: no log directory is left, metadata cannot be
      * applied. The process ends; nothing is closed cleanly. */
@@ -142,6 +144,7 @@ struct broker {
     struct daemon_alterer *alterer; /* tries changes of settings */
 
     struct broker_channel *channel;
+    struct broker_clock *clock; /* clock.h; NULL: the wall clock is trusted */
     struct broker_lifecycle *lifecycle;
     struct broker_listening *listening;
     struct broker_forward *forward;

@@ -10,6 +10,7 @@
 #include "broker/clients/read_replica.h"
 #include "broker/clients/sessions.h"
 #include "broker/clients/telemetry.h"
+#include "broker/clock.h"
 #include "broker/console/console.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_ask.h"
@@ -205,6 +206,7 @@ static void close_pages(struct broker_server *server)
 static void new_parts(struct broker *broker)
 {
     broker->channel = broker_channel_new(broker);
+    broker->clock = broker_clock_new(broker);
     broker->lifecycle = broker_lifecycle_new(broker);
     broker->publisher = broker_publisher_new(broker);
     broker->producer_ids = broker_producer_ids_new(broker);
@@ -550,6 +552,7 @@ void broker_server_free(struct broker_server *server)
     broker_producer_ids_free(broker->producer_ids);
     broker_lifecycle_free(broker->lifecycle);
     broker_channel_free(broker->channel);
+    broker_clock_free(broker->clock);
     broker_publisher_free(broker->publisher);
     daemon_front_fini(&server->front);
     broker_codecs_free(broker->codecs);

@@ -150,6 +150,7 @@ static void deactivated(void *arg)
     controller_periodic_stop(&s->periodic);
     controller_balancer_stop(s->balancer);
     controller_survivors_clear(&s->survivors);
+    controller_clocks_clear(&s->clocks);
     controller_archive_stop(s->archive);
 }
 
@@ -266,6 +267,9 @@ static void make_controller(struct controller_server *s)
         .arg = s,
     };
     controller_heartbeats_init(&s->heartbeats);
+    s->clocks = (struct controller_clocks){.loop = s->options.loop,
+                                           .node_id = s->config.node_id,
+                                           .session_timeout_ms = s->heartbeats.session_timeout_ms};
     controller_settle_init(&s->settle, s->options.loop, &s->heartbeats);
     s->periodic = (struct periodic){
         .loop = s->options.loop,
@@ -418,6 +422,7 @@ static enum err make_archive(struct controller_server *s, struct buf *why)
                                                            .backend = s->options.objects},
                                                  .controller = s->controller,
                                                  .node = s->node,
+                                                 .clocks = &s->clocks,
                                                  .seed = s->options.seed + 1};
     return controller_archive_new(&options, &s->archive, why);
 }
@@ -527,6 +532,7 @@ void controller_server_free(struct controller_server *server)
         controller_periodic_stop(&server->periodic);
         controller_balancer_stop(server->balancer);
         controller_survivors_clear(&server->survivors);
+        controller_clocks_clear(&server->clocks);
         controller_settle_fini(&server->settle);
         controller_heartbeats_fini(&server->heartbeats);
         controller_free(server->controller);

@@ -8,6 +8,7 @@
 #include "controller/controller.h"
 #include "controller/decide/full.h"
 #include "controller/dynamic.h"
+#include "controller/liveness/clocks.h"
 #include "controller/liveness/heartbeats.h"
 #include "controller/metrics.h"
 #include "controller/periodic.h"
@@ -38,6 +39,7 @@ struct controller_server {
     struct settle settle;
     struct periodic periodic;
     struct survivors survivors;
+    struct controller_clocks clocks;
     struct controller_archive *archive; /* NULL: this controller has no object store */
     struct balancer *balancer;
     struct registration registration;

@@ -52,6 +52,7 @@ ROOMS = {
     "lib/security/acl": 1, "lib/security/quota": 1,
     "broker/throttle": 0, "broker/outbox_item": 0,
     "broker/broker": 1,  # what all share
+    "broker/clock": 1.5,
     "broker/permit": 2, "broker/replica": 2,
     "broker/link": 3, "broker/fetcher": 3,
     "broker/tiered": 3.5,
@@ -71,7 +72,7 @@ PUBLIC = {
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
                     "mirror.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
-                    "shard_append.h", "share_state.h", "versions.h"],
+                    "cluster_time.h", "shard_append.h", "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h journal_reader.h",
@@ -108,6 +109,7 @@ PUBLIC = {
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/outbox_item": "*",
+    "broker/clock": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
                       "logdir/synced.h log/producer_limit.h "

@@ -40,7 +40,9 @@ bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result
     }
     const struct partition *part = &result->replica->part;
     return entry->answered_hw != part->high_watermark ||
-           entry->answered_log_start != part->log_start_offset;
+           entry->answered_log_start != part->log_start_offset ||
+           (fetch_is_follower(fetch) &&
+            entry->answered_compacted_to != result->replica->compaction.done_to);
 }
 
 /* The topic's id by the newest image, for the leader hint. */
@@ -122,6 +124,19 @@ static void fill_aborted(const struct fetch *fetch, const struct fetch_result *r
     }
 }
 
+/* Also of a log that is not compacted here: the follower's default policy may be another. */
+static void fill_compaction(const struct replica *r, ANSWER *out)
+{
+    out->compacted_to = max_i64(r->compaction.done_to, 0);
+    if (out->compacted_to > 0) {
+        out->tombstones_from = r->compaction.tombstones_from;
+        out->delete_retention_ms = r->config.delete_retention_ms;
+    }
+    if (r->config.compact) {
+        out->gaps_unsafe_below = min_i64(r->compaction.gaps_unsafe_below, r->part.log_end_offset);
+    }
+}
+
 static void fill_partition(const struct fetch *fetch, struct fetch_result *result, ANSWER *out,
                            struct broker_hinted *hinted)
 {
@@ -154,9 +169,9 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
     out->log_start_offset = part->log_start_offset;
     entry->answered_hw = part->high_watermark;
     entry->answered_log_start = part->log_start_offset;
-    if (fetch_is_follower(fetch) && result->replica->config.compact) {
-        out->gaps_unsafe_below =
-            min_i64(result->replica->compaction.gaps_unsafe_below, part->log_end_offset);
+    if (fetch_is_follower(fetch)) {
+        fill_compaction(result->replica, out);
+        entry->answered_compacted_to = result->replica->compaction.done_to;
     }
     if (result->diverging) {
         out->diverging_epoch.epoch = result->diverging_end.epoch;

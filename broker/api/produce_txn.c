@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/api/produce_parts.h"
+#include "broker/clock.h"
 #include "broker/coordinator/txn_ask.h"
 #include "proto/kafka/batch.h"
 
@@ -74,7 +75,8 @@ static void look_at(struct produce_txn *txn, struct guarded *out, struct replica
         out->guard = PRODUCER_GUARD_ANY;
         return;
     }
-    out->guard = producer_guard(&r->producers, &wanted, txn->ask.adds, net_wall_ms(broker->loop));
+    out->guard =
+        producer_guard(&r->producers, &wanted, txn->ask.adds, broker_clock_latest_ms(broker));
     if (out->guard != PRODUCER_GUARD_NONE) {
         txn->ask.producer_id = batch->producer_id;
         txn->ask.producer_epoch = batch->producer_epoch;

@@ -2,6 +2,7 @@
  * coordinator is asked as for any other write, then the group's shard decides. */
 #include "base/mem.h"
 #include "broker/api/api.h"
+#include "broker/clock.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/txn_ask.h"
 #include "broker/replica/log/append.h"
@@ -194,7 +195,7 @@ static uint64_t guard_of(const struct txn_commit *commit, struct replica *r)
         !settings_bool(commit->broker->settings, "transaction.partition.verification.enable")) {
         return PRODUCER_GUARD_ANY;
     }
-    return producer_guard(&r->producers, &batch, adds, net_wall_ms(req->loop));
+    return producer_guard(&r->producers, &batch, adds, broker_clock_latest_ms(r->broker));
 }
 
 void broker_api_txn_offset_commit(void *broker, struct net_request *req)

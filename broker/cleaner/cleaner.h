@@ -1,6 +1,8 @@
 /* Compaction of the logs hosted here: cleanup.policy=compact (manual: store/cleaning.h).
  *
- * Leaders and followers compact on their own. The log with the largest share of new bytes comes
+ * Each replica compacts its own files; a follower no further than its leader has.
+ *
+ * The log with the largest share of new bytes comes
  * first, if that is above min.cleanable.dirty.ratio, or if records have waited for
  * max.compaction.lag.ms. As many rounds run at the same time as log.cleaner.threads says, each on a
  * thread of its own and in slices, between which log.cleaner.io.max.bytes.per.second is obeyed and

@@ -93,6 +93,8 @@ static void done(struct cleaner_round *round)
     struct replica *r = round->replica;
     const struct store_cleaning_sums *sums = store_cleaning_sums(round->cleaning);
     replica_compacted(r, store_cleaning_end(round->cleaning));
+    r->compaction.tombstones_from = store_cleaning_tombstones_from(round->cleaning);
+    replica_state_changed(r); /* the next fetch responses report it */
     log_info(r->broker->log, "cleaner", "log compacted",
              "partition=%s-%d to=%" PRId64 " bytes=%" PRIu64 "->%" PRIu64 " records=%" PRIu64
              "->%" PRIu64 " segments=%" PRIu32 "->%" PRIu32 " ms=%" PRId64,

@@ -2,6 +2,7 @@
 #include "broker/coordinator/group_share_calls.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/coordinator/share_ask.h"
 
 struct running_call {
@@ -36,10 +37,11 @@ static void on_done(struct share_ask *ask, enum err e, const struct share_state 
         return;
     }
     struct shard_host *host = running->host;
-    struct net_loop *loop = host->hosts->broker->loop;
+    const struct broker *broker = host->hosts->broker;
+    struct group_time now = {net_now_ms(broker->loop), broker_clock_latest_ms(broker),
+                             !broker_clock_is_confirmed(broker)};
     struct group_effects out = {0};
-    group_shard_share_done(host->shard, &running->call,
-                           (struct group_time){net_now_ms(loop), net_wall_ms(loop)}, &out);
+    group_shard_share_done(host->shard, &running->call, now, &out);
     free_call(running);
     shard_host_apply(host, &out);
 }

@@ -2,6 +2,7 @@
 #include "broker/coordinator/groups.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/coordinator/group_share_calls.h"
 #include "broker/coordinator/host.h"
 #include "broker/coordinator/offsets_backup.h"
@@ -35,7 +36,8 @@ static struct group_host *group_host_of(struct shard_host *host)
 
 static struct group_time group_now(const struct broker *broker)
 {
-    return (struct group_time){net_now_ms(broker->loop), net_wall_ms(broker->loop)};
+    return (struct group_time){net_now_ms(broker->loop), broker_clock_latest_ms(broker),
+                               !broker_clock_is_confirmed(broker)};
 }
 
 struct group_shard *broker_groups_shard(const struct broker_groups *groups, struct slice group_id)

@@ -2,6 +2,7 @@
 #include "broker/coordinator/host.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/group/group.h"
 
 int32_t shard_hosts_partition(const struct shard_hosts *hosts, struct slice id)
@@ -70,7 +71,7 @@ static struct shard_event append_done(const struct shard_host *host, uint64_t ap
 static void queue_append(struct shard_host *host, const struct shard_append *append, void *out)
 {
     struct buf bytes = {0};
-    build_batch(net_wall_ms(host->hosts->broker->loop), append, &bytes);
+    build_batch(broker_clock_latest_ms(host->hosts->broker), append, &bytes);
     enum err e = state_log_append(&host->log, append->id, &bytes);
     if (e != ERR_NONE) {
         host->hosts->type->step(host, append_done(host, append->id, e), out);

@@ -3,6 +3,7 @@
 
 #include "base/grow.h"
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/group/records.h"
 #include "objects/objects.h"
 #include "remote/remote.h"
@@ -126,14 +127,14 @@ static void append_some(struct offsets_restore *r)
         if (topic == NULL) {
             continue;
         }
-        struct shard_record record =
-            group_records_offset(&(struct group_key){.kind = GROUP_KEY_OFFSET,
-                                                     .group = entry.group,
-                                                     .topic = topic->name,
-                                                     .partition = entry.partition},
-                                 &(struct group_offset_value){entry.offset, -1, entry.metadata,
-                                                              net_wall_ms(r->broker->loop), -1},
-                                 &out.arena);
+        struct shard_record record = group_records_offset(
+            &(struct group_key){.kind = GROUP_KEY_OFFSET,
+                                .group = entry.group,
+                                .topic = topic->name,
+                                .partition = entry.partition},
+            &(struct group_offset_value){entry.offset, -1, entry.metadata,
+                                         broker_clock_latest_ms(r->broker), -1},
+            &out.arena);
         if (group_shard_replay(r->host->shard, -1, record.key, record.value) == ERR_NONE) {
             append.records = GROW(&out.arena, append.records, append.records_count);
             append.records[append.records_count++] = record;

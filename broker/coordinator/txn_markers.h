@@ -2,6 +2,7 @@
 #ifndef BROKER_COORDINATOR_TXN_MARKERS_H
 #define BROKER_COORDINATOR_TXN_MARKERS_H
 
+#include "broker/clock.h"
 #include "broker/coordinator/host.h"
 #include "broker/txn/txn.h"
 
@@ -16,7 +17,8 @@ struct txn_host {
 
 static inline struct txn_time txn_now(const struct broker *broker)
 {
-    return (struct txn_time){net_now_ms(broker->loop), net_wall_ms(broker->loop)};
+    return (struct txn_time){net_now_ms(broker->loop), broker_clock_latest_ms(broker),
+                             !broker_clock_is_confirmed(broker)};
 }
 
 struct txn_markers *txn_markers_new(struct broker *broker);

@@ -142,6 +142,9 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     TRY(follow_log_start(p, answer->log_start_offset));
     r->leader_hw = answer->high_watermark;
     fetch_note_copied(r, answer);
+    r->compaction.leader =
+        (struct replica_leader_compaction){p->source->lane.leader_id, answer->compacted_to,
+                                           answer->tombstones_from, answer->delete_retention_ms};
     replica_flush_appended(r);
     if (replica_has_uncounted(r)) {
         fetch_partition_await_sync(p); /* the next fetch tells that we have it */

@@ -26,6 +26,9 @@ static bool can_expire(const struct group *g, int64_t *since_ms)
 
 static bool is_expired(const struct step *s, const struct group_offset *o, int64_t since_ms)
 {
+    if (s->now.wall_unconfirmed) {
+        return false;
+    }
     if (o->expire_ms >= 0) {
         return s->now.wall_ms >= o->expire_ms;
     }

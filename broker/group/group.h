@@ -68,7 +68,8 @@ struct wire_share_group_describe_response_groups;
  * records carry the wall clock. */
 struct group_time {
     int64_t mono_ms;
-    int64_t wall_ms; /* since 1970 */
+    int64_t wall_ms;       /* since 1970 */
+    bool wall_unconfirmed; /* it may be far ahead, so nothing expires by it */
 };
 
 struct group_config {

@@ -2,6 +2,7 @@
 #include "broker/link/lifecycle.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/link/channel.h"
 #include "broker/link/replica_logs.h"
 #include "broker/link/usage.h"
@@ -37,7 +38,6 @@ struct broker_lifecycle {
     bool in_flight; /* a registration or a heartbeat */
     bool again;     /* something changed meanwhile: send the next one at once */
     bool fenced;
-    int64_t heard_ms; /* when a heartbeat was answered last */
     bool ready;
     bool owes_usage; /* the controller has asked for it */
     struct broker_wanted_logs wanted;
@@ -216,7 +216,10 @@ static int64_t next_interval(const struct broker_lifecycle *l)
 static void take_heartbeat(struct broker_lifecycle *l,
                            const struct wire_broker_heartbeat_response *answer)
 {
-    l->heard_ms = net_now_ms(l->broker->loop);
+    struct broker *broker = l->broker;
+    int64_t session_ms = settings_int(broker->settings, "broker.session.timeout.ms");
+    broker->session_until_ms = answer->is_fenced ? 0 : net_now_ms(broker->loop) + session_ms;
+    broker_clock_note(broker, answer->cluster_time_ms);
     note_fencing(l, answer->is_fenced);
     if (l->state == LIFECYCLE_STARTING && answer->is_caught_up) {
         l->state = LIFECYCLE_RECOVERY;
@@ -270,6 +273,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
     request.broker_epoch = broker->epoch;
     request.current_metadata_offset = broker_replicas_made_offset(broker, broker->metadata_offset);
     request.want_fence = !l->ready;
+    request.time_ms = net_wall_ms(broker->loop);
     request.want_shut_down = l->state == LIFECYCLE_PENDING_CONTROLLED_SHUTDOWN;
     struct metadata_dirs failed = broker_dirs_ids(broker, false, &arena);
     request.offline_log_dirs = (struct uuid *)(uintptr_t)failed.items;
@@ -317,6 +321,7 @@ static void next_step(void *arg)
         return;
     }
     l->again = false;
+    broker_clock_review(l->broker);
     if (holds_back(l)) {
         schedule(l, heartbeat_interval(l));
     } else if (l->registered) {
@@ -428,7 +433,6 @@ int broker_lifecycle_number(const struct broker_lifecycle *lifecycle)
 bool broker_lifecycle_is_unfenced(const struct broker_lifecycle *lifecycle)
 {
     const struct broker *broker = lifecycle->broker;
-    int64_t silent_ms = net_now_ms(broker->loop) - lifecycle->heard_ms;
-    return lifecycle->state == LIFECYCLE_RUNNING && !lifecycle->fenced &&
-           silent_ms < settings_int(broker->settings, "broker.session.timeout.ms");
+    return lifecycle->state == LIFECYCLE_RUNNING &&
+           net_now_ms(broker->loop) < broker->session_until_ms;
 }

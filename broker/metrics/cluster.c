@@ -1,8 +1,14 @@
-/* What boards of kafka_exporter ask of the cluster as a whole: who is in it, which topics. */
+/* The cluster as a whole: its brokers and topics, as kafka_exporter has them, and its time. */
+#include "broker/clock.h"
 #include "broker/metrics/private.h"
 
 static const struct metric brokers[] = {
     {"kafka_brokers", METRIC_GAUGE, "Brokers that are registered."},
+};
+
+static const struct metric clock_state[] = {
+    {"craft_clock_unconfirmed", METRIC_GAUGE,
+     "1 while the other nodes do not confirm this broker's clock: deletion by age is suspended."},
 };
 
 static const struct metric info[] = {
@@ -31,6 +37,8 @@ void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page)
     const struct broker *broker = m->broker;
     metrics_row(metrics_sheet(page, brokers, ARRAY_LEN(brokers)))[0] =
         (double)metadata_broker_count(broker->image);
+    metrics_row(metrics_sheet(page, clock_state, ARRAY_LEN(clock_state)))[0] =
+        !broker_clock_is_confirmed(broker);
     add_info(broker, page);
     struct metrics_sheet *sheet = metrics_sheet(page, topics, ARRAY_LEN(topics));
     struct metadata_partition_iter it =

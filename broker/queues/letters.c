@@ -4,6 +4,7 @@
  * A job reads the source records if they are copied, builds a batch on a thread, and produces it as
  * any client would. A share partition has one job at a time. Jobs go through the window in rounds,
  * so that a letter that is too large does not hold up the others. */
+#include "broker/clock.h"
 #include "broker/share/letters.h"
 
 #include "base/mem.h"
@@ -280,13 +281,13 @@ static void begin_job(struct queue_partition *p, struct replica *r, struct buf *
     job->partition = p;
     tiered_reader_init(&job->reader, r->broker->loop, on_looked_up, job);
     job->runs = *take_runs;
-    job->letters =
-        (struct share_letters){.group = arena_dup(&job->arena, p->key.group),
-                               .topic = arena_dup(&job->arena, slice_str(r->topic)),
-                               .partition = r->index,
-                               .runs = (const void *)job->runs.data,
-                               .count = job->runs.len / sizeof(struct share_run),
-                               .now_ms = p->letters.untimed ? -1 : net_wall_ms(r->broker->loop)};
+    job->letters = (struct share_letters){
+        .group = arena_dup(&job->arena, p->key.group),
+        .topic = arena_dup(&job->arena, slice_str(r->topic)),
+        .partition = r->index,
+        .runs = (const void *)job->runs.data,
+        .count = job->runs.len / sizeof(struct share_run),
+        .now_ms = p->letters.untimed ? -1 : broker_clock_latest_ms(r->broker)};
     job->last = job->letters.runs[0].first;
     job->topic = queue_letter_topic(p, &job->arena);
     if (job->topic == NULL) {

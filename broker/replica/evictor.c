@@ -2,6 +2,7 @@
 #include "broker/replica/evictor.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/replica.h"
 
 enum { CHECK_INTERVAL_MS = 1000, WARNING_INTERVAL_MS = 60 * 1000, SEARCH_PAUSE_MAX_MS = 60 * 1000 };
@@ -25,7 +26,8 @@ static void evict(struct evictor *evictor)
     for (struct replica *r; (r = map_next(evictor->replicas, &at)) != NULL;) {
         partitions[count++] = &r->producers;
     }
-    producer_limit_enforce(&evictor->limit, partitions, count, net_wall_ms(evictor->broker->loop));
+    producer_limit_enforce(&evictor->limit, partitions, count,
+                           broker_clock_earliest_ms(evictor->broker));
     mem_free(partitions);
 }
 

@@ -13,6 +13,7 @@
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
+ *   log/deletion.h   which replica decides what retention and compaction remove
  *   log/remote.h     the part of the log that is in the object store
  *   log/rebuild.h    making the local log agree with that part
  *   log/gap.h        followers that lack records which that part lacks too
@@ -56,10 +57,19 @@ struct replica_config {
     bool log_append_time; /* message.timestamp.type */
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
+    int64_t delete_retention_ms;
     bool leader_throttled;   /* what followers that are not in sync get is limited */
     bool follower_throttled; /* what this follower fetches is, until it is in sync */
     int compression;         /* enum wire_compression of compression.type, −1: producer's */
     bool check_compressed;   /* craft.produce.check.compressed */
+};
+
+/* What a leader's fetch response says of its compaction. A follower goes no further. */
+struct replica_leader_compaction {
+    int32_t leader_id;
+    int64_t done_to; /* −1: not reported, by Apache Kafka or a release before 0.3.0 */
+    int64_t tombstones_from;
+    int64_t delete_retention_ms;
 };
 
 struct broker_dir;
@@ -133,6 +143,8 @@ struct replica {
         /* A gap below it may have been a tombstone or a marker (fetcher/recopy.h). It is not
          * stored, so it begins as the end of the log that was opened. */
         int64_t gaps_unsafe_below;
+        int64_t tombstones_from; /* the last round of this process has left none below */
+        struct replica_leader_compaction leader;
     } compaction;
 
     /* Of log/remote.h and broker/tiered; NULL: the partition is not tiered. */

@@ -2,6 +2,7 @@
 #include "broker/replica/replicas.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/aged.h"
 #include "broker/replica/log/damage.h"
@@ -547,8 +548,8 @@ static void set_expiry_timer(struct broker *broker)
 static void expire_producers(void *arg)
 {
     struct broker *broker = arg;
-    int64_t before_ms =
-        net_wall_ms(broker->loop) - settings_int(broker->settings, "producer.id.expiration.ms");
+    int64_t before_ms = broker_clock_earliest_ms(broker) -
+                        settings_int(broker->settings, "producer.id.expiration.ms");
     size_t at = 0;
     for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
          r = broker_replicas_next(broker, &at)) {

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "broker/clock.h"
 #include "broker/replica/log/damage.h"
 #include "broker/partition/producer_evict.h"
 #include "broker/replica/log/producers.h"
@@ -167,8 +168,8 @@ static void drop_expired_producers(struct tiered_build *build)
 {
     struct store_snapshot *snapshot = &build->producers;
     const struct broker *broker = build->replica->broker;
-    int64_t expired_ms =
-        net_wall_ms(broker->loop) - settings_int(broker->settings, "producer.id.expiration.ms");
+    int64_t expired_ms = broker_clock_earliest_ms(broker) -
+                         settings_int(broker->settings, "producer.id.expiration.ms");
     size_t kept = 0;
     for (size_t i = 0; i < snapshot->count; i++) {
         const struct store_producer_entry *entry = &snapshot->entries[i];
@@ -233,7 +234,7 @@ static void maybe_seal(struct tiered_build *build, enum err e)
     }
     drop_expired_producers(build);
     add_epochs(build);
-    build->built.segment.copied_ms = net_wall_ms(build->tiered->broker->loop);
+    build->built.segment.copied_ms = broker_clock_latest_ms(build->tiered->broker);
     net_work_on(build->tiered->threads, run_seal, on_sealed, build);
 }
 

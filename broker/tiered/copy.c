@@ -103,8 +103,11 @@ static int64_t due_end(struct tiered_leader *leader, int64_t from, int64_t goal)
     }
     if (is_held_back(r)) {
         struct replica_limits lag = r->remote->config.copy_lag;
-        struct store_retention held = {
-            .bytes = lag.bytes, .ms = lag.ms, .high_watermark = stable, .ignores_future = true};
+        struct store_retention held = {.bytes = lag.bytes,
+                                       .ms = lag.ms,
+                                       .high_watermark = stable,
+                                       .now_ms = net_wall_ms(r->broker->loop),
+                                       .ignores_future = true};
         return tiered_leader_expired_end(leader, held, from);
     }
     bool is_exact = false;

@@ -59,7 +59,6 @@ int64_t tiered_leader_expired_end(struct tiered_leader *leader, struct store_ret
 {
     struct replica *r = leader->replica;
     int64_t end = from;
-    retention.now_ms = net_wall_ms(r->broker->loop);
     store_log_nowait_begin(r->log);
     enum err e = store_log_expired_end(r->log, &retention, from, &end);
     int64_t missed = store_log_nowait_end(r->log);

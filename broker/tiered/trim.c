@@ -2,6 +2,7 @@
  *
  * The log start is raised first, which needs no store. A second commit drops the segments below it
  * from the list, and the sweep deletes them after that. */
+#include "broker/clock.h"
 #include "broker/tiered/private.h"
 
 static void on_committed(void *arg, enum err e)
@@ -37,11 +38,11 @@ static void expire(struct tiered_leader *leader, int64_t offset)
 static struct remote_retention retention_now(const struct tiered_leader *leader)
 {
     struct replica_limits limits = leader->replica->remote->config.retention;
-    int64_t now_ms = net_wall_ms(leader->tiered->broker->loop);
+    int64_t now_ms = broker_clock_confirmed_ms(leader->tiered->broker);
     int64_t bytes = tiered_pointer(leader)->bytes + leader->copy.lag_bytes;
-    return (struct remote_retention){.expired_before_ms =
-                                         limits.ms < 0 ? INT64_MIN : now_ms - limits.ms,
-                                     .excess_bytes = limits.bytes < 0 ? 0 : bytes - limits.bytes};
+    return (struct remote_retention){
+        .expired_before_ms = limits.ms < 0 || now_ms < 0 ? INT64_MIN : now_ms - limits.ms,
+        .excess_bytes = limits.bytes < 0 ? 0 : bytes - limits.bytes};
 }
 
 static bool knows_manifest(const struct tiered_leader *leader)
@@ -58,8 +59,10 @@ static int64_t start_beyond_remote(struct tiered_leader *leader)
     bool has_expired = replica_remote_part(r) == NULL ||
                        (knows_manifest(leader) &&
                         leader->trim.newest_ms < retention_now(leader).expired_before_ms);
+    int64_t now_ms = broker_clock_confirmed_ms(r->broker);
     struct store_retention retention = {.bytes = limits.bytes,
-                                        .ms = has_expired ? limits.ms : -1,
+                                        .ms = has_expired && now_ms >= 0 ? limits.ms : -1,
+                                        .now_ms = now_ms,
                                         .high_watermark = r->part.high_watermark};
     int64_t from = max_i64(tiered_pointer(leader)->end_offset, replica_local_start(r));
     int64_t end = tiered_leader_expired_end(leader, retention, from);

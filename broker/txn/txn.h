@@ -67,7 +67,8 @@ const char *txn_state_name(enum txn_state state);
  * the wall clock. */
 struct txn_time {
     int64_t mono_ms;
-    int64_t wall_ms; /* since 1970 */
+    int64_t wall_ms;       /* since 1970 */
+    bool wall_unconfirmed; /* it may be far ahead, so nothing expires by it */
 };
 
 struct txn_config {

@@ -62,6 +62,7 @@ void controller_decide_heartbeat(struct rpc *rpc, const struct decide_input *in,
                                                     request->current_metadata_offset,
                                                     committed_offset(rpc), rpc->request->conn});
         controller_survivors_hear(&rpc->server->survivors, request);
+        controller_clocks_note(&rpc->server->clocks, request->broker_id, request->time_ms);
         size_t full_count = (size_t)max_i64(request->full_log_dirs_count, 0);
         decide_full_note(&rpc->server->full, request->broker_id,
                          (struct metadata_dirs){request->full_log_dirs, full_count});
@@ -94,6 +95,11 @@ void controller_after_heartbeat(struct rpc *rpc, enum err e)
     struct wire_broker_heartbeat_response *response = rpc->op.decision.response;
     if (e != ERR_NONE || response->error_code != 0) {
         return;
+    }
+    if (wire_is_time(request->time_ms)) {
+        response->cluster_time_ms = controller_clocks_time_for(
+            &rpc->server->clocks, controller_latest(rpc->server->controller), request->broker_id,
+            request->time_ms);
     }
     if (rpc->op.decision.count > 0) {
         log_info(rpc->server->options.log, "controller", "broker changed state",

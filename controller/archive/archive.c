@@ -222,6 +222,7 @@ enum err controller_archive_new(const struct controller_archive_options *options
                    .store = store,
                    .worker = net_work_queue_new(options->store.loop, "craft-archive", 1)},
         .node = options->node,
+        .clocks = options->clocks,
         .log = options->store.log,
         .passphrase.text = passphrase == NULL || passphrase[0] == '\0' ? NULL : passphrase,
         .backup_interval_ms = settings_long(settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG,

@@ -15,6 +15,7 @@
 #include "objects/objects.h"
 
 struct controller_archive;
+struct controller_clocks;
 struct decide_backup;
 struct metrics_page;
 struct wire_describe_archives_response;
@@ -23,6 +24,7 @@ struct controller_archive_options {
     struct objects_options store;
     struct controller *controller;
     struct node *node;
+    const struct controller_clocks *clocks;
     uint64_t seed; /* must differ between runs */
 };
 

@@ -26,6 +26,7 @@ struct archive_backups {
 struct controller_archive {
     struct archive_runner runner;
     struct node *node;
+    const struct controller_clocks *clocks;
     const struct log *log;
     struct prng prng;
     struct passphrase passphrase; /* its key belongs to the worker thread */

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"
+#include "controller/liveness/clocks.h"
 
 struct purge {
     struct archive_task task;
@@ -144,14 +145,16 @@ static void list_topics(struct archive_task *task)
 
 static int64_t expiry_ms(const struct controller_archive *a)
 {
-    return net_wall_ms(a->runner.loop) - a->grace_ms;
+    int64_t now_ms = controller_clocks_earliest_ms(a->clocks, a->progress.image);
+    return now_ms < 0 ? INT64_MIN : now_ms - a->grace_ms;
 }
 
 bool archive_has_expired_topic(const struct controller_archive *a)
 {
+    int64_t expired_ms = expiry_ms(a);
     struct metadata_iter it = metadata_deleted_topics(a->progress.image);
     for (const struct metadata_deleted_topic *t; (t = metadata_deleted_topic_next(&it)) != NULL;) {
-        if (t->record.deleted_ms <= expiry_ms(a)) {
+        if (t->record.deleted_ms <= expired_ms) {
             return true;
         }
     }

@@ -214,9 +214,8 @@ void decide_heartbeat(const struct decide_input *in,
                       enum decide_broker_state *next)
 {
     struct wire_broker_heartbeat_response *response =
-        ARENA_NEW(in->arena, struct wire_broker_heartbeat_response);
+        wire_new(&wire_msg_broker_heartbeat_response, in->arena);
     out->response = response;
-    response->is_fenced = true;
     *next = DECIDE_BROKER_FENCED;
     enum err e = decide_check_epoch(in, request->broker_id, request->broker_epoch);
     response->error_code = err_wire(e);

@@ -69,6 +69,7 @@ static enum err begin(struct store_cleaning *c)
                                       .producers = o->take_producers,
                                       .producers_count = o->producers_count,
                                       .evicted = o->evicted,
+                                      .held = o->held,
                                       .high_watermark = o->high_watermark,
                                       .now_ms = o->now_ms,
                                       .delete_retention_ms = o->delete_retention_ms,
@@ -146,6 +147,7 @@ static enum err begin_copying(struct store_cleaning *c)
 {
     clean_reader_close(&c->reader);
     c->filter.map_end = c->map_end;
+    c->tombstones_from = c->map_end;
     c->next = 0;
     c->phase = CLEAN_COPIES;
     /* What lies wholly behind the map stays as it is. */
@@ -240,6 +242,9 @@ static enum err copy_batch(struct store_cleaning *c, const struct wire_batch *ba
     }
     if (kept.aborted != NULL) {
         clean_output_add_aborted(output_of(c), kept.aborted);
+    }
+    if (kept.has_tombstone) {
+        c->tombstones_from = min_i64(c->tombstones_from, batch->base_offset);
     }
     c->sums.bytes_read += batch->bytes.len;
     c->sums.records_read += (uint64_t)batch->record_count;

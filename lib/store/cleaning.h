@@ -42,12 +42,13 @@ enum err store_log_clean_range(struct store_log *log, const struct clean_wishes 
 struct store_clean_options {
     struct clean_range range;
     int64_t high_watermark;
-    int64_t now_ms;
+    int64_t now_ms;                        /* −1: unknown (filter.h) */
     int64_t delete_retention_ms;           /* delete.retention.ms */
     bool replicas_lag;                     /* tombstones and markers stay, however old they are */
     struct clean_producer *take_producers; /* in any order; taken over (mem_free()) */
     size_t producers_count;
     struct clean_evicted evicted;
+    struct clean_held held;
     uint64_t map_bytes;    /* log.cleaner.dedupe.buffer.size of one thread */
     double map_load;       /* log.cleaner.io.buffer.load.factor */
     uint32_t buffer_bytes; /* log.cleaner.io.buffer.size of one thread; larger batches fit, too */
@@ -86,6 +87,9 @@ bool store_cleaning_is_of(const struct store_cleaning *c, const struct store_log
 
 /* Everything below was compacted. */
 int64_t store_cleaning_end(const struct store_cleaning *c);
+
+/* Of a round that is done: no tombstone is left below. */
+int64_t store_cleaning_tombstones_from(const struct store_cleaning *c);
 
 /* For people. */
 struct store_cleaning_sums {

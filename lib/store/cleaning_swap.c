@@ -126,6 +126,11 @@ int64_t store_cleaning_end(const struct store_cleaning *c)
     return c->map_end;
 }
 
+int64_t store_cleaning_tombstones_from(const struct store_cleaning *c)
+{
+    return c->tombstones_from;
+}
+
 const struct store_cleaning_sums *store_cleaning_sums(const struct store_cleaning *c)
 {
     return &c->sums;

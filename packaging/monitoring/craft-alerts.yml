@@ -147,6 +147,13 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
           action: "check timedatectl; retention and timestamps depend on the clock"
+      - alert: CraftClockUnconfirmed
+        expr: craft_clock_unconfirmed > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has suspended retention by time, as the other nodes do not confirm its clock"
+          action: "check timedatectl on all nodes before the disks fill up"
       - alert: CraftStoreFailing
         expr: craft_remote_store_failing_seconds > 0
         for: 2m

@@ -168,14 +168,18 @@ def a_replica_that_starts_with_an_old_part_is_copied_again(cluster: Cluster) -> 
 
 
 @case
+def lead_by_first(cluster: Cluster, topic: str, replicas: list[int]) -> None:
+    move(cluster, topic, {0: replicas})
+    cluster.craft("partition", "elect", topic, "--bootstrap-server", cluster.bootstrap)
+    wait_for(lambda: cluster.leader_of(topic, 0) == f"broker-{replicas[0]}", 30, "the first leads")
+
+
 def a_new_replica_is_copied_from_one_leader(cluster: Cluster) -> None:
     """Broker 1 still has a record whose tombstone broker 2 has removed."""
     topic = new_topic(cluster, "copied", cleanup_policy="compact", delete_retention_ms=1,
                       follower_replication_throttled_replicas="0:3", segment_ms=50,
                       min_cleanable_dirty_ratio=0)
-    move(cluster, topic, {0: [1, 2]})
-    cluster.craft("partition", "elect", topic, "--bootstrap-server", cluster.bootstrap)
-    wait_for(lambda: cluster.leader_of(topic, 0) == "broker-1", 30, "broker 1 leads")
+    lead_by_first(cluster, topic, [2, 1])
     must(cluster, "config", "set", "broker", "1", "log.cleaner.threads=0")
     must(cluster, "config", "set", "broker", "3", "follower.replication.throttled.rate=1")
     produce_all(cluster, topic, [{"key": b"deleted", "value": b"deleted"}])
@@ -183,6 +187,7 @@ def a_new_replica_is_copied_from_one_leader(cluster: Cluster) -> None:
                                  for n in range(10)])
     produce_all(cluster, topic, [{"key": b"deleted", "value": None}])
     compact_on(cluster, topic, ["broker-2"], 6)
+    lead_by_first(cluster, topic, [1, 2])
     with raw(cluster) as client:
         assert set(client.alter_reassignments({(topic, 0): [3, 1, 2]}).values()) == {0}
     wait_for(lambda: any(os.path.getsize(path) > 0 for path in glob.glob(

@@ -2,6 +2,7 @@
 #include "broker/replica/log/append.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
@@ -282,7 +283,7 @@ static void begin(struct dir_write *io)
 {
     struct write *w = container_of(io, struct write, io);
     struct replica *r = w->replica;
-    w->store = (struct store_write){.parts = w->parts, .now_ms = net_wall_ms(r->broker->loop)};
+    w->store = (struct store_write){.parts = w->parts, .now_ms = broker_clock_latest_ms(r->broker)};
     w->next_offset = replica_is_online(r) ? store_log_end_offset(r->log) : -1;
     io->bytes = 0;
     io->plain = true;
@@ -581,7 +582,7 @@ enum err replica_append(struct replica *r, struct replica_append *append)
     }
     append->built = (struct buf){0};
     if (append->kind == REPLICA_APPEND_MARKER) {
-        replica_marker_build(append->marker, net_wall_ms(r->broker->loop), &append->built);
+        replica_marker_build(append->marker, broker_clock_latest_ms(r->broker), &append->built);
         append->batches = buf_slice(&append->built);
     }
     append->producer = producer_of(needs_leader(append) ? append->batches : SLICE_NULL);

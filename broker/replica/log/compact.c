@@ -3,7 +3,9 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "broker/clock.h"
 #include "broker/replica/log/damage.h"
+#include "broker/replica/log/deletion.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
@@ -39,16 +41,31 @@ bool replica_may_compact(const struct replica *r)
            replica_is_online(r);
 }
 
+/* How far this replica may go. Under a leader that does not report, a follower has to go by its own
+ * settings, or its log would grow without limit. */
+static struct replica_leader_compaction allowance(const struct replica *r)
+{
+    const struct replica_leader_compaction *told = &r->compaction.leader;
+    bool is_current =
+        r->part.role == PARTITION_ROLE_FOLLOWER && told->leader_id == r->part.state.leader;
+    if (replica_decides_deletion(r) || (is_current && told->done_to < 0)) {
+        return (struct replica_leader_compaction){.done_to = INT64_MAX,
+                                                  .tombstones_from = INT64_MAX};
+    }
+    return is_current ? *told : (struct replica_leader_compaction){0};
+}
+
 struct clean_wishes replica_compact_wishes(struct replica *r)
 {
     struct settings_view view = broker_settings_view(r->broker);
-    return (struct clean_wishes){.cleaned_to = r->compaction.done_to,
-                                 .last_stable_offset = replica_last_stable_offset(r),
-                                 .now_ms = net_wall_ms(r->broker->loop),
-                                 .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
-                                 .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
-                                 .min_ratio = settings_topic_double(&view, slice_str(r->topic),
-                                                                    "min.cleanable.dirty.ratio")};
+    return (struct clean_wishes){
+        .cleaned_to = r->compaction.done_to,
+        .last_stable_offset = min_i64(replica_last_stable_offset(r), allowance(r).done_to),
+        .now_ms = broker_clock_confirmed_ms(r->broker),
+        .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
+        .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
+        .min_ratio =
+            settings_topic_double(&view, slice_str(r->topic), "min.cleanable.dirty.ratio")};
 }
 
 enum err replica_compact_range(struct replica *r, struct clean_range *range)
@@ -100,8 +117,11 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
     options->buffer_bytes = (uint32_t)max_i64(buffer_bytes, BUFFER_BYTES_MIN);
     system_random(options->secret, sizeof options->secret);
     options->high_watermark = r->part.high_watermark;
-    options->now_ms = net_wall_ms(r->broker->loop);
-    options->delete_retention_ms = replica_log_setting(r, "delete.retention.ms");
+    options->now_ms = broker_clock_confirmed_ms(r->broker);
+    struct replica_leader_compaction allowed = allowance(r);
+    options->held = (struct clean_held){.any = true, .from = allowed.tombstones_from};
+    options->delete_retention_ms =
+        max_i64(replica_log_setting(r, "delete.retention.ms"), allowed.delete_retention_ms);
     options->take_producers = active_producers(&r->producers, &options->producers_count);
     options->evicted =
         (struct clean_evicted){r->producers.evicted.id_end,
@@ -123,10 +143,13 @@ void replica_empty_trash_later(struct replica *r)
 void replica_compacted(struct replica *r, int64_t offset)
 {
     r->compaction.done_to = offset;
+    r->compaction.tombstones_from = min_i64(r->compaction.tombstones_from, offset);
     replicas_checkpoints_hurry(r->broker);
 }
 
 void replica_compact_cut(struct replica *r, const struct store_log *log)
 {
     r->compaction.done_to = min_i64(r->compaction.done_to, store_log_active_base(log));
+    r->compaction.tombstones_from =
+        min_i64(r->compaction.tombstones_from, store_log_active_base(log));
 }

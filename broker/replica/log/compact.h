@@ -16,7 +16,8 @@ void replica_claim_end(struct broker *broker, struct replica_claim *claim);
  * the leader compacts instead (broker/tiered/compact.c). */
 bool replica_may_compact(const struct replica *r);
 
-/* The topic's settings, and how far the local log is compacted and stable. */
+/* The topic's settings, and how far the local log is compacted and may be: up to the last stable
+ * offset, and on a follower no further than its leader has. */
 struct clean_wishes replica_compact_wishes(struct replica *r);
 
 /* What a round that begins now would compact; `is_due` says whether it should. */

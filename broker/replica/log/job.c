@@ -2,6 +2,7 @@
 #include "broker/replica/log/job.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/remote.h"
@@ -44,7 +45,7 @@ static void journal_released(struct broker_journal_wait *wait);
 static void give_to_thread(struct replica_job *job)
 {
     job->running = true;
-    job->now_ms = net_wall_ms(job->broker->loop);
+    job->now_ms = broker_clock_latest_ms(job->broker);
     if (job->log != NULL && store_log_is_journaled(job->log)) {
         job->journal_wait.log = job->log;
         job->journal_wait.released = journal_released;

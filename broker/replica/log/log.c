@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
+#include "broker/clock.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
@@ -19,7 +20,8 @@ void replica_log_drop_stale_producers(struct replica *r)
 {
     if (r->producers.compacted_below > 0) {
         int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
-        producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
+        producers_expire_compacted(&r->producers,
+                                   broker_clock_earliest_ms(r->broker) - expiration_ms);
     }
 }
 
@@ -113,6 +115,7 @@ void replica_log_configure(struct replica *r)
         .leader_throttled = is_throttled(r, "leader.replication.throttled.replicas"),
         .follower_throttled = is_throttled(r, "follower.replication.throttled.replicas"),
         .timestamp_after_max_ms = replica_log_setting(r, "message.timestamp.after.max.ms"),
+        .delete_retention_ms = replica_log_setting(r, "delete.retention.ms"),
         .compression = compression_of(r),
         .check_compressed = settings_bool(r->broker->settings, "craft.produce.check.compressed")};
     broker_codecs_set(r->broker->codecs, r->topic_id, r->topic,

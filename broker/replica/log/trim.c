@@ -1,6 +1,8 @@
 /* The start of a log: raising it, and retention; see trim.h. */
 #include "broker/replica/log/trim.h"
 
+#include "broker/clock.h"
+#include "broker/replica/log/deletion.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
@@ -150,8 +152,8 @@ static struct store_retention retention_of(const struct replica *r)
     if (replica_is_tiered(r)) {
         return local_retention(r);
     }
-    if (replica_pointer_version(r) > 0 && r->part.role != PARTITION_ROLE_LEADER) {
-        return only_deleted(r); /* a start above the leader's would be taken for a gap */
+    if (!r->config.delete || !replica_decides_deletion(r)) {
+        return only_deleted(r);
     }
     return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),
                                     .ms = replica_log_setting(r, "retention.ms"),
@@ -165,7 +167,8 @@ static enum err remove_expired(struct replica *r)
     bool roll_due = false;
     struct store_retention retention = retention_of(r);
     retention.roll_due = &roll_due;
-    retention.now_ms = net_wall_ms(r->broker->loop);
+    retention.now_ms = broker_clock_confirmed_ms(r->broker);
+    retention.ms = retention.now_ms < 0 ? -1 : retention.ms;
     uint32_t removed = 0;
     store_log_nowait_begin(r->log);
     enum err e = store_log_retain(r->log, &retention, &removed);
@@ -198,9 +201,6 @@ void replica_retain(struct replica *r)
         return;
     }
     bool trims = store_log_needs_trim(r->log);
-    if (!trims && !r->config.delete &&!replica_is_tiered(r)) {
-        return;
-    }
     int64_t start = store_log_start_offset(r->log);
     enum err e = trims ? store_log_trim(r->log) : remove_expired(r);
     bool moved = store_log_start_offset(r->log) != start;

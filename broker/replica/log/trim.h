@@ -1,8 +1,7 @@
-/* The beginning of a replica's log: raised by DeleteRecords (KIP-107) at the leader, learnt by its
- * followers through Fetch, and by retention on each; segments below it go in the background.
- * The log start of a tiered partition is raised through its pointer (remote.h), and retention on
- * each replica raises only the local start. After tiering is switched off, only the leader applies
- * retention (gap.h). */
+/* The beginning of a replica's log: raised by DeleteRecords (KIP-107) and retention at the leader,
+ * and learnt by its followers through Fetch; segments below it go in the background.
+ * The log start of a tiered partition is raised through its pointer (remote.h), and local retention
+ * on each replica raises only the local start. */
 #ifndef BROKER_REPLICA_LOG_TRIM_H
 #define BROKER_REPLICA_LOG_TRIM_H
 
@@ -33,9 +32,10 @@ void replica_follow_pointer(struct replica *r);
 bool replica_may_lower_start(const struct replica *r);
 void replica_lower_start(struct replica *r, int64_t offset);
 
-/* Removes segments that are older or more than the topic's settings allow, on leaders and followers
- * alike; nothing for a topic whose cleanup.policy has no "delete". One call removes a bounded
- * number and waits for no disk; the rest follows by itself. */
+/* Removes segments below the log start. The replica that decides (deletion.h) also removes those
+ * beyond the topic's retention, if cleanup.policy has "delete"; by age only while the clock is
+ * confirmed. One call removes a bounded number and waits for no disk; the rest follows by itself.
+ */
 void replica_retain(struct replica *r);
 
 /* Checks all replicas log.initial.task.delay.ms after the start, and then

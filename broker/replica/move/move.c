@@ -2,6 +2,7 @@
 #include "broker/replica/move/move.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -324,7 +325,7 @@ static enum err read_piece(struct replica_move *move)
 {
     struct store_log *log = move->replica->log;
     move->end_seen = store_log_end_offset(log);
-    move->now_ms = net_wall_ms(move->broker->loop);
+    move->now_ms = broker_clock_latest_ms(move->broker);
     int64_t from = max_i64(move->aborted_to, store_log_base_offset(move->log));
     enum err e = store_log_aborted_piece(log, from, &move->aborted);
     if (e == ERR_NONE) {

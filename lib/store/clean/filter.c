@@ -9,6 +9,7 @@ struct verdict {
     uint8_t *keeps; /* of each record */
     int32_t kept;
     int64_t horizon_ms; /* −1: none */
+    bool has_tombstone;
 };
 
 static bool has_horizon(const struct wire_batch *batch)
@@ -24,6 +25,9 @@ static bool is_over(const struct clean_filter *filter, const struct wire_batch *
 /* A retention too long to be added gets no horizon, so a shorter one can still set it later. */
 static int64_t new_horizon(const struct clean_filter *filter)
 {
+    if (filter->now_ms < 0) {
+        return -1;
+    }
     int64_t horizon_ms;
     return __builtin_add_overflow(filter->now_ms, filter->delete_retention_ms, &horizon_ms)
                ? -1
@@ -60,9 +64,15 @@ static void keep(const struct clean_filter *filter, struct verdict *v, const str
 {
     v->keeps[record->index] = 1;
     v->kept++;
+    v->has_tombstone |= record->deletes;
     if (record->deletes && is_clean && v->horizon_ms < 0) {
         v->horizon_ms = new_horizon(filter);
     }
+}
+
+static bool is_held(const struct clean_filter *filter, const struct wire_batch *batch)
+{
+    return filter->held.any && wire_batch_last_offset(batch) >= filter->held.from;
 }
 
 /* Judges those of the window, whose keys the map knows. */
@@ -71,7 +81,7 @@ static void judge_window(const struct clean_filter *filter, const struct wire_ba
 {
     /* Older records of these keys may still be there when the map does not know the batch. */
     bool is_clean = wire_batch_last_offset(batch) < filter->map_end;
-    bool over = is_over(filter, batch);
+    bool over = is_over(filter, batch) && !is_held(filter, batch);
     for (int i = 0; i < w->count; i++) {
         const struct wanted *record = &w->records[i];
         if (record->offset >= clean_map_get(filter->map, record->key) &&
@@ -247,7 +257,7 @@ enum err clean_filter_batch(const struct clean_filter *filter, const struct wire
     struct wire_records records;
     int64_t horizon_ms = has_horizon(batch) ? batch->base_timestamp : -1;
     struct verdict v = {.horizon_ms = horizon_ms};
-    *kept = (struct clean_kept){SLICE_NULL, NULL};
+    *kept = (struct clean_kept){.bytes = SLICE_NULL};
     arena_reset(arena);
     TRY(wire_records_open(&records, batch, UNFOLDED_BYTES_MAX, arena));
     if ((size_t)batch->record_count > reader_left(&records.r) / WIRE_RECORD_MIN) {
@@ -259,6 +269,7 @@ enum err clean_filter_batch(const struct clean_filter *filter, const struct wire
     }
     v.keeps = arena_array(arena, (size_t)batch->record_count + 1, 1);
     TRY(judge(filter, records, &v, kept));
+    kept->has_tombstone = v.has_tombstone;
     if (v.kept == batch->record_count && v.horizon_ms == horizon_ms &&
         (v.kept > 0 || stays_empty(filter, batch))) {
         kept->bytes = batch->bytes;

@@ -28,6 +28,12 @@ struct clean_evicted {
     int64_t since_ms;
 };
 
+/* Tombstones that stay however old they are, because the leader still has them. */
+struct clean_held {
+    bool any;
+    int64_t from; /* an offset */
+};
+
 struct clean_filter {
     struct clean_map *map;
     int64_t dirty_from; /* earlier rounds have compacted everything below */
@@ -38,9 +44,10 @@ struct clean_filter {
     struct clean_evicted evicted;
     int64_t high_watermark;
     int32_t leader_epoch; /* the highest of the batches before; at first 0 */
-    int64_t now_ms;
+    int64_t now_ms;       /* −1: unknown, so no horizon is set or reached */
     int64_t delete_retention_ms;
     bool replicas_lag; /* another replica may not have them yet: no tombstone or marker goes */
+    struct clean_held held;
 };
 
 /* The next batch of the walk, whose CRC is right. `*kept` is what takes its place: the same bytes,
@@ -49,6 +56,7 @@ struct clean_filter {
 struct clean_kept {
     struct slice bytes;
     const struct store_aborted_txn *aborted;
+    bool has_tombstone; /* below map_end */
 };
 enum err clean_filter_batch(const struct clean_filter *filter, const struct wire_batch *batch,
                             struct arena *arena, struct buf *out, struct clean_kept *kept) MUST_USE;

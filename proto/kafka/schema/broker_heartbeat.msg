@@ -39,6 +39,8 @@ request 0-2 flexible 0+
     DamagedReplicas []struct 0+ tag 120 ignorable
         TopicId uuid
         PartitionIndex int32
+    # craft's own: the broker's wall clock (cluster_time.h).
+    TimeMs int64 0+ tag 130 default -1 ignorable
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32
@@ -53,3 +55,5 @@ response 0-2 flexible 0+
         LeaderEpoch int32
     # craft's own: the balancer asks for Disks and LogSizes.
     WantsUsage bool 0+ tag 101 ignorable
+    # craft's own: the median of the other nodes' wall clocks (cluster_time.h).
+    ClusterTimeMs int64 0+ tag 130 default -1 ignorable

@@ -72,6 +72,11 @@ response 0-18 flexible 12+
             Records records nullable
             # craft's own, for followers: a gap below it may have been a tombstone or a marker.
             GapsUnsafeBelow int64 12+ tag 103 ignorable
+            # craft's own, for followers: how far the leader has compacted its log, below which
+            # offset it has no tombstone left, and its delete.retention.ms.
+            CompactedTo int64 12+ tag 130 default -1 ignorable
+            TombstonesFrom int64 12+ tag 131 ignorable
+            DeleteRetentionMs int64 12+ tag 132 ignorable
     NodeEndpoints []struct 16+ tag 0
         NodeId int32
         Host string

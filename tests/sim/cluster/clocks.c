@@ -2,7 +2,7 @@
 #include "base/grow.h"
 #include "tests/sim/cluster/world.h"
 
-enum { MILLION = 1000 * 1000 };
+enum { MILLION = 1000 * 1000, DEFAULT_SKEW_MAX_MS = 60000 };
 
 /* All clocks, from one jump or change of a drift to the next. */
 struct sim_clock_period {
@@ -155,4 +155,36 @@ struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t c
                                        int64_t since_us)
 {
     return sim_readings_in(world, (struct sim_interval){clocks, clocks, since_us, INT64_MAX});
+}
+
+static int64_t furthest_ahead_us(const struct sim_world *world, int clock)
+{
+    int64_t us = offset_at_us(&world->periods[world->period_count - 1], clock, sim_now_us(world));
+    for (int at = 0; at + 1 < world->period_count; at++) {
+        const struct sim_clock_period *period = &world->periods[at];
+        us = max_i64(us, max_i64(offset_at_us(period, clock, period[1].from_us),
+                                 period[1].offset_us[clock]));
+    }
+    return max_i64(us, 0);
+}
+
+int64_t sim_confirmable_ms(const struct sim_world *world)
+{
+    uint32_t nodes = sim_clocks_of(world, SIM_BROKER) | sim_clocks_of(world, SIM_CONTROLLER);
+    int64_t first_us = -1;
+    int64_t second_us = -1;
+    for (int i = 0; i < world->count; i++) {
+        int64_t us = has_clock(nodes, i) ? furthest_ahead_us(world, i) : -1;
+        second_us = max_i64(second_us, min_i64(first_us, us));
+        first_us = max_i64(first_us, us);
+    }
+    int64_t skew_ms =
+        sim_scenario_number(world->scenario, "craft.log.clock.skew.max.ms", DEFAULT_SKEW_MAX_MS);
+    if (second_us < 0 || skew_ms < 0) {
+        return INT64_MAX;
+    }
+    /* A reported time is carried forward on monotonic clocks, which drift. */
+    int64_t now_us = sim_now_us(world) + ahead_us(world, nodes);
+    int64_t drift_us = now_us * sim_drift_ppm(world, nodes) / MILLION;
+    return SIM_WALL_MS + (now_us + drift_us + second_us) / SIM_MS + 1 + skew_ms;
 }

@@ -7,6 +7,7 @@
 
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
+enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11 };
 
 static void draw_settings(struct draw *d)
 {
@@ -87,6 +88,18 @@ static void draw_power_cuts(struct draw *d)
     draw_blackouts(d);
 }
 
+/* Brokers disagree about what to delete of the topics `a` and `k`, and about the time. */
+static void draw_disagreement(struct draw *d)
+{
+    draw_settings(d);
+    draw_plain_load(d);
+    draw_retention(d);
+    draw_compaction(d);
+    draw_own_cleanup(d);
+    draw_wrong_clock(d);
+    draw_faults(d);
+}
+
 /* Transactions on a replicated topic wait for a paused follower. Others, which need only their
  * leader and their coordinator, must not; their clients share no connection with the first. */
 static void draw_bystanders(struct draw *d)
@@ -127,6 +140,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     draw_cluster(&d);
     if (seed % SIM_AIMED_EVERY == AIMED_FIRST) {
         draw_aimed(&d, seed / SIM_AIMED_EVERY);
+    } else if (seed % CLEANUP_EVERY == CLEANUP_FIRST) {
+        draw_disagreement(&d);
     } else if (chance(&d, 2)) {
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {
@@ -157,6 +172,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (is_mixed) {
         draw_aims(&d);
         draw_changes(&d);
+    }
+    if (is_mixed && chance(&d, 15)) {
+        draw_wrong_clock(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -37,24 +37,32 @@ static void change_under_load(struct draw *d)
     }
 }
 
-static void differ_between_brokers(struct draw *d)
+struct setting_range {
+    const char *name;
+    int64_t low;
+    int64_t high;
+};
+
+static void give_to_single_brokers(struct draw *d, const struct setting_range *settings,
+                                   size_t count)
 {
-    static const struct {
-        const char *name;
-        int64_t low;
-        int64_t high;
-    } settings[] = {
-        {"log.flush.interval.messages", 1, 10},  {"log.flush.interval.ms", 20, 2000},
-        {"craft.journal.bytes", 65536, 1 << 20}, {"log.segment.bytes", 16384, 1 << 20},
-        {"log.index.interval.bytes", 64, 8192},  {"min.insync.replicas", 1, 3},
-    };
-    for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+    for (size_t i = 0; i < count; i++) {
         if (may_vary(d, settings[i].name) && chance(d, 40)) {
             struct name name = broker(d);
             sim_scenario_set(d->s, name.text, "%s=%" PRId64, settings[i].name,
                              some(d, settings[i].low, settings[i].high));
         }
     }
+}
+
+static void differ_between_brokers(struct draw *d)
+{
+    static const struct setting_range settings[] = {
+        {"log.flush.interval.messages", 1, 10},  {"log.flush.interval.ms", 20, 2000},
+        {"craft.journal.bytes", 65536, 1 << 20}, {"log.segment.bytes", 16384, 1 << 20},
+        {"log.index.interval.bytes", 64, 8192},  {"min.insync.replicas", 1, 3},
+    };
+    give_to_single_brokers(d, settings, ARRAY_LEN(settings));
 }
 
 /* The minimum changes while an ISR shrinks, and a response may overtake the metadata. */
@@ -84,4 +92,16 @@ void draw_changes(struct draw *d)
     if (chance(d, 25)) {
         differ_between_brokers(d);
     }
+}
+
+void draw_own_cleanup(struct draw *d)
+{
+    static const struct setting_range settings[] = {
+        {"log.retention.ms", 200, 10000},
+        {"log.retention.bytes", 500, 100000},
+        {"log.cleaner.delete.retention.ms", 1, 200},
+        {"log.cleaner.delete.retention.ms", 10000, 60000},
+        {"log.cleaner.min.compaction.lag.ms", 500, 20000},
+    };
+    give_to_single_brokers(d, settings, ARRAY_LEN(settings));
 }

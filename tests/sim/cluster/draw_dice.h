@@ -78,6 +78,9 @@ void draw_blackouts(struct draw *d);
 /* one broker at a time is paused, too briefly to be fenced. */
 void draw_stalls(struct draw *d);
 
+/* The clock of one node is wrong by weeks, for a while or for good. */
+void draw_wrong_clock(struct draw *d);
+
 /* Now, for the files whose paths contain `path`. */
 void draw_failed_writeback(struct draw *d, struct name name, const char *path);
 
@@ -116,5 +119,8 @@ void draw_aimed(struct draw *d, uint64_t number);
 
 /* draw_changes.c: settings that change under load, or differ between brokers. */
 void draw_changes(struct draw *d);
+
+/* Some brokers have their own defaults for retention and compaction. */
+void draw_own_cleanup(struct draw *d);
 
 #endif

@@ -365,6 +365,24 @@ static void jump_clock(struct draw *d)
        jumps_ms[between(d, 0, (int64_t)ARRAY_LEN(jumps_ms) - 1)]);
 }
 
+/* Of one node only: two that agree would rightly delete every topic (G-CLOCK). */
+void draw_wrong_clock(struct draw *d)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    struct name name = chance(d, 70) ? broker(d) : controller(d);
+    int64_t by_ms = between(d, 8, 42) * DAY_MS;
+    by_ms = chance(d, 70) ? by_ms : -by_ms;
+    d->now_ms = between(d, WARM_UP_MS, d->end_ms);
+    AT(d, 0, "clock %s jump %" PRId64, name.text, by_ms);
+    if (chance(d, 70)) {
+        AT(d, some(d, 500, 20000), "clock %s jump %" PRId64, name.text, -by_ms);
+    }
+    if (chance(d, 50)) {
+        sim_scenario_set(d->s, "brokers", "craft.log.clock.skew.max.ms=%" PRId64,
+                         some(d, 500, 5000));
+    }
+}
+
 static void drift_clock(struct draw *d)
 {
     struct name name = victim(d);

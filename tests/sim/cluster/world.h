@@ -255,6 +255,10 @@ struct sim_readings sim_readings_in(const struct sim_world *world, struct sim_in
 struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t clocks,
                                        int64_t since_us);
 
+/* G-CLOCK: the latest time by which a broker may delete now. Unless the clocks of two nodes have
+ * been ahead, it is the true time and craft.log.clock.skew.max.ms. */
+int64_t sim_confirmable_ms(const struct sim_world *world);
+
 /* ---- what a bad disk excuses: damage.c ---- */
 
 /* A broker may have lost records: its replicas are lossy. */

@@ -1,8 +1,10 @@
 /* What retention.ms and retention.bytes delete of a hosted partition, and what they leave. */
 #include <stdio.h>
 
+#include "broker/clock.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/trim.h"
+#include "proto/kafka/cluster_time.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -35,6 +37,24 @@ static void follow(struct replica_fixture *f, const char *setting)
     ck_assert_int_eq(f->r->part.high_watermark, SEGMENTS * RECORDS);
 }
 
+/* From now on it leads, and has a session with the controller. */
+static void take_over(struct replica_fixture *f)
+{
+    const struct metadata_image *before = f->broker.image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    struct metadata_record change = {.type = METADATA_RECORD_PARTITION_CHANGE,
+                                     .partition_change =
+                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
+    change.partition_change.leader = FIXTURE_ME;
+    ck_assert_int_eq(metadata_delta_replay(delta, 2, &change), ERR_NONE);
+    f->broker.image = metadata_delta_finish(delta);
+    f->broker.session_until_ms = INT64_MAX;
+    broker_replicas_apply(&f->broker, before, f->broker.image);
+    metadata_image_unref(before);
+    fixture_settle(f);
+    ck_assert_int_eq(f->r->part.role, PARTITION_ROLE_LEADER);
+}
+
 static void assert_start(const struct replica_fixture *f, int64_t offset)
 {
     ck_assert_int_eq(store_log_start_offset(f->r->log), offset);
@@ -47,15 +67,50 @@ START_TEST(what_is_too_old_goes)
 {
     struct replica_fixture f;
     follow(&f, NULL);
+    take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
-    fixture_replicate(&f, SEGMENTS * RECORDS, RECORDS, 0);
+    int64_t offset;
+    ck_assert_int_eq(fixture_produce(&f, SEGMENTS * RECORDS, RECORDS, &offset), ERR_NONE);
     ck_assert_int_eq(f.r->part.log_end_offset, (SEGMENTS + 1) * RECORDS);
     fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(neither_a_follower_nor_a_leader_in_doubt_applies_retention)
+{
+    struct replica_fixture f;
+    follow(&f, "log.retention.bytes=1");
+    replica_retain(f.r);
+    assert_start(&f, 0);
+    take_over(&f);
+    f.broker.session_until_ms = net_now_ms(f.broker.loop);
+    replica_retain(f.r);
+    assert_start(&f, 0);
+    fixture_stop(&f);
+}
+END_TEST
+
+/* The controllers of Apache Kafka and of releases before 0.3.0 offer no time. */
+START_TEST(retention_by_time_waits_until_the_controller_offers_a_time_or_none)
+{
+    struct replica_fixture f;
+    follow(&f, NULL);
+    take_over(&f);
+    f.broker.clock = broker_clock_new(&f.broker);
+    broker_clock_note(&f.broker, WIRE_TIME_PENDING);
+    replica_retain(f.r);
+    assert_start(&f, 0);
+    broker_clock_note(&f.broker, WIRE_TIME_NONE);
+    replica_retain(f.r);
+    wait_for_writes(f.r);
+    assert_start(&f, SEGMENTS * RECORDS);
+    fixture_stop(&f);
+    broker_clock_free(f.broker.clock);
 }
 END_TEST
 
@@ -63,6 +118,7 @@ START_TEST(what_is_too_much_goes)
 {
     struct replica_fixture f;
     follow(&f, "log.retention.ms=-1");
+    take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, 0);
@@ -89,6 +145,7 @@ START_TEST(what_is_not_committed_stays)
     struct replica_fixture f;
     int64_t offset;
     fixture_start(&f, FIXTURE_ME, NULL);
+    f.broker.session_until_ms = INT64_MAX;
     ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
     roll(&f);
     replica_retain(f.r);
@@ -102,6 +159,7 @@ START_TEST(compacted_topics_keep_their_keys)
 {
     struct replica_fixture f;
     follow(&f, "log.cleanup.policy=compact");
+    take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, 0);
@@ -112,6 +170,7 @@ START_TEST(compacted_topics_keep_their_keys)
 }
 END_TEST
 
+/* A follower frees its active segment once the leader has deleted all of its records. */
 START_TEST(the_broker_looks_again_and_again)
 {
     struct replica_fixture f;
@@ -120,11 +179,11 @@ START_TEST(the_broker_looks_again_and_again)
     set(&f, "log.initial.task.delay.ms=0");
     replicas_retention_start(&f.broker);
     for (int64_t end = 0; end < SEGMENTS * RECORDS; end += RECORDS) {
-        fixture_replicate(&f, end, RECORDS, end);
-        for (int turns = 0; turns < 300 && f.r->part.log_start_offset < end + RECORDS; turns++) {
+        fixture_replicate(&f, end, RECORDS, end + RECORDS);
+        for (int turns = 0; turns < 300 && store_log_size(f.r->log) > 0; turns++) {
             net_loop_step(f.broker.loop, 10);
         }
-        ck_assert_int_eq(f.r->part.log_start_offset, end + RECORDS);
+        ck_assert_int_eq(store_log_base_offset(f.r->log), end + RECORDS);
     }
     fixture_stop(&f);
 }
@@ -160,6 +219,7 @@ START_TEST(many_expired_segments_go_a_few_at_a_time)
 {
     struct replica_fixture f;
     follow_many(&f, NULL);
+    take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_removed_in_steps(&f);
@@ -194,6 +254,7 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
 {
     struct replica_fixture f;
     follow(&f, NULL);
+    take_over(&f);
     sim_disk_set_rule(f.disk, SIM_OP_WRITE | SIM_OP_OPEN | SIM_OP_RENAME, 0, ERR_NO_SPACE,
                       SIM_FOR_EVER);
     replica_retain(f.r);
@@ -209,9 +270,11 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
 }
 END_TEST
 
-UNIT_MAIN("retention", what_is_too_old_goes, what_is_too_much_goes, what_is_not_committed_stays,
-          compacted_topics_keep_their_keys, the_broker_looks_again_and_again,
-          many_expired_segments_go_a_few_at_a_time,
+UNIT_MAIN("retention", what_is_too_old_goes,
+          neither_a_follower_nor_a_leader_in_doubt_applies_retention,
+          retention_by_time_waits_until_the_controller_offers_a_time_or_none, what_is_too_much_goes,
+          what_is_not_committed_stays, compacted_topics_keep_their_keys,
+          the_broker_looks_again_and_again, many_expired_segments_go_a_few_at_a_time,
           the_log_start_moves_at_once_and_its_segments_follow,
           a_very_long_flush_interval_does_not_postpone_an_earlier_flush,
           closed_segments_go_though_there_is_no_space_for_a_new_one)

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "controller/archive/archive.h"
 #include "controller/decide/restore.h"
+#include "controller/liveness/clocks.h"
 #include "net/net.h"
 #include "objects/backend.h"
 #include "remote/remote.h"
@@ -27,6 +28,7 @@ struct cluster {
     struct bucket *bucket;
     struct objects_backend backend;
     struct controller_archive *archive;
+    struct controller_clocks clocks;               /* of a combined node that is alone */
     struct objects_attempt *attempts[OBJECTS_MAX]; /* that wait, oldest first */
     size_t attempt_count;
     int uploads; /* of backups */
@@ -195,9 +197,11 @@ static void cluster_init(struct cluster *c, struct bucket *bucket, struct uuid i
     for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
         ck_assert_int_eq(settings_set_pair(c->settings, pairs[i], &why), ERR_NONE);
     }
+    c->clocks = (struct controller_clocks){.loop = c->loop, .node_id = 1};
     struct controller_archive_options options = {
         .store = {.loop = c->loop, .settings = c->settings, .backend = &c->backend},
         .controller = c->log.controller,
+        .clocks = &c->clocks,
         .seed = id.lo};
     ck_assert_int_eq(controller_archive_new(&options, &c->archive, &why), ERR_NONE);
     activate(&c->log);

@@ -2,11 +2,19 @@
 #include "base/grow.h"
 #include "tests/sim/cluster/check/model.h"
 
+static bool has_had_its_time(const struct sim_world *world, const struct check_partition *p,
+                             enum check_role role, int64_t seen_us)
+{
+    struct sim_readings readings =
+        sim_readings_since(world, check_clocks(p, role, seen_us), seen_us);
+    return min_i64(readings.age_ms, sim_confirmable_ms(world) - readings.earliest_ms) >=
+           p->delete_retention_ms;
+}
+
 bool check_is_past_delete_retention(const struct sim_world *world, const struct check_partition *p,
                                     int64_t seen_us)
 {
-    uint32_t clocks = check_clocks(p, CHECK_REPLICA, seen_us);
-    return sim_readings_since(world, clocks, seen_us).age_ms >= p->delete_retention_ms;
+    return has_had_its_time(world, p, CHECK_REPLICA, seen_us);
 }
 
 /* ---- producers ---- */
@@ -126,7 +134,7 @@ static void each_remote_batch(void *arg, const struct wire_batch *batch)
 }
 
 /* X-COMPACTED: a marker or the newest record of a key goes only if it is a tombstone or marker that
- * has had its time. */
+ * has had its time; a tombstone at a leader (G-FOLLOWER). */
 static const char *judge_absent(const struct sim_world *world, const struct check_partition *p,
                                 int64_t offset)
 {
@@ -140,7 +148,7 @@ static const char *judge_absent(const struct sim_world *world, const struct chec
         return "CompactionKeeps: a record of an open transaction is gone";
     }
     bool may_go = e->kind == KIND_ABORTED || offset != p->model->newest[e->record.key] ||
-                  (e->record.tombstone && check_is_past_delete_retention(world, p, e->seen_us));
+                  (e->record.tombstone && has_had_its_time(world, p, CHECK_LEADER, e->seen_us));
     return may_go ? NULL : "CompactionKeeps: the newest record of a key is gone";
 }
 

@@ -1,5 +1,5 @@
-/* Invariants of the log start offset. A replica deletes what clients asked for and what the topic's
- * retention lets go (X-DELETED); a follower also what its leader has deleted; and any replica
+/* Invariants of the log start offset. A leader deletes what clients asked for and what the topic's
+ * retention lets go (X-DELETED); a follower only what a leader has deleted; and any replica
  * what a committed pointer covers. */
 #include "base/grow.h"
 #include "tests/sim/cluster/check/state.h"
@@ -47,10 +47,12 @@ static bool has_aged(const struct sim_world *world, const struct check_partition
     if (b->max_timestamp < 0) {
         struct sim_interval age = {check_clocks(p, CHECK_REPLICA, b->sent_us), clocks, b->sent_us,
                                    INT64_MAX};
-        return sim_readings_in(world, age).age_ms > p->retention_ms;
+        struct sim_readings readings = sim_readings_in(world, age);
+        return min_i64(readings.age_ms, sim_confirmable_ms(world) - readings.earliest_ms) >
+               p->retention_ms;
     }
-    return sim_readings_since(world, clocks, b->seen_us).latest_ms - b->max_timestamp >
-           p->retention_ms;
+    int64_t latest_ms = sim_readings_since(world, clocks, b->seen_us).latest_ms;
+    return min_i64(latest_ms, sim_confirmable_ms(world)) - b->max_timestamp > p->retention_ms;
 }
 
 static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
@@ -65,7 +67,7 @@ static bool is_too_old(struct sim_machine *m, const struct check_partition *p, i
         return has_aged(m->world, p, newest, sim_clock_of(m));
     }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
-    return now_ms - newest->max_timestamp > p->retention_ms;
+    return min_i64(now_ms, sim_confirmable_ms(m->world)) - newest->max_timestamp > p->retention_ms;
 }
 
 /* A new process may have lost the end of the log: then the size counts that the log had, less what
@@ -89,6 +91,15 @@ static bool has_expired(struct sim_machine *m, const struct check_partition *p,
     bool is_new = before->life != m->life;
     return is_too_old(m, p, store_log_start_offset(log), is_new) ||
            is_too_much(p, before, log, is_new);
+}
+
+/* G-FOLLOWER. What a new process finds may have been decided by the one before. */
+static bool may_decide(const struct sim_machine *m, const struct check_partition *p,
+                       const struct broker_server_partition *view)
+{
+    int64_t since_us = p->replicas[m->index].life != m->life ? 0 : sim_now_us(m->world);
+    return view->state->state.replicas_count == 1 ||
+           (check_clocks(p, CHECK_LEADER, since_us) & sim_clock_of(m)) != 0;
 }
 
 static void judge(struct sim_checks *checks, struct sim_machine *m, const struct check_partition *p,
@@ -117,6 +128,10 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                  "%s %s-%d begins at %" PRId64 " instead of %" PRId64 " and has %" PRIu64 " bytes",
                  m->name, view->topic, view->index, start, p->deleted_to,
                  store_log_size(view->log));
+    } else if (!may_decide(m, p, view)) {
+        sim_fail(checks->world, "FollowerKeeps: a follower has deleted what its leader has",
+                 "%s %s-%d begins at %" PRId64 " instead of %" PRId64, m->name, view->topic,
+                 view->index, start, p->deleted_to);
     }
 }
 

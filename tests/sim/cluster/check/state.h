@@ -139,7 +139,7 @@ struct check_partition {
     bool blacked_out; /* a blackout has left a candidate lossy, and some replica still is */
     int64_t loses_until_us; /* see sim_check_loses_until_us() */
     int64_t hangs_from;     /* see sim_check_hangs_from() */
-    int64_t retention_ms;   /* the topic's; −1: no limit */
+    int64_t retention_ms;   /* the topic's, or else a leader's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;  /* by its cleanup.policy, now or earlier */
     bool compacted; /* the batches of its replicas differ */

@@ -76,20 +76,62 @@ static bool may_journal(const struct sim_checks *checks, const struct metadata_t
             sim_scenario_number(s, "log.flush.interval.messages", -1) > 0);
 }
 
+/* By a setting, or because a clock jumps by more than the default. */
+static bool rolls_by_time(const struct sim_scenario *s)
+{
+    enum { DEFAULT_ROLL_MS = 7 * 24 * 3600 * 1000 };
+    for (const struct sim_order *order = s->orders; order < s->orders + s->order_count; order++) {
+        int64_t ms;
+        if (order->argc == 4 && strcmp(order->argv[2], "jump") == 0 &&
+            sim_parse_number(order->argv[3], &ms) && max_i64(ms, -ms) >= DEFAULT_ROLL_MS) {
+            return true;
+        }
+    }
+    return sim_scenario_number(s, "log.roll.ms", -1) > 0;
+}
+
+/* The lowest limit in the files of the brokers that have led the partition; −1: none. */
+static int64_t lowest_of_leaders(const struct sim_world *world, const struct check_partition *p,
+                                 const char *name)
+{
+    int64_t lowest = -1;
+    for (int i = 0; i < world->count; i++) {
+        const struct settings *file = world->machines[i].settings;
+        if (p->replicas[i].role_until_us[CHECK_LEADER] > 0 && settings_is_set(file, name)) {
+            int64_t limit = settings_long(file, name);
+            lowest = lowest < 0 || (limit >= 0 && limit < lowest) ? limit : lowest;
+        }
+    }
+    return lowest;
+}
+
+/* G-FOLLOWER: the settings of a broker that has never led do not count. */
+static void learn_limits(const struct sim_checks *checks, const struct metadata_topic *topic,
+                         struct check_partition *p)
+{
+    const struct sim_world *world = checks->world;
+    bool deletes = !slice_eq_str(check_topic_setting(checks, topic, "cleanup.policy"), "compact");
+    int64_t ms = deletes ? lowest_of_leaders(world, p, "log.retention.ms") : -1;
+    int64_t bytes = deletes ? lowest_of_leaders(world, p, "log.retention.bytes") : -1;
+    int64_t delete_ms = lowest_of_leaders(world, p, "log.cleaner.delete.retention.ms");
+    p->retention_ms = check_topic_number(checks, topic, "retention.ms", ms);
+    p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", bytes);
+    p->delete_retention_ms =
+        check_topic_number(checks, topic, "delete.retention.ms",
+                           delete_ms < 0 ? DEFAULT_DELETE_RETENTION_MS : delete_ms);
+}
+
 void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *topic)
 {
     struct sim_world *world = checks->world;
     bool compacts = slice_eq_str(check_topic_setting(checks, topic, "cleanup.policy"), "compact");
-    int64_t delete_retention_ms = sim_scenario_number(
-        world->scenario, "log.cleaner.delete.retention.ms", DEFAULT_DELETE_RETENTION_MS);
     /* Those of coordinators are too small to be compacted unless their segments roll by time. */
-    bool rolls = sim_scenario_number(world->scenario, "log.roll.ms", -1) > 0;
+    bool rolls = rolls_by_time(world->scenario);
+    bool has_default_limit = sim_scenario_number(world->scenario, "log.retention.ms", -1) >= 0 ||
+                             sim_scenario_number(world->scenario, "log.retention.bytes", -1) >= 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         struct check_partition *p = check_partition_find(checks, topic->id, i);
-        p->retention_ms = check_topic_number(checks, topic, "retention.ms", -1);
-        p->retention_bytes = check_topic_number(checks, topic, "retention.bytes", -1);
-        p->delete_retention_ms =
-            check_topic_number(checks, topic, "delete.retention.ms", delete_retention_ms);
+        learn_limits(checks, topic, p);
         p->flushes = (p->flushes || !p->has_settings) &&
                      check_topic_number(checks, topic, "flush.messages", -1) == 1;
         p->has_settings = true;
@@ -104,8 +146,9 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         }
         learn_tiering(checks, topic, &p->tiering);
         list_remove(&p->watched_link);
-        if (p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts || p->may_journal ||
-            p->share_state != NULL || p->tiering.is_on || p->pointer.remote.version > 0) {
+        if (has_default_limit || p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts ||
+            p->may_journal || p->share_state != NULL || p->tiering.is_on ||
+            p->pointer.remote.version > 0) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }
@@ -131,8 +174,12 @@ void check_note_roles(const struct sim_checks *checks, struct check_partition *p
         bool is_assigned = metadata_ids_contain(metadata_replicas(state), m->node_id);
         bool leads = (is_assigned && state->leader == m->node_id) ||
                      (is_open && view.state->role == PARTITION_ROLE_LEADER);
+        bool is_new_leader = leads && until_us[CHECK_LEADER] == 0;
         note_role(&until_us[CHECK_REPLICA], is_assigned || is_open, sim_now_us(world));
         note_role(&until_us[CHECK_LEADER], leads, sim_now_us(world));
+        if (is_new_leader) {
+            learn_limits(checks, metadata_topic_by_id(checks->image, p->topic_id), p);
+        }
     }
 }
 

@@ -1,0 +1,30 @@
+/* See deletion.h. */
+#include "broker/replica/log/deletion.h"
+
+/* A successor would be one of them. This keeps retention going while the quorum is lost. */
+static bool has_isr_fetched_since(const struct partition *part, int64_t since_ms)
+{
+    for (int i = 0; i < part->remotes_count; i++) {
+        const struct partition_remote *follower = &part->remotes[i];
+        if (partition_in_isr(part, follower->id) &&
+            (follower->log_end_offset < 0 || follower->last_fetch_ms < since_ms)) {
+            return false;
+        }
+    }
+    return part->state.isr_count > 1;
+}
+
+bool replica_decides_deletion(const struct replica *r)
+{
+    const struct broker *broker = r->broker;
+    if (r->part.known && r->part.state.replicas_count == 1) {
+        return true;
+    }
+    if (r->part.role != PARTITION_ROLE_LEADER) {
+        return false;
+    }
+    int64_t now_ms = net_now_ms(broker->loop);
+    return now_ms < broker->session_until_ms ||
+           has_isr_fetched_since(
+               &r->part, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
+}
