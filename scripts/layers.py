@@ -72,7 +72,7 @@ PUBLIC = {
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
                     "mirror.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
-                    "cluster_time.h", "shard_append.h", "share_state.h", "versions.h"],
+                    "cluster_time.h", "refusal.h", "shard_append.h", "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h journal_reader.h",

@@ -116,3 +116,20 @@ void *wire_mirror_items(const struct wire_mirror *levels, const struct wire_mirr
     }
     return made;
 }
+
+void wire_mirror_append(const struct wire_message *m, void *out, const char *list,
+                        struct arena *arena, const struct wire_mirror_asked *more)
+{
+    int32_t count;
+    const void *before = wire_field_list(m, out, list, &count);
+    size_t size = wire_field_size(m, list);
+    size_t old = (size_t)max_i64(count, 0);
+    char *items = arena_array(arena, old + (size_t)more->count, size);
+    if (old > 0) {
+        memcpy(items, before, old * size);
+    }
+    if (more->count > 0) {
+        memcpy(items + old * size, more->items, (size_t)more->count * size);
+    }
+    wire_field_set_list(m, out, list, items, (int32_t)old + more->count);
+}

@@ -40,4 +40,8 @@ struct wire_mirror_asked {
 void *wire_mirror_items(const struct wire_mirror *levels, const struct wire_mirror_asked *asked,
                         const struct wire_mirror_saying *saying);
 
+/* `count` more items behind those of the list. */
+void wire_mirror_append(const struct wire_message *m, void *out, const char *list,
+                        struct arena *arena, const struct wire_mirror_asked *more);
+
 #endif

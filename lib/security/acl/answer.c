@@ -24,12 +24,12 @@ static void add_refused(const struct acl_pass *pass, const struct wire_message *
     for (const struct acl_refused *r = pass->refused; r != NULL; r = r->next) {
         struct wire_mirror_asked more = {.items = r->item, .count = 1};
         if (r->inside == NULL) {
-            acl_append(m, response, r->list, pass->arena, &more);
+            wire_mirror_append(m, response, r->list, pass->arena, &more);
             continue;
         }
         void *outer = find_outer(m, response, r);
         if (outer != NULL) {
-            acl_append(wire_field_items(m, r->inside), outer, r->list, pass->arena, &more);
+            wire_mirror_append(wire_field_items(m, r->inside), outer, r->list, pass->arena, &more);
         }
     }
 }

@@ -183,8 +183,8 @@ static void judge_inner_lists(struct entering *e, const struct acl_path *path)
 {
     const struct wire_message *request = wire_request(e->r->api);
     const struct wire_message *item = wire_field_items(request, path->words[0]);
-    const struct wire_mirror *outer = acl_mirror_of(e->r->api, NULL, path->words[0]);
-    const struct wire_mirror *inner = acl_mirror_of(e->r->api, path->words[0], path->words[1]);
+    const struct wire_mirror *outer = wire_mirror_of(e->r->api, NULL, path->words[0]);
+    const struct wire_mirror *inner = wire_mirror_of(e->r->api, path->words[0], path->words[1]);
     ASSERT(outer != NULL && inner != NULL);
     int32_t count;
     char *at = wire_field_list(request, e->r->body, path->words[0], &count);
@@ -208,7 +208,7 @@ static void judge_items(struct entering *e)
     }
     struct asked_list list = {.owner = wire_request(e->r->api),
                               .in = e->r->body,
-                              .levels = acl_mirror_of(e->r->api, NULL, path.words[0])};
+                              .levels = wire_mirror_of(e->r->api, NULL, path.words[0])};
     ASSERT(list.levels != NULL);
     if (judge_list(e, &list, path.words[path.count - 1]) > 0) {
         int32_t left;

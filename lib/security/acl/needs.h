@@ -10,7 +10,7 @@
 
 #include "metadata/security/acl.h"
 #include "security/acl/guard.h"
-#include "proto/kafka/mirror.h"
+#include "proto/kafka/refusal.h"
 
 enum acl_way {
     ACL_FREE,       /* nothing is needed */
@@ -57,19 +57,6 @@ const struct acl_need *acl_needs_of(int16_t api, size_t *count);
 /* TOPIC_AUTHORIZATION_FAILED and so on; the sentence is Kafka's. */
 enum err acl_error_of(int8_t type);
 struct slice acl_error_text(enum err e);
-
-/* How responses name what requests name, where errors stand beside items. */
-struct acl_mirror {
-    int16_t api;
-    const char *inside; /* the list whose items have the lists; NULL: they are of the request */
-    struct wire_mirror levels[4];
-};
-
-extern const struct acl_mirror acl_mirrors[];
-extern const size_t acl_mirrors_count;
-
-/* The one of that list; NULL: there is none. */
-const struct wire_mirror *acl_mirror_of(int16_t api, const char *inside, const char *list);
 
 /* Appends the table as Markdown. */
 void acl_needs_print(struct buf *out);

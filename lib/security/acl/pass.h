@@ -36,10 +36,6 @@ struct acl_path acl_path_of(const char *names);
 bool acl_is_met(struct acl_guard *guard, const struct acl_request *r, const struct acl_need *need,
                 struct slice name);
 
-/* `count` more items behind those of the list. */
-void acl_append(const struct wire_message *m, void *out, const char *list, struct arena *arena,
-                const struct wire_mirror_asked *more);
-
 /* finish.c: what single APIs tell beyond their lists. `response` is a copy; its lists are not. */
 void acl_finish(struct acl_guard *guard, const struct acl_request *r, void *response);
 
