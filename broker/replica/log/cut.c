@@ -68,8 +68,8 @@ static bool has_succeeded(struct replica_job *job)
         return false;
     }
     if (job->result != ERR_NONE) {
-        replica_job_give_back(job);
         replica_offline(r, "a log cannot be cut");
+        replica_job_give_back(job);
         return false;
     }
     return true;

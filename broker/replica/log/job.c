@@ -337,6 +337,16 @@ void replica_job_leave(struct replica *r, replica_dispose_fn *dispose)
     }
 }
 
+/* A log that was left half done is not closed, so that the next start recovers it. */
+static void give_back_unfinished(struct replica_job *job)
+{
+    if (job->result != ERR_NONE) {
+        store_log_abandon(job->log);
+        job->log = NULL;
+    }
+    replica_job_give_back(job);
+}
+
 static void completed(void *arg)
 {
     struct replica_job *job = arg;
@@ -344,23 +354,17 @@ static void completed(void *arg)
     if (job->replica == NULL) {
         end_left(job);
     } else if (job->skipped) {
-        replica_job_give_back(job);
+        give_back_unfinished(job);
     } else {
         job->done(job);
     }
 }
 
-/* Those that no thread has: they wait for a name, for checkpoints or for their next try. A log that
- * was left half done is not closed, so that the next start recovers it. */
+/* Those that no thread has: they wait for a name, for checkpoints or for their next try. */
 static void give_all_back(struct list *jobs)
 {
     while (!list_empty(jobs)) {
-        struct replica_job *job = LIST_ENTRY(jobs->next, struct replica_job, node);
-        if (job->result != ERR_NONE) {
-            store_log_abandon(job->log);
-            job->log = NULL;
-        }
-        replica_job_give_back(job);
+        give_back_unfinished(LIST_ENTRY(jobs->next, struct replica_job, node));
     }
 }
 

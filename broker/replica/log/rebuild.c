@@ -250,8 +250,8 @@ static void done(struct replica_job *job)
         return;
     }
     if (job->result != ERR_NONE) {
-        replica_job_give_back(job);
         replica_offline(r, "a log cannot be rebuilt from the remote part");
+        replica_job_give_back(job);
         return;
     }
     int64_t end = store_log_end_offset(job->log);

@@ -459,6 +459,9 @@ static void swap_logs(struct replica_move *move)
     enum err e = follow_start(move); /* it may have moved during the rename */
     replica_log_replace(r, move->log, move->view.to);
     r->checkpointed.start.writing = r->checkpointed.start.synced; /* that was the old directory */
+    if (e != ERR_NONE) {
+        replica_offline(r, err_text(e));
+    }
     move_end_swap(move);
     r->move = NULL;
     r->future = NULL;
@@ -467,9 +470,6 @@ static void swap_logs(struct replica_move *move)
     move_free(move);
     replicas_checkpoints_rewrite(r->dir);
     replica_tell(r, BROKER_NEWS_PLACE);
-    if (e != ERR_NONE) {
-        replica_offline(r, err_text(e));
-    }
 }
 
 /* Once the future log has the partition's name, a restart would take it for the log. So the old one
