@@ -15,6 +15,7 @@
 #include "broker/replica/log/rebuild.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
+#include "broker/replica/verify.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/logdir/synced.h"
@@ -247,6 +248,9 @@ static void after_change(struct replica *r)
     replica_synced_changed(r);
     replica_tell(r, BROKER_NEWS_PLACE);
     replica_move_changed(r);
+#ifdef CRAFT_VERIFY
+    replica_verify(r);
+#endif
 }
 
 /* A write belongs to the leader epoch in which it began. Another ISR is no concern of it. */
@@ -503,6 +507,7 @@ static void run_change(void *arg)
     /* The claim ends when the deletion has begun, for which a log of the same name then waits. */
     struct replica_claim *claim = r->change.claim;
     bool topic_deleted = metadata_topic_by_id(broker->image, r->topic_id) == NULL;
+    r->change.claim = NULL;
     replica_queue_cancel(r, ERR_NOT_LEADER_OR_FOLLOWER);
     replica_queue_remove(r, &r->change.op);
     delete_replica(r, topic_deleted);

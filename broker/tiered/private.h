@@ -143,6 +143,9 @@ static inline const struct metadata_remote *tiered_pointer(const struct tiered_l
     return &leader->replica->remote->pointer;
 }
 
+/* Aborts if an invariant is broken. Builds with CRAFT_VERIFY call it after each check. */
+void tiered_leader_verify(const struct tiered_leader *leader);
+
 /* ---- claim.c ---- */
 
 /* Lists the claims in the store, unless that is under way. */

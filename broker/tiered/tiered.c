@@ -44,6 +44,9 @@ static void check_awake(void *arg)
             LIST_ENTRY(tiered->awake.next, struct tiered_leader, in_awake);
         list_remove(&leader->in_awake);
         check(leader);
+#ifdef CRAFT_VERIFY
+        tiered_leader_verify(leader);
+#endif
     }
     if (!list_empty(&tiered->awake)) {
         net_timer_set(&tiered->check_timer, 1);

@@ -2,6 +2,7 @@
 #include "broker/replica/log/queue.h"
 
 #include "broker/replica/replica.h"
+#include "broker/replica/verify.h"
 
 void replica_op_init(struct replica_op *op, const struct replica_op_type *type)
 {
@@ -32,6 +33,11 @@ void replica_queue_remove(struct replica *r, struct replica_op *op)
 {
     bool was_running = r->queue.next == &op->node;
     list_remove(&op->node);
+#ifdef CRAFT_VERIFY
+    if (was_running) {
+        replica_verify(r);
+    }
+#endif
     struct replica_op *next = replica_queue_first(r);
     if (was_running && next != NULL) {
         next->type->start(next, r);
