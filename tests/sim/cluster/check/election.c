@@ -277,7 +277,7 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
             least = max_i64(least, other.offset);
         }
     }
-    struct log_end trusted;
+    struct log_end trusted = {0};
     bool has_trusted = find_trusted(checks, d, least, &trusted);
     for (size_t i = 0; i < replicas.count; i++) {
         if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least) &&
