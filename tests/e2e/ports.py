@@ -16,8 +16,9 @@ CONTROLLER_OFFSETS = (1000, 5000)
 SPAN = 5100
 
 # A reservation is a lock on the port's byte. A process does not conflict with its own locks.
-LOCKS = os.open(os.path.join(tempfile.gettempdir(), f"craft-test-ports-{os.getuid()}"),
-                os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+# The name is inherited: in a user namespace anybody is user 0, and may not open root's file.
+os.environ.setdefault("CRAFT_PORT_LOCKS", f"{tempfile.gettempdir()}/craft-test-ports-{os.getuid()}")
+LOCKS = os.open(os.environ["CRAFT_PORT_LOCKS"], os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 RESERVED: set[int] = set()
 RANDOM = random.SystemRandom()
 
