@@ -1,14 +1,16 @@
 #!/usr/bin/python3
-"""Runs the tests that `make test` has built and says how each of them ended.
+"""Runs the tests that `make test-all` has built and says how each of them ended.
 
     tests/run.py                 all of them, but for those of `make night`
     tests/run.py e2e raft        only those whose names hold one of these words
+    tests/run.py --quick         those of `make test`, with its optimized programs
     tests/run.py --list          their names
 
 A test is a program: exit 0 is passed, 77 is skipped (its last line says why), anything else is
 failed. A program that prints Check's summary, or a last line "N passed, N failed, N skipped",
 counts for as many tests. The output of test NAME is build/test/NAME/output.log. As many run at a
-time as two cores are enough for; beside one that measures time nothing does (programs.py).
+time as the cores are enough for; beside one that measures time nothing does (programs.py).
+Each has a network of its own, where the machine allows that. A failed test is never run again.
 
 CRAFT_BIN is where end-to-end tests find the programs (build/asan/bin), and CRAFT_VARIANT is
 the build that the unit tests are from (asan).
@@ -20,15 +22,18 @@ import re
 import shutil
 import subprocess
 import sys
-import threading
+import tempfile
 import time
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from dataclasses import replace
+from typing import NamedTuple
 
-from programs import ROOT, Test, all_tests
+from cores import usable_cores
+from programs import ROOT, Test, all_tests, quick_tests
 
 SKIPPED = 77
 TAIL_LINES = 40
 REPEATED_LINES = 20
-CORES = 2
 SLOWEST = 20
 
 SETTINGS = {
@@ -40,36 +45,70 @@ SETTINGS = {
 }
 
 
-def execute(test: Test) -> int | None:
-    """Runs the program; its exit status, or None when it was out of time. Nothing of it is left."""
-    shutil.rmtree(test.dir, ignore_errors=True)
-    os.makedirs(os.path.join(test.dir, "corpus") if "fuzz" in test.name else test.dir)
-    env = {**os.environ, **SETTINGS, "CRAFT_TEST_DIR": test.dir, "PYTHONUNBUFFERED": "1"}
-    env.setdefault("CRAFT_BIN", os.path.join(ROOT, "build/asan/bin"))
-    report = os.path.join(test.dir, "report.json")
-    with open(test.log, "wb") as log:
-        subprocess.run(["/usr/bin/python3", "tests/supervise.py", str(test.timeout_s), report,
-                        *test.command], cwd=ROOT, env=env, stdin=subprocess.DEVNULL, stdout=log,
-                       stderr=subprocess.STDOUT)
-    if not os.path.exists(report):
-        return 127
+class Ran(NamedTuple):
+    status: int | None  # None: it was out of time
+    output: str
+    seconds: float = 0
+    cpu_s: float = 0
+
+
+def supervised(command: list[str], timeout_s: float, env: dict[str, str], log: str,
+               own_network: bool = False) -> Ran:
+    """Runs a program, with its output in `log`. No process of it is left."""
+    report = os.path.join(os.path.dirname(log), "report.json")
+    start = time.monotonic()
+    with open(log, "wb") as output:
+        supervisor = subprocess.run(
+            ["/usr/bin/python3", "tests/supervise.py", *["--own-network"] * own_network,
+             str(timeout_s), report, *command],
+            cwd=ROOT, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
+    with open(log, errors="replace", encoding="utf-8") as file:
+        text = file.read()
+    if supervisor.returncode != 0:
+        return Ran(127, text)
     with open(report, encoding="utf-8") as file:
         found = json.load(file)
-    test.cpu_s = found["cpu_s"]
-    status = found["status"]
-    return None if status is None else int(status)
+    return Ran(found["status"], text, time.monotonic() - start, found["cpu_s"])
+
+
+def why_no_own_network() -> str | None:
+    if os.environ.get("CRAFT_BOOTSTRAP"):
+        return "CRAFT_BOOTSTRAP is set"
+    with tempfile.TemporaryDirectory() as folder:
+        ran = supervised(["true"], 60, dict(os.environ), folder + "/log", own_network=True)
+    return None if ran.status == 0 else ran.output.rstrip().rpartition("\n")[2] or "no namespace"
+
+
+def execute(test: Test, own_network: bool) -> Ran:
+    shutil.rmtree(test.dir, ignore_errors=True)
+    if test.missing:
+        return Ran(SKIPPED, "it needs the packages " + " ".join(test.missing))
+    os.makedirs(os.path.join(test.dir, "corpus") if "fuzz" in test.name else test.dir)
+    env = {**os.environ, **SETTINGS, "CRAFT_TEST_DIR": test.dir, "PYTHONUNBUFFERED": "1"}
+    return supervised(test.command, test.timeout_s, env, test.log,
+                      own_network and not test.downloads)
 
 
 CHECK_SUMMARY = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
 NOISE = re.compile(r"ok +\d|%\d\|")  # cases that passed, and what librdkafka logs
 OUR_SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.M)
+SKIP_LINE = re.compile(r"(?:^skip +[\d.]+s|(?:^|; )SKIPPED:?) +(.*)", re.M)
+# A fault that does not go with a partition test's workload is left out on every machine.
+NOT_APPLICABLE = re.compile(r"not possible in this \S+ test$")
+
+
+def skips(output: str) -> list[str]:
+    """What a program says that it has skipped, and why."""
+    return [text for text in SKIP_LINE.findall(output) if not NOT_APPLICABLE.search(text)]
 
 
 def count(test: Test, status: int | None, output: str) -> None:
     """What a program was worth: as many tests as it says, and at least one."""
     if status == SKIPPED:
         test.skipped = 1
+        test.skips = output.rstrip().split("\n")[-1:]
         return
+    test.skips = skips(output)
     for checks, failures, errors in CHECK_SUMMARY.findall(output):
         test.failed += int(failures) + int(errors)
         test.passed += int(checks) - int(failures) - int(errors)
@@ -92,7 +131,7 @@ def logs_of(test: Test) -> list[str]:
     return found
 
 
-def show(test: Test, status: int | None, output: str) -> None:
+def show(test: Test, status: int | None, output: str, progress: str) -> None:
     lines = output.rstrip().split("\n")
     word = "FAIL" if test.failed else "ok" if test.passed else "skip"
     counts = f"{test.passed + test.failed + test.skipped}"
@@ -103,10 +142,7 @@ def show(test: Test, status: int | None, output: str) -> None:
         note = ": " + lines[-1]
     elif word == "FAIL":
         note = ": out of time" if status is None else f": exit {status}"
-    print(f"{word:4} {test.seconds:7.1f}s  {test.name}{note}", flush=True)
-    for line in lines:
-        if line.startswith("SKIPPED ") and word != "FAIL":
-            print("    " + line, flush=True)
+    print(f"{word:4} {test.seconds:7.1f}s  {test.name + note:72} {progress}", flush=True)
     if word == "FAIL":
         for line in lines[-TAIL_LINES:]:
             print("    | " + line)
@@ -115,57 +151,44 @@ def show(test: Test, status: int | None, output: str) -> None:
         sys.stdout.flush()
 
 
-class Runner:
-    """Starts the next test for which cores are left: those that want all of them first, then
-    clusters beside programs that compute."""
+def in_order(tests: list[Test]) -> list[Test]:
+    """Those that run alone, then the long kinds. Short programs fill the gaps at the end."""
+    return sorted(tests, key=lambda test: (not test.alone, test.cores, -test.timeout_s))
 
-    def __init__(self, tests: list[Test]) -> None:
-        clusters = [test for test in tests if test.cores < 1]
-        others = sorted((test for test in tests if test.cores == 1), key=lambda t: -t.timeout_s)
-        mixed = []
-        while clusters or others:
-            mixed += clusters[:2] + others[:6]
-            clusters, others = clusters[2:], others[6:]
-        self.waiting = [test for test in tests if test.cores > 1] + mixed
-        self.free = float(CORES)
-        self.change = threading.Condition()
 
-    def run_one(self, test: Test) -> None:
-        start = time.monotonic()
-        test.failed = 1  # unless it comes to an end
-        try:
-            status = execute(test)
-            test.seconds = time.monotonic() - start
-            with open(test.log, errors="replace", encoding="utf-8") as log:
-                output = log.read()
-            test.failed = 0
-            count(test, status, output)
-            with self.change:
-                show(test, status, output)
-        finally:
-            with self.change:
-                self.free += test.cores
-                self.change.notify()
+def run_round(tests: list[Test], cores: int, own_network: bool) -> None:
+    """Runs each test once, and starts the next one as soon as enough cores are free."""
+    def share(test: Test) -> float:
+        return cores if test.alone else test.cores
+    waiting = in_order(tests)
+    running: dict[Future[Ran], Test] = {}
+    with ThreadPoolExecutor(len(tests)) as pool:
+        while waiting or running:
+            while waiting and sum(map(share, [waiting[0], *running.values()])) <= cores:
+                test = waiting.pop(0)
+                running[pool.submit(execute, test, own_network)] = test
+            for ended in wait(running, return_when=FIRST_COMPLETED).done:
+                test = running.pop(ended)
+                status, output, test.seconds, test.cpu_s = ended.result()
+                count(test, status, output)
+                show(test, status, output,
+                     f"[{len(tests) - len(waiting) - len(running)}/{len(tests)}]")
 
-    def next(self) -> Test:
-        """Waits for room."""
-        while True:
-            for test in self.waiting:
-                if test.cores <= self.free:
-                    self.waiting.remove(test)
-                    self.free -= test.cores
-                    return test
-            self.change.wait()
 
-    def run(self) -> None:
-        threads = []
-        while self.waiting:
-            with self.change:
-                test = self.next()
-            threads.append(threading.Thread(target=self.run_one, args=[test]))
-            threads[-1].start()
-        for thread in threads:
-            thread.join()
+def run_rounds(tests: list[Test], rounds: int, cores: int) -> list[Test]:
+    """The results of all rounds. One with a failure is the last, so that its logs stay."""
+    shared = why_no_own_network()
+    network = f"in the machine's network ({shared})" if shared else "in networks of their own"
+    results: list[Test] = []
+    for number in range(1, rounds + 1):
+        print(f"round {number} of {rounds}: " * (rounds > 1) +
+              f"running {len(tests)} programs on {cores} cores, {network}", flush=True)
+        fresh = [replace(test) for test in tests]
+        run_round(fresh, cores, not shared)
+        results += fresh
+        if any(test.failed for test in fresh):
+            break
+    return results
 
 
 def show_slowest(tests: list[Test]) -> None:
@@ -189,19 +212,33 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("words", nargs="*", help="only tests whose names hold one of them")
     parser.add_argument("--list", action="store_true", help="print their names")
+    parser.add_argument("--quick", action="store_true", help="the tests of `make test`")
+    parser.add_argument("--repeat", type=int, default=1, metavar="N",
+                        help="run them N times, or until one fails")
+    parser.add_argument("--cores", type=int, default=usable_cores(), metavar="N",
+                        help="how many to keep busy (here: %(default)s)")
     given = parser.parse_args()
+    if given.repeat < 1 or given.cores < 1:
+        parser.error("N must be at least 1")
     words = given.words
-    tests = [test for test in all_tests()
+    tests = [test for test in (quick_tests() if given.quick else all_tests())
              if (any(word in test.name for word in words) if words else not test.asked)]
     if given.list:
         print("\n".join(test.name for test in tests))
         return
-    if not words:
-        print("SKIPPED  injected bugs, other clients, more seeds: make night", flush=True)
+    if not tests:
+        sys.exit("no test has such a name; --list prints them")
+    os.environ.setdefault("CRAFT_BIN", f"{ROOT}/build/{'opt' if given.quick else 'asan'}/bin")
     start = time.monotonic()
-    Runner(tests).run()
-    if len(tests) > 1:
+    tests = run_rounds(tests, given.repeat, given.cores)
+    if len(tests) > 1 and not given.quick:
         show_slowest(tests)
+    for line in sorted({f"{test.name}: {text}" for test in tests for text in test.skips}):
+        print("SKIPPED  " + line)
+    if given.quick and not words:
+        print("SKIPPED  sanitizers, fuzzers, most scenarios and end-to-end tests: make test-all")
+    if not words:
+        print("SKIPPED  injected bugs, other clients, more seeds: make night")
     show_failures(tests)
     print(f"{len(tests)} programs in {time.monotonic() - start:.0f} s")
     passed = sum(test.passed for test in tests)

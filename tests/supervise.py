@@ -1,24 +1,45 @@
 #!/usr/bin/python3
 """Runs a program for a limited time, and ends every process that it leaves behind.
 
-    tests/supervise.py SECONDS REPORT COMMAND…
+    tests/supervise.py [--own-network] SECONDS REPORT COMMAND…
 
 The daemons of a test belong to nobody when the script that started them has ended. Here they become
 children of this process, whatever their session or group, and it ends when they have. REPORT gets a
 line of JSON: the exit status (null: out of time), the processor seconds that all of them took, and
 how many were left behind. The program gets SIGTERM when its time is up or when this process gets a
 signal, and 30 s to clean up.
+
+--own-network: in a network namespace that has only a loopback device. The user stays the same.
 """
 import ctypes
+import fcntl
 import json
 import os
 import select
 import signal
+import socket
+import struct
 import sys
 import time
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
+SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 GRACE_S = 30
+
+
+def enter_own_network() -> None:
+    """Anybody but root needs a user namespace for it, whose rights the program does not inherit."""
+    user, group = os.geteuid(), os.getegid()
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET | (CLONE_NEWUSER if user else 0)):
+        sys.exit("unshare: " + os.strerror(ctypes.get_errno()))
+    if user:
+        for name, text in (("uid_map", f"{user} {user} 1"), ("setgroups", "deny"),
+                           ("gid_map", f"{group} {group} 1")):
+            with open("/proc/self/" + name, "w", encoding="ascii") as file:
+                file.write(text)
+    with socket.socket() as any_socket:
+        fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
 
 
 class Family:
@@ -90,7 +111,11 @@ class Family:
 
 
 def main() -> None:
-    seconds, report, command = float(sys.argv[1]), sys.argv[2], sys.argv[3:]
+    words = sys.argv[1:]
+    if words[0] == "--own-network":
+        enter_own_network()
+        del words[0]
+    seconds, report, command = float(words[0]), words[1], words[2:]
     family = Family(command)
     in_time = family.wait(seconds)
     if not in_time:
