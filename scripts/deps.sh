@@ -2,7 +2,9 @@
 # The Debian 12 packages that craft needs, and their installation.
 #
 #   scripts/deps.sh build    what `make` needs
-#   scripts/deps.sh test     what `make test` needs, build included
+#   scripts/deps.sh unit     what test programs are linked with, build included
+#   scripts/deps.sh quick    what `make test` needs (unit), and what it uses if it can be had
+#   scripts/deps.sh test     what `make test-all` needs, build included
 #   scripts/deps.sh check    what `make check` needs, build included
 #   scripts/deps.sh jepsen   what `make jepsen` needs, build included
 #   scripts/deps.sh package  what `make deb` and `make image` need, build included
@@ -21,16 +23,17 @@ libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev 
            libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev
            libcurl4-openssl-dev libexpat1-dev)
 build=(gcc binutils python3 protobuf-c-compiler "${libraries[@]}")
-# clang with its runtime: the fuzzer. The clients that end-to-end tests speak through, and the
-# codecs of kafka-python. A centre that gives out tickets of Kerberos. Small disks that fill up.
+unit=(check libsubunit-dev librdkafka-dev)
+# The clients of end-to-end tests, the codecs of kafka-python, and ZooKeeper.
+clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
+         openssl procps python3-kazoo libzookeeper-java)
+# clang with its runtime: the fuzzer. A Kerberos KDC. Small disks that fill up.
 # The last release, which the test of upgrades builds, links ZooKeeper's C client.
-test=(libzookeeper-mt-dev
-      check libsubunit-dev clang libclang-rt-14-dev kcat librdkafka1 librdkafka-dev
-      python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
-      patch procps mold openssl python3-kazoo libzookeeper-java krb5-kdc krb5-admin-server krb5-user
-      libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl)
+test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc
+      krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl)
 # The second compiler, the formatter, the linters. Tests are compiled, too: check.
-check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck)
+check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck
+       eslint)
 # The clients of partition tests; their network and disks, which only root can make.
 jepsen=(librdkafka-dev)
 [ "$(id -u)" -ne 0 ] || jepsen+=(nftables iproute2 e2fsprogs xfsprogs util-linux)
@@ -59,6 +62,16 @@ case $* in
 roots) wanted=("${roots[@]}") ;;
 arm64) wanted=("${build[@]}" "${arm64[@]}") ;;
 build) wanted=("${build[@]}") ;;
+unit) wanted=("${build[@]}" "${unit[@]}") ;;
+quick)
+    "$0" quick-all && exit
+    "$0" unit
+    echo "deps.sh: continuing without them; the tests that need them are skipped" && exit
+    ;;
+quick-all)
+    wanted=("${build[@]}" "${unit[@]}" "${clients[@]}" "${jepsen[@]}" ccache mold)
+    command -v java > /dev/null || wanted+=(default-jre-headless)
+    ;;
 test) wanted=("${build[@]}" "${test[@]}") ;;
 check) wanted=("${build[@]}" "${check[@]}") ;;
 jepsen) wanted=("${build[@]}" "${jepsen[@]}") ;;
@@ -66,7 +79,7 @@ browser) wanted=("${browser[@]}") ;;
 package) wanted=("${build[@]}" "${package[@]}") ;;
 image) wanted=("${build[@]}" "${package[@]}" "${image[@]}") ;;
 *)
-    sed -n '2,16s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,18s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -26,7 +26,7 @@ test-arm64: ## under qemu-user: unit tests, a cluster with real clients, files o
 TLS_UNITS := $(filter tests/unit/security/% tests/unit/net/test_tls,$(UNIT_SOURCES:.c=))
 test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS and SASL there (needs root)
 	@scripts/root.sh debian13
-	@mkdir -p build/debian13; touch build/debian13/.deps-test
+	@mkdir -p build/debian13; touch build/debian13/.deps-unit
 	@scripts/root.sh debian13 make WERROR=-Werror all $(TLS_UNITS:%=build/opt/%)
 	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py \
 	    unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)

@@ -20,7 +20,7 @@ $(O)/obj/build/gen/%.o: build/gen/%.c $(FLAG_FILES) | $(DEPS)
 	$(call compile,-DNDEBUG -Wall -Wno-missing-braces $(WERROR))
 # Unit tests run once: what an optimizer does with Check's macros takes longer than they do.
 $(O)/obj/tests/unit/%.o: private ALL_CFLAGS += -O0 -U_FORTIFY_SOURCE
-$(O)/obj/tests/%.o: tests/%.c $(FLAG_FILES) | build/.deps-test $(DEPS) $(GEN)
+$(O)/obj/tests/%.o: tests/%.c $(FLAG_FILES) | build/.deps-unit $(DEPS) $(GEN)
 	$(call compile,$(WARN))
 $(O)/obj/%.o: %.c $(FLAG_FILES) | $(DEPS) $(GEN)
 	$(call compile,$(WARN))

@@ -1,7 +1,13 @@
 # The targets that run tests.
 
-test: ## run every test: unit, simulation, fuzz, end to end
+test: ## test every area in minutes: units, simulations, real clients, partitions, a migration
+	@scripts/deps.sh quick
+	@$(MAKE) --no-print-directory V=opt all test-programs
+	@$(PYTHON) tests/run.py --quick
+
+test-all: ## run all unit, simulation, fuzz and end-to-end tests, with sanitizers
 	@scripts/deps.sh test
+	@scripts/deps.sh jepsen
 	@$(PYTHON) tests/e2e/released/builds.py
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
@@ -16,7 +22,7 @@ test-races: ## end-to-end tests with nodes that find races between their threads
 	@TSAN_OPTIONS=halt_on_error=1 CRAFT_BIN=$(CURDIR)/build/tsan/bin $(PYTHON) tests/run.py $(RACES)
 
 HOURS ?= 8
-night: ## search for HOURS with more seeds, inputs and injected bugs; resumes where it stopped (tests/night.py)
+night: ## for HOURS, every test outside CI and long searches; prints where each last passed (ONLY="words")
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster
@@ -33,6 +39,13 @@ e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs thei
 prometheus: ## get Debian's Prometheus for test_prometheus into build/prometheus; nothing is installed
 	@mkdir -p build/prometheus
 	@cd build/prometheus && apt-get download prometheus && dpkg -x prometheus_*.deb . && rm prometheus_*.deb
+
+test-prometheus: prometheus ## the shipped dashboard and alerts in a real Prometheus
+test-browser: build/.deps-browser ## the console in Chromium
+test-prometheus test-browser: test-%:
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=asan all
+	@$(PYTHON) tests/run.py e2e/test_$*
 
 e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and Maven Central)
 	@scripts/deps.sh test
@@ -76,4 +89,5 @@ sim-mutants: ## injects known bugs; the cluster simulator must find each (tests/
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster
 	@$(PYTHON) tests/sim/mutants.py $(PLANT)
 
-.PHONY: test test-races night e2e-clients prometheus e2e-java e2e-java-names sim sim-mutants
+.PHONY: test test-all test-races test-prometheus test-browser
+.PHONY: night e2e-clients prometheus e2e-java e2e-java-names sim sim-mutants

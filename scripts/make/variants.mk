@@ -1,5 +1,6 @@
 # Compilers and flags for each build variant.
-# V=opt: what people run. V=asan: what tests run. V=clang: a second opinion, never run.
+# V=opt: what people and `make test` run. V=asan: what `make test-all` runs.
+# V=clang: a second opinion, never run.
 # V=fuzz: asan by clang, with coverage for libFuzzer. V=tsan: what threads do to one another.
 # V=arm64: opt, cross-compiled against build/roots/arm64.
 V ?= opt
@@ -22,7 +23,7 @@ DEPS_fuzz := build/.deps-test
 DEPS_arm64 := build/.deps-arm64 build/roots/arm64.done
 DEPS := build/.deps-build $(DEPS_$(V))
 
-# Only `make check` sets WERROR=-Werror: a newer compiler's warnings must not stop a release.
+# Only `make check` and CI set WERROR=-Werror: a newer compiler's warnings must not stop a build.
 WARN := -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow -Wstrict-prototypes -Wswitch-enum \
         -Wmissing-prototypes -Wpointer-arith -Wvla -Wformat-security $(WERROR)
 SANITIZE := -g -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY

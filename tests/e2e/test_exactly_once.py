@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Consume, transform, produce, while every process is killed in turn: each input is once in the
-output. CRAFT_EXACTLY_ONCE_S: for how many seconds (make test: one round)."""
+output. CRAFT_EXACTLY_ONCE_S: for how many seconds (make test-all: one round)."""
 import os
 import time
 from collections import Counter
