@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Reads the Python and shell of the repository: flake8, shellcheck, and mypy, to which every
-function must tell its types. UNTYPED are the old files that do not yet: take out what you type."""
+"""Reads the Python, shell and JavaScript of the repository: flake8, shellcheck, eslint, and mypy,
+to which every function must tell its types. UNTYPED are the old files that do not yet: take out
+what you type."""
 import os
 import subprocess
 from itertools import groupby
@@ -33,10 +34,23 @@ UNTYPED = """
     tests/sim/mutants.py proto/kafka/generate.py
 """.split()
 
+# JavaScript that is older than the eslint check. Nothing is added to this list.
+UNLINTED = """
+    broker/console/page/access.js broker/console/page/api.js broker/console/page/brokers.js
+    broker/console/page/charts.js broker/console/page/console.js broker/console/page/dom.js
+    broker/console/page/findings.js broker/console/page/groups.js broker/console/page/history.js
+    broker/console/page/messages.js broker/console/page/operations.js
+    broker/console/page/overview.js broker/console/page/queues.js broker/console/page/settings.js
+    broker/console/page/table.js broker/console/page/topics.js tests/clients/kafkajs/main.js
+    tests/clients/kafkajs/secured.js
+""".split()
+
 # Where the scripts look for each other.
 PATHS = ["scripts", "tests", "tests/e2e", "tests/clients", "proto/kafka",
          "scripts/bench", "jepsen"]
 FLAKE8 = ["flake8", "--max-line-length=100", "--extend-ignore=E203,E402,W503,W504"]
+# Only Debian's own Node.js finds Debian's modules by itself.
+ESLINT = ["env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix", "--no-ignore"]
 MYPY = ["mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs", "--ignore-missing-imports",
         "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/.mypy"]
 
@@ -49,10 +63,12 @@ def passes(command: list[str]) -> bool:
 def main() -> None:
     python = tracked(".py")
     typed = [path for path in python if path not in UNTYPED]
-    gone = sorted(set(UNTYPED) - set(python))
+    javascript = tracked(".js", ".mjs", ".cjs")
+    linted = [path for path in javascript if path not in UNLINTED]
+    gone = sorted(set(UNTYPED + UNLINTED) - set(python + javascript))
     if gone:
-        print(f"scripts/lint.py: take out of UNTYPED what is not there: {' '.join(gone)}")
-    good = [not gone, passes([*FLAKE8, *python]),
+        print(f"scripts/lint.py: take out of its lists what is not there: {' '.join(gone)}")
+    good = [not gone, passes([*FLAKE8, *python]), not linted or passes([*ESLINT, *linted]),
             passes(["shellcheck", "--severity=warning", *tracked(".sh"), ".ci/run", "jepsen/run"])]
     # A folder at a time: programs of two folders may have the same name.
     for _, paths in groupby(typed, lambda path: os.path.dirname(path)):
