@@ -1,209 +1,202 @@
 #!/usr/bin/python3
-"""Searches for what takes hours: more seeds and inputs than `make test` tries, planted mistakes.
+"""Runs what CI has no time for (night_steps.py), and prints on which commit each step last passed.
 
-    tests/night.py [--hours H] [WORD…]     (8) all searches, or those whose names hold a word
-    tests/night.py --report                what has been done so far
+    tests/night.py [--hours H] [WORD…]     (8) all steps, or those whose names hold a word
+    tests/night.py --report                only the table
 
-Every search goes on where it was: next seeds, the fuzzers' inputs and what has been found are kept
-in build/night, so it can be stopped at any time. A step takes some minutes; the search that has had
-the least time takes the next one. Some have one step for each commit: planted mistakes that have to
-be found, a cluster beside busy cores, foreign clients (skipped where their languages are missing).
-A finding does not end the night: its output is kept, its last lines are printed, and the exit
-status is 1.
+Searches alternate with the steps that run once for each commit. Next seeds, the fuzzers' inputs and
+results are kept in build/night, so a night can be stopped at any time and the next one continues.
+A step that skips some of its tests is "partial", and has not passed. A failure does not end the
+night: its output is kept, its last lines are printed, and the exit status is 1.
 """
 import argparse
 import json
 import os
-import subprocess
+import re
 import sys
 import time
 from dataclasses import asdict, dataclass, field
-from typing import Any
 
-from programs import ROOT, fuzz_command
-from run import SETTINGS, SKIPPED
+from night_steps import STEPS, Step
+from programs import ROOT, fuzz_command, make_values
+from run import OUR_SUMMARY, SETTINGS, SKIPPED, skips, supervised
 
 OUT = os.path.join(ROOT, "build/night")
-STATE = os.path.join(OUT, "state.json")
 FUZZ_SECONDS = 300
-STEP_TIMEOUT_S = 7200
 TAIL_LINES = 15
-ASAN = "build/asan/tests/"
-RANDOM = {"CRAFT_SEED": "SEED", "CRAFT_RUNS": "COUNT", "CK_TIMEOUT_MULTIPLIER": "60"}
-
-
-@dataclass
-class Search:
-    """command holds SEED and COUNT where the step's seeds go; without seeds it is done once for
-    each commit."""
-
-    name: str
-    command: list[str]
-    seeds: int = 0  # of a step
-    env: dict[str, str] = field(default_factory=dict)
-    needs_root: bool = False
-
-
-SEARCHES = [
-    Search("quorums", [ASAN + "sim/sim_raft", "--seed", "SEED", "--seeds", "COUNT"], 20000),
-    # A step is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
-    Search("clusters", ["build/opt/tests/sim/sim_cluster", "--seed", "SEED", "--seeds", "COUNT",
-                        "--jobs", str(os.cpu_count())], 3000),
-    Search("clusters-asan", [ASAN + "sim/sim_cluster", "--seed", "SEED", "--seeds", "COUNT",
-                             "--jobs", str(os.cpu_count())], 200),
-    Search("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
-           20000),
-    Search("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),
-    Search("transactions", [ASAN + "unit/broker/test_txn_random"], 100, RANDOM),
-    Search("fuzz-wire", ["fuzz_wire"]),
-    Search("fuzz-store", ["fuzz_store"]),
-    Search("fuzz-metadata", ["fuzz_metadata"]),
-    Search("fuzz-security", ["fuzz_security"]),
-    Search("fuzz-providers", ["fuzz_providers"]),
-    Search("planted-raft", ["tests/sim/plants.sh", "raft"]),
-    Search("planted-partition", ["tests/sim/plants.sh", "partition"]),
-    Search("planted-cluster", ["tests/sim/mutants.py"]),
-    Search("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
-    Search("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs_root=True),
-    Search("jepsen-mutants", ["jepsen/mutants.py"], needs_root=True),
-    Search("jepsen-package", ["make", "test-jepsen-package"], needs_root=True),
-    Search("jepsen-power", ["make", "jepsen-power"], needs_root=True),
-    Search("busy-cores", ["make", "bench-burn"]),
-    Search("full-speed", ["/usr/bin/python3", "tests/e2e/test_full_speed.py"],
-           env={"CRAFT_FULL_SPEED_S": "3600", "CRAFT_BIN": "build/opt/bin"}),
-    Search("many-topics", ["/usr/bin/python3", "tests/e2e/test_many_topics.py"]),
-    Search("large-log", ["make", "bench-large-log"]),
-    Search("exactly-once", ["/usr/bin/python3", "tests/e2e/test_exactly_once.py"],
-           env={"CRAFT_EXACTLY_ONCE_S": "600", "CRAFT_BIN": "build/opt/bin"}),
-    Search("clients", ["tests/clients/run.py"]),
-    Search("java-tools", ["tests/clients/java_tools.py"]),
-    Search("java-directories", ["tests/clients/kafka_dirs.py"]),
-    Search("java-permissions", ["tests/clients/kafka_permissions.py"]),
-    Search("java-streams", ["tests/clients/streams.py"]),
-]
+MAKE_ERROR = re.compile(r"^make(?:\[\d+\])?: \*\*\* .*Error (\d+)\n", re.M)
+NO_PACKAGES = re.compile(r"^deps\.sh: packages are missing.*\n.*--no-install-recommends (.*)", re.M)
+SOME_PASSED = re.compile(r"^(ok|valid) |^[1-9]\d* passed, ", re.M)
+# What `make night ONLY=…` exports is not meant for the targets that it runs.
+OF_THIS_MAKE = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "ONLY")
 
 
 @dataclass
 class Done:
-    """What a search has done."""
+    """What the runs of a step have done."""
 
     next_seed: int = 1
-    steps: int = 0
+    steps: int = 0  # runs
     seconds: float = 0
-    commit: str = ""  # of the last step
-    found: list[str] = field(default_factory=list)  # outputs of steps that failed
+    passed: str = ""  # the last commit on which it passed
+    found: list[str] = field(default_factory=list)  # outputs of runs that failed
+    # The last run.
+    commit: str = ""
+    ended: float = 0
+    result: str = ""
+    reason: str = ""
+
+
+def judge(status: int | None, output: str) -> tuple[str, str]:
+    """The result of a run and its reason. make hides a program's exit status behind its own."""
+    if status is None:
+        return "FAILED", "out of time"
+    if status != 0 and (error := MAKE_ERROR.search(output)):
+        status, output = int(error[1]), output[:error.start()]
+    if any(failed != "0" for _, failed, _ in OUR_SUMMARY.findall(output)):
+        return "FAILED", "tests failed"
+    last_line = output.rstrip().rpartition("\n")[2]
+    reasons = skips(output) or [match[0] for match in OUR_SUMMARY.finditer(output)
+                                if match[3] != "0"]
+    if status == SKIPPED:
+        return "skipped", last_line
+    if status != 0 and (packages := NO_PACKAGES.search(output)):
+        return "skipped", "only root can install " + packages[1]
+    if status != 0 and not (reasons and last_line.startswith("0 passed, 0 failed, ")):
+        return "FAILED", f"exit {status}"
+    if not reasons:
+        return "passed", ""
+    more = f" (and {len(reasons) - 1} more)" if len(reasons) > 1 else ""
+    return "partial" if SOME_PASSED.search(output) else "skipped", reasons[0] + more
 
 
 class Night:
-    def __init__(self) -> None:
-        os.makedirs(OUT, exist_ok=True)
-        self.done = {search.name: Done() for search in SEARCHES}
-        if os.path.exists(STATE):
-            with open(STATE, encoding="utf-8") as file:
-                stored: dict[str, dict[str, Any]] = json.load(file)
-            self.done.update({name: Done(**values) for name, values in stored.items()
-                              if name in self.done})
-        self.commit = subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, text=True,
-                                     capture_output=True).stdout.strip()
+    def __init__(self, steps: list[Step], out: str, commit: str) -> None:
+        self.out, self.commit = out, commit
+        self.state = os.path.join(out, "state.json")
+        self.done = {step.name: Done() for step in steps}
+        self.tonight: dict[str, str] = {}  # the last result of each step that has run
+        self.failed = False
+        os.makedirs(out, exist_ok=True)
+        if os.path.exists(self.state):
+            with open(self.state, encoding="utf-8") as file:
+                self.done.update({name: Done(**values) for name, values in json.load(file).items()
+                                  if name in self.done})
 
     def save(self) -> None:
-        with open(STATE + ".new", "w", encoding="utf-8") as file:
+        with open(self.state + ".new", "w", encoding="utf-8") as file:
             json.dump({name: asdict(done) for name, done in self.done.items()}, file, indent=1)
-        os.replace(STATE + ".new", STATE)
+        os.replace(self.state + ".new", self.state)
 
-    def next(self, searches: list[Search]) -> Search | None:
-        """The one that has had the least time, of those that have something left to do."""
-        left = [search for search in searches
-                if search.seeds or search.name.startswith("fuzz-") or
-                self.done[search.name].commit != self.commit]
-        if not left:
-            return None
-        return min(left, key=lambda search: self.done[search.name].seconds)
+    def result_on_this_code(self, step: Step) -> str:
+        """A tree with changes or without a history may differ from that of an earlier night."""
+        done = self.done[step.name]
+        is_exact = not self.commit.endswith(("-dirty", "unknown"))
+        is_same = step.name in self.tonight or (is_exact and done.commit == self.commit)
+        return done.result if is_same else ""
 
-    def prepare(self, search: Search) -> tuple[list[str], dict[str, str]]:
-        done = self.done[search.name]
-        if search.name.startswith("fuzz-"):
-            corpus, found = (os.path.join(OUT, search.name, kind) for kind in ("corpus", "found"))
-            os.makedirs(corpus, exist_ok=True)
-            os.makedirs(found, exist_ok=True)
-            program = "build/fuzz/tests/fuzz/" + search.command[0]
-            return fuzz_command(program, FUZZ_SECONDS, found, corpus), {}
-        places = {"SEED": str(done.next_seed), "COUNT": str(search.seeds)}
-        return ([places.get(word, word) for word in search.command],
-                {name: places.get(value, value) for name, value in search.env.items()})
+    def is_due(self, step: Step) -> bool:
+        if step.is_search:
+            return self.tonight.get(step.name) != "skipped"
+        return step.name not in self.tonight and \
+            self.result_on_this_code(step) not in ("passed", "FAILED")
 
-    def step(self, search: Search) -> None:
-        """Runs one, and takes note only when it has ended: what was stopped is done again."""
-        done = self.done[search.name]
-        command, env = self.prepare(search)
-        log = os.path.join(OUT, f"{search.name}-{done.steps + 1}.log")
-        report = os.path.join(OUT, "report.json")
-        begin = time.monotonic()
-        with open(log, "wb") as output:
-            subprocess.run(["/usr/bin/python3", "tests/supervise.py", str(STEP_TIMEOUT_S), report,
-                            *command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output,
-                           stderr=subprocess.STDOUT, check=True,
-                           env={**os.environ, **SETTINGS, **env,
-                                "CRAFT_TEST_DIR": os.path.join(OUT, search.name)})
-        with open(report, encoding="utf-8") as file:
-            status = json.load(file)["status"]
-        took = time.monotonic() - begin
-        word = {0: "ok", SKIPPED: "skip"}.get(status, "FOUND")
-        seeds = f" seeds {done.next_seed} to {done.next_seed + search.seeds - 1}" \
-            if search.seeds else ""
-        print(f"{word:5} {took:7.0f}s  {search.name}{seeds}", flush=True)
-        done.next_seed += search.seeds
-        done.steps += 1
-        done.seconds += took
-        done.commit = self.commit
-        if word == "FOUND":
+    def run(self, steps: list[Step], hours: float) -> None:
+        """In turn: the step that has waited longest, and the search that has had the least time."""
+        deadline = time.monotonic() + hours * 3600
+        while due := [step for step in steps if self.is_due(step)]:
+            once = sorted((s for s in due if not s.is_search),
+                          key=lambda step: self.done[step.name].ended)
+            searches = sorted((s for s in due if s.is_search),
+                              key=lambda step: self.done[step.name].seconds)
+            for step in once[:1] + searches[:1]:
+                if time.monotonic() >= deadline:
+                    return
+                self.run_step(step)
+
+    def prepare(self, step: Step) -> tuple[list[str], dict[str, str]]:
+        directory = os.path.join(self.out, step.name)
+        places = {"SEED": str(self.done[step.name].next_seed), "COUNT": str(step.seeds)}
+        env = {**{name: value for name, value in os.environ.items() if name not in OF_THIS_MAKE},
+               **{name: places.get(value, value) for name, value in step.env.items()},
+               **SETTINGS, "CRAFT_TEST_DIR": directory, "LANGUAGE": "en"}  # for MAKE_ERROR
+        if not step.is_fuzzer:
+            return [places.get(word, word) for word in step.command], env
+        corpus, found = (os.path.join(directory, kind) for kind in ("corpus", "found"))
+        os.makedirs(corpus, exist_ok=True)
+        os.makedirs(found, exist_ok=True)
+        return fuzz_command(step.command[0], FUZZ_SECONDS, found, corpus), env
+
+    def run_step(self, step: Step) -> None:
+        """A run is recorded when it has ended: one that was stopped is done again."""
+        if step.missing():
+            self.record(step, "skipped", "it needs " + ", ".join(step.missing()), 0)
+            return
+        done = self.done[step.name]
+        log = os.path.join(self.out, f"{step.name}-{done.steps + 1}.log")
+        command, env = self.prepare(step)
+        ran = supervised(command, step.hours_max * 3600, env, log)
+        result, reason = judge(ran.status, ran.output)
+        if result == "FAILED":
+            self.failed = True
             done.found.append(os.path.relpath(log, ROOT))
-            show_end(log)
         else:
-            os.remove(log)
+            os.replace(log, os.path.join(self.out, step.name + ".log"))
+        self.record(step, result, reason, ran.seconds)
+        if result == "FAILED":
+            for line in ran.output.rstrip().split("\n")[-TAIL_LINES:]:
+                print("    | " + line, flush=True)
+
+    def record(self, step: Step, result: str, reason: str, seconds: float) -> None:
+        done = self.done[step.name]
+        seeds = f" seeds {done.next_seed} to {done.next_seed + step.seeds - 1}"
+        word = {"passed": "ok", "FAILED": "FOUND"}.get(result, "skip")
+        print(f"{word:5} {seconds:7.0f}s  {step.name}{seeds if step.seeds else ''}"
+              f"{reason and ': '}{reason}", flush=True)
+        if result != "skipped":
+            done.next_seed += step.seeds
+            done.steps += 1
+            done.seconds += seconds
+        # A search has not passed on a commit on which any of its seeds failed.
+        if self.result_on_this_code(step) != "FAILED":
+            done.result, done.reason = result, reason
+        if done.result == "passed":
+            done.passed = self.commit
+        elif done.result == "FAILED" and done.passed == self.commit:
+            done.passed = ""
+        done.commit, done.ended = self.commit, time.time()
+        self.tonight[step.name] = result
         self.save()
 
-    def report(self) -> None:
-        print(f"{'search':18} {'steps':>6} {'hours':>6}  seeds")
+    def table(self) -> list[str]:
+        row = "{:20} {:>5} {:>6} {:>9}  {:15} {}".format
+        lines = [row("step", "runs", "hours", "seeds", "last passed", "last run")]
         for name, done in self.done.items():
-            if done.steps:
-                print(f"{name:18} {done.steps:6} {done.seconds / 3600:6.1f}  "
-                      f"{done.next_seed - 1 or '-'}")
-        for done in self.done.values():
-            for log in done.found:
-                print(f"found: {log}")
-
-
-def show_end(log: str) -> None:
-    with open(log, encoding="utf-8", errors="replace") as file:
-        for line in file.read().rstrip().split("\n")[-TAIL_LINES:]:
-            print("    | " + line, flush=True)
+            last = f"{done.result} on {done.commit}{done.reason and ': '}{done.reason}"
+            lines.append(row(name, done.steps, f"{done.seconds / 3600:.1f}",
+                             done.next_seed - 1 or "-", done.passed or "-",
+                             last if done.result else "not run"))
+        return lines + [f"found: {log}" for done in self.done.values() for log in done.found]
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Searches for what only hours find.")
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("words", nargs="*", metavar="WORD")
     parser.add_argument("--hours", type=float, default=8)
     parser.add_argument("--report", action="store_true")
     options = parser.parse_args()
-    night = Night()
-    searches = [search for search in SEARCHES
-                if not options.words or any(word in search.name for word in options.words)]
-    for skipped in [one for one in searches if one.needs_root and os.geteuid() != 0]:
-        print(f"skip  {skipped.name}: it needs root")
-        searches.remove(skipped)
-    deadline = time.monotonic() + options.hours * 3600
-    before = sum(len(done.found) for done in night.done.values())
+    steps = [step for step in STEPS
+             if any(word in f"{step.name} {step.parts}" for word in options.words or [""])]
+    if not steps:
+        parser.error("no step has such a name; --report lists them")
+    night = Night(STEPS, OUT, make_values("COMMIT")["COMMIT"])
     try:
-        while not options.report and time.monotonic() < deadline:
-            search = night.next(searches)
-            if search is None:
-                break
-            night.step(search)
+        night.run(steps, 0 if options.report else options.hours)
     except KeyboardInterrupt:
         print("stopped; the next night goes on here")
-    night.report()
-    sys.exit(1 if sum(len(done.found) for done in night.done.values()) > before else 0)
+    print("\n".join(night.table()))
+    sys.exit(1 if night.failed else 0)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,193 @@
+"""tests/run.py and tests/night.py, with shell commands as tests; no test target is forgotten."""
+import contextlib
+import io
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from unittest.mock import patch
+
+import ports
+from lib import DIR, ROOT, Skip, case, main
+
+sys.path.append(os.path.join(ROOT, "tests"))
+import cores
+import programs
+import run
+from night import Night
+from night_steps import STEPS, Step
+from programs import Test
+
+NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
+            "install-jepsen", "manual", "night", "prometheus", "uninstall"}
+SHORTCUTS = {"unit", "sim"}  # for a part of test-all, and for the search "clusters"
+
+
+def scratch() -> Path:
+    return Path(tempfile.mkdtemp(dir=DIR))
+
+
+def sh(script: str) -> list[str]:
+    return ["sh", "-c", script]
+
+
+def rounds(tests: list[Test], count: int = 1, on_cores: int = 2) -> tuple[list[Test], str]:
+    programs.OUT = str(scratch())
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        return run.run_rounds(tests, count, on_cores), output.getvalue()
+
+
+@case
+def a_failure_ends_the_repeats_and_is_not_retried() -> None:
+    runs = scratch() / "runs"
+    flaky = Test("flaky", sh(f"echo >> {runs}; test $(wc -l < {runs}) != 2"), 60)
+    results, output = rounds([flaky, Test("good", ["true"], 60)], count=5)
+    assert [test.failed for test in results] == [0, 0, 1, 0] and runs.read_text() == "\n\n"
+    assert re.findall(r"\[(\d/\d)\]", output) == ["1/2", "2/2"] * 2, output
+
+
+@case
+def all_cores_are_used_except_beside_a_measurement() -> None:
+    folder = scratch()
+    together = [Test(name, sh(f"cd {folder}; touch {name}; until ls a b c d; do sleep 0.05; done"),
+                     60) for name in "abcd"]
+    alone = Test("alone", sh(f'test -z "$(ls {folder})"'), 60, alone=True)
+    assert all(test.passed for test in rounds([*together, alone], on_cores=4)[0])
+    assert rounds([Test("alone", ["true"], 60, alone=True)], on_cores=1)[0][0].passed
+
+
+@case
+def only_tests_that_download_share_the_network() -> None:
+    if reason := run.why_no_own_network():
+        raise Skip(reason)
+    command = [sys.executable, "-c", "import os, socket; s = socket.create_server(('127.0.0.1', 0))"
+               "; socket.create_connection(s.getsockname())"
+               "; print(os.geteuid(), os.readlink('/proc/self/ns/net'))"]
+    results, _ = rounds([Test("own", command, 60), Test("shared", command, 60, downloads=True)])
+    own, shared = (Path(test.log).read_text().split() for test in results)
+    assert shared == [str(os.geteuid()), os.readlink("/proc/self/ns/net")], shared
+    assert own[0] == shared[0] and own[1] != shared[1], own
+
+
+@case
+def a_user_namespace_keeps_the_port_locks_of_its_user() -> None:
+    other_user = ["unshare", "--map-user", str(os.getuid() + 1)]
+    if subprocess.run([*other_user, "true"], capture_output=True).returncode != 0:
+        raise Skip("this machine allows no user namespaces")
+    inode = subprocess.check_output(
+        [*other_user, sys.executable, "-c", "import os, ports; print(os.stat(ports.LOCKS).st_ino)"],
+        cwd=f"{ROOT}/tests/e2e")
+    assert int(inode) == os.stat(ports.LOCKS).st_ino
+
+
+@case
+def what_is_skipped_is_named() -> None:
+    results, _ = rounds([Test("all", sh("echo it needs root; exit 77"), 60),
+                         Test("case", sh("echo 'skip    0.0s  mounts: no XFS'"), 60),
+                         Test("client", ["false"], 60, missing=["kcat"])])
+    assert [test.skips for test in results] == \
+        [["it needs root"], ["mounts: no XFS"], ["it needs the packages kcat"]]
+    assert not any(test.failed for test in results)
+
+
+@case
+def cgroups_limit_the_cores() -> None:
+    for line, files, expected in (
+            ("0::/a/b", {"a/b/cpu.max": "max 100000", "a/memory.max": "max"}, 16),
+            ("0::/a/b", {"a/b/cpu.max": "800000 100000", "a/cpu.max": "350000 100000"}, 3),
+            ("0::/", {"cpu.max": "50000 100000"}, 1),
+            ("0::/", {"memory.max": str(8 << 30)}, 4),
+            ("1:cpu:/a", {"cpu/cpu.cfs_quota_us": "500", "cpu/cpu.cfs_period_us": "100"}, 5),
+            ("1:cpu:/", {"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100"}, 16)):
+        root = scratch()
+        for name, text in [("proc/self/cgroup", line),
+                           *(("sys/fs/cgroup/" + name, text) for name, text in files.items())]:
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(text + "\n")
+        assert cores.limited(16, 1 << 40, root) == expected, files
+
+
+@case
+def the_quick_tests_exist_and_cover_every_folder() -> None:
+    def folders(tests: list[Test]) -> set[str]:
+        return {os.path.dirname(test.name) for test in tests if not test.asked}
+    everything = programs.all_tests()
+    assert folders(everything) - folders(programs.quick_tests()) == {"fuzz"}
+    assert programs.SLOW_UNITS <= {test.name for test in everything}
+    for name, (cases, _) in programs.QUICK_E2E.items():
+        text = Path(ROOT, "tests/e2e", name + ".py").read_text()
+        assert all(f"def {word}" in text for word in cases.split()), name
+
+
+@case
+def every_test_target_runs_in_ci_or_at_night() -> None:
+    listed = subprocess.check_output(["make", "-s", "help"], cwd=ROOT, text=True,
+                                     env={"PATH": os.environ["PATH"]})
+    targets = set(re.findall(r"^([a-z0-9-]+) ", listed, re.M))
+    in_ci = set(re.findall(r"^make (\S+)", Path(ROOT, ".ci/run").read_text(), re.M))
+    at_night = {step.command[1] for step in STEPS if step.command[0] == "make"}
+    parts = {part for step in STEPS for part in step.parts.split()} & targets
+    assert not (odd := targets ^ (in_ci | at_night | parts | NO_TESTS | SHORTCUTS)), odd
+    for name in programs.LONG:
+        assert any(f"tests/e2e/{name}.py" in step.command for step in STEPS), name
+
+
+def rows(night: Night) -> dict[str, list[str]]:
+    """For each step of the table: where it last passed, and its last run."""
+    return {line.split()[0]: line.split(None, 5)[4:] for line in night.table()[1:]
+            if not line.startswith("found: ")}
+
+
+def one_night(steps: list[Step], out: Path, commit: str) -> Night:
+    night = Night(steps, str(out), commit)
+    with contextlib.redirect_stdout(io.StringIO()):
+        night.run(steps, hours=1)
+    return night
+
+
+@case
+def a_step_that_skips_has_not_passed() -> None:
+    ends = {
+        'test -z "$$ONLY"': ["a1", "passed on a1"],
+        "exit 3": ["-", "FAILED on a1: exit 3"],
+        "echo SKIPPED: no Go; exit 1": ["-", "FAILED on a1: exit 1"],
+        "echo it needs root; exit 77": ["-", "skipped on a1: it needs root"],
+        "echo SKIPPED: no Go": ["-", "skipped on a1: no Go"],
+        "echo ok java; echo SKIPPED no Go": ["-", "partial on a1: no Go"],
+        "echo skip 0.0s s3: no MinIO; echo 0 passed, 0 failed, 1 skipped; exit 1":
+            ["-", "skipped on a1: s3: no MinIO"]}
+    steps = [Step(f"s{i}", ["make", "-f", "/dev/null", "--eval", "t:;@" + recipe, "t"])
+             for i, recipe in enumerate(ends)]
+    steps.append(Step("search", ["true"], seeds=1, needs="no-such-program"))
+    with patch.dict(os.environ, ONLY="words"):
+        table = rows(one_night(steps, scratch(), "a1"))
+    assert table.pop("search") == ["-", "skipped on a1: it needs no-such-program"]
+    assert list(table.values()) == list(ends.values()), table
+
+
+@case
+def the_table_keeps_the_commit_of_the_last_pass() -> None:
+    out = scratch()
+    (out / "state.json").write_text('{"s": {"steps": 1, "commit": "a1"}}')  # of an older release
+    for commit, script, fails, row in (
+            ("a1", "true", False, ["a1", "passed on a1"]),
+            ("a1", "false", False, ["a1", "passed on a1"]),  # it is not due
+            ("b2", "echo no Java; exit 77", False, ["a1", "skipped on b2: no Java"]),
+            ("b2", "false", True, ["a1", "FAILED on b2: exit 1"]),
+            ("b2", "true", False, ["a1", "FAILED on b2: exit 1"]),  # nor retried
+            ("b2-dirty", "false", True, ["a1", "FAILED on b2-dirty: exit 1"]),
+            ("b2-dirty", "true", False, ["b2-dirty", "passed on b2-dirty"])):
+        night = one_night([Step("s", sh(script))], out, commit)
+        assert (night.failed, rows(night)) == (fails, {"s": row}), (commit, script, rows(night))
+
+
+@case
+def good_seeds_do_not_hide_a_failed_one() -> None:
+    search = Step("s", [*sh("case $0 in 11) exit 1;; 31) exit 77;; esac"), "SEED"], seeds=10)
+    night = one_night([search], scratch(), "a1")
+    assert rows(night) == {"s": ["-", "FAILED on a1: exit 1"]} and night.done["s"].next_seed == 31
+
+
+main(own_clusters=True)

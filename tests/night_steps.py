@@ -1,0 +1,103 @@
+"""The steps of `make night`: the searches, and every test and benchmark that CI does not run."""
+import os
+import shutil
+from dataclasses import dataclass, field
+
+from cores import usable_cores
+from programs import ROOT
+
+ASAN = "build/asan/tests/"
+RANDOM = {"CRAFT_SEED": "SEED", "CRAFT_RUNS": "COUNT", "CK_TIMEOUT_MULTIPLIER": "60"}
+SEEDS = ["--seed", "SEED", "--seeds", "COUNT"]
+JOBS = ["--jobs", str(usable_cores())]
+JAVA = "java mvn"
+
+
+@dataclass
+class Step:
+    """A search, which has seeds or a fuzzer, never ends. Other steps run once for each commit."""
+
+    name: str
+    command: list[str]  # SEED and COUNT stand for the seeds of a run, in `env` too
+    seeds: int = 0  # of a run
+    env: dict[str, str] = field(default_factory=dict)
+    needs: str = ""  # "root", and programs that the step does not install
+    hours_max: float = 2
+    parts: str = ""  # more names that select it
+
+    @property
+    def is_fuzzer(self) -> bool:
+        return self.name.startswith("fuzz-")
+
+    @property
+    def is_search(self) -> bool:
+        return self.seeds > 0 or self.is_fuzzer
+
+    def missing(self) -> list[str]:
+        return [need for need in self.needs.split()
+                if not (os.geteuid() == 0 if need == "root" else shutil.which(need))]
+
+
+def target(name: str, needs: str = "", hours_max: float = 2, parts: str = "") -> Step:
+    return Step(name, ["make", name], needs=needs, hours_max=hours_max, parts=parts)
+
+
+def end_to_end(name: str, **env: str) -> Step:
+    return Step(name, ["/usr/bin/python3", f"tests/e2e/test_{name.replace('-', '_')}.py"],
+                env={"CRAFT_BIN": "build/opt/bin", **env})
+
+
+def fuzzers() -> list[Step]:
+    names = [file.removesuffix(".c") for file in sorted(os.listdir(f"{ROOT}/tests/fuzz"))
+             if file.startswith("fuzz_") and file.endswith(".c")]
+    return [Step(name.replace("_", "-"), ["build/fuzz/tests/fuzz/" + name]) for name in names]
+
+
+STEPS = [
+    Step("quorums", [ASAN + "sim/sim_raft", *SEEDS], 20000),
+    # A run is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
+    Step("clusters", ["build/opt/tests/sim/sim_cluster", *SEEDS, *JOBS], 3000),
+    Step("clusters-asan", [ASAN + "sim/sim_cluster", *SEEDS, *JOBS], 200),
+    Step("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
+         20000),
+    Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),
+    Step("transactions", [ASAN + "unit/broker/test_txn_random"], 100, RANDOM),
+    *fuzzers(),
+    Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
+    Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
+
+    target("test-races"),
+    target("test-prometheus"),
+    target("test-browser"),
+    Step("clients", ["make", "e2e-clients"]),
+    target("e2e-java", JAVA, parts="java-tools java-directories java-permissions java-streams"),
+    target("e2e-java-names", JAVA),
+    target("e2e-migrate", JAVA, hours_max=4),
+    target("e2e-s3", "micromamba"),
+    target("test-package", "root"),
+    Step("jepsen-package", ["make", "test-jepsen-package"], needs="root"),
+    target("test-image", "root"),
+    target("test-debian13", "root"),
+    target("test-arm64"),
+    target("jepsen-power", "root"),
+    Step("planted-raft", ["tests/sim/plants.sh", "raft"]),
+    Step("planted-partition", ["tests/sim/plants.sh", "partition"]),
+    Step("planted-cluster", ["make", "sim-mutants"]),
+    target("jepsen-mutants", "root"),
+    end_to_end("many-topics"),
+    end_to_end("exactly-once", CRAFT_EXACTLY_ONCE_S="600"),
+    end_to_end("full-speed", CRAFT_FULL_SPEED_S="3600"),
+    target("jepsen"),
+    target("jepsen-soak", hours_max=4),
+    target("e2e-java-faults", f"root {JAVA}"),
+
+    Step("busy-cores", ["make", "bench-burn"]),
+    Step("large-log", ["make", "bench-large-log"]),
+    target("bench", hours_max=4, parts="bench-queue bench-tiered-leader"),
+    *(target("bench-" + name) for name in ("cores", "takeover", "metadata", "scale",
+                                           "crowd", "records", "clean", "jepsen", "etcd")),
+    *(target("bench-" + name, "valgrind") for name in ("idempotence", "growth", "acls", "metrics")),
+    target("bench-migrate", "java"),
+    target("bench-migrate-pause", JAVA),
+    target("bench-peer", JAVA),
+]
