@@ -126,9 +126,9 @@ START_TEST(fetch_with_tagged_fields)
            "Topics=[{TopicId=AAAAAAAAAAAAAAAAAAAAAQ, Partitions=[{Partition=2, "
            "CurrentLeaderEpoch=5, FetchOffset=77, LastFetchedEpoch=4, LogStartOffset=-1, "
            "PartitionMaxBytes=4096, ReplicaDirectoryId=AAAAAAAAAAEAAAAAAAAAAg, "
-           "HighWatermark=70, DiskFull=false, Recalled=false, PointerVersion=0}]}], "
-           "ForgottenTopicsData=[], "
-           "RackId=\"r\"}");
+           "HighWatermark=70, DiskFull=false, Recalled=false, PointerVersion=0, "
+           "UnsyncedStart=0}]}], ForgottenTopicsData=[], "
+           "RackId=\"r\", Committed={EndOffset=0, Epoch=0, EpochTimestamp=0}}");
     golden(&wire_msg_fetch_response, 16,
            "00000000000000000000020000000000000000000000000000000102000000000006ffffffffffffffffff"
            "ffffffffffffffffffffffffffffff01ffffffff010101090000000200000008000001000d0200000002"
@@ -138,7 +138,8 @@ START_TEST(fetch_with_tagged_fields)
            "ErrorCode=6, HighWatermark=-1, LastStableOffset=-1, LogStartOffset=-1, "
            "DivergingEpoch={Epoch=-1, EndOffset=-1}, CurrentLeader={LeaderId=2, LeaderEpoch=8}, "
            "SnapshotId={EndOffset=-1, Epoch=-1}, AbortedTransactions=[], "
-           "PreferredReadReplica=-1, Records=<0 bytes>}]}], NodeEndpoints=[{NodeId=2, "
+           "PreferredReadReplica=-1, Records=<0 bytes>, GapsUnsafeBelow=0, CompactedTo=-1, "
+           "TombstonesFrom=0, DeleteRetentionMs=0}]}], NodeEndpoints=[{NodeId=2, "
            "Host=\"h\", Port=9092, Rack=null}]}");
 }
 END_TEST
