@@ -442,8 +442,7 @@ def failed_writeback(kind: str) -> None:
         backing.fill()
         assert subprocess.run(["sync", segment], capture_output=True).returncode != 0
         backing.empty()
-        node.terminate()
-        node.exits(0, 1)
+        node.stop()
         disk.lose_power()
         assert Path(segment).read_bytes() != content
         check_restart_has(node, segment, content)

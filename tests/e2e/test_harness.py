@@ -7,6 +7,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from lib import BIN, Cluster, case, fresh_dir, main
+from quorum_lib import lonely
 
 from harness import barrier  # isort: skip (lib.py finds it)
 
@@ -57,6 +58,15 @@ def run_test(node: str = "none", afterwards: str = "", body: str = "",
 @case
 def clean_ends_pass() -> None:
     assert "1 passed" in run_test("controller-1", body="added.kill()", status=0)
+
+
+@case
+def a_node_can_be_stopped_as_soon_as_it_is_started() -> None:
+    node = lonely("early").add("controller", 1, "alone")
+    node.format("--standalone")
+    node.start()
+    node.stop()
+    assert "stopped code=0" in node.log()
 
 
 @case

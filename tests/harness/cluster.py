@@ -233,6 +233,8 @@ class Cluster:
                 member.reap(status)
 
     def stop(self, node: str | None = None) -> None:
+        for name in self.targets(node):
+            self.node(name).wait_until_stoppable()
         self.take_down("stop", node, 0)
 
     def kill(self, node: str | None = None) -> None:

@@ -22,6 +22,7 @@ from harness.base import BIN, KAFKA_TOOL, wait_for
 
 CLUSTER_ID = "MTExMTExMTExMTExMTExMQ"
 TIMEOUT_S = 90
+SHOWN_CHARS = 2000
 KILLED = -signal.SIGKILL
 REFUSALS = (1, 2)  # the exit statuses of a node that says why it cannot run
 JVM_TERMINATED = 128 + signal.SIGTERM
@@ -41,15 +42,16 @@ def fail(fault: str) -> NoReturn:
 
 
 def check_output(name: object, output: str, forbidden: re.Pattern[str] = BUG) -> None:
-    if forbidden.search(output):
-        fail(f"{name}: {next(filter(forbidden.search, output.splitlines()))}")
+    if found := forbidden.search(output):
+        line = output.rfind("\n", 0, found.start()) + 1
+        fail(f"{name}: {output[line:line + SHOWN_CHARS]}")
 
 
 def check_end(name: object, status: int, expected: Sequence[int], output: str) -> None:
     """A test calls this itself only if the way of starting is its subject."""
     check_output(name, output)
     if status not in expected:
-        fail(f"{name}: exit status {status}, expected {list(expected)}\n{output[-2000:]}")
+        fail(f"{name}: exit status {status}, expected {list(expected)}\n{output[-SHOWN_CHARS:]}")
 
 
 def inherit_orphans() -> None:
@@ -179,9 +181,20 @@ class Node:
     def resume(self) -> None:
         self.send_signal(signal.SIGCONT)
 
+    def wait_until_stoppable(self) -> None:
+        """A node listens before it handles SIGTERM, which until then would kill it."""
+        def handles_sigterm() -> bool:
+            with open(f"/proc/{self.pid}/status", encoding="utf-8") as status:
+                [caught] = re.findall(r"SigCgt:\s(\w+)", status.read())
+            return bool(int(caught, 16) >> (signal.SIGTERM - 1) & 1)
+        if -signal.SIGTERM not in self.tolerated():
+            with suppress(AssertionError):  # its exit status will fail the test
+                wait_for(lambda: not self.runs() or handles_sigterm(), TIMEOUT_S, "a handler")
+
     def terminate(self) -> None:
         # SIGCONT goes first: at the exit it would discard the SIGSTOP that LeakSanitizer waits for.
         self.resume()
+        self.wait_until_stoppable()
         self.send_signal(signal.SIGTERM)
 
     def stop(self) -> None:
@@ -244,7 +257,7 @@ class Node:
     def wait_for_line(self, text: str) -> None:
         wait_for(lambda: not self.runs() or text in self.log(), TIMEOUT_S,
                  f"{self.log_path} says {text}")
-        assert text in self.log(), f"{self.log_path} ends without {text}:\n{self.log()[-2000:]}"
+        assert text in self.log(), f"{self.log_path} lacks {text}:\n{self.log()[-SHOWN_CHARS:]}"
 
 
 def refusal(*command: str, statuses: Sequence[int] = REFUSALS, **options: Any) -> str:
@@ -295,7 +308,7 @@ def end_program() -> None:
     with suppress(AssertionError):
         end_nodes(NODES)
     if FAULTS:
-        for fault in dict.fromkeys(FAULTS):
-            print("FAIL", fault.splitlines()[0], flush=True)
+        for fault in dict.fromkeys(fault.splitlines()[0] for fault in FAULTS):
+            print("FAIL", fault, flush=True)
         sys.stderr.flush()
         os._exit(1)  # an exception here would not change the exit status
