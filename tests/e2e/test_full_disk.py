@@ -436,8 +436,8 @@ def failed_writeback(kind: str) -> None:
         write_journaled(node, 20)
         content = Path(segment).read_bytes()
         descriptors = Path(f"/proc/{node.pid}/fd")
-        wait_for(lambda: segment not in map(os.path.realpath, descriptors.iterdir()), PATIENCE_S,
-                 "the idle segment is closed")
+        wait_for(lambda: all(os.path.realpath(fd) != segment for fd in descriptors.iterdir()),
+                 PATIENCE_S, "the idle segment is closed")
 
         backing.fill()
         assert subprocess.run(["sync", segment], capture_output=True).returncode != 0

@@ -152,9 +152,9 @@ def a_missing_partition_keeps_the_journal(cluster: Cluster) -> None:
     entries = [json.loads(line) for line in dump.stdout.splitlines()]
     assert [e["lastOffset"] for e in entries if e["partition"] == topic + "-0"] == [1], entries
     shutil.rmtree(f"{path}/{topic}-0")
-    for options, expected in ([], 1), (["--skip-damage"], 0):
+    for options, expected in ("", 1), ("--skip-damage", 0):
         assert has_journal(cluster, "broker-1")
-        status, _, err = cluster.craft("log", "replay", *options, path)
+        status, _, err = cluster.craft("log", "replay", *options.split(), path)
         assert status == expected and f"{topic}-0, which is missing" in err, err
 
 
