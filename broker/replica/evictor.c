@@ -14,6 +14,9 @@ struct producer_limit *broker_evictor_limit(struct evictor *evictor)
     limit->entries_max = settings_int(settings, "craft.producer.ids.max");
     limit->idle_ms = settings_int(settings, "craft.producer.eviction.idle.ms");
     limit->expiration_ms = settings_int(settings, "producer.id.expiration.ms");
+    limit->now_ms_max = broker_clock_is_confirmed(evictor->broker)
+                            ? INT64_MAX
+                            : broker_clock_earliest_ms(evictor->broker);
     return limit;
 }
 

@@ -167,13 +167,13 @@ def a_replica_that_starts_with_an_old_part_is_copied_again(cluster: Cluster) -> 
     assert committed_keys(cluster, topic) == set()
 
 
-@case
 def lead_by_first(cluster: Cluster, topic: str, replicas: list[int]) -> None:
     move(cluster, topic, {0: replicas})
     cluster.craft("partition", "elect", topic, "--bootstrap-server", cluster.bootstrap)
     wait_for(lambda: cluster.leader_of(topic, 0) == f"broker-{replicas[0]}", 30, "the first leads")
 
 
+@case
 def a_new_replica_is_copied_from_one_leader(cluster: Cluster) -> None:
     """Broker 1 still has a record whose tombstone broker 2 has removed."""
     topic = new_topic(cluster, "copied", cleanup_policy="compact", delete_retention_ms=1,

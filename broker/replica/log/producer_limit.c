@@ -9,6 +9,7 @@ static void add_entries(struct producer_counter *counter, int delta)
 void producer_limit_init(struct producer_limit *limit)
 {
     limit->counter.add = add_entries;
+    limit->now_ms_max = INT64_MAX;
 }
 
 struct producer_limit *producer_limit_of(const struct producers *ps)
@@ -33,6 +34,7 @@ void producers_trim(struct producers *ps, int64_t now_ms)
 {
     if (ps->counter != NULL) {
         struct producer_limit *limit = producer_limit_of(ps);
+        now_ms = min_i64(now_ms, limit->now_ms_max);
         producers_drop_expired(ps, now_ms - limit->expiration_ms);
         producer_limit_enforce(limit, &ps, 1, now_ms);
     }

@@ -10,6 +10,7 @@ struct producer_limit {
     _Atomic int64_t entries_max;
     _Atomic int64_t idle_ms; /* a producer that has written within this time is not evicted */
     _Atomic int64_t expiration_ms;
+    _Atomic int64_t now_ms_max; /* caps the time of a load while the clock is unconfirmed */
     _Atomic int64_t entries;
     _Atomic int64_t evictions;
     _Atomic int64_t refusals; /* of batches within the bounds */

@@ -259,6 +259,22 @@ START_TEST(recent_and_transactional_producers_are_not_evicted)
 }
 END_TEST
 
+START_TEST(a_load_ages_no_producer_by_an_unconfirmed_clock)
+{
+    struct producer_limit limit = {.entries_max = 1, .idle_ms = 10, .expiration_ms = 10};
+    struct world w;
+    begin(&w);
+    set_limit(&w, &limit);
+    for (int64_t id = 0; id <= PRODUCERS_EXPIRED_KEPT; id++) {
+        write_next(&w, TXN_BATCH_IDEMPOTENT, id, 0, OLD_MS);
+    }
+    limit.now_ms_max = OLD_MS;
+    restart(&w, false);
+    ck_assert_int_eq(limit.entries, PRODUCERS_EXPIRED_KEPT + 1);
+    end(&w);
+}
+END_TEST
+
 START_TEST(the_longest_idle_are_evicted_and_their_retries_refused)
 {
     struct producer_limit limit = {.entries_max = 100, .expiration_ms = RESTART_MS};
@@ -361,6 +377,7 @@ START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
 END_TEST
 
 UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
+          a_load_ages_no_producer_by_an_unconfirmed_clock,
           the_longest_idle_are_evicted_and_their_retries_refused,
           a_retry_is_refused_also_if_its_timestamp_was_not_loaded,
           old_timestamps_do_not_get_the_last_writer_evicted_at_a_restart,
