@@ -17,10 +17,12 @@ static void verify_offsets(const struct replica *r)
     ASSERT(r->compaction.done_to <= end);
     ASSERT(store_log_durable_offset(r->log) <= end);
     /* A restart would trust these for other records at the same offsets. A broker that is stopping
-     * appends nothing more, and writes them when it closes its logs. */
+     * appends nothing more, and writes them when it closes its logs. Offsets below the checkpointed
+     * log start are deleted: a log ends there while it awaits the batch that holds its start. */
     if (!r->broker->replicas->stopped) {
-        ASSERT(r->checkpointed.recovery_point <= end);
-        ASSERT(r->checkpointed.hw <= end);
+        int64_t limit = max_i64(end, r->checkpointed.log_start);
+        ASSERT(r->checkpointed.recovery_point <= limit);
+        ASSERT(r->checkpointed.hw <= limit);
     }
 }
 
