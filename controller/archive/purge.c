@@ -145,7 +145,7 @@ static void list_topics(struct archive_task *task)
 
 static int64_t expiry_ms(const struct controller_archive *a)
 {
-    int64_t now_ms = controller_clocks_earliest_ms(a->clocks, a->progress.image);
+    int64_t now_ms = controller_clocks_expiry_now_ms(a->clocks, a->progress.image, a->grace_ms);
     return now_ms < 0 ? INT64_MIN : now_ms - a->grace_ms;
 }
 

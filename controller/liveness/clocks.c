@@ -5,14 +5,27 @@
 
 #include "base/mem.h"
 
+enum { JUMP_MS = 1000 }; /* less may be the time between the readings of the two clocks */
+
 struct clock_report {
     int32_t broker_id;
     int64_t time_ms;
     int64_t received_ms; /* monotonic */
 };
 
+static bool is_steady(const struct controller_clocks *clocks, int64_t own_ms)
+{
+    int64_t moved_ms = own_ms - net_now_ms(clocks->loop) - clocks->own_offset_ms;
+    return clocks->reports.count > 0 && max_i64(moved_ms, -moved_ms) < JUMP_MS;
+}
+
 void controller_clocks_note(struct controller_clocks *clocks, int32_t broker_id, int64_t time_ms)
 {
+    int64_t own_ms = net_wall_ms(clocks->loop);
+    if (!is_steady(clocks, own_ms)) {
+        clocks->steady_since_ms = net_now_ms(clocks->loop);
+        clocks->own_offset_ms = own_ms - clocks->steady_since_ms;
+    }
     struct clock_report *report = map_get(&clocks->reports, MAP_KEY(broker_id));
     if (report == NULL) {
         report = MEM_NEW(struct clock_report);
@@ -90,10 +103,13 @@ int64_t controller_clocks_time_for(const struct controller_clocks *clocks,
     return time_ms;
 }
 
-int64_t controller_clocks_earliest_ms(const struct controller_clocks *clocks,
-                                      const struct metadata_image *image)
+int64_t controller_clocks_expiry_now_ms(const struct controller_clocks *clocks,
+                                        const struct metadata_image *image, int64_t age_ms)
 {
     int64_t own_ms = net_wall_ms(clocks->loop);
+    if (is_steady(clocks, own_ms) && net_now_ms(clocks->loop) - clocks->steady_since_ms >= age_ms) {
+        return own_ms;
+    }
     int64_t cluster_ms = controller_clocks_time_for(clocks, image, clocks->node_id, own_ms);
     return cluster_ms == WIRE_TIME_NONE ? own_ms : min_i64(own_ms, cluster_ms);
 }

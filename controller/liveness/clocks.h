@@ -15,7 +15,9 @@ struct controller_clocks {
     struct net_loop *loop;
     int32_t node_id;
     int64_t session_timeout_ms;
-    struct map reports; /* by broker id; empty at first */
+    struct map reports;      /* by broker id; empty at first */
+    int64_t own_offset_ms;   /* with any report: the wall clock less the monotonic one */
+    int64_t steady_since_ms; /* monotonic: since when that has held */
 };
 
 /* TimeMs of a registered broker's heartbeat. */
@@ -27,10 +29,11 @@ int64_t controller_clocks_time_for(const struct controller_clocks *clocks,
                                    const struct metadata_image *image, int32_t node_id,
                                    int64_t own_ms);
 
-/* For what the controller deletes by age: the earlier of its clock and the cluster's time. Negative
- * while that is pending. */
-int64_t controller_clocks_earliest_ms(const struct controller_clocks *clocks,
-                                      const struct metadata_image *image);
+/* The time by which the controller may delete what is `age_ms` old. That is its own clock if it has
+ * been active for so long without a jump: however wrong, it then measures that age correctly. Else
+ * it is the earlier of its clock and the cluster's time, and negative while that is pending. */
+int64_t controller_clocks_expiry_now_ms(const struct controller_clocks *clocks,
+                                        const struct metadata_image *image, int64_t age_ms);
 
 /* Frees all reports. */
 void controller_clocks_clear(struct controller_clocks *clocks);

@@ -61,9 +61,15 @@ START_TEST(a_node_gets_the_median_of_the_others)
         }
         int64_t offered_ms =
             controller_clocks_time_for(&clocks, image, 1, now_ms + (int64_t)hours[0] * HOUR_MS);
-        int64_t earliest_ms = controller_clocks_earliest_ms(&clocks, image);
+        int64_t earliest_ms = controller_clocks_expiry_now_ms(&clocks, image, HOUR_MS);
         ck_assert_msg(in_hours(offered_ms, now_ms) == cases[c].for_broker_1, "case %zu", c);
         ck_assert_msg(in_hours(earliest_ms, now_ms) == cases[c].earliest, "case %zu", c);
+        clocks.steady_since_ms -= HOUR_MS;
+        ck_assert_int_eq(in_hours(controller_clocks_expiry_now_ms(&clocks, image, HOUR_MS), now_ms),
+                         0);
+        clocks.own_offset_ms -= HOUR_MS; /* as after a jump */
+        ck_assert_int_eq(in_hours(controller_clocks_expiry_now_ms(&clocks, image, HOUR_MS), now_ms),
+                         cases[c].earliest);
         controller_clocks_clear(&clocks);
         metadata_image_unref(image);
     }
