@@ -37,6 +37,7 @@ GRACE_S = 90  # beyond its duration, before a client counts as hung
 BACKLOG_PARTITIONS = 12
 BACKLOG_RATE = 100_000  # records of 1 KiB a second, the same for every system
 DELETED_RATE = 40_000
+RECOVERED_RATE = 40_000
 BACKLOG = {"segment.bytes": str(4 << 20)}
 
 
@@ -152,6 +153,23 @@ def producers(config: dict[str, str], *options: object) -> Load:
             yield lambda seconds: produce(cluster, topic, seconds, *options)
 
     return load
+
+
+@contextlib.contextmanager
+def restarts(cluster: Cluster) -> Iterator[Run]:
+    """Each run has a new topic, so that the broker recovers the same amount every time."""
+    def run(seconds: float) -> Figures:
+        with new_topic(cluster, PARTITIONS, {}) as topic:
+            pump_fleet(cluster, topic, seconds, "--rate", RECOVERED_RATE)
+            cluster.kill("broker-1")
+            admin = cluster.admin()
+            wait_for(lambda: 1 not in admin.list_topics(timeout=10).brokers, "the fencing")
+            began = time.monotonic()
+            cluster.start("broker-1")
+            cluster.wait_whole()
+            return {"in_sync_ms": (time.monotonic() - began) * 1000}
+
+    yield run
 
 
 def light(*options: object) -> Load:

@@ -73,6 +73,7 @@ ROWS = [
         "kill_to_next_create_ms"),
     Row("kill -9 of a leader: longest time without an acknowledgement, ms", "leader",
         "longest_gap_ms"),
+    Row("restart of a killed broker until it is in sync, ms", "restart", "in_sync_ms"),
     Row("resident memory of an idle broker, MiB", "idle", "broker_MiB"),
     Row("– of an idle controller, MiB", "idle", "controller_MiB"),
 ]

@@ -27,6 +27,7 @@ Parts, for --only:
   queue       a share group of 50 consumers accepts a backlog in 3 partitions: records of 100 B in
               batches of 100, 500 to a fetch; queue-one: one record of 1 KiB to a batch and a fetch
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
+  restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
   bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
@@ -236,6 +237,7 @@ class Bench:
             "queue-one": (lambda: workers.SINGLE, few, seconds, warm_up(15)),
             **{name: (partial(plain, name), few, seconds * 2 / 3, cold)
                for name in ("flood1k", "flood100", "drain100")},
+            "restart": (lambda: fleet.restarts, runs, seconds, cold),
             **{name: (partial(plain, name), 1, 0, cold) for name in ("controller", "leader")},
         }
 
