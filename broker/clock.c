@@ -113,6 +113,8 @@ void broker_clock_review(struct broker *broker)
                net_now_ms(broker->loop) - clock->confirmed_ms >= AWAITED_WARNING_MS) {
         clock->warned = true;
         log_warn(broker->log, "clock", "no other node confirms it, deletion by age is suspended",
-                 "broker=%d", broker->id);
+                 "broker=%d remedy=\"start or unregister the other brokers, or set "
+                 "craft.log.clock.skew.max.ms=-1\"",
+                 broker->id);
     }
 }

@@ -173,10 +173,12 @@ enum partition_ack partition_acked(const struct partition *p, int64_t required_o
 int64_t partition_low_watermark(const struct partition *p,
                                 const struct partition_eligibility *alive)
 {
+    /* Below the minimum ISR, a replica outside it may be eligible to lead (KIP-966). */
+    bool all_count = p->state.isr_count < effective_min_isr(p);
     int64_t lowest = p->log_start_offset;
     for (int i = 0; i < p->remotes_count; i++) {
         int64_t broker_epoch;
-        if (alive->check(alive->arg, p->remotes[i].id, &broker_epoch) ||
+        if (all_count || alive->check(alive->arg, p->remotes[i].id, &broker_epoch) ||
             partition_in_maximal_isr(p, p->remotes[i].id)) {
             lowest = min_i64(lowest, p->remotes[i].synced_start_offset);
         }

@@ -26,9 +26,9 @@ static enum err note_start(struct replica *r, enum err e)
 {
     replicas_empty_later(r->broker, store_log_take_trash(r->log),
                          replica_log_setting(r, "file.delete.delay.ms"));
-    TRY(e);
     replica_note_local_start(r, store_log_start_offset(r->log));
     r->part.high_watermark = max_i64(r->part.high_watermark, replica_local_start(r));
+    TRY(e); /* a removal that fails has raised the start all the same */
     replica_tell(r, BROKER_NEWS_LOG);
     replicas_checkpoints_hurry(r->broker);
     if (store_log_needs_trim(r->log)) {

@@ -81,7 +81,9 @@ enum err replicas_checkpoints_read(struct broker_dir *dir)
             /* They only save work or are found again from the leader. */
             dir->checkpoint_lost = true;
             log_warn(log, "replicas", "checkpoint is damaged, its rest is not used",
-                     "reason=\"%s\"", why.text);
+                     "reason=\"%s\"%s", why.text,
+                     column == LOG_START ? " effect=\"deleted records may be readable again\""
+                                         : "");
         } else if (e != ERR_NONE) {
             log_error(log, "replicas", "checkpoint not read", "reason=\"%s\"", why.text);
             return e;

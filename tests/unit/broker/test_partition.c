@@ -340,6 +340,19 @@ START_TEST(a_log_start_counts_when_it_is_synced)
 }
 END_TEST
 
+START_TEST(the_low_watermark_waits_for_replicas_that_may_be_eligible)
+{
+    struct partition p;
+    struct image image = {0};
+    struct partition_eligibility alive = by(&image);
+    lead(&p, 2, 10, 10, "1");
+    image.inactive[F2] = true;
+    image.inactive[F3] = true;
+    p.log_start_offset = 7;
+    ck_assert_int_eq(partition_low_watermark(&p, &alive), -1);
+}
+END_TEST
+
 /* ---- what only a bug of the caller can do ---- */
 
 START_TEST(a_follower_appends_nothing_as_leader)
@@ -378,4 +391,5 @@ UNIT_MAIN_ABORTS("partition",
                  fetches_that_do_not_count, a_dead_incarnation_does_not_count,
                  offsets_are_known_from_the_start_of_the_epoch_on, a_follower_s_high_watermark,
                  truncation_takes_the_high_watermark_along, where_a_diverging_log_is_cut,
-                 the_low_watermark_is_of_all_live_replicas, a_log_start_counts_when_it_is_synced)
+                 the_low_watermark_is_of_all_live_replicas, a_log_start_counts_when_it_is_synced,
+                 the_low_watermark_waits_for_replicas_that_may_be_eligible)
