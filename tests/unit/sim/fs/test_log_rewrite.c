@@ -2,6 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "store/damage.h"
 #include "tests/lib/log_bench.h"
 #include "tests/sim/fs/sim_fs.h"
 
@@ -99,8 +100,20 @@ START_TEST(pages_that_left_the_cache_before_the_rewrite_fail_the_flush)
     ck_assert_int_eq(store_fs_pwrite(b.fs, fd, slice_of(zeroes, sizeof zeroes), 300 << 10),
                      ERR_NONE);
     store_fs_close(b.fs, fd);
-    ck_assert_int_eq(store_log_flush(b.log), ERR_IO);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_CORRUPT);
     ck_assert_int_eq(store_log_recovery_point(b.log), 0);
+    struct store_damaged_segment damaged = store_log_damage(b.log, 0);
+    ck_assert_uint_eq(damaged.count, 1);
+    ck_assert_uint_le(damaged.ranges->position, 300 << 10);
+    ck_assert_uint_ge(damaged.ranges->end_position, (300 << 10) + sizeof zeroes);
+
+    /* The recovery point passes them only as a damaged range, which is not served. */
+    struct store_read read;
+    struct store_read_query query = {damaged.ranges->from, INT64_MAX, 1 << 20, true};
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    ck_assert_int_eq(store_log_recovery_point(b.log), END + 1);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, 1);
+    ck_assert_int_eq(store_log_read(b.log, &query, &read), ERR_CORRUPT);
 }
 END_TEST
 
