@@ -93,7 +93,8 @@ struct store_cleaning *store_cleaning_new(struct store_log *log,
     ASSERT(e == ERR_NONE); /* nothing was asked of the disk */
     c->txn_sums = mem_alloc(log->segment_count * sizeof *c->txn_sums);
     for (uint32_t i = 0; i < log->segment_count; i++) {
-        c->txn_sums[i] = txn_index_sum(&log->segments[i].txns);
+        const struct segment *seg = &log->segments[i];
+        c->txn_sums[i] = seg->txns.is_lost ? seg->seal.txns : txn_index_sum(&seg->txns);
     }
     c->last = log->segment_count - 1;
     while (c->segments[c->count].base < options->range.to) {

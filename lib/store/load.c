@@ -292,15 +292,37 @@ static enum err fill_holes(struct store_log *log, const struct store_log_options
     return ERR_NONE;
 }
 
-/* Without the witness only the checksum counts: if that is outdated, an index is rebuilt in vain.
- * So it is with two seals, as when another replica's files were copied over these. */
-static enum err take_seal(struct store_log *log, struct segment *seg, struct found *f)
+/* How many files of a kind were found with the base of the one at `i`. */
+static size_t count_kind(const struct found_list *list, size_t i, enum kind kind)
 {
-    if (!seg->seal.exists && (log->has_witness || f->seal.size == 0)) {
+    int64_t base = list->at[i].base;
+    size_t count = 0;
+    while (i > 0 && list->at[i - 1].base == base) {
+        i--;
+    }
+    for (; i < list->count && list->at[i].base == base; i++) {
+        count += list->at[i].kind == kind;
+    }
+    return count;
+}
+
+/* Without the witness only the checksum counts: if that is outdated, an index is rebuilt in vain.
+ * So it is with several seals, as when another replica's files were copied over these. But an empty
+ * .log without an .index is no result of compaction: it stands in for a lost segment. */
+static enum err take_seal(struct store_log *log, struct found_list *list, size_t i)
+{
+    struct segment *seg = log_active(log);
+    struct found *f = &list->at[i];
+    bool is_lost = f->seal.size > 0 && seg->size == 0 && count_kind(list, i, KIND_INDEX) == 0;
+    bool is_current =
+        count_kind(list, i, KIND_SEAL) == 1 && (log->has_witness || f->seal.size == 0);
+    if (seg->seal.exists) {
+        return discard(log, f);
+    }
+    if (is_lost || is_current) {
         seg->seal = f->seal;
         return ERR_NONE;
     }
-    TRY(seal_remove(log, seg));
     seg->seal.txns = f->seal.txns;
     return discard(log, f);
 }
@@ -364,7 +386,7 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
             TRY(note_missing(log, missing));
             missing = -1;
         } else if (f->kind == KIND_SEAL) {
-            TRY(has_log ? take_seal(log, log_active(log), f) : discard(log, f));
+            TRY(has_log ? take_seal(log, list, i) : discard(log, f));
         } else if (!has_log) {
             missing = missing < 0 && lacks_log(list, i) ? f->base : missing;
             log_warn(log->log, "store", "removed index without log", "dir=%s segment=%" PRId64,

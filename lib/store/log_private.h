@@ -35,7 +35,7 @@ struct txn_index {
     struct txn_block *blocks;
     uint32_t blocks_cap;
     uint32_t count; /* of entries */
-    bool is_lost;   /* it contradicts the seal, and the segment is too damaged to rebuild it */
+    bool is_lost;   /* it contradicts the seal, and the log is too damaged to rebuild it */
 };
 
 enum { TXN_BLOCK_ENTRIES = 128 };

@@ -69,6 +69,7 @@ static enum err check_segments(struct store_log *log, const struct store_log_opt
                   options->recovery_point);
     }
     TRY(salvage_txn_indexes(log));
+    TRY(seal_reopen_active(log));
     return salvage_start(log, options);
 }
 

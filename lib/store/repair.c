@@ -67,8 +67,8 @@ struct store_repair *store_repair_new(struct store_log *log,
     c->group = first;
     c->next = first;
     c->group_count = c->count - first;
-    if (seg->txns.is_lost && seg->size > 0) {
-        c->txn_sums[first] = seg->seal.txns; /* so that it is not copied */
+    if (seg->size == 0) { /* no batch of its own needs a lost entry */
+        c->txn_sums[first] = txn_index_sum(&seg->txns);
     }
     *repair = (struct store_repair){.options = *options,
                                     .swap = c,

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "store/gaps.h"
+#include "store/snapshot.h"
 #include "store/txn_index.h"
 
 enum { SECTOR_BYTES = 512, CHUNK_BYTES = 256 << 10 };
@@ -194,6 +195,19 @@ enum err salvage_short_segments(struct store_log *log)
     return ERR_NONE;
 }
 
+/* A rebuild replays the log from the last snapshot before the segment to the end. If it missed a
+ * commit marker, it would take that transaction for a part of the producer's next aborted one. */
+static bool replay_meets_damage(const struct store_log *log, const struct segment *seg)
+{
+    struct store_snapshot snapshot;
+    if (store_log_damage(log, 0).count == 0) {
+        return false;
+    }
+    enum err e = store_snapshot_load(log->fs, log->dir, seg->base, &snapshot);
+    mem_free(snapshot.entries);
+    return e != ERR_NONE || store_log_damage(log, max_i64(snapshot.offset, 0)).count > 0;
+}
+
 enum err salvage_txn_indexes(struct store_log *log)
 {
     for (uint32_t i = 0; i < log->segment_count; i++) {
@@ -201,7 +215,7 @@ enum err salvage_txn_indexes(struct store_log *log)
         enum err e = txn_index_check(log->fs, log->dir, seg->base, seg->seal.txns);
         if (e != ERR_CORRUPT) {
             TRY(e);
-        } else if (seg->damage_count > 0) { /* then after the repair */
+        } else if (replay_meets_damage(log, seg)) { /* then after the repair */
             log->skipped_from = min_i64(store_log_skipped_from(log), seg->base);
             log->has_skipped = true;
             log->last_aborted = log_segment_end(log, i) - 1;

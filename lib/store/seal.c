@@ -126,3 +126,15 @@ enum err seal_remove_durably(struct store_log *log, struct segment *seg)
     }
     return e;
 }
+
+enum err seal_reopen_active(struct store_log *log)
+{
+    struct segment *seg = log_active(log);
+    struct seal seal = {.txns = seg->seal.txns};
+    if (seg->seal.size > 0) {
+        TRY(seal_remove_durably(log, seg));
+        seg->seal = seal;
+        (void)!write_seal(log, seg, seal);
+    }
+    return ERR_NONE;
+}

@@ -8,7 +8,8 @@
  *
  * Apache Kafka and older releases ignore seals, and may compact or delete their segments. But they
  * remove an index without a segment when they open the log. So sizes count only beside the
- * *witness*, an empty .txnindex at an offset that no segment has. */
+ * *witness*, an empty .txnindex at an offset that no segment has, or for an empty .log without an
+ * .index. */
 #ifndef STORE_SEAL_H
 #define STORE_SEAL_H
 
@@ -32,5 +33,9 @@ void seals_close(struct store_log *log);
 /* Before the segment is deleted, and before it is truncated. */
 enum err seal_remove(struct store_log *log, struct segment *seg) MUST_USE;
 enum err seal_remove_durably(struct store_log *log, struct segment *seg) MUST_USE;
+
+/* At a start: a sealed segment is active again if those behind it are lost. Its seal keeps only the
+ * aborted transactions, as a size would say that later appends are synced. */
+enum err seal_reopen_active(struct store_log *log) MUST_USE;
 
 #endif

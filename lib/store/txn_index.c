@@ -383,13 +383,17 @@ enum err store_log_aborted_piece(struct store_log *log, int64_t offset,
     }
     uint32_t end = segments_end(log, offset);
     uint32_t i = log_segment_floor(log, offset);
-    while (i < end && last_marker(&log->segments[i].txns) < offset) {
+    while (i < end && !log->segments[i].txns.is_lost &&
+           last_marker(&log->segments[i].txns) < offset) {
         i++;
     }
     if (i >= end) {
         return ERR_NONE;
     }
     const struct txn_index *x = &log->segments[i].txns;
+    if (x->is_lost) {
+        return ERR_CORRUPT;
+    }
     uint32_t block = find_block(x, offset);
     uint32_t behind = block + PIECE_BLOCKS;
     bool is_rest = behind >= block_count(x);

@@ -333,6 +333,7 @@ START_TEST(what_another_program_has_compacted_is_sealed_anew)
 {
     open_with_another_program();
     keep_batches(0, 0);
+    ck_assert_int_eq(store_fs_create(b.fs, path_of(0, ".index")), ERR_NONE);
     keep_batches(SPAN, 2);
     for (int start = 0; start < 2; start++) {
         open_log(true);
@@ -343,6 +344,50 @@ START_TEST(what_another_program_has_compacted_is_sealed_anew)
     keep_batches(SPAN, 1);
     open_log(true);
     ck_assert_int_eq(read_at(SPAN + RECORDS), ERR_CORRUPT);
+}
+END_TEST
+
+static const char *seal_of(int64_t base, size_t size)
+{
+    seal_path(path, LOG_BENCH_DIR, base, &(struct seal){.size = (uint32_t)size});
+    return path;
+}
+
+START_TEST(a_lost_segment_stays_damaged_without_the_witness_or_with_two_seals)
+{
+    keep_batches(SPAN, 0);
+    if (_i == 0) {
+        remove_file(INT64_MAX, ".txnindex");
+    } else {
+        ck_assert_int_eq(store_fs_create(b.fs, seal_of(SPAN, BIG)), ERR_NONE);
+    }
+    for (int start = 0; start < 2; start++) {
+        open_log(true);
+        assert_lacks_only(SPAN, ACTIVE);
+        log_bench_close(&b);
+    }
+}
+END_TEST
+
+START_TEST(none_of_several_seals_gives_the_size)
+{
+    keep_batches(SPAN, 2);
+    for (int i = 1; i < _i; i++) {
+        ck_assert_int_eq(store_fs_create(b.fs, seal_of(SPAN, BIG + (size_t)i)), ERR_NONE);
+    }
+    open_log(true);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
+    ck_assert(store_fs_exists(b.fs, seal_of(SPAN, 2 * batch_bytes)));
+}
+END_TEST
+
+START_TEST(a_segment_that_is_active_again_loses_its_sealed_size)
+{
+    ck_assert(store_fs_exists(b.fs, seal_of(SPAN, BATCHES * batch_bytes)));
+    remove_file(ACTIVE, ".log");
+    open_log(_i == 1);
+    log_bench_crash(&b, SIM_DISK_POWER, ACTIVE);
+    ck_assert(!store_fs_exists(b.fs, seal_of(SPAN, BATCHES * batch_bytes)));
 }
 END_TEST
 
@@ -397,6 +442,53 @@ START_TEST(a_txn_index_that_is_lost_with_its_segment_fails_the_reads_before_it)
 }
 END_TEST
 
+/* _i: a snapshot lets the replay begin behind the hole. */
+START_TEST(a_txn_index_is_not_rebuilt_across_a_hole)
+{
+    int count = 0;
+    ck_assert_int_eq(store_snapshot_write(b.fs, LOG_BENCH_DIR, _i ? ACTIVE : SPAN, NULL, 0),
+                     ERR_NONE);
+    remove_file(SPAN, ".log");
+    spoil_txn_index(true);
+    for (int start = 0; start < 2; start++) {
+        open_log(true);
+        ck_assert_int_eq(store_log_aborted(b.log, ACTIVE, END, count_txn, &count),
+                         _i ? ERR_NONE : ERR_CORRUPT);
+        log_bench_close(&b);
+    }
+}
+END_TEST
+
+static void assert_cleaning_fails_at(int64_t base, int64_t to)
+{
+    struct store_cleaning *c = store_cleaning_new(
+        b.log, &(struct store_clean_options){.range.to = to, .map_bytes = BIG, .map_load = 0.9});
+    (void)store_cleaning_run(c, 1);
+    ck_assert_int_eq(store_cleaning_unreadable(c), base);
+    store_cleaning_free(c);
+}
+
+START_TEST(a_lost_txn_index_before_a_hole_keeps_the_snapshots_and_is_not_used)
+{
+    int count = 0;
+    struct store_aborted_txn txn = {7, 0, RECORDS, RECORDS + 1};
+    open_log(true);
+    ck_assert_int_eq(store_log_add_aborted(b.log, &txn), ERR_NONE);
+    log_bench_close(&b);
+    ck_assert_int_eq(store_snapshot_write(b.fs, LOG_BENCH_DIR, ACTIVE, NULL, 0), ERR_NONE);
+    remove_file(0, ".txnindex");
+    remove_file(SPAN, ".log");
+    open_log(true);
+    ck_assert(store_fs_exists(b.fs, path_of(ACTIVE, ".snapshot")));
+    ck_assert_int_eq(store_log_aborted(b.log, 0, SPAN, count_txn, &count), ERR_CORRUPT);
+    ck_assert_int_eq(aborted_count(ACTIVE, END), 1);
+    ck_assert_int_eq(store_log_skipped_from(b.log), 0);
+    assert_cleaning_fails_at(0, SPAN);
+    struct store_aborted_piece piece;
+    ck_assert_int_eq(store_log_aborted_piece(b.log, 0, &piece), ERR_CORRUPT);
+}
+END_TEST
+
 static void verify(int64_t offset)
 {
     struct store_verify *v = store_verify_new(b.log, offset, true);
@@ -411,12 +503,7 @@ START_TEST(a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification)
     open_log(true);
     spoil_txn_index(_i == 1);
     ck_assert_int_ne(store_log_aborted(b.log, 0, END, count_txn, &count), ERR_NONE);
-    struct store_cleaning *c = store_cleaning_new(
-        b.log,
-        &(struct store_clean_options){.range.to = ACTIVE, .map_bytes = BIG, .map_load = 0.9});
-    (void)store_cleaning_run(c, 1);
-    ck_assert_int_eq(store_cleaning_unreadable(c), ACTIVE);
-    store_cleaning_free(c);
+    assert_cleaning_fails_at(ACTIVE, ACTIVE);
     verify(ACTIVE);
     ck_assert_uint_eq(store_log_damage(b.log, 0).count, 1);
     ck_assert_int_eq(read_at(ACTIVE), ERR_NONE);
@@ -536,6 +623,12 @@ int main(void)
     tcase_add_loop_test(tc, what_a_sealed_segment_lacks_is_not_taken_for_compaction, 0, 16);
     tcase_add_test(tc, the_only_replica_starts_behind_its_lost_first_segment);
     tcase_add_test(tc, what_another_program_has_compacted_is_sealed_anew);
+    tcase_add_loop_test(tc, a_lost_segment_stays_damaged_without_the_witness_or_with_two_seals, 0,
+                        2);
+    tcase_add_loop_test(tc, none_of_several_seals_gives_the_size, 2, 5);
+    tcase_add_loop_test(tc, a_segment_that_is_active_again_loses_its_sealed_size, 0, 2);
+    tcase_add_loop_test(tc, a_txn_index_is_not_rebuilt_across_a_hole, 0, 2);
+    tcase_add_test(tc, a_lost_txn_index_before_a_hole_keeps_the_snapshots_and_is_not_used);
     tcase_add_test(tc, a_truncated_or_deleted_segment_leaves_no_seal);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_left_to_the_owner_to_rebuild, 0, 4);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification, 0, 2);
