@@ -27,6 +27,7 @@ static const struct role {
 static struct {
     const struct role *role;
     struct sim_net *net;
+    struct sim_host *host;
     struct sim_fs *fs;
     struct sim_disk *disk;
     struct net_loop *loop;
@@ -37,7 +38,6 @@ static struct {
     struct controller_server *controller;
     struct controller_waiting *waiting;
     struct combined_server *broker;
-    bool is_disk_slow;
 } t;
 
 #define EXPECT(condition) ck_assert_msg(condition, "%s: %s", t.role->name, #condition)
@@ -67,7 +67,8 @@ static enum err read_file(void *arg, const struct sim_read *read, size_t *got)
 static void spend(void *arg, int64_t us, bool syncs)
 {
     (void)arg;
-    sim_spend(syncs && t.is_disk_slow ? 2 * HOUSE_SECOND_US : us);
+    (void)syncs;
+    sim_spend(us);
 }
 
 static struct settings *configure(int id, const char *process_roles, const char *more)
@@ -273,10 +274,11 @@ static void requests_in_flight(void)
         .configs_count = 1};
     struct wire_incremental_alter_configs_request request = {.resources = &defaults,
                                                              .resources_count = 1};
-    t.is_disk_slow = true;
+    /* Delays the commit. A slow sync would not: a busy loop sees a simulated job's result early. */
+    sim_host_set_work(
+        t.host, (struct sim_delay){.min_us = 2 * HOUSE_SECOND_US, .max_us = 2 * HOUSE_SECOND_US});
     EXPECT(offer_many(frame_of(WIRE_API_INCREMENTAL_ALTER_CONFIGS, 1, &request, 256 * KIB), 20) ==
            8);
-    t.is_disk_slow = false;
 }
 
 static void unsent_responses(void)
@@ -391,7 +393,8 @@ START_TEST(the_role_keeps_the_limit)
     t.disk = sim_disk_new(t.fs, 1);
     sim_disk_set_sync_time(t.disk, 100);
     t.log = (struct log){LOG_WARN, on_log, &t.warnings};
-    sim_host_enter(sim_host_new(t.net, &(struct sim_host_options){.name = "node"}));
+    t.host = sim_host_new(t.net, &(struct sim_host_options){.name = "node"});
+    sim_host_enter(t.host);
     t.loop = net_loop_new(NULL);
     enum err e = start(limit->settings);
     ck_assert_msg(e == ERR_NONE, "%.*s", SLICE_ARG(buf_slice(&t.warnings)));
