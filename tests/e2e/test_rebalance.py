@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka.admin import ConfigResource
+from confluent_kafka.admin import ConfigResource, NewTopic
 
 from cli_lib import FAILED, USAGE, craft
 from lib import (BIN, DIR, Cluster, admin, case, create_topic, main, produce_all, read_all, unique,
@@ -184,6 +184,21 @@ def stored_throttles(cluster: Cluster, *topics: str) -> dict[tuple[str, str], st
             if "throttle" in name and not entry.is_default}
 
 
+def to(broker: int, *topics: str) -> str:
+    return write({"version": 1, "partitions": [
+        {"topic": t, "partition": 0, "replicas": [broker]} for t in topics]})
+
+
+def reassign(cluster: Cluster, path: str, *words: str, by_controller: bool = False) -> str:
+    """Returns the warnings of kafka-reassign-partitions."""
+    server = (["--bootstrap-controller", cluster.address(cluster.active_controller())]
+              if by_controller else ["--bootstrap-server", cluster.bootstrap])
+    run = subprocess.run([BIN + "/kafka-reassign-partitions", *server, "--reassignment-json-file",
+                          path, *words], capture_output=True, text=True, timeout=60)
+    assert run.returncode == 0, run.stdout[-300:] + run.stderr
+    return run.stderr
+
+
 @case
 def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
     topic, starred = filled(cluster, 2, [1]), filled(cluster, 1, [1])
@@ -195,15 +210,6 @@ def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
 
     def expect(wanted: dict[tuple[str, str], str]) -> None:
         wait_for(lambda: stored_throttles(cluster, topic, starred) == wanted, 10, str(wanted))
-
-    def to(broker: int, *topics: str) -> str:
-        return write({"version": 1, "partitions": [
-            {"topic": t, "partition": 0, "replicas": [broker]} for t in topics]})
-
-    def tool(path: str, *words: str) -> None:
-        subprocess.run(["kafka-reassign-partitions", "--bootstrap-server", cluster.bootstrap,
-                        "--reassignment-json-file", path, *words],
-                       executable=BIN + "/craft", check=True, capture_output=True, timeout=60)
 
     for key, value in own.items():
         store(*key, value)
@@ -221,7 +227,7 @@ def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
         line = run.stderr.readline()
         run.kill()
     assert "0 of 1 partitions" in line, line
-    tool(to(2, starred), "--execute", "--additional", "--throttle", "99000000")
+    reassign(cluster, to(2, starred), "--execute", "--additional", "--throttle", "99000000")
     at(cluster, "rebalance", "apply", to(2, starred))
     during = stored_throttles(cluster, topic)
     assert (during[topic, LIST], during["1", RATE]) == ("1:1,0:1", "99000000"), during
@@ -232,16 +238,79 @@ def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
     at(cluster, "rebalance", "apply", to(3, topic))
     expect(own)
 
-    tool(to(1, topic), "--execute", "--throttle", "99000000")
+    reassign(cluster, to(1, topic), "--execute", "--throttle", "99000000")
     wait_until_known(cluster, topic, {0: [1]})
     for _ in range(2):
-        tool(to(1, topic), "--verify")
+        reassign(cluster, to(1, topic), "--verify")
         expect(own)
 
     store(topic, LIST, "0:1")  # as the tool of Apache Kafka leaves it
-    tool(to(1, topic), "--verify")
+    reassign(cluster, to(1, topic), "--verify")
     expect({(starred, LIST): "*"})
     store(starred, LIST, None)
+
+
+def on_broker_1(cluster: Cluster, topics: list[str], config: dict[str, str]) -> list[str]:
+    client = admin(cluster)
+    for created in client.create_topics([NewTopic(t, 1, replica_assignment=[[1]], config=config)
+                                         for t in topics]).values():
+        created.result(30)
+    cluster.settle()
+    return topics
+
+
+@case
+def replicas_that_were_listed_before_stay_listed(cluster: Cluster) -> None:
+    topic, = on_broker_1(cluster, [unique("listed")], {LIST: "0:1"})
+    path = to(2, topic)
+    reassign(cluster, path, "--execute", "--throttle", "99000000")
+    wait_until_known(cluster, topic, {0: [2]})
+    reassign(cluster, path, "--verify")
+    cluster.settle()
+    assert stored_throttles(cluster, topic) == {(topic, LIST): "0:1"}
+
+
+@case
+def a_move_of_listed_replicas_keeps_its_rates(cluster: Cluster) -> None:
+    topic, other = on_broker_1(cluster, [unique("listed"), unique("other")],
+                               {LIST: "0:1", LIST.replace("leader", "follower"): "0:3"})
+    cluster.stop("broker-3")
+    cluster.settle()
+    reassign(cluster, to(3, topic), "--execute", "--throttle", SLOW)
+    place(cluster, other, {0: [2]})
+    during = stored_throttles(cluster)
+    at(cluster, "rebalance", "cancel")
+    assert during.get(("1", RATE)) == SLOW, during
+
+
+@case
+def a_cancel_at_the_controller_removes_the_rates(cluster: Cluster) -> None:
+    topic, = on_broker_1(cluster, [unique("cancelled")], {})
+    path = to(2, topic)
+    reassign(cluster, path, "--execute", "--throttle", SLOW)
+    wait_until_known(cluster, topic, {0: [2]})
+    reassign(cluster, path, "--cancel", by_controller=True)
+    cluster.settle()
+    assert not stored_throttles(cluster, topic)
+
+
+@case
+def moves_that_overflow_the_undo_log_are_throttled(cluster: Cluster) -> None:
+    topics = on_broker_1(cluster, [unique("long").ljust(240, "x") for _ in range(60)], {})
+    path = to(2, *topics)
+    assert "cannot be set" in reassign(cluster, path, "--execute", "--throttle", SLOW)
+    at(cluster, "rebalance", "apply", path)
+    assert len(throttles(cluster, topics[0])) == 4
+    reassign(cluster, path, "--verify")
+    cluster.settle()
+    assert "cannot be set" in at(cluster, "rebalance", "apply", to(1, *topics),
+                                 "--throttle", SLOW, "--batch", "60")[1]
+    cluster.settle()
+    assert not stored_throttles(cluster, *topics)
+    client = admin(cluster)
+    for deleted in client.delete_topics(topics).values():
+        deleted.result(30)
+    cluster.settle()
 
 
 METADATA, LIST_MOVES = APIS["Metadata"].key, APIS["ListPartitionReassignments"].key

@@ -18,7 +18,7 @@ struct entry {
     struct slice text;
     struct configs_key key;
     struct slice value;    /* the rate, or the added "partition:broker,…" */
-    struct slice previous; /* the rate before; empty: none */
+    struct slice previous; /* the rate before, or the moving replicas listed before; may be empty */
 };
 
 /* Oldest first. */
@@ -123,6 +123,7 @@ static void plan_list(struct plan *plan, const struct parts *moves, int32_t firs
                               throttle_lists[side]};
     struct slice listed;
     struct buf added = {0};
+    struct buf kept = {0};
     ask_need(cli, key.resource, configs_get(cli, key, &listed));
     for (int32_t i = first; i < moves->count && slice_cmp(moves->items[i].topic, topic) == 0; i++) {
         const struct part *part = &moves->items[i];
@@ -136,17 +137,19 @@ static void plan_list(struct plan *plan, const struct parts *moves, int32_t firs
             const char *pair =
                 arena_printf(&cli->arena, "%" PRId32 ":%" PRId32, part->partition, id);
             plan_rates(plan, id);
-            if (!settings_list_has(listed, pair) &&
-                (side == 0 || !move_plan_contains(now->isr_nodes, now->isr_nodes_count, id))) {
+            if (settings_list_has(listed, pair)) {
+                buf_printf(&kept, "%s%s", kept.len == 0 ? "" : " ", pair);
+            } else if (side == 0 || !move_plan_contains(now->isr_nodes, now->isr_nodes_count, id)) {
                 buf_printf(&added, "%s%s", added.len == 0 ? "" : " ", pair);
             }
         }
     }
-    if (added.len > 0) {
-        buf_printf(&plan->text, "%s/%s/%.*s/,", key.name, key.resource,
-                   SLICE_ARG(buf_slice(&added)));
+    if (added.len > 0 || listed.len > 0) {
+        buf_printf(&plan->text, "%s/%s/%.*s/%.*s,", key.name, key.resource,
+                   SLICE_ARG(buf_slice(&added)), SLICE_ARG(buf_slice(&kept)));
     }
     buf_fini(&added);
+    buf_fini(&kept);
 }
 
 static bool begins_topic(const struct parts *parts, int32_t i)
@@ -165,13 +168,15 @@ bool throttle_set(struct cli *cli, const struct parts *moves, int64_t rate, stru
     *own = arena_dup(&cli->arena, buf_slice(&plan.text));
     struct entries added = parse(cli, *own);
     buf_fini(&plan.text);
-    enum err logged = configs_change(cli, undo_log, METADATA_CONFIG_APPEND, *own);
+    enum err logged = own->len > METADATA_CONFIG_BYTES_MAX
+                          ? ERR_INVALID_CONFIG
+                          : configs_change(cli, undo_log, METADATA_CONFIG_APPEND, *own);
     ask_need(cli, UNDO_LOG, is_refusal(logged) ? ERR_NONE : logged);
     for (int32_t i = 0; i < added.count; i++) {
         struct configs_key key = added.items[i].key;
         struct slice list = SLICE_NULL;
         enum err e = key.type == METADATA_CONFIG_TOPIC ? configs_get(cli, key, &list) : ERR_NONE;
-        if (e == ERR_NONE && !settings_list_has(list, "*")) {
+        if (e == ERR_NONE && added.items[i].value.len > 0 && !settings_list_has(list, "*")) {
             e = configs_change(cli, key,
                                list.len == 0 ? METADATA_CONFIG_SET : METADATA_CONFIG_APPEND,
                                added.items[i].value);
@@ -195,26 +200,49 @@ static bool lists_any(struct cli *cli, struct slice pairs, const char *topic, st
     return false;
 }
 
+static bool is_moving(struct cli *cli, const struct entry *entry, struct parts moving)
+{
+    return lists_any(cli, entry->value, entry->key.resource, moving) ||
+           lists_any(cli, entry->previous, entry->key.resource, moving);
+}
+
 static enum err subtract(struct cli *cli, struct configs_key key, struct slice items)
 {
+    if (items.len == 0) {
+        return ERR_NONE;
+    }
     struct slice rest;
     TRY(configs_change(cli, key, METADATA_CONFIG_SUBTRACT, items));
     TRY(configs_get(cli, key, &rest));
     return rest.len > 0 ? ERR_NONE : configs_change(cli, key, METADATA_CONFIG_DELETE, SLICE_NULL);
 }
 
-/* A broker that still shows the previous rate may not have applied the new one yet. */
+/* A broker that still shows the previous rate may not have applied the new one yet.
+ * A controller does not describe brokers, so there the rate counts as unchanged. */
 static enum err restore(struct cli *cli, const struct entry *entry)
 {
-    struct slice now;
-    bool is_live = cluster_has_broker(cli, strtol(entry->key.resource, NULL, 10));
-    TRY(is_live ? configs_get(cli, entry->key, &now) : ERR_BROKER_NOT_AVAILABLE);
+    struct slice now = entry->value;
+    if (!client_asks_controllers(cli)) {
+        bool is_live = cluster_has_broker(cli, strtol(entry->key.resource, NULL, 10));
+        TRY(is_live ? configs_get(cli, entry->key, &now) : ERR_BROKER_NOT_AVAILABLE);
+    }
     if (slice_cmp(now, entry->value) != 0 && slice_cmp(now, entry->previous) != 0) {
         return ERR_NONE;
     }
     return configs_change(cli, entry->key,
                           entry->previous.len == 0 ? METADATA_CONFIG_DELETE : METADATA_CONFIG_SET,
                           entry->previous);
+}
+
+/* Removes the entries from the log, and empties `undone`. One too long to send was never logged. */
+static void forget(struct cli *cli, struct buf *undone)
+{
+    client_restart_clock(cli);
+    enum err e = undone->len > METADATA_CONFIG_BYTES_MAX
+                     ? ERR_NONE
+                     : subtract(cli, undo_log, buf_slice(undone));
+    buf_fini(undone);
+    ask_need(cli, UNDO_LOG, is_refusal(e) ? ERR_NONE : e);
 }
 
 void throttle_release(struct cli *cli, struct slice own)
@@ -227,28 +255,28 @@ void throttle_release(struct cli *cli, struct slice own)
     struct parts moving = reassignments_parts(reassignments_need(cli), &cli->arena);
     bool needs_rates = false;
     for (int32_t i = 0; i < log.count; i++) {
-        needs_rates |= lists_any(cli, log.items[i].value, log.items[i].key.resource, moving);
+        needs_rates |= is_moving(cli, &log.items[i], moving);
     }
     struct buf undone = {0};
     for (int32_t i = log.count - 1; i >= 0; i--) {
         const struct entry *entry = &log.items[i];
         bool is_rate = entry->key.type == METADATA_CONFIG_BROKER;
-        if (is_rate ? needs_rates : lists_any(cli, entry->value, entry->key.resource, moving)) {
+        if (is_rate ? needs_rates : is_moving(cli, entry, moving)) {
             continue;
         }
         client_restart_clock(cli);
         enum err e = is_rate ? restore(cli, entry) : subtract(cli, entry->key, entry->value);
         if (e == ERR_NONE || e == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+            if (undone.len + entry->text.len >= METADATA_CONFIG_BYTES_MAX) {
+                forget(cli, &undone);
+            }
             buf_printf(&undone, "%.*s,", SLICE_ARG(entry->text));
         } else {
             cli_say(cli, "%s of %s stays for now: %s", entry->key.name, entry->key.resource,
                     err_name(e));
         }
     }
-    client_restart_clock(cli);
-    enum err e = undone.len > 0 ? subtract(cli, undo_log, buf_slice(&undone)) : ERR_NONE;
-    buf_fini(&undone);
-    ask_need(cli, UNDO_LOG, is_refusal(e) ? ERR_NONE : e);
+    forget(cli, &undone);
 }
 
 bool throttle_is_foreign(struct cli *cli, const struct parts *parts)

@@ -2,7 +2,8 @@
  *
  * Operators use the same settings, so each change is first written to an undo log, the cluster
  * default craft.throttle.undo. Any later command can undo it from there. An entry is
- * SETTING/BROKER/RATE/PREVIOUS or SETTING/TOPIC/ADDED REPLICAS/. Errors end the command. */
+ * SETTING/BROKER/RATE/PREVIOUS or SETTING/TOPIC/ADDED REPLICAS/REPLICAS LISTED BEFORE.
+ * Errors end the command. */
 #ifndef CLI_CLIENT_ADMIN_THROTTLE_H
 #define CLI_CLIENT_ADMIN_THROTTLE_H
 
@@ -14,7 +15,7 @@ extern const char *const throttle_lists[2];
 
 /* Throttles the sorted `moves`, whose topics are in cli->metadata, on their old and new brokers.
  * `*own` gets the new entries; pass those of the previous call, whose rates a slow broker may still
- * show. False: the cluster has refused to log them, as Kafka does. */
+ * show. False: they do not fit in the log, or the cluster has none, like Kafka. */
 bool throttle_set(struct cli *cli, const struct parts *moves, int64_t rate, struct slice *own);
 
 /* Undoes the entries of the log, and `own` (may be null), that no running reassignment needs.

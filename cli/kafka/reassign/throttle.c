@@ -94,8 +94,13 @@ void reassign_set_throttles(struct cli *cli)
     puts("Warning: You must run --verify periodically, until the reassignment completes, to "
          "ensure the throttle is removed.");
     if (between_brokers >= 0) {
-        struct slice own = SLICE_NULL; /* if not logged, --verify removes them as foreign ones */
-        (void)throttle_set(cli, &((struct reassign_tool *)cli->state)->file, between_brokers, &own);
+        struct slice own = SLICE_NULL;
+        if (!throttle_set(cli, &((struct reassign_tool *)cli->state)->file, between_brokers,
+                          &own)) {
+            cli_say(
+                cli,
+                "craft.throttle.undo cannot be set: --verify will remove earlier throttles too");
+        }
         printf("The inter-broker throttle limit was set to %" PRId64 " B/s\n", between_brokers);
     }
     if (between_dirs >= 0) {
