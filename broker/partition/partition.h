@@ -214,7 +214,8 @@ enum partition_ack partition_acked(const struct partition *p, int64_t required_o
 enum err partition_check_epoch(const struct partition *p, int32_t current_leader_epoch) MUST_USE;
 
 /* The lowest of my log start offset and the synced ones of all followers that `alive` lets count
- * (KIP-107) or that may be in the ISR: −1 while one of them has not fetched in this epoch. */
+ * (KIP-107) or that may be in the ISR: −1 while one of them has not fetched in this epoch. Below
+ * the minimum ISR all followers count, as one that is away may be eligible to lead. */
 int64_t partition_low_watermark(const struct partition *p,
                                 const struct partition_eligibility *alive);
 

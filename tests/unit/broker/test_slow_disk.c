@@ -76,6 +76,7 @@ struct fixture {
     char dir[64];
     int32_t leader_epoch;
     int32_t leader;
+    bool holds_before_logs_open; /* a broker syncs its log directories once before it serves */
     struct disk disk;
     struct settings *settings;
     struct broker broker;
@@ -157,6 +158,7 @@ static void start(struct fixture *f)
     broker_fetchers_start(b);
     broker_isr_start(b);
     broker_replicas_start(b);
+    hold(&f->disk, f->holds_before_logs_open);
     broker_replicas_apply(b, before, b->image);
     metadata_image_unref(before);
     wait_for_logs(f);
@@ -238,7 +240,7 @@ START_TEST(logs_are_made_and_cut_while_no_sync_ends)
 {
     struct fixture f;
     set_up(&f, 2);
-    hold(&f.disk, true);
+    f.holds_before_logs_open = true;
     start(&f);
     for (int i = 0; i < PARTITIONS; i++) {
         follow(partition(&f, i));
