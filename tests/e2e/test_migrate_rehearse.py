@@ -153,6 +153,15 @@ def damage_that_plan_does_not_see_is_found() -> None:
 
 
 @case
+def damage_before_intact_batches_is_found() -> None:
+    """The scratch broker keeps such a log at its full length."""
+    stored = Stored("inside")
+    patch(stored.segment("payments-0"), 64, b"bad")
+    found = stored.rehearse(status=FAILED)
+    assert "payments-0" in stops(found)[0] and "damaged" in stops(found)[0], found
+
+
+@case
 def a_group_that_cannot_be_loaded_is_found() -> None:
     """The first record of a message of format 0 gets an unknown version, and a valid checksum."""
     stored = Stored("group")

@@ -227,6 +227,9 @@ static void report(struct scratch *s, const struct scratch_node *node, const cha
 static const char *problem_in(const char *line)
 {
     static const char *const marks[] = {" ERROR ", " WARN  fetcher: "};
+    if (strstr(line, ".truncated bytes=") != NULL) {
+        return NULL; /* it names a scratch file; the comparison of the logs names the partition */
+    }
     for (size_t i = 0; i < ARRAY_LEN(marks); i++) {
         const char *found = strstr(line, marks[i]);
         if (found != NULL) {
