@@ -48,6 +48,19 @@ static bool is_within(const struct producer_bounds *bounds, const struct produce
            (bounds->any_timestamp || batch->timestamp_ms <= bounds->timestamp_ms);
 }
 
+static bool may_follow_refused(const struct producers *ps, const struct producer_batch *batch)
+{
+    return batch->producer_id >= ps->refused.id_from && batch->producer_id < ps->refused.id_end &&
+           batch->first_sequence != 0 && !batch->transactional;
+}
+
+void producer_note_refused(struct producers *ps, int64_t producer_id)
+{
+    struct producer_refusals *refused = &ps->refused;
+    refused->id_from = refused->id_end == 0 ? producer_id : min_i64(refused->id_from, producer_id);
+    refused->id_end = max_i64(refused->id_end, producer_id + 1);
+}
+
 enum err producer_check(const struct producers *ps, const struct producer_batch *batch,
                         uint64_t guard, const struct producer_batch **known)
 {
@@ -62,7 +75,7 @@ enum err producer_check(const struct producers *ps, const struct producer_batch 
     }
     TRY(producer_check_txn(ps, producer, batch, guard));
     bool begins = producer == NULL || batch->producer_epoch > producer->epoch;
-    if (begins && is_within(&ps->evicted, batch)) {
+    if (begins && (is_within(&ps->evicted, batch) || may_follow_refused(ps, batch))) {
         return ERR_UNKNOWN_PRODUCER_ID;
     }
     /* The state of an unknown one may have been lost with retention: any sequence may begin it
@@ -199,6 +212,9 @@ void producers_expire(struct producers *ps, int64_t before_ms)
 {
     size_t at = 0;
     producers_expire_guards(ps, before_ms);
+    if (ps->evicted.id_end == 0) { /* one check after the bounds, for the batches in flight */
+        ps->refused = (struct producer_refusals){0};
+    }
     if (ps->evicted.last_used_ms < before_ms) {
         ps->evicted = (struct producer_bounds){0};
     }

@@ -56,6 +56,12 @@ struct producer_bounds {
     int64_t last_used_ms; /* the bounds expire as the last of these producers would have */
 };
 
+/* Covers the producers that were refused for the bounds. */
+struct producer_refusals {
+    int64_t id_from;
+    int64_t id_end; /* 0: none */
+};
+
 /* Notified when a producer is added (+1) or removed (-1). */
 struct producer_counter {
     void (*add)(struct producer_counter *counter, int delta);
@@ -71,6 +77,7 @@ struct producers {
     struct producer_txns *txns;       /* NULL: there never was one */
     struct producer_counter *counter; /* of `by_id`; NULL: none */
     struct producer_bounds evicted;
+    struct producer_refusals refused;
     int64_t estimated_ms; /* when a `last_used_ms` was last taken from a timestamp */
     uint64_t next_guard;
     int64_t compacted_below; /* compaction has removed batches below this offset */
@@ -92,6 +99,10 @@ void producers_fini(struct producers *ps);
  * may be a retry of an evicted producer). */
 enum err producer_check(const struct producers *ps, const struct producer_batch *batch,
                         uint64_t guard, const struct producer_batch **known) MUST_USE;
+
+/* After ERR_UNKNOWN_PRODUCER_ID: the batches that are in flight behind that one get it too. If one
+ * were stored, librdkafka would report the refused one as delivered. */
+void producer_note_refused(struct producers *ps, int64_t producer_id);
 
 /* Notes an appended batch. */
 void producer_append(struct producers *ps, const struct producer_batch *batch, int64_t now_ms);

@@ -100,7 +100,8 @@ static void select_lowest(struct candidate *items, size_t count, size_t wanted)
 static bool is_evictable(const struct producer *p)
 {
     return p->txn == NULL && p->coordinator_epoch < 0 && p->batches_count > 0 &&
-           !p->batches[0].transactional && p->id < ANY_TIMESTAMP - 1;
+           !p->batches[0].transactional && p->id < ANY_TIMESTAMP - 1 &&
+           p->epoch <= PRODUCER_EVICTED_EPOCH_MAX;
 }
 
 static int64_t last_offset(const struct producer *p)

@@ -17,6 +17,10 @@
  * writers. */
 enum { PRODUCERS_LAST_SPARED = 100 };
 
+/* A refused client raises its epoch by one and tries again, until it is above the bounds. So that
+ * this ends soon, producers with a higher epoch are not evicted. */
+enum { PRODUCER_EVICTED_EPOCH_MAX = 3 };
+
 /* Evicts up to `wanted` producers of these partitions that have not written after `latest_ms`, the
  * longest idle first, and returns how many. Linear in the number of their producers. */
 size_t producers_evict(struct producers *const *partitions, size_t count, size_t wanted,

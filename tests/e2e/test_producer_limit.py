@@ -65,6 +65,17 @@ def librdkafka_goes_on_after_its_eviction(cluster: Cluster) -> None:
 
 
 @case
+def no_batch_overtakes_a_refused_one(cluster: Cluster) -> None:
+    """librdkafka takes the success of a later batch for that of the earlier ones."""
+    topic = new_topic(cluster, "pipelined", 1, 2)
+    leader = flood(cluster, topic)
+    for sequence, timestamp in (1, NOW_MS), (2, NOW_MS + 1):
+        records = batch([timestamp], producer=(FIRST_ID, 0, sequence))
+        assert send(cluster, leader, topic, records) == Error.UNKNOWN_PRODUCER_ID
+    assert send(cluster, leader, topic, batch([NOW_MS], producer=(FIRST_ID, 1, 0))) == 0
+
+
+@case
 def a_retry_is_refused_by_every_later_leader(cluster: Cluster) -> None:
     """The follower has evicted the producer itself, or learns of it only from the object store."""
     plain, tiered = new_topic(cluster, "plain", 1, 2), tiers.new_topic(cluster, "tiered", 1, 2)
@@ -86,7 +97,8 @@ def a_retry_is_refused_by_every_later_leader(cluster: Cluster) -> None:
     cluster.stop(leader)
     for topic in plain, tiered:
         assert send(cluster, follower, topic, retry) == Error.UNKNOWN_PRODUCER_ID
-        assert send(cluster, follower, topic, batch([NOW_MS + 1], producer=(FIRST_ID, 0, 1))) == 0
+        returning = batch([NOW_MS + 1], producer=(FIRST_ID + 1, 0, 1))
+        assert send(cluster, follower, topic, returning) == 0
 
 
 main(needs_nodes=True, controllers=1, brokers=2, overrides=[

@@ -95,6 +95,7 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
         return ERR_NONE;
     }
     if (e == ERR_UNKNOWN_PRODUCER_ID) {
+        producer_note_refused(&r->producers, batch->producer_id);
         producer_limit_of(&r->producers)->refusals++;
     }
     if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {

@@ -259,6 +259,20 @@ START_TEST(recent_and_transactional_producers_are_not_evicted)
 }
 END_TEST
 
+START_TEST(a_high_epoch_does_not_enter_the_bounds)
+{
+    struct producers ps = {0};
+    for (int16_t epoch = 0; epoch < 10; epoch++) {
+        producer_append(
+            &ps, &(struct producer_batch){.producer_id = epoch, .producer_epoch = epoch}, OLD_MS);
+    }
+    ck_assert_uint_eq(producers_evict(&(struct producers *){&ps}, 1, 10, NEW_MS),
+                      PRODUCER_EVICTED_EPOCH_MAX + 1);
+    ck_assert_int_eq(ps.evicted.epoch, PRODUCER_EVICTED_EPOCH_MAX);
+    producers_fini(&ps);
+}
+END_TEST
+
 START_TEST(a_load_ages_no_producer_by_an_unconfirmed_clock)
 {
     struct producer_limit limit = {.entries_max = 1, .idle_ms = 10, .expiration_ms = 10};
@@ -377,7 +391,7 @@ START_TEST(a_load_holds_neither_expired_nor_too_many_producers)
 END_TEST
 
 UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
-          a_load_ages_no_producer_by_an_unconfirmed_clock,
+          a_high_epoch_does_not_enter_the_bounds, a_load_ages_no_producer_by_an_unconfirmed_clock,
           the_longest_idle_are_evicted_and_their_retries_refused,
           a_retry_is_refused_also_if_its_timestamp_was_not_loaded,
           old_timestamps_do_not_get_the_last_writer_evicted_at_a_restart,
