@@ -133,6 +133,17 @@ static void retry_all(struct outbox *outbox, struct list *items)
     }
 }
 
+/* Without a backoff, in which new items could take their turn again and again. */
+static void reroute_queue(struct destination *to)
+{
+    struct list items;
+    list_add_before(&to->queue, &items);
+    list_remove(&to->queue);
+    while (!list_empty(&items)) {
+        route(to->outbox, item_of(items.next));
+    }
+}
+
 static void remove_all(struct list *items)
 {
     while (!list_empty(items)) {
@@ -212,7 +223,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     struct destination *to = request->to;
     struct outbox *outbox = to->outbox;
     if (e != ERR_NONE) {
-        retry_all(outbox, &to->queue);
+        reroute_queue(to);
     }
     outbox->type->apply(outbox->owner, &request->batch, e, response);
     retry_all(outbox, &request->batch.items);

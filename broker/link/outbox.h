@@ -11,7 +11,7 @@
  *
  * The retry rule: an item backs off for 20 ms plus a quarter of its age, up to its type's maximum,
  * and is then routed again. Newer items may overtake it. When a request gets no response, the items
- * queued behind it are retried too, because their destination may have changed.
+ * queued behind it are routed again at once, because their destination may have changed.
  *
  * Everything runs on the main loop. Callbacks must not free the outbox. `route` and `apply` may
  * add, retry and remove any item; `build` may remove only the item that it was just given. */

@@ -190,14 +190,15 @@ START_TEST(a_lost_connection_reroutes_sent_and_queued_items)
     struct net_request *lost = receive("a");
     add("b", FIRST);
     letter('a')->item.added_ms = letter('b')->item.added_ms -= HOUR_MS;
+    letter('a')->to = letter('b')->to = SECOND;
     net_request_close(lost);
     FIX_UNTIL(&t.net, t.applied == 1);
     ck_assert_int_eq(t.error, ERR_CLOSED);
+    respond(receive("b"), ERR_NONE); /* only what was sent backs off */
     add("c", FIRST);
     struct net_request *stalled = receive("c");
-    letter('a')->to = letter('b')->to = SECOND;
     outbox_retry_now(t.outbox);
-    respond(receive("ba"), ERR_NONE);
+    respond(receive("a"), ERR_NONE);
     respond(stalled, ERR_NONE);
     ck_assert_str_eq(t.delivered, "bac");
     teardown();
