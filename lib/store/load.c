@@ -358,6 +358,7 @@ static enum err note_missing(struct store_log *log, int64_t base)
 {
     struct place place;
     bool merged = false;
+    log->lacks_first_log |= base >= 0 && log->segment_count == 1;
     if (base < 0 || log->segment_count < 2 || log->contiguous) {
         return ERR_NONE;
     }

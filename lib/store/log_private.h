@@ -82,6 +82,7 @@ struct segment {
     int64_t last_time; /* of the time index */
     bool loaded;
     bool newest_unchecked; /* `max_timestamp` is from the time index, which has no checksum */
+    bool was_reindexed;    /* by this process, so its indexes cannot show a lost end */
     bool has_marker;       /* roll_marker.h */
     bool index_synced;
     bool cut_synced;    /* that zeroes or batches were truncated */
@@ -149,10 +150,11 @@ struct store_log {
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
     bool gapless;
     bool contiguous;
-    bool has_witness;   /* seal.h */
-    bool no_ahead;      /* writing ahead has failed */
-    bool no_reserve;    /* so has setting room aside, or it does not help */
-    bool parent_synced; /* the directory's own name is durable */
+    bool has_witness;     /* seal.h */
+    bool lacks_first_log; /* it was opened with indexes below its first segment */
+    bool no_ahead;        /* writing ahead has failed */
+    bool no_reserve;      /* so has setting room aside, or it does not help */
+    bool parent_synced;   /* the directory's own name is durable */
     uint8_t recent_count;
     uint8_t recent_next;
     struct recent_batch recent[RECENT_MAX]; /* a ring, all in the active segment */

@@ -247,7 +247,9 @@ enum err salvage_start(struct store_log *log, const struct store_log_options *op
     }
     log_warn(log->log, "store", "the first segments are missing",
              "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, start, base);
-    if (options->last_copy) {
+    /* Apache Kafka keeps the epochs of segments that were removed by hand or before a crash. */
+    bool may_be_deleted = !log->has_witness && !log->lacks_first_log && !options->keeps_start;
+    if (options->last_copy || may_be_deleted) {
         return ERR_NONE; /* its log start says truly what it has */
     }
     TRY(segment_create(log, start, options->now_ms));

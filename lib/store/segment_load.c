@@ -78,6 +78,7 @@ enum err segment_store_rebuilt(struct store_log *log, struct segment *seg)
 {
     log->recovery.indexes_rebuilt++;
     log->index_rebuilds++;
+    seg->was_reindexed = true;
     seg->index_synced = false;
     log_note_unsynced(log, seg);
     return seg == log_active(log) ? ERR_NONE : segment_finish(seg);

@@ -33,7 +33,8 @@ struct store_verify {
     uint64_t known_damaged_bytes;
     struct txn_sum txns;
     bool is_closed;
-    bool is_short; /* of its seal */
+    bool is_short;     /* of its seal */
+    bool is_as_sealed; /* it has that size, and the indexes that it was found with */
     bool gapless;
 
     struct index_check indexes;
@@ -66,6 +67,7 @@ static struct store_verify *verify_new(const struct store_log *log, const struct
                                .txns = txn_index_sum(&seg->txns),
                                .is_short = seg->size < seg->seal.size &&
                                            seg->base < store_log_active_base(log),
+                               .is_as_sealed = seg->size == seg->seal.size && !seg->was_reindexed,
                                .next_offset = seg->base,
                                .epoch = -1};
     index_check_init(&v->indexes, log, seg);
@@ -206,6 +208,19 @@ static void step(struct store_verify *v)
     v->position += batch.size;
 }
 
+/* A log of Apache Kafka that is no longer compacted may keep gaps that nothing but the indexes of
+ * their segments explains. */
+static bool must_reach_limit(struct store_verify *v)
+{
+    if (!store_verify_is_dense(v)) {
+        return false;
+    }
+    if (v->found.size == 0) {
+        v->error = index_check_read(&v->indexes, v->fs, v->dir);
+    }
+    return !v->is_as_sealed || index_check_has_failed(&v->indexes);
+}
+
 static void finish(struct store_verify *v)
 {
     if (v->last.batch.position > 0) {
@@ -217,7 +232,7 @@ static void finish(struct store_verify *v)
     struct segment_tail tail = {v->found.base, v->found.size, v->next_offset, v->limit};
     int64_t missing = v->limit - max_i64(v->next_offset, v->log_start);
     if (v->is_closed && missing > 0 &&
-        ((store_verify_is_dense(v) && missing < FAR_OFFSETS) ||
+        ((missing < FAR_OFFSETS && must_reach_limit(v)) ||
          segment_was_shortened(v->fs, v->dir, tail))) {
         open_range(v, "offsets are missing");
     }

@@ -287,6 +287,48 @@ START_TEST(a_missing_segment_is_a_damaged_range)
 }
 END_TEST
 
+static void remove_segment(int64_t base)
+{
+    remove_file(base, ".log");
+    remove_file(base, ".index");
+    remove_file(base, ".timeindex");
+}
+
+START_TEST(a_stale_first_epoch_of_another_program_is_no_damage)
+{
+    open_with_another_program();
+    remove_segment(0);
+    for (int start = 0; start < 2; start++) {
+        open_log(true);
+        ck_assert_int_eq(store_log_start_offset(b.log), SPAN);
+        ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
+        log_bench_close(&b);
+    }
+}
+END_TEST
+
+/* _i 1: the segment is empty. 2: its indexes are rebuilt, and so explain nothing. */
+START_TEST(matching_indexes_explain_a_gap_in_a_log_that_is_no_longer_compacted)
+{
+    static const char *const suffixes[] = {".log", ".index", ".timeindex"};
+    open_with_another_program();
+    remove_segment(SPAN);
+    for (size_t i = 0; _i == 1 && i < ARRAY_LEN(suffixes); i++) {
+        ck_assert_int_eq(store_fs_create(b.fs, path_of(SPAN, suffixes[i])), ERR_NONE);
+    }
+    if (_i == 2) {
+        remove_file(0, ".index");
+    }
+    open_log(true);
+    ck_assert_int_eq(read_at(RECORDS), ERR_NONE);
+    struct store_verify *v = store_verify_new(b.log, SPAN, true);
+    store_verify_run(v, UINT64_MAX);
+    ck_assert_int_eq(store_log_verified(b.log, v), ERR_NONE);
+    store_verify_free(v);
+    ck_assert_uint_eq(store_log_damage(b.log, 0).count, _i == 2);
+}
+END_TEST
+
 /* ---- seals ---- */
 
 /* Leaves no index that would show the loss. */
@@ -621,6 +663,9 @@ int main(void)
     tcase_add_loop_test(tc, a_read_error_truncates_nothing, 0, 3);
     tcase_add_loop_test(tc, a_missing_segment_is_a_damaged_range, 0, 3);
     tcase_add_loop_test(tc, what_a_sealed_segment_lacks_is_not_taken_for_compaction, 0, 16);
+    tcase_add_test(tc, a_stale_first_epoch_of_another_program_is_no_damage);
+    tcase_add_loop_test(tc, matching_indexes_explain_a_gap_in_a_log_that_is_no_longer_compacted, 0,
+                        3);
     tcase_add_test(tc, the_only_replica_starts_behind_its_lost_first_segment);
     tcase_add_test(tc, what_another_program_has_compacted_is_sealed_anew);
     tcase_add_loop_test(tc, a_lost_segment_stays_damaged_without_the_witness_or_with_two_seals, 0,
