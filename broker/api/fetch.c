@@ -152,7 +152,8 @@ static enum err check_range(const struct fetch *fetch, const struct fetch_result
     if (fetch_is_follower(fetch) &&
         replica_follower_has_gap(r, fetch->session->replica_id, result->entry->log_start_offset)) {
         partition_forget_fetch(&r->part, fetch->session->replica_id);
-        return ERR_POSITION_OUT_OF_RANGE;
+        /* The follower would drop what may be the only intact copy of a range. */
+        return replica_is_damaged(r) ? ERR_KAFKA_STORAGE_ERROR : ERR_POSITION_OUT_OF_RANGE;
     }
     return offset < part->log_start_offset || offset > partition_replication_end(part)
                ? ERR_OFFSET_OUT_OF_RANGE

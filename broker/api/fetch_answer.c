@@ -3,6 +3,7 @@
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
+#include "broker/replica/log/damage.h"
 #include "broker/tiered/read.h"
 
 enum { FETCH_VERSION_STORAGE_ERROR = 6, FETCH_VERSION_PREFERRED = 11 };
@@ -134,6 +135,7 @@ static void fill_compaction(const struct replica *r, ANSWER *out)
     }
     if (r->config.compact) {
         out->gaps_unsafe_below = min_i64(r->compaction.gaps_unsafe_below, r->part.log_end_offset);
+        out->is_damaged = replica_is_damaged(r);
     }
 }
 

@@ -284,6 +284,16 @@ static void take_records(struct fetch_partition *p, const RESPONSE_PARTITION *an
     p->source->writing++;
 }
 
+/* Not from a damaged leader: this log may have the only intact copy of a range. */
+static void copy_again(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
+{
+    if (answer->is_damaged) {
+        take_error(p, ERR_KAFKA_STORAGE_ERROR);
+    } else {
+        replica_begin_anew(p->replica, answer->log_start_offset);
+    }
+}
+
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,
                             const RESPONSE_PARTITION *answer, uint64_t request, bool crcs_good)
 {
@@ -307,7 +317,7 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
         cut_divergence(p, answer);
         conclude(p, answer, ERR_NONE);
     } else if (fetch_must_copy_again(r, answer)) {
-        replica_begin_anew(r, answer->log_start_offset);
+        copy_again(p, answer);
     } else {
         take_records(p, answer, crcs_good);
     }

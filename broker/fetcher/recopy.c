@@ -59,7 +59,7 @@ bool fetch_must_copy_again(struct replica *r,
     }
     bool must = (end < response->high_watermark && is_unfinished_copy(r)) ||
                 (has_gap(response->records, end, response->gaps_unsafe_below) && !is_electable(r));
-    if (must) {
+    if (must && !response->is_damaged) {
         log_warn(r->broker->log, "fetcher",
                  "the log may have missed tombstones, and is copied again",
                  "partition=%s-%d end=%" PRId64, r->topic, r->index, end);

@@ -144,5 +144,26 @@ def no_reader_skips_the_lost_end_of_a_segment(cluster: Cluster) -> None:
         assert len({segment(cluster, node, topic).read_bytes() for node in cluster.brokers}) == 1
 
 
+@case
+def an_eligible_replica_replaces_a_leader_whose_uncommitted_end_is_damaged(
+        cluster: Cluster) -> None:
+    topic = new_topic(cluster, "uncommitted", replicas=2, min_insync_replicas=2)
+    records = [{"value": value} for value in VALUES]
+    produce_all(cluster, topic, records[:10], **{"batch.num.messages": 1})
+    leader = cluster.leader_of(topic, 0)
+    follower, = set(cluster.brokers) - {leader}
+    cluster.stop(follower)
+    produce_all(cluster, topic, records[10:], **{"batch.num.messages": 1, "acks": 1})
+    cluster.stop(leader)
+    damage(segment(cluster, leader, topic), 10)
+    cluster.start(leader)
+    cluster.start(follower)
+    assert scrub(cluster, topic) == (1, [(10, 11, "damaged")])
+    cluster.stop(leader)
+    cluster.start(leader)
+    cluster.wait_until_whole()
+    assert [m.value() for m in read_all(cluster, topic)[0]] == VALUES[:10]
+
+
 if __name__ == "__main__":
     main(needs_nodes=True, controllers=1, brokers=2)

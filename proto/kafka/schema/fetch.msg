@@ -77,6 +77,8 @@ response 0-18 flexible 12+
             CompactedTo int64 12+ tag 130 default -1 ignorable
             TombstonesFrom int64 12+ tag 131 ignorable
             DeleteRetentionMs int64 12+ tag 132 ignorable
+            # craft's own, for followers of a compacted log: the leader knows of damage in its copy.
+            IsDamaged bool 12+ tag 133 ignorable
     NodeEndpoints []struct 16+ tag 0
         NodeId int32
         Host string
