@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/clock.h"
 #include "broker/replica/logdir/io.h"
+#include "broker/replica/log/authority.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/producer_limit.h"
@@ -103,7 +104,9 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
                   "partition=%s-%d producer=%" PRId64 " epoch=%d sequence=%d", r->topic, r->index,
                   batch->producer_id, batch->producer_epoch, batch->first_sequence);
     }
-    return e;
+    /* A successor may have the batches or the marker that this log lacks. */
+    bool may_be_stale = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER || e == ERR_INVALID_TXN_STATE;
+    return may_be_stale && !replica_has_authority(r) ? ERR_NOT_LEADER_OR_FOLLOWER : e;
 }
 
 static enum err check_client(struct write *w, struct replica_append *append)

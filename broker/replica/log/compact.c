@@ -5,7 +5,7 @@
 #include "base/system.h"
 #include "broker/clock.h"
 #include "broker/replica/log/damage.h"
-#include "broker/replica/log/deletion.h"
+#include "broker/replica/log/authority.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
@@ -48,7 +48,7 @@ static struct replica_leader_compaction allowance(const struct replica *r)
     const struct replica_leader_compaction *told = &r->compaction.leader;
     bool is_current =
         r->part.role == PARTITION_ROLE_FOLLOWER && told->leader_id == r->part.state.leader;
-    if (replica_decides_deletion(r) || (is_current && told->done_to < 0)) {
+    if (replica_has_authority(r) || (is_current && told->done_to < 0)) {
         return (struct replica_leader_compaction){.done_to = INT64_MAX,
                                                   .tombstones_from = INT64_MAX};
     }

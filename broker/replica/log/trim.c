@@ -2,7 +2,7 @@
 #include "broker/replica/log/trim.h"
 
 #include "broker/clock.h"
-#include "broker/replica/log/deletion.h"
+#include "broker/replica/log/authority.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
@@ -152,7 +152,7 @@ static struct store_retention retention_of(const struct replica *r)
     if (replica_is_tiered(r)) {
         return local_retention(r);
     }
-    if (!r->config.delete || !replica_decides_deletion(r)) {
+    if (!r->config.delete || !replica_has_authority(r)) {
         return only_deleted(r);
     }
     return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),

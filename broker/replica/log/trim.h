@@ -32,7 +32,7 @@ void replica_follow_pointer(struct replica *r);
 bool replica_may_lower_start(const struct replica *r);
 void replica_lower_start(struct replica *r, int64_t offset);
 
-/* Removes segments below the log start. The replica that decides (deletion.h) also removes those
+/* Removes segments below the log start. The replica that decides (authority.h) also removes those
  * beyond the topic's retention, if cleanup.policy has "delete"; by age only while the clock is
  * confirmed. One call removes a bounded number and waits for no disk; the rest follows by itself.
  */

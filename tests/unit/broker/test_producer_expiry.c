@@ -213,6 +213,19 @@ START_TEST(behind_the_compacted_part_it_knows_retries_and_gaps)
 }
 END_TEST
 
+START_TEST(a_leader_that_may_be_deposed_reports_a_gap_as_retriable)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_ME, NULL);
+    ck_assert_int_eq(fixture_produce(&f, 0, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    f.broker.session_until_ms = 0;
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NOT_LEADER_OR_FOLLOWER);
+    fixture_stop(&f);
+}
+END_TEST
+
 /* ---- eviction ---- */
 
 static void set_limit(struct world *w, struct producer_limit *limit)
@@ -402,4 +415,5 @@ UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
           only_a_follower_that_catches_up_goes_by_timestamps,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
           so_does_a_follower_whose_fetch_response_was_delayed,
-          behind_the_compacted_part_it_knows_retries_and_gaps)
+          behind_the_compacted_part_it_knows_retries_and_gaps,
+          a_leader_that_may_be_deposed_reports_a_gap_as_retriable)

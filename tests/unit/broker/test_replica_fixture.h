@@ -91,6 +91,7 @@ static void fixture_make(struct replica_fixture *f, int32_t leader, const char *
                          .fs = sim_disk_store(f->disk),
                          .id = FIXTURE_ME,
                          .epoch = 5,
+                         .session_until_ms = INT64_MAX,
                          .failed = fixture_failed,
                          .tell = broker_news,
                          .inter_broker_listener = "PLAINTEXT",

@@ -48,7 +48,6 @@ static void take_over(struct replica_fixture *f)
     change.partition_change.leader = FIXTURE_ME;
     ck_assert_int_eq(metadata_delta_replay(delta, 2, &change), ERR_NONE);
     f->broker.image = metadata_delta_finish(delta);
-    f->broker.session_until_ms = INT64_MAX;
     broker_replicas_apply(&f->broker, before, f->broker.image);
     metadata_image_unref(before);
     fixture_settle(f);
@@ -145,7 +144,6 @@ START_TEST(what_is_not_committed_stays)
     struct replica_fixture f;
     int64_t offset;
     fixture_start(&f, FIXTURE_ME, NULL);
-    f.broker.session_until_ms = INT64_MAX;
     ck_assert_int_eq(fixture_produce(&f, 0, RECORDS, &offset), ERR_NONE);
     roll(&f);
     replica_retain(f.r);

@@ -1,5 +1,5 @@
-/* See deletion.h. */
-#include "broker/replica/log/deletion.h"
+/* See authority.h. */
+#include "broker/replica/log/authority.h"
 
 /* A successor would be one of them. This keeps retention going while the quorum is lost. */
 static bool has_isr_fetched_since(const struct partition *part, int64_t since_ms)
@@ -14,7 +14,7 @@ static bool has_isr_fetched_since(const struct partition *part, int64_t since_ms
     return part->state.isr_count > 1;
 }
 
-bool replica_decides_deletion(const struct replica *r)
+bool replica_has_authority(const struct replica *r)
 {
     const struct broker *broker = r->broker;
     if (r->part.known && r->part.state.replicas_count == 1) {

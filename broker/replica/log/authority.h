@@ -1,14 +1,15 @@
-/* Which replica decides what retention and compaction remove (G-FOLLOWER).
+/* Which replica makes the decisions that cannot be undone: what retention and compaction remove
+ * (G-FOLLOWER), and which producer gets a fatal error (G-ORDER).
  *
  * Clocks and default settings differ between brokers. What one replica removes is lost for all once
  * it leads. So the leader decides, and the others remove only what it reports as removed. */
-#ifndef BROKER_REPLICA_LOG_DELETION_H
-#define BROKER_REPLICA_LOG_DELETION_H
+#ifndef BROKER_REPLICA_LOG_AUTHORITY_H
+#define BROKER_REPLICA_LOG_AUTHORITY_H
 
 #include "broker/replica/replica.h"
 
 /* True for a partition's only replica, and for a leader with recent evidence that it still leads: a
  * session with the controller, or else fetches of all its in-sync followers. */
-bool replica_decides_deletion(const struct replica *r);
+bool replica_has_authority(const struct replica *r);
 
 #endif
