@@ -52,6 +52,10 @@ static inline struct txn_sum txn_index_sum(const struct txn_index *x)
                             x->count == 0 ? 0 : x->blocks[(x->count - 1) / TXN_BLOCK_ENTRIES].crc};
 }
 
+/* A disk writes or loses a sector as a whole. A batch passes its CRC although so many of its first
+ * bytes were zeroed: its base offset, and the high bytes of its length. */
+enum { SECTOR_BYTES = 512, UNCHECKED_BYTES = 11 };
+
 /* seal.h. A zeroed structure claims nothing. */
 struct seal {
     uint32_t size;

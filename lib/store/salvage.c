@@ -8,7 +8,7 @@
 #include "store/snapshot.h"
 #include "store/txn_index.h"
 
-enum { SECTOR_BYTES = 512, CHUNK_BYTES = 256 << 10 };
+enum { CHUNK_BYTES = 256 << 10 };
 
 /* ---- what a lost write looks like ---- */
 
@@ -58,7 +58,7 @@ enum err segment_ends_unwritten(struct segment *seg, uint32_t position, bool *ou
 static bool may_be_lost_write(struct segment *seg, const struct store_damage *range)
 {
     bool found = false;
-    uint32_t to = range->end_position - range->end_position % SECTOR_BYTES;
+    uint32_t to = (range->end_position + UNCHECKED_BYTES) / SECTOR_BYTES * SECTOR_BYTES;
     return range->end_position == seg->size ||
            (find_sector(seg, range->position, to, true, &found) == ERR_NONE && found);
 }

@@ -179,10 +179,20 @@ static bool is_candidate(struct store_verify *v, uint64_t position)
            (batch.magic == WIRE_BATCH_MAGIC || v->epoch < 0);
 }
 
+/* Then the zeroes of the open range may have replaced its base offset. */
+static bool begins_in_zeroed_sector(struct store_verify *v)
+{
+    static const uint8_t zeroes[SECTOR_BYTES];
+    uint32_t end = (v->position / SECTOR_BYTES + 1) * SECTOR_BYTES;
+    uint32_t from = (uint32_t)max_size(end - SECTOR_BYTES, v->open.position);
+    return end - v->position <= UNCHECKED_BYTES &&
+           slice_eq(disk_reader_view(&v->reader, from, end - from), slice_of(zeroes, end - from));
+}
+
 static void step(struct store_verify *v)
 {
     struct store_batch batch;
-    if (v->searches && !is_candidate(v, v->position)) {
+    if (v->searches && (!is_candidate(v, v->position) || begins_in_zeroed_sector(v))) {
         v->position++;
         return;
     }

@@ -184,6 +184,49 @@ START_TEST(the_last_copy_saves_what_follows_a_possibly_lost_write)
 }
 END_TEST
 
+/* A log of three batches, the first of which has exactly this size. */
+static void begin_with_batch_of(size_t size)
+{
+    log_bench_fini(&b);
+    log_bench_init(&b, 1);
+    open_log(true);
+    log_bench_close(&b);
+    for (uint32_t value_size = 0; file.len != size; value_size++) {
+        ck_assert_uint_lt(value_size, size);
+        buf_reset(&file);
+        batch_put(&file, &(struct batch_spec){0, 1, 1, 1000, value_size});
+    }
+    batch_put(&file, &(struct batch_spec){1, 1, 1, 1000, 10});
+    batch_put(&file, &(struct batch_spec){2, 1, 1, 1000, 10});
+}
+
+/* The second batch begins in the last bytes of the first or the second sector, which is lost. */
+START_TEST(a_lost_sector_that_ends_in_a_batch_header_ends_the_log)
+{
+    size_t lost = (size_t)(_i % 2) * SECTOR_BYTES;
+    begin_with_batch_of(lost + SECTOR_BYTES - 1 - (size_t)(_i / 2));
+    memset(file.data + lost, 0, SECTOR_BYTES);
+    save(0);
+    b.options.last_copy = true;
+    open_log(false);
+    ck_assert_int_eq(store_log_end_offset(b.log), 0);
+    ck_assert(store_fs_exists(b.fs, path_of(0, ".log.truncated")));
+}
+END_TEST
+
+START_TEST(a_batch_whose_base_offset_was_zeroed_is_part_of_the_damage)
+{
+    begin_with_batch_of(SECTOR_BYTES - 8);
+    memset(file.data, 0, SECTOR_BYTES);
+    save(0);
+    b.options.recovery_point = 3;
+    open_log(false);
+    ck_assert_int_eq(read_at(0), ERR_CORRUPT);
+    ck_assert_int_eq(read_at(1), ERR_CORRUPT);
+    ck_assert_int_eq(read_at(2), ERR_NONE);
+}
+END_TEST
+
 START_TEST(the_last_copy_saves_the_segments_behind_a_lost_write_each_time)
 {
     b.options.last_copy = true;
@@ -666,6 +709,9 @@ int main(void)
     tcase_add_test(tc, a_stale_first_epoch_of_another_program_is_no_damage);
     tcase_add_loop_test(tc, matching_indexes_explain_a_gap_in_a_log_that_is_no_longer_compacted, 0,
                         3);
+    tcase_add_loop_test(tc, a_lost_sector_that_ends_in_a_batch_header_ends_the_log, 0,
+                        2 * UNCHECKED_BYTES);
+    tcase_add_test(tc, a_batch_whose_base_offset_was_zeroed_is_part_of_the_damage);
     tcase_add_test(tc, the_only_replica_starts_behind_its_lost_first_segment);
     tcase_add_test(tc, what_another_program_has_compacted_is_sealed_anew);
     tcase_add_loop_test(tc, a_lost_segment_stays_damaged_without_the_witness_or_with_two_seals, 0,
