@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/prng.h"
-#include "broker/clock.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
@@ -16,12 +15,13 @@
 
 /* ---- producer state ---- */
 
+/* Also by an unconfirmed clock, as just after a start: a producer that stays known by an old batch
+ * gets a fatal error for its next one. */
 void replica_log_drop_stale_producers(struct replica *r)
 {
     if (r->producers.compacted_below > 0) {
         int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
-        producers_expire_compacted(&r->producers,
-                                   broker_clock_earliest_ms(r->broker) - expiration_ms);
+        producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
     }
 }
 

@@ -1,5 +1,6 @@
 /* Producers that have expired stay forgotten when a log is read again or copied, and those that
  * have not are kept whatever their timestamps say. */
+#include "broker/clock.h"
 #include "broker/replica/log/producer_limit.h"
 #include "broker/replica/log/producers.h"
 #include "tests/lib/log_bench.h"
@@ -180,6 +181,21 @@ START_TEST(a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_p
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 3);
     fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(so_does_a_broker_that_awaits_the_time_of_the_cluster)
+{
+    struct replica_fixture f;
+    int64_t offset;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    f.broker.clock = broker_clock_new(&f.broker);
+    replicate(&f, 0, IDLE, 3);
+    replicate(&f, 2, BUSY, 3);
+    lead(&f);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
+    fixture_stop(&f);
+    broker_clock_free(f.broker.clock);
 }
 END_TEST
 
@@ -414,6 +430,7 @@ UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
           a_tiered_log_knows_retries_of_batches_that_are_no_longer_local,
           only_a_follower_that_catches_up_goes_by_timestamps,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
+          so_does_a_broker_that_awaits_the_time_of_the_cluster,
           so_does_a_follower_whose_fetch_response_was_delayed,
           behind_the_compacted_part_it_knows_retries_and_gaps,
           a_leader_that_may_be_deposed_reports_a_gap_as_retriable)
