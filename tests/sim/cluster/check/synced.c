@@ -19,7 +19,7 @@ static bool read_batch(void *arg, const struct store_batch *batch)
     sim_disk_bypass_cache(s->disk, true);
     s->lost = check_read_batch(batch, &s->bytes, &whole) == ERR_NONE ? -1 : batch->base_offset;
     sim_disk_bypass_cache(s->disk, false);
-    return s->lost < 0;
+    return s->lost < 0 && batch->last_offset + 1 < s->to; /* a failed sync may have lost the next */
 }
 
 void check_synced(struct sim_machine *m, struct check_replica *replica,
