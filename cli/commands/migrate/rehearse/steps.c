@@ -116,7 +116,7 @@ static bool stop(struct rehearsal *r, enum scratch_role role)
 
 /* ---- the steps ---- */
 
-/* The broker checks every batch of the sample, and truncates a damaged end. It logs other damage. */
+/* The broker checks every batch of the sample. It truncates a damaged end, and logs the rest. */
 static bool logs_are_compared(struct rehearsal *r)
 {
     struct cli *cli = r->m.cli;
