@@ -12,6 +12,7 @@
 
 enum {
     FETCH_TIMEOUT_SLACK_MS = 30000, /* replica.socket.timeout.ms beyond the long poll */
+    IDLE_MS = 10000,                /* an unused connection is closed, as it could die unnoticed */
     SYNC_WAIT_MS = 5, /* for so long a request waits for partitions that are being synced */
     PAUSE_MS = 50     /* until a throttled partition looks again */
 };
@@ -308,6 +309,7 @@ static void connect_source(struct fetch_source *source)
                                              .log = broker->log,
                                              .security = broker->to_brokers,
                                              .negotiate = true,
+                                             .idle_ms = IDLE_MS,
                                              .offload = broker->offload,
                                              .on_closed = on_closed,
                                              .arg = source};
