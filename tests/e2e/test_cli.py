@@ -4,8 +4,10 @@ import glob
 import json
 import os
 import re
+import resource
 import shutil
 import socket
+import statistics
 import subprocess
 import threading
 import time
@@ -138,13 +140,14 @@ def output_that_nobody_takes_is_a_failure(cluster):
 
 @case
 def first_byte_comes_fast(cluster):
-    def seconds():
-        start = time.monotonic()
-        subprocess.run([BIN + "/craft", "--version"], check=True, stdout=subprocess.DEVNULL)
-        return time.monotonic() - start
-    fastest = min(seconds() for _ in range(30))
-    limit = 1 if "asan" in os.path.realpath(BIN) else 0.010
-    assert fastest < limit, f"{fastest * 1000:.1f} ms"
+    """In processor time and beside the start of a bare Python, so that load does not matter."""
+    def seconds(*command):
+        before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+    ratio = statistics.median(seconds(BIN + "/craft", "--version") /
+                              seconds("/usr/bin/python3", "-S", "-c", "") for _ in range(30))
+    assert ratio < (75 if "asan" in os.path.realpath(BIN) else 0.75), ratio
 
 
 # ---- format ----
