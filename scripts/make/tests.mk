@@ -7,7 +7,7 @@ test: ## test every area in minutes: units, simulations, real clients, partition
 
 test-all: ## run all unit, simulation, fuzz and end-to-end tests, with sanitizers
 	@scripts/deps.sh test
-	@scripts/deps.sh jepsen
+	@$(MAKE) --no-print-directory jepsen-ready
 	@$(PYTHON) tests/e2e/released/builds.py
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
