@@ -289,9 +289,12 @@ static void copy_again(struct fetch_partition *p, const RESPONSE_PARTITION *answ
 {
     if (answer->is_damaged) {
         take_error(p, ERR_KAFKA_STORAGE_ERROR);
-    } else {
-        replica_begin_anew(p->replica, answer->log_start_offset);
+        return;
     }
+    struct replica *r = p->replica;
+    log_warn(r->broker->log, "fetcher", "the log may have missed tombstones, and is copied again",
+             "partition=%s-%d end=%" PRId64, r->topic, r->index, r->part.log_end_offset);
+    replica_begin_anew(r, answer->log_start_offset);
 }
 
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,

@@ -57,14 +57,8 @@ bool fetch_must_copy_again(struct replica *r,
     if (r->copied_from == r->part.state.leader) {
         return false;
     }
-    bool must = (end < response->high_watermark && is_unfinished_copy(r)) ||
-                (has_gap(response->records, end, response->gaps_unsafe_below) && !is_electable(r));
-    if (must && !response->is_damaged) {
-        log_warn(r->broker->log, "fetcher",
-                 "the log may have missed tombstones, and is copied again",
-                 "partition=%s-%d end=%" PRId64, r->topic, r->index, end);
-    }
-    return must;
+    return (end < response->high_watermark && is_unfinished_copy(r)) ||
+           (has_gap(response->records, end, response->gaps_unsafe_below) && !is_electable(r));
 }
 
 void fetch_note_copied(struct replica *r,

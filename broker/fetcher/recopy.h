@@ -9,8 +9,8 @@
 
 #include "broker/fetcher/fetcher_private.h"
 
-/* Before the records of a response are appended. True is logged unless the leader is damaged, and
- * is never the result for a log that has every committed offset. */
+/* Before the records of a response are appended. Never true for a log that has every committed
+ * offset. */
 bool fetch_must_copy_again(struct replica *r,
                            const struct wire_fetch_response_responses_partitions *response);
 
