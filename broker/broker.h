@@ -49,11 +49,13 @@ struct broker_listening;
 struct broker_producer_ids;
 struct broker_publisher;
 struct broker_queues;
+struct broker_reachability;
 struct broker_repairs;
 struct broker_replicas;
 struct broker_sessions;
 struct broker_share_asks;
 struct broker_share_states;
+struct broker_successors;
 struct broker_telemetry;
 struct broker_tiered;
 struct broker_console;
@@ -69,22 +71,23 @@ struct replica;
 /* What lower rooms tell upper ones, each of which knows those below it and nobody above.
  * broker/news.c hands them on. About a replica, where it is named so; else about the broker. */
 enum broker_news {
-    BROKER_NEWS_LEADS,     /* it leads, in a new epoch */
-    BROKER_NEWS_FOLLOWS,   /* it follows a leader, or goes on in a new epoch */
-    BROKER_NEWS_BUSY,      /* its log is being worked on: nothing is to be fetched for it */
-    BROKER_NEWS_READY,     /* its log is there again */
-    BROKER_NEWS_LOG,       /* its log has more records or another start */
-    BROKER_NEWS_START,     /* its log start is synced */
-    BROKER_NEWS_TRUNCATED, /* its log was truncated */
-    BROKER_NEWS_REMOTE,    /* its remote pointer, or what it needs of the store, has changed */
-    BROKER_NEWS_STOPS,     /* what it was it is no more; who waited has been told */
-    BROKER_NEWS_GOES,      /* it is about to be freed */
-    BROKER_NEWS_ISR,       /* it wants another ISR */
-    BROKER_NEWS_PLACE,     /* the directory that it is in, or should be, may be another */
-    BROKER_NEWS_SPACE,     /* its disk is full, or no longer */
-    BROKER_NEWS_DAMAGE,    /* its log may be damaged */
-    BROKER_NEWS_HEARTBEAT, /* the next heartbeat tells something that should not wait */
-    BROKER_NEWS_DIRS_LOST  /* log directories have failed: the logs in them are to be given up */
+    BROKER_NEWS_LEADS,       /* it leads, in a new epoch */
+    BROKER_NEWS_FOLLOWS,     /* it follows a leader, or goes on in a new epoch */
+    BROKER_NEWS_BUSY,        /* its log is being worked on: nothing is to be fetched for it */
+    BROKER_NEWS_READY,       /* its log is there again */
+    BROKER_NEWS_LOG,         /* its log has more records or another start */
+    BROKER_NEWS_START,       /* its log start is synced */
+    BROKER_NEWS_TRUNCATED,   /* its log was truncated */
+    BROKER_NEWS_REMOTE,      /* its remote pointer, or what it needs of the store, has changed */
+    BROKER_NEWS_STOPS,       /* what it was it is no more; who waited has been told */
+    BROKER_NEWS_GOES,        /* it is about to be freed */
+    BROKER_NEWS_ISR,         /* it wants another ISR */
+    BROKER_NEWS_PLACE,       /* the directory that it is in, or should be, may be another */
+    BROKER_NEWS_SPACE,       /* its disk is full, or no longer */
+    BROKER_NEWS_DAMAGE,      /* its log may be damaged */
+    BROKER_NEWS_HEARTBEAT,   /* the next heartbeat tells something that should not wait */
+    BROKER_NEWS_PARTITIONED, /* it may have been replaced: clients should look elsewhere */
+    BROKER_NEWS_DIRS_LOST    /* log directories have failed: the logs in them are to be given up */
 };
 
 struct broker {
@@ -146,6 +149,8 @@ struct broker {
     struct broker_channel *channel;
     struct broker_clock *clock; /* clock.h; NULL: the wall clock is trusted */
     struct broker_lifecycle *lifecycle;
+    struct broker_reachability *reachability; /* both NULL unless the listeners are open */
+    struct broker_successors *successors;
     struct broker_listening *listening;
     struct broker_forward *forward;
     struct broker_publisher *publisher;

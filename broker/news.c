@@ -2,6 +2,7 @@
 #include "broker/news.h"
 
 #include "broker/cleaner/cleaner.h"
+#include "broker/clients/listening.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
@@ -93,6 +94,9 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         if (broker->lifecycle != NULL) { /* else nobody has been told anything yet */
             broker_lifecycle_heartbeat_now(broker->lifecycle);
         }
+        break;
+    case BROKER_NEWS_PARTITIONED:
+        broker_listening_close_clients(broker);
         break;
     case BROKER_NEWS_DIRS_LOST:
         broker_replicas_dirs_failed(broker);

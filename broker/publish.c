@@ -10,6 +10,7 @@
 #include "broker/dynamic.h"
 #include "broker/fetcher/fetcher.h"
 #include "broker/link/lifecycle.h"
+#include "broker/link/reachability.h"
 #include "broker/queues/queues.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
@@ -328,6 +329,7 @@ static void publish(void *arg)
     broker_queues_publish(broker->queues);
     if (changes.brokers) {
         broker_fetchers_brokers_changed(broker);
+        broker_reachability_brokers_changed(broker);
         broker_replicas_check_low(broker);
     }
     bool rules = metadata_acls_offset(before) != metadata_acls_offset(after) ||

@@ -28,6 +28,8 @@
 #include "broker/link/lifecycle.h"
 #include "broker/link/peers.h"
 #include "broker/link/producer_ids.h"
+#include "broker/link/reachability.h"
+#include "broker/link/successors.h"
 #include "broker/metrics/metrics.h"
 #include "broker/news.h"
 #include "broker/observer.h"
@@ -334,6 +336,8 @@ static void on_unfenced(void *arg)
     broker_waiting_for(&server->waiting, NULL);
     broker_assign_hold(server->broker.assign, false);
     broker_listening_open(&server->broker);
+    broker_reachability_start(&server->broker, broker_fetchers_progress);
+    broker_successors_start(&server->broker);
     server->serving = true;
     if (server->options.ready != NULL) {
         server->options.ready(server->options.arg);
@@ -463,6 +467,8 @@ static void leave(void *arg)
     struct broker_server *server = arg;
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
+    broker_successors_stop(&server->broker);
+    broker_reachability_stop(&server->broker);
     broker_cleaner_stop(&server->broker);
     broker_repairs_stop(&server->broker);
     broker_tiered_leave(&server->broker);
@@ -530,6 +536,8 @@ void broker_server_free(struct broker_server *server)
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
     close_pages(server);
+    broker_successors_stop(broker);
+    broker_reachability_stop(broker);
     broker_dirs_unwatch_space(broker);
     broker_sessions_free(broker->sessions); /* answers parked fetches */
     broker_queues_free(broker->queues);

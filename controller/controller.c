@@ -330,6 +330,7 @@ void controller_submit(struct controller *c, struct controller_op *op)
         .prng = &c->prng,
         .unclean = c->options.unclean,
         .full = c->options.full,
+        .links = c->options.links,
         .next_offset = c->options.raft.end_offset(c->options.raft.arg),
         .node_id = c->options.node_id,
         .api_version = op->api_version,

@@ -83,6 +83,7 @@ struct controller_options {
     const struct settings *settings;
     const struct metadata_supported *supported;
     const struct decide_full *full;       /* for decisions; may be NULL */
+    const struct decide_links *links;     /* the same */
     const struct decide_unclean *unclean; /* what decisions read; NULL: replicas are not asked */
     uint64_t seed;                        /* of placement and topic ids; must differ between runs */
     const struct log *log;

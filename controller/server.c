@@ -135,6 +135,7 @@ static void activated(void *arg)
 {
     struct controller_server *s = arg;
     controller_heartbeats_begin(&s->heartbeats, controller_latest(s->controller));
+    controller_standbys_begin(&s->standbys);
     controller_periodic_start(&s->periodic);
     controller_periodic_elect(&s->periodic); /* the one before may have been about to */
     controller_archive_start(s->archive);
@@ -147,6 +148,7 @@ static void deactivated(void *arg)
     struct controller_server *s = arg;
     controller_heartbeats_clear(&s->heartbeats);
     decide_full_clear(&s->full);
+    decide_links_clear(&s->links);
     controller_periodic_stop(&s->periodic);
     controller_balancer_stop(s->balancer);
     controller_survivors_clear(&s->survivors);
@@ -252,6 +254,7 @@ static void make_controller(struct controller_server *s)
         .hooks = {s, activated, deactivated, committed, fail, decided},
         .unclean = &s->survivors.unclean,
         .full = &s->full,
+        .links = &s->links,
         .wall_ms = wall_ms,
     });
     s->heartbeats = (struct heartbeats){
@@ -267,6 +270,8 @@ static void make_controller(struct controller_server *s)
         .arg = s,
     };
     controller_heartbeats_init(&s->heartbeats);
+    s->standbys = (struct standbys){
+        .heartbeats = &s->heartbeats, .settings = s->options.settings, .controller = s->controller};
     s->clocks = (struct controller_clocks){.loop = s->options.loop,
                                            .node_id = s->config.node_id,
                                            .session_timeout_ms = s->heartbeats.session_timeout_ms};
@@ -541,6 +546,7 @@ void controller_server_free(struct controller_server *server)
     controller_archive_free(server->archive);
     daemon_front_fini(&server->front);
     decide_full_clear(&server->full);
+    decide_links_clear(&server->links);
     token_index_fini(&server->tokens);
     controller_dynamic_fini(&server->dynamic);
     controller_config_fini(&server->config);

@@ -7,9 +7,11 @@
 #include "controller/config.h"
 #include "controller/controller.h"
 #include "controller/decide/full.h"
+#include "controller/decide/links.h"
 #include "controller/dynamic.h"
 #include "controller/liveness/clocks.h"
 #include "controller/liveness/heartbeats.h"
+#include "controller/liveness/standbys.h"
 #include "controller/metrics.h"
 #include "controller/periodic.h"
 #include "controller/registration.h"
@@ -36,6 +38,8 @@ struct controller_server {
     const struct net_security *security; /* towards the other controllers */
     struct heartbeats heartbeats;
     struct decide_full full;
+    struct decide_links links;
+    struct standbys standbys;
     struct settle settle;
     struct periodic periodic;
     struct survivors survivors;

@@ -304,6 +304,9 @@ void raft_note_seen(struct raft *raft, struct raft_progress *replica);
 /* The other voters, the one with the most of the log first. */
 void raft_order_successors(struct raft *raft);
 
+/* Moves that voter to the front of them. */
+void raft_prefer_successor(struct raft *raft, int32_t id);
+
 /* ---- beat.c ---- */
 
 int64_t raft_poll_leader(struct raft *raft);

@@ -151,6 +151,9 @@ static void dispatch(struct raft *raft, const struct raft_event *event)
     case RAFT_EVENT_RESIGN:
         if (raft->role == RAFT_ROLE_LEADER && event->u.resign.epoch == raft->hard.epoch) {
             raft_become_resigned(raft, "asked to");
+            if (event->u.resign.has_successor) {
+                raft_prefer_successor(raft, event->u.resign.successor);
+            }
         }
         break;
     case RAFT_EVENT_SHUTDOWN:

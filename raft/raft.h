@@ -261,6 +261,8 @@ struct raft_event {
         } read;
         struct {
             int32_t epoch;
+            bool has_successor;
+            int32_t successor; /* the voter that is asked to campaign first */
         } resign;
         struct {
             int64_t wait_ms_max;
@@ -480,6 +482,10 @@ enum err raft_step(struct raft *raft, const struct raft_event *event,
 
 /* Step with TICK at this time if nothing happens earlier; always later than the last step. */
 int64_t raft_deadline(const struct raft *raft);
+
+/* The time since the leader last responded to a fetch. 0: this node leads; INT64_MAX: it follows
+ * nobody, or has had no response yet. */
+int64_t raft_leader_silence_ms(const struct raft *raft, int64_t now_ms);
 
 enum raft_role raft_role(const struct raft *raft);
 int32_t raft_epoch(const struct raft *raft);

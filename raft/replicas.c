@@ -77,3 +77,15 @@ void raft_order_successors(struct raft *raft)
         resign->successors[at] = voter;
     }
 }
+
+void raft_prefer_successor(struct raft *raft, int32_t id)
+{
+    struct raft_key *successors = raft->resign.successors;
+    for (int at = raft->resign.successor_count - 1; at > 0; at--) {
+        struct raft_key voter = successors[at];
+        if (voter.id == id) {
+            successors[at] = successors[at - 1];
+            successors[at - 1] = voter;
+        }
+    }
+}

@@ -17,6 +17,17 @@ int32_t raft_leader(const struct raft *raft)
     return known ? raft->hard.leader_id : RAFT_NOBODY;
 }
 
+int64_t raft_leader_silence_ms(const struct raft *raft, int64_t now_ms)
+{
+    if (raft->role == RAFT_ROLE_LEADER) {
+        return 0;
+    }
+    if (raft->role != RAFT_ROLE_FOLLOWER || raft->follow.heard_until_ms == 0) {
+        return INT64_MAX;
+    }
+    return now_ms - (raft->follow.heard_until_ms - raft->options.fetch_timeout_ms);
+}
+
 int64_t raft_high_watermark(const struct raft *raft)
 {
     return raft->high_watermark;

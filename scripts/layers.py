@@ -50,7 +50,7 @@ ROOMS = {
     "lib/security/security": 0,  # what all share
     "lib/security/tls": 1, "lib/security/sasl": 1,
     "lib/security/acl": 1, "lib/security/quota": 1,
-    "broker/throttle": 0, "broker/outbox_item": 0,
+    "broker/throttle": 0, "broker/outbox_item": 0, "broker/fetch_progress": 0,
     "broker/broker": 1,  # what all share
     "broker/clock": 1.5,
     "broker/permit": 2, "broker/replica": 2,
@@ -109,6 +109,7 @@ PUBLIC = {
     "broker/broker": "*",
     "broker/throttle": "*",
     "broker/outbox_item": "*",
+    "broker/fetch_progress": "*",
     "broker/clock": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "

@@ -4,6 +4,7 @@
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_states.h"
 #include "broker/link/forward.h"
+#include "broker/link/successors.h"
 
 enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, KEY_SHARE = 2 };
 enum { FIND_VERSION_BATCHED = 4, FIND_VERSION_SHARE = 6 };
@@ -68,6 +69,10 @@ static void find(struct broker *broker, const struct net_request *req, struct sl
 
 void broker_api_find_coordinator(void *broker, struct net_request *req)
 {
+    if (broker_is_superseded(broker)) {
+        net_request_close(req); /* after an error the client would ask the same broker again */
+        return;
+    }
     const struct wire_find_coordinator_request *request = req->body;
     struct wire_find_coordinator_response response;
     wire_init(wire_response(WIRE_API_FIND_COORDINATOR), &response);

@@ -3,6 +3,7 @@
 #include "broker/api/operations.h"
 #include "broker/api/topic_view.h"
 #include "broker/link/forward.h"
+#include "broker/link/successors.h"
 #include "proto/kafka/wire.h"
 
 enum { METADATA_VERSION_NULL_IS_ALL = 1, METADATA_VERSION_MAY_REFUSE_CREATION = 4 };
@@ -141,6 +142,10 @@ static bool wants_all(const struct net_request *req)
 
 void broker_api_metadata(void *broker, struct net_request *req)
 {
+    if (broker_is_superseded(broker)) {
+        net_request_close(req); /* after an error the client would ask the same broker again */
+        return;
+    }
     const struct wire_metadata_request *request = req->body;
     struct wire_metadata_response response;
     struct answering a = {.broker = broker,

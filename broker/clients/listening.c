@@ -152,6 +152,15 @@ struct net_listener *broker_listening_socket(const struct broker *broker, int i)
     return broker->listening->sockets[i];
 }
 
+void broker_listening_close_clients(struct broker *broker)
+{
+    for (int i = 0; i < LISTENERS_MAX; i++) {
+        if (broker->listening->sockets[i] != NULL) {
+            net_listener_close_clients(broker->listening->sockets[i]);
+        }
+    }
+}
+
 void broker_listening_close(struct broker *broker)
 {
     struct broker_listening *l = broker->listening;

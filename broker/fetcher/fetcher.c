@@ -74,9 +74,13 @@ static void send_request(void *arg)
                                      .arg = source};
         source->in_flight = true;
         source->hurried = hurry;
+        if (source->response_due_ms == 0) {
+            source->response_due_ms = net_now_ms(source->broker->loop) + request.max_wait_ms;
+        }
         net_call(source->client, &args);
     } else {
         source->session_epoch = epoch;
+        source->response_due_ms = hurry ? source->response_due_ms : 0;
     }
     arena_fini(&arena);
 }
@@ -117,6 +121,9 @@ void fetch_source_written(struct fetch_source *source)
 static void apply(struct fetch_source *source, const void *response, uint64_t request,
                   struct net_response *raw)
 {
+    source->responded_ms = net_now_ms(source->broker->loop);
+    source->response_due_ms =
+        source->in_flight ? source->responded_ms + source->limits.wait_ms_max : 0;
     fetch_response_apply(source, response, request, net_response_is_checked(raw));
     if (source->writing > 0) {
         ASSERT(source->kept[1] == NULL);
@@ -415,6 +422,24 @@ void broker_fetchers_brokers_changed(struct broker *broker)
         connect_source(s);
         want_source(s);
     }
+}
+
+enum broker_fetch_progress broker_fetchers_progress(const struct broker *broker, int32_t leader_id,
+                                                    int64_t since_ms)
+{
+    enum broker_fetch_progress progress = BROKER_FETCH_IDLE;
+    size_t at = 0;
+    for (const struct fetch_source *s; (s = map_next(&broker->fetchers->by_lane, &at)) != NULL;) {
+        if (s->lane.leader_id != leader_id || list_empty(&s->partitions)) {
+            continue;
+        }
+        if (s->responded_ms >= since_ms) {
+            progress = BROKER_FETCH_RESPONDS;
+        } else if (s->response_due_ms != 0 && s->response_due_ms < net_now_ms(broker->loop)) {
+            return BROKER_FETCH_STALLED;
+        }
+    }
+    return progress;
 }
 
 void broker_fetchers_start(struct broker *broker)

@@ -6,6 +6,7 @@
 #ifndef BROKER_FETCHER_H
 #define BROKER_FETCHER_H
 
+#include "broker/fetch_progress.h"
 #include "broker/replica/replica.h"
 
 void broker_fetchers_start(struct broker *broker);
@@ -26,6 +27,8 @@ void broker_fetcher_tell_leader(struct replica *r);
 
 /* Leaders' addresses may have changed. */
 void broker_fetchers_brokers_changed(struct broker *broker);
+
+broker_fetch_progress_fn broker_fetchers_progress;
 
 void broker_fetchers_free(struct broker *broker);
 

@@ -51,6 +51,8 @@ struct fetch_source {
     struct net_timer retry_timer;
     int syncing; /* partitions in fetch_partition_await_sync(): no request is sent */
     struct net_timer sync_timer;
+    int64_t responded_ms;
+    int64_t response_due_ms; /* to the first request since then; 0: none was sent */
     int64_t backoff_ms;
 };
 

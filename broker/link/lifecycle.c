@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/clock.h"
 #include "broker/link/channel.h"
+#include "broker/link/reachability.h"
 #include "broker/link/replica_logs.h"
 #include "broker/link/usage.h"
 #include "broker/replica/logdir/dirs.h"
@@ -39,7 +40,9 @@ struct broker_lifecycle {
     bool again;     /* something changed meanwhile: send the next one at once */
     bool fenced;
     bool ready;
-    bool owes_usage; /* the controller has asked for it */
+    bool reached;                  /* by another broker, since this registration */
+    int64_t unreached_interval_ms; /* until then heartbeats back off to the usual interval */
+    bool owes_usage;               /* the controller has asked for it */
     struct broker_wanted_logs wanted;
     struct net_timer timer; /* the next registration or heartbeat */
     struct net_timer shutdown_timer;
@@ -108,6 +111,8 @@ static void on_registered(void *arg, enum err e, const void *response, struct ne
              answer->broker_epoch);
     l->registered = !l->outdated;
     l->outdated = false;
+    l->reached = false;
+    l->unreached_interval_ms = STARTING_INTERVAL_MS;
     broker_dirs_failures_told(l->broker);
     broker_replicas_set_epoch(l->broker, answer->broker_epoch);
     schedule(l, 0);
@@ -205,6 +210,9 @@ static int64_t next_interval(const struct broker_lifecycle *l)
         return STARTING_INTERVAL_MS;
     case LIFECYCLE_RECOVERY:
     case LIFECYCLE_RUNNING:
+        if (!l->fenced && !l->reached) {
+            return l->unreached_interval_ms;
+        }
         return l->ready && l->fenced ? STARTING_INTERVAL_MS : heartbeat_interval(l);
     case LIFECYCLE_NOT_STARTED:
     case LIFECYCLE_SHUTTING_DOWN:
@@ -220,6 +228,10 @@ static void take_heartbeat(struct broker_lifecycle *l,
     int64_t session_ms = settings_int(broker->settings, "broker.session.timeout.ms");
     broker->session_until_ms = answer->is_fenced ? 0 : net_now_ms(broker->loop) + session_ms;
     broker_clock_note(broker, answer->cluster_time_ms);
+    if (!answer->is_fenced && !l->reached) {
+        l->reached = !answer->is_unreached;
+        l->unreached_interval_ms = min_i64(l->unreached_interval_ms * 5 / 4, heartbeat_interval(l));
+    }
     note_fencing(l, answer->is_fenced);
     if (l->state == LIFECYCLE_STARTING && answer->is_caught_up) {
         l->state = LIFECYCLE_RECOVERY;
@@ -288,6 +300,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
         request.cordoned_log_dirs = (struct uuid *)(uintptr_t)cordoned.items;
         request.cordoned_log_dirs_count = (int32_t)cordoned.count;
     }
+    broker_reachability_report(broker, &arena, &request);
     broker_damaged_logs_report(broker, &arena, &request);
     broker_wanted_logs_tell(&l->wanted, broker, &arena, &request);
     if (l->owes_usage && l->state == LIFECYCLE_RUNNING) {
@@ -388,6 +401,11 @@ void broker_lifecycle_shutdown(struct broker_lifecycle *l, net_fn *done, void *a
     l->state = LIFECYCLE_PENDING_CONTROLLED_SHUTDOWN;
     net_timer_set(&l->shutdown_timer, SHUTDOWN_TIMEOUT_MS);
     broker_lifecycle_heartbeat_now(l);
+}
+
+bool broker_lifecycle_is_reached(const struct broker_lifecycle *l)
+{
+    return l->reached;
 }
 
 bool broker_lifecycle_is_leaving(const struct broker_lifecycle *l)

@@ -34,6 +34,10 @@ int broker_lifecycle_number(const struct broker_lifecycle *lifecycle);
 /* Does the controller count on this broker? It has said so within broker.session.timeout.ms. */
 bool broker_lifecycle_is_unfenced(const struct broker_lifecycle *lifecycle);
 
+/* Has another broker reached this one at the address that it registered? Also true if there is no
+ * other, or if they or the controller cannot tell. */
+bool broker_lifecycle_is_reached(const struct broker_lifecycle *lifecycle);
+
 /* The addresses that this broker tells have changed. */
 void broker_lifecycle_register_again(struct broker_lifecycle *lifecycle);
 

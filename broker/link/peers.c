@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/version.h"
 
 enum { IDLE_MS = 600000 };
 
@@ -55,6 +56,49 @@ struct net_call *broker_peers_call(struct broker_peers *peers, int32_t broker_id
     struct peer *peer = peer_of(peers, broker_id, host, endpoint->port);
     mem_free(host);
     return net_call(peer->client, args);
+}
+
+struct net_call *broker_peers_probe(struct broker_peers *peers, int32_t broker_id,
+                                    net_call_done *done, void *arg)
+{
+    struct wire_api_versions_request request = {.client_software_name = slice_str("craft"),
+                                                .client_software_version = slice_str(CRAFT_VERSION),
+                                                .cluster_id = peers->broker->cluster_id,
+                                                .node_id = broker_id};
+    struct net_call_args args = {
+        .api = WIRE_API_API_VERSIONS,
+        .version = 5,
+        .request = &request,
+        .timeout_ms = settings_int(peers->broker->settings, "broker.session.timeout.ms") / 2,
+        .done = done,
+        .arg = arg};
+    return broker_peers_call(peers, broker_id, &args);
+}
+
+bool broker_peers_probe_matches(const struct wire_api_versions_response *response)
+{
+    /* The controller of a combined node has the same id, but takes no records. */
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        if (response->api_keys[i].api_key == WIRE_API_PRODUCE) {
+            return response->error_code == 0;
+        }
+    }
+    return false;
+}
+
+bool broker_peers_is_refused(const struct broker_peers *peers, int32_t broker_id)
+{
+    const struct peer *peer = map_get(&peers->by_id, MAP_KEY(broker_id));
+    return peer != NULL && net_client_is_refused(peer->client);
+}
+
+void broker_peers_close(struct broker_peers *peers, int32_t broker_id)
+{
+    struct peer *peer = map_remove(&peers->by_id, MAP_KEY(broker_id));
+    if (peer != NULL) {
+        net_client_free(peer->client);
+        mem_free(peer);
+    }
 }
 
 struct broker_peers *broker_peers_new(const struct broker *broker, const char *purpose)

@@ -19,4 +19,17 @@ void broker_peers_free(struct broker_peers *peers);
 struct net_call *broker_peers_call(struct broker_peers *peers, int32_t broker_id,
                                    const struct net_call_args *args);
 
+/* The same for an ApiVersions request that names the broker and its cluster (KIP-1242). */
+struct net_call *broker_peers_probe(struct broker_peers *peers, int32_t broker_id,
+                                    net_call_done *done, void *arg);
+
+/* Does the response come from the broker that was named? A peer without KIP-1242 is believed. */
+bool broker_peers_probe_matches(const struct wire_api_versions_response *response);
+
+/* As net_client_is_refused(). */
+bool broker_peers_is_refused(const struct broker_peers *peers, int32_t broker_id);
+
+/* Closes the connection to that broker; its calls fail with ERR_CLOSED. */
+void broker_peers_close(struct broker_peers *peers, int32_t broker_id);
+
 #endif

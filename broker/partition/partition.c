@@ -9,6 +9,7 @@ void partition_init(struct partition *p, int32_t local_id, const struct partitio
         .config = *config,
         .local_id = local_id,
         .local_broker_epoch = -1,
+        .deposed_epoch = -1,
         .role = PARTITION_ROLE_OFFLINE,
         .state = {.leader = PARTITION_NO_LEADER, .leader_epoch = -1, .partition_epoch = -1}};
 }
@@ -96,10 +97,35 @@ static enum partition_change become_leader(struct partition *p, bool new_epoch, 
     return new_epoch ? PARTITION_CHANGE_NEW_LEADER : PARTITION_CHANGE_SAME_EPOCH;
 }
 
+/* A follower that the controller has removed from the ISR neither holds the high watermark back nor
+ * joins again before its next fetch. */
+static void expire_removed(struct partition *p, const struct partition_state *state, int64_t now_ms)
+{
+    int64_t expired_ms = now_ms - min_i64(p->config.replica_lag_time_max_ms, INT64_MAX / 2) - 1;
+    for (int i = 0; i < p->remotes_count; i++) {
+        struct partition_remote *remote = &p->remotes[i];
+        if (partition_in_isr(p, remote->id) &&
+            !partition_ids_contain(state->isr, state->isr_count, remote->id)) {
+            remote->last_fetch_ms = min_i64(remote->last_fetch_ms, expired_ms);
+            remote->last_caught_up_ms = min_i64(remote->last_caught_up_ms, expired_ms);
+        }
+    }
+}
+
+void partition_depose(struct partition *p, int32_t leader_epoch)
+{
+    p->deposed_epoch = leader_epoch;
+}
+
+bool partition_must_step_down(const struct partition *p)
+{
+    return p->role == PARTITION_ROLE_LEADER && p->state.leader_epoch <= p->deposed_epoch;
+}
+
 enum partition_change partition_apply(struct partition *p, const struct partition_state *state,
                                       int64_t now_ms, struct partition_effects *effects)
 {
-    if (p->suspended) {
+    if (p->suspended || partition_must_step_down(p)) {
         /* A response to AlterPartition may have been ahead of the image. */
         state = state->partition_epoch < p->state.partition_epoch ? &p->state : state;
         p->suspended = false;
@@ -113,18 +139,19 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
     }
     ASSERT(state->leader_epoch >= p->state.leader_epoch);
     bool new_epoch = !p->known || state->leader_epoch > p->state.leader_epoch;
+    expire_removed(p, state, now_ms);
     p->state = *state;
     p->known = true;
     p->proposal_in_flight = false; /* every copy has an older epoch: refused from now on */
     p->withdrawing = false;
-    if (state->leader == p->local_id) {
+    if (state->leader == p->local_id && state->leader_epoch > p->deposed_epoch) {
         new_epoch = new_epoch || p->role != PARTITION_ROLE_LEADER;
         return become_leader(p, new_epoch, now_ms, effects);
     }
     bool was_follower = p->role == PARTITION_ROLE_FOLLOWER;
     p->remotes_count = 0;
     p->written_end_offset = 0;
-    if (state->leader == PARTITION_NO_LEADER) {
+    if (state->leader == PARTITION_NO_LEADER || state->leader == p->local_id) {
         p->role = PARTITION_ROLE_OFFLINE;
         return PARTITION_CHANGE_OFFLINE;
     }

@@ -105,6 +105,7 @@ struct partition {
     struct partition_state state; /* the newest committed state */
     bool known;                   /* a state was applied at least once */
     bool suspended;               /* see partition_suspend() */
+    int32_t deposed_epoch;        /* see partition_depose(); −1: none */
 
     int64_t log_start_offset;
     int64_t log_end_offset;
@@ -146,6 +147,13 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
 /* Takes note of a committed state, but takes no role: the log is not fit for one. The next
  * partition_apply() does, as in a new epoch, even with the same state. */
 void partition_suspend(struct partition *p, const struct partition_state *state);
+
+/* Another broker has shown that this leader epoch is over. From the next partition_apply() on, even
+ * with the same state, the replica does not lead in it. */
+void partition_depose(struct partition *p, int32_t leader_epoch);
+
+/* Does it still lead in such an epoch? */
+bool partition_must_step_down(const struct partition *p);
 
 /* ---- leader (broker/partition/leader.c) ---- */
 

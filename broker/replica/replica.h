@@ -13,7 +13,7 @@
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
- *   log/authority.h   which replica decides what retention and compaction remove
+ *   log/authority.h  which replica decides on deletions and on fatal errors for producers
  *   log/remote.h     the part of the log that is in the object store
  *   log/rebuild.h    making the local log agree with that part
  *   log/gap.h        followers that lack records which that part lacks too

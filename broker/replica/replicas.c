@@ -256,7 +256,8 @@ static void after_change(struct replica *r)
 /* A write belongs to the leader epoch in which it began. Another ISR is no concern of it. */
 static bool must_wait(struct replica *r, const struct metadata_partition *after)
 {
-    if (replica_rebuild_is_due(r, after->leader, after->leader_epoch)) {
+    if (replica_rebuild_is_due(r, after->leader, after->leader_epoch) ||
+        partition_must_step_down(&r->part)) {
         return queue_end_of_role(r, ERR_NOT_LEADER_OR_FOLLOWER);
     }
     if (after->leader_epoch == r->part.state.leader_epoch) {
@@ -286,7 +287,7 @@ static void apply_state(struct replica *r, const struct metadata_partition *afte
     }
     replica_rebuild_not_due(r);
     struct partition_effects effects;
-    bool led = r->part.role == PARTITION_ROLE_LEADER;
+    bool led = r->part.role == PARTITION_ROLE_LEADER && !partition_must_step_down(&r->part);
     switch (partition_apply(&r->part, &state, net_now_ms(broker->loop), &effects)) {
     case PARTITION_CHANGE_NONE:
         after_change(r);
@@ -324,6 +325,18 @@ static const struct metadata_partition *newest_state(const struct replica *r)
 {
     const struct metadata_partition *p = replica_in_image(r);
     return p != NULL && metadata_ids_contain(metadata_replicas(p), r->broker->id) ? p : NULL;
+}
+
+void replica_depose(struct replica *r)
+{
+    const struct metadata_partition *p = newest_state(r);
+    if (p == NULL || p->leader != r->broker->id || p->leader_epoch <= r->part.deposed_epoch) {
+        return;
+    }
+    partition_depose(&r->part, p->leader_epoch);
+    if (!must_wait(r, p)) {
+        apply_state(r, p);
+    }
 }
 
 static void log_ready(struct replica *r)

@@ -36,6 +36,9 @@ bool broker_replicas_are_open(const struct broker *broker);
 /* `offset` of the metadata is published here. Up to where are its partitions there, too? */
 int64_t broker_replicas_made_offset(const struct broker *broker, int64_t offset);
 
+/* Ends the leadership that the image gives this replica, if any: a peer has shown it to be over. */
+void replica_depose(struct replica *r);
+
 /* Directories have failed: gives up the logs in them, and moves that led there. */
 void broker_replicas_dirs_failed(struct broker *broker);
 

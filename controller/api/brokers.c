@@ -67,6 +67,7 @@ void controller_decide_heartbeat(struct rpc *rpc, const struct decide_input *in,
         decide_full_note(&rpc->server->full, request->broker_id,
                          (struct metadata_dirs){request->full_log_dirs, full_count});
         decide_damaged_note(&rpc->server->full, request);
+        decide_links_note(&rpc->server->links, request);
     }
     if (request->want_shut_down) {
         soft = controller_heartbeats_soft(heartbeats, request->broker_id);

@@ -14,6 +14,7 @@
 enum { DECIDE_RECORDS_MAX = 10000, DECIDE_PARTITIONS_MAX = 10000 };
 
 struct decide_full;
+struct decide_links;
 struct decide_unclean;
 struct decide_unclean_wanted;
 struct decide_unclean_loss;
@@ -26,6 +27,7 @@ struct decide_input {
     struct prng *prng;                          /* placement and ids */
     const struct decide_unclean *unclean; /* what replicas say of their logs; NULL: nobody asks */
     const struct decide_full *full;       /* what brokers say of their disks; NULL: nothing */
+    const struct decide_links *links;     /* which brokers reach which; NULL: not known */
     int64_t next_offset;                  /* where the decision's first record will be written */
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */

@@ -3,6 +3,7 @@
 
 #include "controller/decide/elr.h"
 #include "controller/decide/full.h"
+#include "controller/decide/links.h"
 #include "controller/decide/unclean.h"
 #include "metadata/way_back.h"
 
@@ -125,6 +126,34 @@ static bool can_lead_writes(const struct decide_input *in, const struct target *
     return is_valid_leader(in, t, broker_id) &&
            !decide_is_damaged(in, broker_id, t->change.topic->id, t->change.index) &&
            !decide_is_full(in, broker_id, directory_of(in, &t->change, broker_id));
+}
+
+/* Of the replicas that can lead writes, the first of the best rank (links.h). */
+static int32_t best_leader(const struct decide_input *in, const struct target *t)
+{
+    struct metadata_ids replicas = t->change.replicas;
+    int32_t best = METADATA_NO_LEADER;
+    int64_t best_rank = INT64_MAX;
+    for (size_t i = 0; i < replicas.count && best_rank > 0; i++) {
+        int32_t id = replicas.items[i];
+        int64_t rank = can_lead_writes(in, t, id) ? decide_links_rank(in, replicas, id) : INT64_MAX;
+        if (rank < best_rank) {
+            best = id;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* Does a leader that may stay make way for the best candidate? */
+static bool gives_way(const struct decide_input *in, const struct decide_change *change,
+                      int32_t best)
+{
+    struct metadata_ids replicas = change->replicas;
+    bool is_wanted = change->election == DECIDE_ELECT_WITH_SPACE ||
+                     (change->election == DECIDE_ELECT_PREFERRED && best == replicas.items[0]);
+    return is_wanted && decide_links_rank(in, replicas, best) <=
+                            decide_links_rank(in, replicas, change->partition->leader);
 }
 
 /* Is the settled replica a new one, as the disk of the old one is gone? If nobody else has any
@@ -278,16 +307,10 @@ static struct election elect(const struct decide_input *in, const struct target 
     if (old != METADATA_NO_LEADER) {
         return (struct election){.leader = is_acceptable(in, change, old) ? old : leader};
     }
-    if (change->election == DECIDE_ELECT_PREFERRED && replicas.count > 0 &&
-        can_lead_writes(in, t, replicas.items[0])) {
-        return (struct election){.leader = replicas.items[0]};
-    }
     bool may_stay = is_valid_leader(in, t, leader);
-    bool gives_way = !may_stay || change->election == DECIDE_ELECT_WITH_SPACE;
-    for (size_t i = 0; gives_way && i < replicas.count; i++) {
-        if (can_lead_writes(in, t, replicas.items[i])) {
-            return (struct election){.leader = replicas.items[i]};
-        }
+    int32_t best = best_leader(in, t);
+    if (best != METADATA_NO_LEADER && (!may_stay || gives_way(in, change, best))) {
+        return (struct election){.leader = best};
     }
     if (may_stay) {
         return (struct election){.leader = leader};
@@ -532,6 +555,25 @@ static bool is_no_op(const struct metadata_partition_change *record)
            !record->has_last_known_elr;
 }
 
+static void prepare_election(const struct decide_input *in, struct target *t)
+{
+    struct decide_change *target = &t->change;
+    if (!decide_elr_enabled(in->image)) {
+        target->min_isr = 0;
+    } else if (target->min_isr == 0) {
+        target->min_isr = decide_min_isr(in, target->topic->name);
+    }
+    complete_reassignment(in, target);
+    update_elr(in, t);
+}
+
+int32_t decide_best_leader(const struct decide_input *in, const struct decide_change *change)
+{
+    struct target t = {.change = *change};
+    prepare_election(in, &t);
+    return best_leader(in, &t);
+}
+
 const struct metadata_partition_change *decide_change_build(const struct decide_input *in,
                                                             const struct decide_change *change,
                                                             struct decision *out)
@@ -542,14 +584,7 @@ const struct metadata_partition_change *decide_change_build(const struct decide_
     struct metadata_partition_change record =
         METADATA_PARTITION_CHANGE(change->topic->id, change->index);
     ASSERT(target->replicas.count > 0);
-    if (!decide_elr_enabled(in->image)) {
-        target->min_isr = 0;
-    } else if (target->min_isr == 0) {
-        target->min_isr = decide_min_isr(in, change->topic->name);
-    }
-
-    complete_reassignment(in, target);
-    update_elr(in, &t);
+    prepare_election(in, &t);
     apply_election(in, &t, &record);
     bump_leader_epoch(in, target, &record);
     write_isr(&t, &record);

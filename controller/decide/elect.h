@@ -64,6 +64,10 @@ const struct metadata_partition_change *decide_change_build(const struct decide_
                                                             const struct decide_change *change,
                                                             struct decision *out);
 
+/* The replica that this change would elect cleanly, and that could take writes, if the leader had
+ * to go; or METADATA_NO_LEADER. */
+int32_t decide_best_leader(const struct decide_input *in, const struct decide_change *change);
+
 /* A partition as it will be after a change record (NULL: as it is); arrays are borrowed. */
 struct decide_state {
     int32_t leader;

@@ -2,6 +2,7 @@
 #include "controller/decide/brokers.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/isr.h"
+#include "controller/decide/unreachable.h"
 
 enum decide_broker_state decide_broker_state(const struct metadata_broker *broker)
 {
@@ -228,8 +229,12 @@ void decide_heartbeat(const struct decide_input *in,
     if (gives_way && *next == DECIDE_BROKER_UNFENCED && out->count == 0) {
         decide_hand_over_full(in, broker->id, out);
     }
+    if (*next == DECIDE_BROKER_UNFENCED && out->count == 0) {
+        decide_lost_leaders(in, broker->id, out);
+    }
     note_cordoned(in, broker, request, out);
     response->is_caught_up = is_caught_up(broker, request);
     response->is_fenced = *next == DECIDE_BROKER_FENCED || *next == DECIDE_BROKER_SHUTDOWN_NOW;
+    response->is_unreached = !decide_links_confirm(in, broker->id, false);
     response->should_shut_down = *next == DECIDE_BROKER_SHUTDOWN_NOW;
 }

@@ -2,6 +2,7 @@
 #include "controller/decide/leaders.h"
 
 #include "controller/decide/elect.h"
+#include "controller/decide/links.h"
 #include "controller/decide/unclean.h"
 
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
@@ -13,7 +14,9 @@ void decide_balance_leaders(const struct decide_input *in, struct decision *out)
     const struct metadata_partition *p;
     while (out->count < DECIDE_ELECTIONS_MAX && (p = metadata_partition_set_next(&it)) != NULL) {
         struct decide_change change = decide_change_begin(it.topic, it.index, p);
-        change.election = DECIDE_ELECT_PREFERRED;
+        if (decide_links_confirm(in, change.replicas.items[0], true)) {
+            change.election = DECIDE_ELECT_PREFERRED;
+        }
         decide_change_build(in, &change, out);
     }
 }

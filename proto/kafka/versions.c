@@ -59,13 +59,14 @@ struct equivalence {
  * Left out on purpose: AlterPartition below 3 lacks broker epochs (KIP-903), and UpdateFeatures
  * below 2 is not atomic. */
 static const struct equivalence equivalences[] = {
-    {WIRE_API_PRODUCE, {7, 11}, NULL},              /* zstd */
-    {WIRE_API_FETCH, {13, 18}, adapt_fetch},        /* topic ids */
-    {WIRE_API_LIST_OFFSETS, {4, 6}, NULL},          /* fencing by leader epoch */
-    {WIRE_API_OFFSET_COMMIT, {6, 8}, NULL},         /* leader epochs */
-    {WIRE_API_OFFSET_FETCH, {8, 9}, NULL},          /* several groups */
-    {WIRE_API_DESCRIBE_GROUPS, {4, 5}, NULL},       /* static members */
-    {WIRE_API_LIST_GROUPS, {4, 5}, NULL},           /* states */
+    {WIRE_API_PRODUCE, {7, 11}, NULL},        /* zstd */
+    {WIRE_API_FETCH, {13, 18}, adapt_fetch},  /* topic ids */
+    {WIRE_API_LIST_OFFSETS, {4, 6}, NULL},    /* fencing by leader epoch */
+    {WIRE_API_OFFSET_COMMIT, {6, 8}, NULL},   /* leader epochs */
+    {WIRE_API_OFFSET_FETCH, {8, 9}, NULL},    /* several groups */
+    {WIRE_API_DESCRIBE_GROUPS, {4, 5}, NULL}, /* static members */
+    {WIRE_API_LIST_GROUPS, {4, 5}, NULL},     /* states */
+    {WIRE_API_API_VERSIONS, {0, 5}, NULL},
     {WIRE_API_CREATE_TOPICS, {5, 7}, NULL},         /* settings in the response */
     {WIRE_API_DELETE_TOPICS, {3, 5}, NULL},         /* TOPIC_DELETION_DISABLED */
     {WIRE_API_ADD_PARTITIONS_TO_TXN, {4, 5}, NULL}, /* verification (KIP-890) */

@@ -25,6 +25,9 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     partition->replica_directory_id = fetch->replica.directory_id;
     partition->high_watermark = fetch->high_watermark;
     partition->disk_full = node->disk_full;
+    struct node_seekers_query query = {request->epoch, net_now_ms(node->options.loop),
+                                       node->options.timers.fetch_timeout_ms};
+    wire->seekers_count = node_seekers_list(&node->seekers, query, arena, &wire->seekers);
     if (node->history.expects) {
         struct node_mark mark = node_mark(node);
         wire->committed.end_offset = mark.end_offset;
@@ -60,6 +63,10 @@ enum err codec_fetch_request_read(struct node *node, const struct net_request *r
     const struct wire_fetch_request_topics_partitions *partition = wire->topics->partitions;
     int32_t replica_id = version >= 15 ? wire->replica_state.replica_id : wire->replica_id;
     note_disk(node, replica_id, partition->disk_full);
+    int32_t epoch = raft_epoch(node->raft);
+    if (raft_role(node->raft) == RAFT_ROLE_FOLLOWER && partition->current_leader_epoch == epoch) {
+        node_seekers_note(&node->seekers, epoch, replica_id, net_now_ms(node->options.loop));
+    }
     out->rpc = RAFT_RPC_FETCH;
     out->epoch = partition->current_leader_epoch;
     out->u.fetch = (struct raft_fetch_request){

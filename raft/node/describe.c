@@ -85,6 +85,11 @@ void node_glance(const struct node *node, struct node_glance *out)
     };
 }
 
+int64_t node_leader_silence_ms(const struct node *node)
+{
+    return raft_leader_silence_ms(node->raft, net_now_ms(node->options.loop));
+}
+
 void node_set_disk_full(struct node *node, bool full)
 {
     node->disk_full = full;

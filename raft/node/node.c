@@ -264,6 +264,7 @@ void node_free(struct node *node)
     node_addresses_fini(&node->addresses);
     node_voters_fini(&node->voter_records);
     node_reports_fini(&node->reports);
+    node_seekers_clear(&node->seekers);
     node_unref(node);
 }
 
@@ -287,6 +288,12 @@ void node_shutdown(struct node *node, void (*done)(void *arg), void *arg)
 void node_resign(struct node *node, int32_t epoch)
 {
     struct raft_event event = {.type = RAFT_EVENT_RESIGN, .u.resign = {.epoch = epoch}};
+    node_step(node, &event, SLICE_NULL);
+}
+
+void node_hand_over(struct node *node, int32_t epoch, int32_t successor)
+{
+    struct raft_event event = {.type = RAFT_EVENT_RESIGN, .u.resign = {epoch, true, successor}};
     node_step(node, &event, SLICE_NULL);
 }
 

@@ -211,6 +211,9 @@ void node_read(struct node *node, void (*done)(void *arg, enum err e), void *arg
 /* Gives up leadership of `epoch` if this node has it, e.g. when its state machine failed. */
 void node_resign(struct node *node, int32_t epoch);
 
+/* The same, and asks that voter to campaign first. It wins only if its log is up to date. */
+void node_hand_over(struct node *node, int32_t epoch, int32_t successor);
+
 /* ---- snapshots of the owner's state ---- */
 
 /* Where the records of a snapshot come from. `next` and `close` are called on a worker thread, one
@@ -300,6 +303,10 @@ struct node_glance {
 };
 
 void node_glance(const struct node *node, struct node_glance *out);
+
+/* The time since the leader last responded to a fetch, which it does at least twice a second.
+ * 0: this node leads; INT64_MAX: it has heard from no leader of its epoch. */
+int64_t node_leader_silence_ms(const struct node *node);
 
 /* Is the node stopped because a write to its directory fails for lack of space? It tries again
  * until there is some. */

@@ -22,6 +22,7 @@
 #include "net/net.h"
 #include "raft/node/history.h"
 #include "raft/node/node.h"
+#include "raft/node/seekers.h"
 #include "raft/raft.h"
 #include "store/store.h"
 
@@ -249,6 +250,7 @@ struct node {
     struct node_addresses addresses;
     struct node_voters voter_records;
     struct node_reports reports;
+    struct node_seekers seekers;
     struct node_voter *bootstrap; /* addresses without a name */
     int bootstrap_count;
     struct node_peers peers;

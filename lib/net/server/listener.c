@@ -227,6 +227,17 @@ static void close_main_sides(struct net_listener *listener)
     }
 }
 
+void net_listener_close_clients(struct net_listener *listener)
+{
+    LIST_EACH(node, &listener->registry->conns)
+    {
+        struct net_conn *conn = LIST_ENTRY(node, struct net_conn, registered);
+        if (conn->branch->listener == listener && !conn->is_node) {
+            net_conn_close(conn);
+        }
+    }
+}
+
 void net_listener_free(struct net_listener *listener)
 {
     if (listener == NULL) {

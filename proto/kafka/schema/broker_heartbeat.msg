@@ -41,6 +41,11 @@ request 0-2 flexible 0+
         PartitionIndex int32
     # craft's own: the broker's wall clock (cluster_time.h).
     TimeMs int64 0+ tag 130 default -1 ignorable
+    # craft's own: which active brokers it reaches; null from brokers that do not check that.
+    Links []struct 0+ nullable tag 140 default null ignorable
+        BrokerId int32
+        BrokerEpoch int64
+        State int8                          # link_state.h
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32
@@ -57,3 +62,5 @@ response 0-2 flexible 0+
     WantsUsage bool 0+ tag 101 ignorable
     # craft's own: the median of the other nodes' wall clocks (cluster_time.h).
     ClusterTimeMs int64 0+ tag 130 default -1 ignorable
+    # craft's own: no other broker has reported that it reaches this one.
+    IsUnreached bool 0+ tag 140 ignorable

@@ -42,6 +42,8 @@ request 0-18 flexible 12+
         EndOffset int64
         Epoch int32
         EpochTimestamp int64
+    # craft's own, from a voter: replicas that reach it, but not the leader (raft/node/seekers.h).
+    Seekers []int32 12+ tag 140 ignorable
 
 response 0-18 flexible 12+
     ThrottleTimeMs int32 1+ ignorable

@@ -42,7 +42,8 @@ struct world {
     int64_t wall_ms; /* the timestamp of records; 0: they have none */
     struct decide_unclean *unclean;
     struct decide_full full;
-    struct decision decision; /* the last one */
+    const struct decide_links *links; /* may be NULL */
+    struct decision decision;         /* the last one */
 };
 
 static inline bool world_has_elr(const struct metadata_image *image)
@@ -60,6 +61,7 @@ static inline struct decide_input world_input(struct world *w)
         .prng = &w->prng,
         .unclean = w->unclean,
         .full = &w->full,
+        .links = w->links,
         .next_offset = metadata_image_offset(w->image) + 1,
         .node_id = 3000,
         .api_version = w->api_version,

@@ -1,0 +1,16 @@
+/* What fetcher/ knows of a leader, for link/reachability.h. */
+#ifndef BROKER_FETCH_PROGRESS_H
+#define BROKER_FETCH_PROGRESS_H
+
+#include "broker/broker.h"
+
+enum broker_fetch_progress {
+    BROKER_FETCH_IDLE,     /* nothing is fetched from it, or a long poll is running */
+    BROKER_FETCH_RESPONDS, /* it has responded since `since_ms` */
+    BROKER_FETCH_STALLED,  /* on some connection it has not, and a response is overdue */
+};
+
+typedef enum broker_fetch_progress broker_fetch_progress_fn(const struct broker *broker,
+                                                            int32_t leader_id, int64_t since_ms);
+
+#endif

@@ -1,0 +1,252 @@
+/* See reachability.h. */
+#include "broker/link/reachability.h"
+
+#include "base/mem.h"
+#include "broker/link/peers.h"
+#include "proto/kafka/link_state.h"
+
+enum { TICKS_PER_SESSION = 9, TICK_MIN_MS = 250, TICKS_PER_PROBE = 2, RECOVERY_SESSIONS = 3 };
+
+struct peer_link {
+    struct broker_reachability *owner;
+    int32_t id;
+    int64_t epoch;
+    enum wire_link_state state;
+    struct net_call *probe; /* in flight, or NULL */
+    bool awaits_probe;      /* the newest probe has not succeeded */
+    bool is_other_node;     /* that which responds at its address */
+    bool is_refused;
+    int64_t silent_ms;
+    int64_t recovered_at_ms;
+};
+
+struct broker_reachability {
+    struct broker *broker;
+    broker_fetch_progress_fn *fetch_progress;
+    struct broker_peers *peers;
+    struct map links; /* struct peer_link, by id */
+    int64_t session_ms;
+    int64_t tick_ms;
+    int64_t last_tick_ms;
+    uint64_t ticks;
+    struct net_timer timer;
+};
+
+/* ---- the state of a link ---- */
+
+/* NULL: the peer responds. */
+static const char *failure_of(const struct peer_link *link)
+{
+    const struct broker_reachability *reach = link->owner;
+    if (link->is_other_node) {
+        return "another node responds at its address";
+    }
+    enum broker_fetch_progress fetches =
+        reach->fetch_progress(reach->broker, link->id, reach->last_tick_ms);
+    if (fetches == BROKER_FETCH_RESPONDS || (fetches == BROKER_FETCH_IDLE && !link->awaits_probe)) {
+        return NULL;
+    }
+    return link->is_refused ? "connection refused" : "no response";
+}
+
+static void log_change(const struct peer_link *link, const char *failure)
+{
+    const struct broker *broker = link->owner->broker;
+    if (failure == NULL) {
+        log_info(broker->log, "reachability", "broker is reachable again", "broker=%d", link->id);
+    } else {
+        log_warn(broker->log, "reachability", "broker is unreachable",
+                 "broker=%d listener=%s silent_ms=%" PRId64 " reason=\"%s\"", link->id,
+                 broker->inter_broker_listener, link->silent_ms, failure);
+    }
+}
+
+static void update(struct peer_link *link, int64_t elapsed_ms)
+{
+    struct broker *broker = link->owner->broker;
+    int64_t session_ms = link->owner->session_ms;
+    int64_t now_ms = net_now_ms(broker->loop);
+    enum wire_link_state before = link->state;
+    const char *failure = failure_of(link);
+    link->silent_ms = failure == NULL ? 0 : link->silent_ms + elapsed_ms;
+    if (failure == NULL) {
+        link->state = now_ms < link->recovered_at_ms ? WIRE_LINK_RECOVERED : WIRE_LINK_REACHED;
+    } else if (link->silent_ms >= session_ms) {
+        link->state = WIRE_LINK_LOST;
+        link->recovered_at_ms = now_ms + RECOVERY_SESSIONS * session_ms;
+    } else if (link->silent_ms >= session_ms / 2) {
+        link->state = WIRE_LINK_SUSPECT;
+    }
+    if (wire_link_fails(link->state) != wire_link_fails(before)) {
+        log_change(link, failure);
+    }
+    if (link->state != before) {
+        broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
+    }
+}
+
+/* ---- probes ---- */
+
+static void on_probe(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    struct peer_link *link = arg;
+    link->probe = NULL;
+    link->is_refused = broker_peers_is_refused(link->owner->peers, link->id);
+    if (e == ERR_NONE) {
+        link->is_other_node = !broker_peers_probe_matches(response);
+        link->awaits_probe = link->is_other_node;
+        update(link, 0);
+    }
+}
+
+static void probe(struct peer_link *link)
+{
+    if (link->probe == NULL) {
+        link->awaits_probe = true;
+        link->probe = broker_peers_probe(link->owner->peers, link->id, on_probe, link);
+    }
+}
+
+static void on_tick(void *arg)
+{
+    struct broker_reachability *reach = arg;
+    bool probes_all = ++reach->ticks % TICKS_PER_PROBE == 0;
+    size_t at = 0;
+    for (struct peer_link *link; (link = map_next(&reach->links, &at)) != NULL;) {
+        update(link, reach->tick_ms);
+        if (probes_all || link->awaits_probe) {
+            probe(link);
+        }
+    }
+    reach->last_tick_ms = net_now_ms(reach->broker->loop);
+    net_timer_set(&reach->timer, reach->tick_ms);
+}
+
+/* ---- which brokers ---- */
+
+/* One of only two brokers also probes itself, since no third can be a witness. */
+static bool is_watched(const struct broker *broker, const struct metadata_broker *peer)
+{
+    if (peer == NULL || !metadata_broker_is_active(peer)) {
+        return false;
+    }
+    if (peer->id != broker->id) {
+        return true;
+    }
+    int active = 0;
+    struct metadata_iter it = metadata_brokers(broker->image);
+    for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
+        active += metadata_broker_is_active(b);
+    }
+    return active == 2;
+}
+
+static void remove_link(struct peer_link *link)
+{
+    if (link->probe != NULL) {
+        net_call_cancel(link->probe);
+    }
+    broker_peers_close(link->owner->peers, link->id);
+    map_remove(&link->owner->links, MAP_KEY(link->id));
+    mem_free(link);
+}
+
+void broker_reachability_brokers_changed(struct broker *broker)
+{
+    struct broker_reachability *reach = broker->reachability;
+    if (reach == NULL) {
+        return;
+    }
+    size_t at = 0;
+    for (struct peer_link *link; (link = map_next(&reach->links, &at)) != NULL;) {
+        const struct metadata_broker *peer = metadata_broker(broker->image, link->id);
+        if (!is_watched(broker, peer) || peer->epoch != link->epoch) {
+            remove_link(link);
+        }
+    }
+    struct metadata_iter it = metadata_brokers(broker->image);
+    for (const struct metadata_broker *peer; (peer = metadata_broker_next(&it)) != NULL;) {
+        if (is_watched(broker, peer) && map_get(&reach->links, MAP_KEY(peer->id)) == NULL) {
+            struct peer_link *link = MEM_NEW(struct peer_link);
+            *link = (struct peer_link){.owner = reach, .id = peer->id, .epoch = peer->epoch};
+            map_put(&reach->links, MAP_KEY(link->id), link);
+            probe(link);
+        }
+    }
+}
+
+/* ---- results ---- */
+
+void broker_reachability_report(struct broker *broker, struct arena *arena,
+                                struct wire_broker_heartbeat_request *request)
+{
+    struct broker_reachability *reach = broker->reachability;
+    request->links_count = 0;
+    if (reach == NULL) {
+        return;
+    }
+    request->links =
+        ARENA_ARRAY(arena, reach->links.count, struct wire_broker_heartbeat_request_links);
+    size_t at = 0;
+    for (struct peer_link *link; (link = map_next(&reach->links, &at)) != NULL;) {
+        if (link->state == WIRE_LINK_LOST) {
+            update(link, 0); /* it may have fetched, and joined ISRs, since the last tick */
+        }
+        request->links[request->links_count++] = (struct wire_broker_heartbeat_request_links){
+            .broker_id = link->id, .broker_epoch = link->epoch, .state = (int8_t)link->state};
+    }
+}
+
+bool broker_peer_is_unreachable(const struct broker *broker, int32_t peer_id)
+{
+    const struct broker_reachability *reach = broker->reachability;
+    const struct peer_link *link = reach == NULL ? NULL : map_get(&reach->links, MAP_KEY(peer_id));
+    return link != NULL && peer_id != broker->id && wire_link_fails(link->state);
+}
+
+bool broker_may_be_partitioned(const struct broker *broker)
+{
+    const struct broker_reachability *reach = broker->reachability;
+    size_t at = 0;
+    for (struct peer_link *link; reach != NULL && (link = map_next(&reach->links, &at)) != NULL;) {
+        if (link->state == WIRE_LINK_LOST && !link->is_refused && link->id != broker->id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- life ---- */
+
+void broker_reachability_start(struct broker *broker, broker_fetch_progress_fn *fetch_progress)
+{
+    struct broker_reachability *reach = MEM_NEW(struct broker_reachability);
+    reach->broker = broker;
+    reach->fetch_progress = fetch_progress;
+    reach->peers = broker_peers_new(broker, "probe");
+    reach->session_ms = settings_int(broker->settings, "broker.session.timeout.ms");
+    reach->tick_ms = max_i64(reach->session_ms / TICKS_PER_SESSION, TICK_MIN_MS);
+    reach->last_tick_ms = net_now_ms(broker->loop);
+    net_timer_init(&reach->timer, broker->loop, on_tick, reach);
+    net_timer_set(&reach->timer, reach->tick_ms);
+    broker->reachability = reach;
+    broker_reachability_brokers_changed(broker);
+}
+
+void broker_reachability_stop(struct broker *broker)
+{
+    struct broker_reachability *reach = broker->reachability;
+    if (reach == NULL) {
+        return;
+    }
+    size_t at = 0;
+    for (struct peer_link *link; (link = map_next(&reach->links, &at)) != NULL;) {
+        remove_link(link);
+    }
+    map_fini(&reach->links);
+    broker_peers_free(reach->peers);
+    net_timer_stop(&reach->timer);
+    mem_free(reach);
+    broker->reachability = NULL;
+}

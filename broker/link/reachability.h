@@ -1,0 +1,31 @@
+/* Which other brokers this one reaches on the path that replication takes.
+ *
+ * Replica fetches are the evidence where there are any. Otherwise it is a probe of the peer's
+ * inter-broker address, which also shows if another node responds there. Heartbeats report the
+ * result (proto/kafka/link_state.h); controller/decide/unreachable.h has what follows from it.
+ *
+ * Silence is counted in timer ticks, so a broker that was paused itself blames nobody. */
+#ifndef BROKER_LINK_REACHABILITY_H
+#define BROKER_LINK_REACHABILITY_H
+
+#include "broker/broker.h"
+#include "broker/fetch_progress.h"
+
+/* Begins to probe. Until then the other functions know of no peer. */
+void broker_reachability_start(struct broker *broker, broker_fetch_progress_fn *fetch_progress);
+void broker_reachability_stop(struct broker *broker);
+
+/* Probes newly unfenced brokers at once: their readiness waits for it. */
+void broker_reachability_brokers_changed(struct broker *broker);
+
+/* Fills in Links. */
+void broker_reachability_report(struct broker *broker, struct arena *arena,
+                                struct wire_broker_heartbeat_request *request);
+
+/* Is that unfenced broker suspect or lost? */
+bool broker_peer_is_unreachable(const struct broker *broker, int32_t peer_id);
+
+/* Is a peer lost that may still be running? A refused connection shows that it is not. */
+bool broker_may_be_partitioned(const struct broker *broker);
+
+#endif

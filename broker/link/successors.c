@@ -1,0 +1,274 @@
+/* See successors.h. */
+#include "broker/link/successors.h"
+
+#include "base/mem.h"
+#include "broker/link/peers.h"
+#include "broker/link/reachability.h"
+#include "broker/replica/replicas.h"
+#include "raft/node/node.h"
+
+enum {
+    POLL_MS = 400,
+    SILENCE_MS = 1000, /* twice the long poll of the metadata log */
+    TIMEOUT_MS = 5000,
+};
+
+#define TOPIC struct wire_offset_for_leader_epoch_request_topics
+#define PARTITION struct wire_offset_for_leader_epoch_request_topics_partitions
+
+/* The series of requests to one peer. */
+struct query {
+    struct broker_successors *owner;
+    int32_t peer_id;
+    struct net_call *call; /* NULL: none is running */
+    int64_t own_offset;    /* of the image that the peer was found to be ahead of */
+};
+
+struct broker_successors {
+    struct broker *broker;
+    struct broker_peers *peers;
+    struct map queries; /* by peer id; empty while the controller responds */
+    bool superseded;
+    int64_t disconnect_at_ms;
+    int64_t disconnect_interval_ms; /* 0: clients were not disconnected yet */
+    struct net_timer timer;
+};
+
+static bool has_lost_controller(const struct broker *broker)
+{
+    return node_leader_silence_ms(broker->node) > SILENCE_MS;
+}
+
+bool broker_is_superseded(const struct broker *broker)
+{
+    return broker->successors != NULL && broker->successors->superseded &&
+           has_lost_controller(broker);
+}
+
+static void supersede(const struct query *query, const char *evidence)
+{
+    struct broker_successors *s = query->owner;
+    if (!s->superseded) {
+        log_warn(s->broker->log, "successors", "replaced while cut off from the active controller",
+                 "peer=%d evidence=\"%s\"", query->peer_id, evidence);
+    }
+    s->superseded = true;
+}
+
+/* A response says nothing about leaderships that have begun here since it was requested. */
+static bool end_call(struct query *query, enum err e)
+{
+    query->call = NULL;
+    return e == ERR_NONE && query->own_offset == metadata_image_offset(query->owner->broker->image);
+}
+
+/* Not the replica's own state, which can be behind the image while it writes. */
+static const struct metadata_partition *led_partition(const struct replica *r)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    return p != NULL && p->leader == r->broker->id ? p : NULL;
+}
+
+/* ---- does the peer lead a later epoch? ---- */
+
+static void on_epochs(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct query *query = arg;
+    const struct wire_offset_for_leader_epoch_response *response = body;
+    if (!end_call(query, e)) {
+        return;
+    }
+    for (int32_t t = 0; t < response->topics_count; t++) {
+        const struct wire_offset_for_leader_epoch_response_topics *topic = &response->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            struct replica *r;
+            if (topic->partitions[i].error_code == 0 && topic->partitions[i].end_offset >= 0 &&
+                broker_replica_find(query->owner->broker, topic->topic,
+                                    topic->partitions[i].partition, &r) == ERR_NONE) {
+                supersede(query, "it leads a partition in a later epoch");
+                replica_depose(r);
+            }
+        }
+    }
+}
+
+/* Only a leader responds, and only one of the epoch after ours, or a later one, has its end. */
+static void query_epochs(struct query *query)
+{
+    struct broker *broker = query->owner->broker;
+    struct arena arena = {0};
+    struct buf topics = {0};
+    size_t at = 0;
+    for (const struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        const struct metadata_partition *p = led_partition(r);
+        if (p != NULL && metadata_ids_contain(metadata_replicas(p), query->peer_id)) {
+            TOPIC topic = {slice_str(r->topic), ARENA_NEW(&arena, PARTITION), 1};
+            *topic.partitions = (PARTITION){.partition = r->index,
+                                            .current_leader_epoch = -1,
+                                            .leader_epoch = p->leader_epoch + 1};
+            buf_put(&topics, &topic, sizeof topic);
+        }
+    }
+    struct wire_offset_for_leader_epoch_request request = {
+        .replica_id = broker->id,
+        .topics = (void *)topics.data,
+        .topics_count = (int32_t)(topics.len / sizeof(TOPIC))};
+    struct net_call_args args = {.api = WIRE_API_OFFSET_FOR_LEADER_EPOCH,
+                                 .version = 4,
+                                 .request = &request,
+                                 .timeout_ms = TIMEOUT_MS,
+                                 .done = on_epochs,
+                                 .arg = query};
+    if (request.topics_count > 0) {
+        query->call = broker_peers_call(query->owner->peers, query->peer_id, &args);
+    }
+    buf_fini(&topics);
+    arena_fini(&arena);
+}
+
+/* ---- is this broker fenced? ---- */
+
+static bool lists(const struct wire_describe_cluster_response *response, int32_t broker_id)
+{
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        if (response->brokers[i].broker_id == broker_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_brokers(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct query *query = arg;
+    struct broker *broker = query->owner->broker;
+    const struct wire_describe_cluster_response *response = body;
+    if (!end_call(query, e) || response->error_code != 0 ||
+        !slice_eq(response->cluster_id, broker->cluster_id)) {
+        return;
+    }
+    if (lists(response, broker->id)) {
+        query_epochs(query);
+        return;
+    }
+    supersede(query, "this broker is fenced");
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        replica_depose(r);
+    }
+}
+
+/* ---- has the peer newer metadata? ---- */
+
+static void on_probe(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct query *query = arg;
+    const struct wire_api_versions_response *response = body;
+    if (!end_call(query, e) || !broker_peers_probe_matches(response) ||
+        response->finalized_features_epoch <= query->own_offset) {
+        return;
+    }
+    struct wire_describe_cluster_request request;
+    wire_init(&wire_msg_describe_cluster_request, &request);
+    struct net_call_args args = {.api = WIRE_API_DESCRIBE_CLUSTER,
+                                 .request = &request,
+                                 .timeout_ms = TIMEOUT_MS,
+                                 .done = on_brokers,
+                                 .arg = query};
+    query->call = broker_peers_call(query->owner->peers, query->peer_id, &args);
+}
+
+static void begin_query(struct broker_successors *s, int32_t peer_id)
+{
+    struct query *query = map_get(&s->queries, MAP_KEY(peer_id));
+    if (query == NULL) {
+        query = MEM_NEW(struct query);
+        *query = (struct query){.owner = s, .peer_id = peer_id};
+        map_put(&s->queries, MAP_KEY(query->peer_id), query);
+    }
+    if (query->call == NULL) {
+        query->own_offset = metadata_image_offset(s->broker->image);
+        query->call = broker_peers_probe(s->peers, peer_id, on_probe, query);
+    }
+}
+
+/* ---- when ---- */
+
+static void reset(struct broker_successors *s)
+{
+    size_t at = 0;
+    for (struct query *query; (query = map_next(&s->queries, &at)) != NULL;) {
+        if (query->call != NULL) {
+            net_call_cancel(query->call);
+        }
+        broker_peers_close(s->peers, query->peer_id);
+        map_remove(&s->queries, MAP_KEY(query->peer_id));
+        mem_free(query);
+    }
+    s->superseded = false;
+    s->disconnect_at_ms = 0;
+    s->disconnect_interval_ms = 0;
+}
+
+static void maybe_disconnect_clients(struct broker_successors *s)
+{
+    struct broker *broker = s->broker;
+    int64_t now_ms = net_now_ms(broker->loop);
+    if (s->superseded || now_ms < max_i64(s->disconnect_at_ms, broker->session_until_ms) ||
+        !broker_may_be_partitioned(broker)) {
+        return;
+    }
+    s->disconnect_interval_ms =
+        max_i64(2 * s->disconnect_interval_ms,
+                settings_int(broker->settings, "broker.heartbeat.interval.ms"));
+    s->disconnect_at_ms = now_ms + s->disconnect_interval_ms;
+    log_warn(broker->log, "successors",
+             "cut off from the active controller and other brokers, disconnecting clients",
+             "again_in_ms=%" PRId64, s->disconnect_interval_ms);
+    broker->tell(broker, BROKER_NEWS_PARTITIONED, NULL);
+}
+
+static void on_timer(void *arg)
+{
+    struct broker_successors *s = arg;
+    net_timer_set(&s->timer, POLL_MS);
+    if (!has_lost_controller(s->broker)) {
+        reset(s);
+        return;
+    }
+    /* Fenced ones too: they may have returned since. */
+    struct metadata_iter it = metadata_brokers(s->broker->image);
+    for (const struct metadata_broker *peer; (peer = metadata_broker_next(&it)) != NULL;) {
+        if (peer->id != s->broker->id) {
+            begin_query(s, peer->id);
+        }
+    }
+    maybe_disconnect_clients(s);
+}
+
+void broker_successors_start(struct broker *broker)
+{
+    struct broker_successors *s = MEM_NEW(struct broker_successors);
+    s->broker = broker;
+    s->peers = broker_peers_new(broker, "successors");
+    net_timer_init(&s->timer, broker->loop, on_timer, s);
+    net_timer_set(&s->timer, POLL_MS);
+    broker->successors = s;
+}
+
+void broker_successors_stop(struct broker *broker)
+{
+    struct broker_successors *s = broker->successors;
+    if (s == NULL) {
+        return;
+    }
+    reset(s);
+    map_fini(&s->queries);
+    broker_peers_free(s->peers);
+    net_timer_stop(&s->timer);
+    mem_free(s);
+    broker->successors = NULL;
+}

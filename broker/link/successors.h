@@ -1,0 +1,26 @@
+/* A broker that has lost the active controller finds out from its peers whether it was replaced.
+ *
+ * A timer alone would be wrong: while the whole quorum is down nobody is elected, and traffic must
+ * go on. So a leadership ends only on the word of a peer with newer metadata:
+ *
+ *     ApiVersions            the peer's metadata offset; if that is ahead of ours:
+ *     DescribeCluster        without this broker: it is fenced, and leads nothing; otherwise
+ *     OffsetForLeaderEpoch   for which of our partitions the peer leads a later epoch
+ *
+ * Apache Kafka and all releases of craft respond to these.
+ *
+ * A broker that may be partitioned away from its successors cannot know. It goes on serving, but
+ * closes its clients' connections, at doubling intervals, so that they refresh their metadata. */
+#ifndef BROKER_LINK_SUCCESSORS_H
+#define BROKER_LINK_SUCCESSORS_H
+
+#include "broker/broker.h"
+
+void broker_successors_start(struct broker *broker);
+void broker_successors_stop(struct broker *broker);
+
+/* Has a peer shown that this broker's metadata name wrong leaders? True until the broker follows
+ * the metadata log again. Clients must not be routed by them meanwhile. */
+bool broker_is_superseded(const struct broker *broker);
+
+#endif

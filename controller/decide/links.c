@@ -1,0 +1,128 @@
+/* See links.h. */
+#include "controller/decide/links.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+#define LINK struct wire_broker_heartbeat_request_links
+
+struct report {
+    int32_t broker_id;
+    int64_t broker_epoch;
+    bool is_supported;
+    LINK *links; /* by broker id */
+    size_t count;
+    size_t failing;
+};
+
+static int compare_links(const void *a, const void *b)
+{
+    int32_t left = ((const LINK *)a)->broker_id;
+    int32_t right = ((const LINK *)b)->broker_id;
+    return (left > right) - (left < right);
+}
+
+static void free_report(struct decide_links *links, struct report *report)
+{
+    if (report != NULL) {
+        links->failing -= report->failing;
+        mem_free(report->links);
+        mem_free(report);
+    }
+}
+
+void decide_links_note(struct decide_links *links,
+                       const struct wire_broker_heartbeat_request *request)
+{
+    struct report *report = MEM_NEW(struct report);
+    report->broker_id = request->broker_id;
+    report->broker_epoch = request->broker_epoch;
+    report->is_supported = request->links_count >= 0;
+    report->count = (size_t)max_i64(request->links_count, 0);
+    report->links = mem_zalloc(report->count + 1, sizeof(LINK));
+    for (size_t i = 0; i < report->count; i++) {
+        report->links[i] = request->links[i];
+        report->failing += wire_link_fails((enum wire_link_state)request->links[i].state);
+    }
+    qsort(report->links, report->count, sizeof(LINK), compare_links);
+    links->failing += report->failing;
+    free_report(links, map_put(&links->by_reporter, MAP_KEY(report->broker_id), report));
+}
+
+void decide_links_clear(struct decide_links *links)
+{
+    size_t at = 0;
+    for (struct report *report; (report = map_next(&links->by_reporter, &at)) != NULL;) {
+        free_report(links, report);
+    }
+    map_fini(&links->by_reporter);
+    *links = (struct decide_links){0};
+}
+
+/* NULL: there is none that counts. */
+static const struct report *report_of(const struct decide_input *in, int32_t broker_id)
+{
+    const struct metadata_broker *broker = metadata_broker(in->image, broker_id);
+    if (in->links == NULL || broker == NULL || !metadata_broker_is_active(broker)) {
+        return NULL;
+    }
+    const struct report *report = map_get(&in->links->by_reporter, MAP_KEY(broker_id));
+    return report != NULL && report->broker_epoch == broker->epoch ? report : NULL;
+}
+
+enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to)
+{
+    const struct report *report = report_of(in, from);
+    const struct metadata_broker *peer = metadata_broker(in->image, to);
+    if (report == NULL || peer == NULL) {
+        return WIRE_LINK_UNKNOWN;
+    }
+    const LINK *link = bsearch(&(LINK){.broker_id = to}, report->links, report->count, sizeof(LINK),
+                               compare_links);
+    return link != NULL && link->broker_epoch == peer->epoch ? (enum wire_link_state)link->state
+                                                             : WIRE_LINK_UNKNOWN;
+}
+
+int decide_links_count(const struct decide_input *in, int32_t to,
+                       bool (*test)(enum wire_link_state state))
+{
+    int count = 0;
+    struct metadata_iter it = metadata_brokers(in->image);
+    for (const struct metadata_broker *from; (from = metadata_broker_next(&it)) != NULL;) {
+        count += test(decide_link(in, from->id, to));
+    }
+    return count;
+}
+
+int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids replicas,
+                          int32_t candidate)
+{
+    if (in->links == NULL || in->links->failing == 0) {
+        return 0;
+    }
+    int64_t cut_off = 0;
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        cut_off += id != candidate && wire_link_fails(decide_link(in, id, candidate));
+    }
+    return cut_off == 0 ? 0 : (cut_off << 32) + decide_links_count(in, candidate, wire_link_fails);
+}
+
+bool decide_links_confirm(const struct decide_input *in, int32_t broker_id, bool steadily)
+{
+    bool has_witness = false;
+    struct metadata_iter it = metadata_brokers(in->image);
+    for (const struct metadata_broker *from; (from = metadata_broker_next(&it)) != NULL;) {
+        if (in->links == NULL || from->id == broker_id || !metadata_broker_is_active(from)) {
+            continue;
+        }
+        enum wire_link_state state = decide_link(in, from->id, broker_id);
+        if (steadily ? state == WIRE_LINK_REACHED : wire_link_works(state)) {
+            return true;
+        }
+        const struct report *report = report_of(in, from->id);
+        has_witness = has_witness || report == NULL || report->is_supported;
+    }
+    return !has_witness;
+}

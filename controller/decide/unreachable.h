@@ -1,0 +1,32 @@
+/* The rules for nodes that run, but that some other nodes cannot reach (G-PROGRESS).
+ *
+ * 1. A leader hands over if a replica has lost it, two brokers cannot reach it, and a replica that
+ *    may be elected cleanly has a better rank (links.h). One broken follower is only one witness.
+ *    The rank falls with each hand-over, so leadership does not flap.
+ * 2. Otherwise a follower that has lost its leader leaves the ISR, if some broker still reaches the
+ *    leader and min.insync.replicas remain. It joins again by fetching.
+ * 3. Every election takes a candidate of the best rank, and the periodic preferred election waits
+ *    until another broker reaches the candidate (elect.c, leaders.c).
+ * 4. The active controller hands over to a standby that brokers reach while they cannot reach it:
+ *    always if they outnumber those that it hears, and once if a partition needs them.
+ *
+ * Reports only choose among changes that fencing could also make. Epochs give the safety. */
+#ifndef CONTROLLER_DECIDE_UNREACHABLE_H
+#define CONTROLLER_DECIDE_UNREACHABLE_H
+
+#include "controller/decide/links.h"
+
+/* Rules 1 and 2, after a heartbeat of the follower. The reason names the evidence. */
+void decide_lost_leaders(const struct decide_input *in, int32_t follower, struct decision *out);
+
+struct decide_standby {
+    struct metadata_ids heard;   /* brokers whose heartbeats reach the active controller */
+    struct metadata_ids cut_off; /* others, which reach the standby */
+    bool was_tried;              /* this controller has handed over to it during this fault */
+};
+
+/* Rule 4. */
+bool decide_standby_should_lead(const struct decide_input *in,
+                                const struct decide_standby *standby);
+
+#endif

@@ -1,0 +1,34 @@
+/* Hands the quorum's leadership to a standby that brokers reach while they cannot reach this
+ * controller: rule 4 of decide/unreachable.h. A standby's fetches name those brokers. */
+#ifndef CONTROLLER_LIVENESS_STANDBYS_H
+#define CONTROLLER_LIVENESS_STANDBYS_H
+
+#include "controller/controller.h"
+#include "controller/liveness/heartbeats.h"
+
+struct standby {
+    int32_t id;
+    bool was_tried;
+    int64_t next_check_ms;
+};
+
+struct standbys {
+    const struct heartbeats *heartbeats;
+    const struct settings *settings;
+    const struct controller *controller;
+
+    /* Private. It outlasts a term, so that two voters do not hand over to each other for ever. */
+    struct standby known[NODE_VOTERS_MAX];
+    int count;
+    int64_t active_since_ms;
+    int64_t fault_seen_ms;
+};
+
+/* This controller has become active. */
+void controller_standbys_begin(struct standbys *s);
+
+/* A fetch of the metadata log, before the node handles it. */
+void controller_standbys_on_fetch(struct standbys *s, struct node *node,
+                                  const struct wire_fetch_request *request);
+
+#endif

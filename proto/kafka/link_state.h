@@ -1,0 +1,26 @@
+/* The values of Links.State in BrokerHeartbeat: whether the sender reaches another broker at its
+ * inter-broker address. S is broker.session.timeout.ms. */
+#ifndef PROTO_KAFKA_LINK_STATE_H
+#define PROTO_KAFKA_LINK_STATE_H
+
+#include <stdbool.h>
+
+enum wire_link_state {
+    WIRE_LINK_UNKNOWN = 0,   /* no response yet since the peer was unfenced */
+    WIRE_LINK_REACHED = 1,   /* it responds */
+    WIRE_LINK_RECOVERED = 2, /* it responds, but was lost less than 3 S ago */
+    WIRE_LINK_SUSPECT = 3,   /* no response for S / 2 */
+    WIRE_LINK_LOST = 4,      /* no response for S */
+};
+
+static inline bool wire_link_works(enum wire_link_state state)
+{
+    return state == WIRE_LINK_REACHED || state == WIRE_LINK_RECOVERED;
+}
+
+static inline bool wire_link_fails(enum wire_link_state state)
+{
+    return state == WIRE_LINK_SUSPECT || state == WIRE_LINK_LOST;
+}
+
+#endif
