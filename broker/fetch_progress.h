@@ -2,7 +2,9 @@
 #ifndef BROKER_FETCH_PROGRESS_H
 #define BROKER_FETCH_PROGRESS_H
 
-#include "broker/broker.h"
+#include <stdint.h>
+
+struct broker;
 
 enum broker_fetch_progress {
     BROKER_FETCH_IDLE,     /* nothing is fetched from it, or a long poll is running */

@@ -80,13 +80,15 @@ END_TEST
 
 START_TEST(one_broken_follower_leaves_the_isr_and_deposes_nobody)
 {
-    set_up(3, "1,2,3;1,3", "2");
+    set_up(3, "1,2,3", "2");
+    struct uuid pair = world_topic(&world, "pair", "1,3");
+    world_config(&world, "pair", "min.insync.replicas", "2");
     ck_assert_uint_eq(report(3, "L+-"), 0); /* nobody is known to reach the leader */
     report(2, "+-+");
     ck_assert_uint_eq(report(3, "L+-"), 1);
     ck_assert(slice_eq_str(world.decision.reason, "broker 3 cannot reach leader 1"));
     ck_assert_str_eq(state(), "1/0/1 isr=1,2");
-    ck_assert_str_eq(world_show(&world, topic, 1), "1/0/0 isr=1,3");
+    ck_assert_str_eq(world_show(&world, pair, 0), "1/0/0 isr=1,3");
     tear_down();
 }
 END_TEST
