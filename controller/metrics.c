@@ -111,6 +111,7 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     struct controller_metrics *m = metrics_of;
     daemon_metrics_gather(&m->node, page);
     gather_listeners(m, page);
+    daemon_secure_metrics(m->server->front.secure, "controller", page);
     gather_cluster(m, page);
     gather_channel(m, page);
     controller_archive_gather(m->server->archive, page);

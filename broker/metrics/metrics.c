@@ -45,6 +45,7 @@ static void gather_listeners(struct broker_metrics *m, struct metrics_page *page
                                     net_now_ms(broker->loop));
         }
     }
+    daemon_secure_metrics(broker->front->secure, "broker", page);
 }
 
 void broker_metrics_gather(void *metrics, struct metrics_page *page)

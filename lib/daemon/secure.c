@@ -3,6 +3,7 @@
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "daemon/node_login.h"
 #include "daemon/trial.h"
 #include "metadata/settings/addresses.h"
@@ -12,7 +13,7 @@
 #include "security/sasl/client.h"
 #include "security/tls/tls.h"
 
-enum { LOOK_MS = 1000 };
+enum { LOOK_MS = 1000, DAY_MS = 24 * 3600 * 1000 };
 
 /* A login of this node. One that was replaced is kept: clients may be waiting for its tokens. */
 struct own_login {
@@ -32,6 +33,10 @@ struct side {
     struct tls *tls;              /* NULL: without TLS */
     struct own_login *logins;     /* of a client, newest first; NULL: without SASL */
     struct net_security security; /* of a client */
+    struct expiry_warning {
+        int64_t expires_ms;
+        int64_t days_left;
+    } warned[TLS_CERTIFICATE_KINDS]; /* the last ones */
 };
 
 struct daemon_secure {
@@ -132,12 +137,78 @@ static enum err read_side(struct daemon_secure *secure, struct side *side, struc
     return logs_in(side) ? read_login(secure, side, why) : ERR_NONE;
 }
 
-/* ---- renewal ---- */
+/* ---- expiry ---- */
 
 static const char *name_of(const struct side *side)
 {
     return side->which == TLS_SERVER ? "server" : "client";
 }
+
+/* NULL: it uses no such certificate. */
+static const struct tls_expiry *expiry_of(const struct side *side, enum tls_certificate_kind kind)
+{
+    bool in_use = !side->is_released && side->tls != NULL;
+    const struct tls_expiry *expiry = in_use ? tls_expiry(side->tls, kind) : NULL;
+    return expiry != NULL && expiry->expires_ms != INT64_MAX ? expiry : NULL;
+}
+
+static void warn_of_expiry(const struct daemon_secure *secure, struct side *side,
+                           enum tls_certificate_kind kind)
+{
+    const struct tls_expiry *expiry = expiry_of(side, kind);
+    int64_t left_ms = expiry == NULL ? INT64_MAX : expiry->expires_ms - net_wall_ms(secure->loop);
+    if (expiry == NULL || left_ms >= DAEMON_EXPIRY_WARN_MS) {
+        return;
+    }
+    bool has_expired = left_ms < 0;
+    struct expiry_warning now = {expiry->expires_ms, left_ms / DAY_MS - has_expired};
+    struct expiry_warning *last = &side->warned[kind];
+    if (now.expires_ms != last->expires_ms || now.days_left != last->days_left) {
+        *last = now;
+        LOG_AT(secure->log, has_expired ? LOG_ERROR : LOG_WARN, "tls",
+               has_expired ? "certificate has expired" : "certificate expires soon",
+               "listener=%s as=%s certificate=%s subject=\"%s\" days_left=%" PRId64, side->listener,
+               name_of(side), tls_certificate_kind_name(kind), expiry->subject, now.days_left);
+    }
+}
+
+int64_t daemon_secure_expiry_ms(const struct daemon_secure *secure)
+{
+    int64_t first_ms = INT64_MAX;
+    LIST_EACH(node, &secure->sides)
+    {
+        for (enum tls_certificate_kind kind = 0; kind < TLS_CERTIFICATE_KINDS; kind++) {
+            const struct tls_expiry *expiry = expiry_of(LIST_ENTRY(node, struct side, link), kind);
+            first_ms = expiry == NULL ? first_ms : min_i64(first_ms, expiry->expires_ms);
+        }
+    }
+    return first_ms;
+}
+
+void daemon_secure_metrics(const struct daemon_secure *secure, const char *role,
+                           struct metrics_page *page)
+{
+    static const struct metric metric = {"craft_tls_certificate_expiry_timestamp_seconds",
+                                         METRIC_GAUGE,
+                                         "When the first certificate of that kind expires."};
+    struct metrics_sheet *sheet = metrics_sheet(page, &metric, 1);
+    LIST_EACH(node, &secure->sides)
+    {
+        const struct side *side = LIST_ENTRY(node, struct side, link);
+        for (enum tls_certificate_kind kind = 0; kind < TLS_CERTIFICATE_KINDS; kind++) {
+            const struct tls_expiry *expiry = expiry_of(side, kind);
+            if (expiry != NULL) {
+                metrics_label(sheet, "role", slice_str(role));
+                metrics_label(sheet, "listener", slice_str(side->listener));
+                metrics_label(sheet, "side", slice_str(name_of(side)));
+                metrics_label(sheet, "certificate", slice_str(tls_certificate_kind_name(kind)));
+                metrics_row(sheet)[0] = (double)expiry->expires_ms / 1000;
+            }
+        }
+    }
+}
+
+/* ---- renewal ---- */
 
 static void renew(struct daemon_secure *secure, struct side *side)
 {
@@ -197,6 +268,9 @@ static void look(void *arg)
         struct side *side = LIST_ENTRY(node, struct side, link);
         if (!side->is_released && side->tls != NULL && tls_files_changed(side->tls)) {
             renew(secure, side);
+        }
+        for (enum tls_certificate_kind kind = 0; kind < TLS_CERTIFICATE_KINDS; kind++) {
+            warn_of_expiry(secure, side, kind);
         }
     }
     net_timer_set(&secure->look, LOOK_MS);

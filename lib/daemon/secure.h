@@ -20,6 +20,7 @@
 
 struct daemon_secure;
 struct daemon_trial;
+struct metrics_page;
 struct net_loop;
 struct net_security;
 struct settings;
@@ -68,5 +69,17 @@ enum err MUST_USE daemon_secure_try(const struct daemon_secure *secure,
 /* Would daemon_secure_listener() succeed for a new listener? Errors as above. */
 enum err MUST_USE daemon_secure_try_new(const struct settings *settings, const char *listener,
                                         struct buf *why);
+
+/* A certificate that expires within this time is logged once a day. Automatic renewals commonly
+ * happen 30 days ahead, so they have failed by then. */
+enum { DAEMON_EXPIRY_WARN_MS = 21 * 24 * 3600 * 1000 };
+
+/* When the first certificate in use expires (security/tls/expiry.h), in milliseconds since 1970;
+ * INT64_MAX without TLS. */
+int64_t daemon_secure_expiry_ms(const struct daemon_secure *secure);
+
+/* Those times for each listener. `role` tells the two front ends of a combined node apart. */
+void daemon_secure_metrics(const struct daemon_secure *secure, const char *role,
+                           struct metrics_page *page);
 
 #endif

@@ -30,6 +30,7 @@ struct state {
     SSL_CTX *ctx;
     struct tls_rules *rules;
     struct look looks[FILES];
+    struct tls_expiry expiries[TLS_CERTIFICATE_KINDS];
     bool refused; /* the last renewal */
 };
 
@@ -116,7 +117,11 @@ static enum err build(struct tls *tls, struct buf *why)
     /* Looked at before they are read: what changes meanwhile is read again. */
     look_at_all(&tls->now.settings, tls->now.looks);
     tls->now.ctx = tls_context_new(&tls->now.settings, why);
-    return tls->now.ctx == NULL ? ERR_CONFIG : ERR_NONE;
+    if (tls->now.ctx == NULL) {
+        return ERR_CONFIG;
+    }
+    tls_expiries_read(tls->now.ctx, tls->now.expiries);
+    return ERR_NONE;
 }
 
 enum err tls_new(const struct tls_from *from, struct tls **out, struct buf *why)
@@ -301,4 +306,9 @@ void tls_describe(const struct tls *tls, struct buf *out)
         buf_printf(out, ", valid until %04d-%02d-%02d", end.tm_year + 1900, end.tm_mon + 1,
                    end.tm_mday);
     }
+}
+
+const struct tls_expiry *tls_expiry(const struct tls *tls, enum tls_certificate_kind kind)
+{
+    return &tls->now.expiries[kind];
 }

@@ -16,6 +16,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "security/tls/expiry.h"
 #include "security/tls/settings.h"
 
 struct tls;
@@ -68,5 +69,8 @@ void tls_put_failure(struct ssl_st *session, struct buf *out);
 
 /* Appends whom the certificate names, until when it is valid, for logs; nothing without one. */
 void tls_describe(const struct tls *tls, struct buf *out);
+
+/* Of the certificates in use; valid until the next renewal. */
+const struct tls_expiry *tls_expiry(const struct tls *tls, enum tls_certificate_kind kind);
 
 #endif
