@@ -75,7 +75,7 @@ PUBLIC = {
                     "cluster_time.h", "refusal.h", "shard_append.h", "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "lib/store": "store.h journal_reader.h",
+    "lib/store": "store.h journal_reader.h progress.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",
@@ -113,7 +113,7 @@ PUBLIC = {
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
                       "logdir/synced.h log/producer_limit.h "
-                      "logdir/checkpoint.h "
+                      "logdir/checkpoint.h logdir/watchdog.h "
                       "log/producers.h",
     "broker/link": "*",
     "broker/fetcher": "fetcher.h",

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "broker/group/group.h"
 #include "broker/replica/logdir/dirs.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "objects/objects.h"
 #include "remote/remote.h"
 
@@ -198,7 +199,8 @@ static void on_timer(void *arg)
         REMOTE_OFFSETS,
         {archive->generation, r->part.state.leader_epoch, (uint64_t)r->part.high_watermark}};
     b->encoding = true;
-    net_work_on(r->dir->log_queue, encode, on_encoded, b);
+    struct disk_op_type type = {"offsets backup", encode, on_encoded, NULL};
+    disk_watchdog_run(r->dir, r->dir->log_queue, type, b);
 }
 
 struct offsets_backup *offsets_backup_new(struct shard_host *host)

@@ -7,6 +7,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/append.h"
+#include "broker/replica/logdir/watchdog.h"
 
 /* The larger a piece, the more of its records are replaced by others. */
 enum { LOAD_BYTES = 16 << 20, LOAD_RETRY_MS = 500, REPLAY_MAX = 2000 /* records, some ms */ };
@@ -178,7 +179,8 @@ static enum err load_piece(struct state_log *log, struct replica *r)
     piece->from = log->load_at;
     piece->alone_max = log->owner.alone_max;
     log->piece = piece;
-    net_work_on(r->dir->log_queue, read_piece, piece_read, piece);
+    struct disk_op_type type = {"coordinator load", read_piece, piece_read, disk_op_always_awaited};
+    disk_watchdog_run(r->dir, r->dir->log_queue, type, piece);
     return ERR_NONE;
 }
 

@@ -7,7 +7,7 @@
 #include "broker/link/replica_logs.h"
 #include "broker/link/usage.h"
 #include "broker/replica/logdir/dirs.h"
-#include "broker/replica/logdir/io.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
 #include "raft/node/node.h"
 #include "proto/kafka/wire.h"
@@ -41,6 +41,7 @@ struct broker_lifecycle {
     bool ready;
     bool owes_usage; /* the controller has asked for it */
     struct broker_wanted_logs wanted;
+    struct heartbeat_stats heartbeats;
     struct net_timer timer; /* the next registration or heartbeat */
     struct net_timer shutdown_timer;
     net_fn *caught_up;
@@ -195,6 +196,11 @@ static void note_fencing(struct broker_lifecycle *l, bool fenced)
     }
 }
 
+static bool wants_fence(const struct broker_lifecycle *l)
+{
+    return !l->ready || disk_watchdog_worst(l->broker).is_hung;
+}
+
 /* Until it is unfenced a broker asks often: the answer changes as soon as it has caught up. */
 static int64_t next_interval(const struct broker_lifecycle *l)
 {
@@ -205,7 +211,7 @@ static int64_t next_interval(const struct broker_lifecycle *l)
         return STARTING_INTERVAL_MS;
     case LIFECYCLE_RECOVERY:
     case LIFECYCLE_RUNNING:
-        return l->ready && l->fenced ? STARTING_INTERVAL_MS : heartbeat_interval(l);
+        return l->fenced && !wants_fence(l) ? STARTING_INTERVAL_MS : heartbeat_interval(l);
     case LIFECYCLE_NOT_STARTED:
     case LIFECYCLE_SHUTTING_DOWN:
         break;
@@ -243,12 +249,12 @@ static void on_heartbeat(void *arg, enum err e, const void *response, struct net
     if (e == ERR_NONE) {
         e = (enum err)answer->error_code;
     }
+    heartbeat_stats_note(&l->heartbeats, l->broker, e);
     if (e == ERR_NONE) {
         broker_dirs_failures_told(l->broker);
         take_heartbeat(l, answer);
         return;
     }
-    log_debug(l->broker->log, "lifecycle", "heartbeat refused", "error=%s", err_name(e));
     if (e == ERR_STALE_BROKER_EPOCH || e == ERR_BROKER_ID_NOT_REGISTERED) {
         l->registered = false;
     }
@@ -272,7 +278,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
     request.broker_id = broker->id;
     request.broker_epoch = broker->epoch;
     request.current_metadata_offset = broker_replicas_made_offset(broker, broker->metadata_offset);
-    request.want_fence = !l->ready;
+    request.want_fence = wants_fence(l);
     request.time_ms = net_wall_ms(broker->loop);
     request.want_shut_down = l->state == LIFECYCLE_PENDING_CONTROLLED_SHUTDOWN;
     struct metadata_dirs failed = broker_dirs_ids(broker, false, &arena);
@@ -306,12 +312,11 @@ static void send_heartbeat(struct broker_lifecycle *l)
     arena_fini(&arena);
 }
 
-/* A broker whose disk hangs, or that cannot follow the metadata for lack of space, stays silent, so
- * that others lead if that lasts for a session. */
+/* A broker that cannot follow the metadata for lack of space stays silent, so that others lead if
+ * that lasts for a session. */
 static bool holds_back(const struct broker_lifecycle *l)
 {
-    return l->state == LIFECYCLE_RUNNING &&
-           (dir_io_is_any_stalled(l->broker) || node_waits_for_space(l->broker->node));
+    return l->state == LIFECYCLE_RUNNING && node_waits_for_space(l->broker->node);
 }
 
 static void next_step(void *arg)
@@ -400,6 +405,7 @@ struct broker_lifecycle *broker_lifecycle_new(struct broker *broker)
     struct broker_lifecycle *l = MEM_NEW(struct broker_lifecycle);
     l->broker = broker;
     l->fenced = true;
+    l->heartbeats.accepted_ms = net_now_ms(broker->loop);
     net_timer_init(&l->timer, broker->loop, next_step, l);
     net_timer_init(&l->shutdown_timer, broker->loop, on_shutdown_timeout, l);
     return l;
@@ -417,6 +423,11 @@ void broker_lifecycle_free(struct broker_lifecycle *l)
     net_timer_stop(&l->timer);
     net_timer_stop(&l->shutdown_timer);
     mem_free(l);
+}
+
+const struct heartbeat_stats *broker_lifecycle_heartbeats(const struct broker_lifecycle *lifecycle)
+{
+    return &lifecycle->heartbeats;
 }
 
 int broker_lifecycle_number(const struct broker_lifecycle *lifecycle)

@@ -3,12 +3,13 @@
  *     STARTING → (registered, metadata caught up) → RECOVERY → (ready) → RUNNING
  *     RUNNING → broker_lifecycle_shutdown() → PENDING_CONTROLLED_SHUTDOWN → SHUTTING_DOWN
  *
- * (KIP-631). Heartbeats have their own connection and depend on nothing but the loop; they are held
- * back while a disk hangs (broker/replica/log/write.h). */
+ * (KIP-631). Heartbeats have their own connection and depend on nothing but the loop; they ask for
+ * fencing while a disk hangs (broker/replica/logdir/watchdog.h). */
 #ifndef BROKER_LIFECYCLE_H
 #define BROKER_LIFECYCLE_H
 
 #include "broker/broker.h"
+#include "broker/link/heartbeat_stats.h"
 
 struct broker_lifecycle *broker_lifecycle_new(struct broker *broker);
 void broker_lifecycle_free(struct broker_lifecycle *lifecycle);
@@ -30,6 +31,8 @@ bool broker_lifecycle_is_leaving(const struct broker_lifecycle *lifecycle);
 
 /* As Kafka numbers it: 0 not running, 1 starting, 2 recovering, 3 running, 6 leaving, 7 gone. */
 int broker_lifecycle_number(const struct broker_lifecycle *lifecycle);
+
+const struct heartbeat_stats *broker_lifecycle_heartbeats(const struct broker_lifecycle *lifecycle);
 
 /* Does the controller count on this broker? It has said so within broker.session.timeout.ms. */
 bool broker_lifecycle_is_unfenced(const struct broker_lifecycle *lifecycle);

@@ -1,5 +1,6 @@
 /* The cluster as a whole: its brokers and topics, as kafka_exporter has them, and its time. */
 #include "broker/clock.h"
+#include "broker/link/lifecycle.h"
 #include "broker/metrics/private.h"
 
 static const struct metric brokers[] = {
@@ -20,6 +21,23 @@ static const struct metric topics[] = {
      "Partitions of the topic; told by the leader of its first one."},
 };
 
+enum { FAILURES, AGE };
+
+static const struct metric heartbeats[] = {
+    [FAILURES] = {"craft_broker_heartbeat_failures_total", METRIC_COUNTER,
+                  "Heartbeats that were refused or got no response."},
+    [AGE] = {"craft_broker_heartbeat_age_seconds", METRIC_GAUGE,
+             "Time since the active controller accepted a heartbeat."},
+};
+
+static void add_heartbeats(const struct broker *broker, struct metrics_page *page)
+{
+    const struct heartbeat_stats *stats = broker_lifecycle_heartbeats(broker->lifecycle);
+    double *row = metrics_row(metrics_sheet(page, heartbeats, ARRAY_LEN(heartbeats)));
+    row[FAILURES] = (double)stats->failures;
+    row[AGE] = (double)(net_now_ms(broker->loop) - stats->accepted_ms) / 1000;
+}
+
 static void add_info(const struct broker *broker, struct metrics_page *page)
 {
     const struct metadata_address *at = &broker->listeners[0].advertised;
@@ -39,6 +57,7 @@ void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page)
         (double)metadata_broker_count(broker->image);
     metrics_row(metrics_sheet(page, clock_state, ARRAY_LEN(clock_state)))[0] =
         !broker_clock_is_confirmed(broker);
+    add_heartbeats(broker, page);
     add_info(broker, page);
     struct metrics_sheet *sheet = metrics_sheet(page, topics, ARRAY_LEN(topics));
     struct metadata_partition_iter it =

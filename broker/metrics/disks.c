@@ -2,6 +2,7 @@
 #include "broker/metrics/private.h"
 #include "broker/replica/log/journal.h"
 #include "broker/replica/logdir/dirs.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
 
 enum { OFFLINE_DIRS };
@@ -41,6 +42,26 @@ static const struct metric flushes[] = {
      "From the wish to have records on the disk until they are there."},
 };
 
+enum { OLDEST, HUNG };
+
+static const struct metric stalls[] = {
+    [OLDEST] = {"craft_disk_oldest_operation_seconds", METRIC_GAUGE,
+                "Age of the oldest file call that an acknowledgement waits for."},
+    [HUNG] = {"craft_disk_hung", METRIC_GAUGE, "1: the broker asks to be fenced for that."},
+};
+
+static void add_stalls(const struct broker *broker, struct metrics_page *page)
+{
+    struct metrics_sheet *sheet = metrics_sheet(page, stalls, ARRAY_LEN(stalls));
+    struct disk_status status;
+    for (size_t i = 0; disk_watchdog_status(broker, i, &status); i++) {
+        metrics_label(sheet, "directory", slice_str(status.path));
+        double *row = metrics_row(sheet);
+        row[OLDEST] = (double)status.oldest_ms / 1000;
+        row[HUNG] = status.is_hung;
+    }
+}
+
 static void add_journals(const struct broker_dirs *dirs, struct metrics_page *page)
 {
     struct metrics_sheet *sheet = metrics_sheet(page, journals, ARRAY_LEN(journals));
@@ -77,6 +98,7 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page)
             row[LOGS] = (double)dir->logs;
         }
     }
+    add_stalls(m->broker, page);
     add_journals(dirs, page);
     metrics_row(metrics_sheet(page, sums, ARRAY_LEN(sums)))[OFFLINE_DIRS] = offline;
     metrics_histogram(metrics_sheet(page, flushes, ARRAY_LEN(flushes)),

@@ -2,6 +2,7 @@
 #include "broker/replica/replica_place.h"
 
 #include "base/mem.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas_private.h"
 
 /* A directory that is to be set aside by a thread. */
@@ -68,7 +69,8 @@ static struct broker_dir *choose(struct replica *r, struct broker_dir *a, struct
     log_warn(r->broker->log, "replicas", "partition is in two directories",
              "partition=%s-%d kept=%s other=%s", r->topic, r->index, (second ? b : a)->path,
              loser->path);
-    net_work_on(loser->queue, set_aside, NULL, aside);
+    struct disk_op_type type = {"rename", set_aside, NULL, NULL};
+    disk_watchdog_run(loser, loser->queue, type, aside);
     return second ? b : a;
 }
 

@@ -9,6 +9,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/read.h"
@@ -620,6 +621,7 @@ void broker_replicas_start(struct broker *broker)
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);
     broker_evictor_start(&replicas->evictor, broker, &replicas->by_key);
     replica_reads_start(broker);
+    disk_watchdog_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         if (broker->dirs->items[i]->online) {
             start_dir(broker->dirs->items[i]);
@@ -790,6 +792,7 @@ void broker_replicas_free(struct broker *broker)
     for (size_t i = 0; i < broker->dirs->count; i++) {
         replicas_checkpoints_fini(broker->dirs->items[i]);
     }
+    disk_watchdog_free(broker);
     store_files_free(replicas->files);
     mem_free(replicas);
     broker->replicas = NULL;

@@ -54,6 +54,7 @@ struct broker_replicas {
     struct histogram flushes_took; /* from the wish to have records on the disk to the deed */
     struct store_files *files;
     struct aged_flushes *aged_flushes;
+    struct disk_watchdog *watchdog;
     struct idle_files idle_files;
     struct net_work_queue *queue; /* removals, and the first look at the directories */
     bool ending;                  /* being freed: what fails now is nobody's business */

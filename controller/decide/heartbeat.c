@@ -93,7 +93,7 @@ static void enter(const struct decide_input *in, const struct metadata_broker *b
 {
     switch (next) {
     case DECIDE_BROKER_FENCED:
-        out->reason = slice_str("the broker asks to be fenced");
+        out->reason = slice_str("the broker asks to be fenced, as it does when its disk hangs");
         decide_fence(in, broker->id, out);
         break;
     case DECIDE_BROKER_SHUTDOWN_NOW:

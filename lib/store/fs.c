@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "store/disk_reserve.h"
+#include "store/progress.h"
 
 enum err store_fail(struct store_error *why, enum err e, const char *fmt, ...)
 {
@@ -35,6 +36,26 @@ bool store_fs_may_wait(const struct store_fs *fs)
     return fs->may_wait == NULL || fs->may_wait(fs->arg);
 }
 
+/* Set only while a job runs, so the nodes of a simulation do not share it. */
+static _Thread_local atomic_uint *job_steps;
+
+static enum err counted(enum err result)
+{
+    if (job_steps != NULL) {
+        atomic_fetch_add_explicit(job_steps, 1, memory_order_relaxed);
+    }
+    return result;
+}
+
+void store_run_counted(atomic_uint *steps, void (*work)(void *arg), void *arg)
+{
+    ASSERT(job_steps == NULL);
+    job_steps = steps;
+    atomic_fetch_add_explicit(steps, 1, memory_order_relaxed);
+    work(arg);
+    job_steps = NULL;
+}
+
 /* Has the call failed for lack of space, and is there more now? */
 static bool found_space(const struct store_fs *fs, enum err e, enum store_reserve_use use)
 {
@@ -45,7 +66,7 @@ enum err store_fs_open(const struct store_fs *fs, const char *path, uint32_t fla
 {
     enum err e;
     do {
-        e = fs->ops->open(fs->state, path, flags, fd);
+        e = counted(fs->ops->open(fs->state, path, flags, fd));
     } while (found_space(fs, e, STORE_RESERVE_ALL));
     return e;
 }
@@ -59,7 +80,7 @@ enum err store_fs_pread(const struct store_fs *fs, int fd, struct store_room int
                         size_t *got)
 {
     VERIFY(into.len <= STORE_SHORT_READ || store_fs_may_wait(fs));
-    return fs->ops->pread(fs->state, fd, into, offset, got);
+    return counted(fs->ops->pread(fs->state, fd, into, offset, got));
 }
 
 enum err store_fs_pread_nowait(const struct store_fs *fs, int fd, struct store_room into,
@@ -96,7 +117,7 @@ enum err store_fs_pwrite_bulk(const struct store_fs *fs, int fd, struct store_bu
 {
     enum err e;
     do {
-        e = fs->ops->pwritev(fs->state, fd, data.parts, data.count, offset);
+        e = counted(fs->ops->pwritev(fs->state, fd, data.parts, data.count, offset));
     } while (found_space(fs, e, data.reserve));
     return e;
 }
@@ -116,12 +137,12 @@ enum err store_fs_pwrite(const struct store_fs *fs, int fd, struct slice data, u
 enum err store_fs_sync(const struct store_fs *fs, int fd)
 {
     VERIFY(store_fs_may_wait(fs));
-    return fs->ops->sync(fs->state, fd);
+    return counted(fs->ops->sync(fs->state, fd));
 }
 
 enum err store_fs_truncate(const struct store_fs *fs, int fd, uint64_t size)
 {
-    return fs->ops->truncate(fs->state, fd, size);
+    return counted(fs->ops->truncate(fs->state, fd, size));
 }
 
 enum err store_fs_size(const struct store_fs *fs, int fd, uint64_t *size)
@@ -142,7 +163,7 @@ enum err store_fs_set_modified(const struct store_fs *fs, int fd, int64_t modifi
 
 enum err store_fs_stat(const struct store_fs *fs, const char *path, struct store_stat *out)
 {
-    return fs->ops->stat(fs->state, path, out);
+    return counted(fs->ops->stat(fs->state, path, out));
 }
 
 bool store_fs_exists(const struct store_fs *fs, const char *path)
@@ -161,39 +182,39 @@ enum err store_fs_rename_away(const struct store_fs *fs, const char *from, const
 {
     enum err e;
     do {
-        e = fs->ops->rename(fs->state, from, to);
+        e = counted(fs->ops->rename(fs->state, from, to));
     } while (found_space(fs, e, STORE_RESERVE_ALL));
     return e;
 }
 
 enum err store_fs_unlink(const struct store_fs *fs, const char *path)
 {
-    return fs->ops->unlink(fs->state, path);
+    return counted(fs->ops->unlink(fs->state, path));
 }
 
 enum err store_fs_mkdir(const struct store_fs *fs, const char *path)
 {
     enum err e;
     do {
-        e = fs->ops->mkdir(fs->state, path);
+        e = counted(fs->ops->mkdir(fs->state, path));
     } while (found_space(fs, e, STORE_RESERVE_ALL));
     return e;
 }
 
 enum err store_fs_rmdir(const struct store_fs *fs, const char *path)
 {
-    return fs->ops->rmdir(fs->state, path);
+    return counted(fs->ops->rmdir(fs->state, path));
 }
 
 enum err store_fs_list(const struct store_fs *fs, const char *path, store_list_fn *each, void *arg)
 {
-    return fs->ops->list(fs->state, path, each, arg);
+    return counted(fs->ops->list(fs->state, path, each, arg));
 }
 
 enum err store_fs_sync_dir(const struct store_fs *fs, const char *path)
 {
     VERIFY(store_fs_may_wait(fs));
-    return fs->ops->sync_dir(fs->state, path);
+    return counted(fs->ops->sync_dir(fs->state, path));
 }
 
 enum err store_fs_lock(const struct store_fs *fs, const char *path, int *fd)

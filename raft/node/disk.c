@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
+#include "store/progress.h"
 
 bool node_disk_busy(const struct node *node)
 {
@@ -19,6 +20,41 @@ void node_try_again(void *arg)
     node_pump(node);
     node_disk_sync(node);
     node_notify(node);
+}
+
+/* ---- the log's worker ---- */
+
+struct task {
+    struct node_log *log;
+    net_fn *run;
+    net_fn *finish;
+    void *arg;
+};
+
+static void run_task(void *arg)
+{
+    struct task *task = arg;
+    store_run_counted(&task->log->steps, task->run, task->arg);
+}
+
+static void finish_task(void *arg)
+{
+    struct task *task = arg;
+    task->finish(task->arg);
+    mem_free(task);
+}
+
+static void submit(struct node *node, net_fn *run, net_fn *finish, void *arg)
+{
+    struct task *task = MEM_NEW(struct task);
+    *task = (struct task){&node->log, run, finish, arg};
+    net_work_on(node->log.queue, run_task, finish_task, task);
+}
+
+bool node_disk_progress(const struct node *node, unsigned *steps)
+{
+    *steps = atomic_load_explicit(&node->log.steps, memory_order_relaxed);
+    return node_disk_busy(node) || node->snapshots.naming;
 }
 
 /* ---- quorum-state ---- */
@@ -65,7 +101,7 @@ void node_disk_save(struct node *node, const struct raft_hard_state *state)
     save->node = node;
     node_state_begin(node, state, &save->file);
     node_ref(node);
-    net_work_on(node->log.queue, run_save, finish_save, save);
+    submit(node, run_save, finish_save, save);
 }
 
 /* ---- a downloaded snapshot ---- */
@@ -155,7 +191,7 @@ void node_disk_name(struct node *node)
     node_snapshot_path(node, download->place, work->path, NULL);
     node_ref(node);
     /* Not behind a snapshot of this node's own, which may take long. */
-    net_work_on(node->log.queue, run_name, finish_name, work);
+    submit(node, run_name, finish_name, work);
 }
 
 /* ---- cutting the log ---- */
@@ -231,7 +267,7 @@ void node_disk_cut(struct node *node, int64_t to, bool whole)
     node->log.synced = min_i64(node->log.synced, to);
     node->log.cutting = true;
     node_ref(node);
-    net_work_on(node->log.queue, run_cut, finish_cut, cut);
+    submit(node, run_cut, finish_cut, cut);
 }
 
 /* ---- syncing it ---- */
@@ -303,5 +339,5 @@ void node_disk_sync(struct node *node)
     log->flushing = true;
     log->flushing_bytes = log->unsynced_bytes;
     node_ref(node);
-    net_work_on(log->queue, run_sync, finish_sync, sync);
+    submit(node, run_sync, finish_sync, sync);
 }

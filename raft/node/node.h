@@ -305,6 +305,9 @@ void node_glance(const struct node *node, struct node_glance *out);
  * until there is some. */
 bool node_waits_for_space(const struct node *node);
 
+/* Does the node wait for its disk? `*steps` changes whenever one of those file calls returns. */
+bool node_disk_progress(const struct node *node, unsigned *steps);
+
 /* The owner's word on the disk of `dir`. It goes to the leader, and into DescribeQuorum. */
 void node_set_disk_full(struct node *node, bool full);
 

@@ -2,7 +2,9 @@
 #include "broker/replica/log/flush.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/awaited.h"
 #include "broker/replica/log/journal.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas_private.h"
 
 #define FLUSH_FAILED "a flush failed; what was written since the last one may be lost"
@@ -104,6 +106,14 @@ static void done(void *arg)
     mem_free(flush);
 }
 
+/* Records that the journal has taken wait for its commit instead. */
+static bool is_awaited(const void *arg)
+{
+    const struct replica *r = ((const struct replica_flush *)arg)->replica;
+    return replica_sync_is_awaited(r) && list_empty(&r->in_commit_queue) &&
+           list_empty(&r->in_commit);
+}
+
 static void begin(struct replica *r)
 {
     if (r->log == NULL) {
@@ -132,7 +142,8 @@ static void begin(struct replica *r)
     flush->since_us = net_now_us(r->broker->loop);
     list_add_tail(&r->broker->replicas->flushes, &flush->node);
     r->flush.running = flush;
-    net_work_on(r->dir->queue, run, done, flush);
+    struct disk_op_type type = {"flush", run, done, is_awaited};
+    disk_watchdog_run(r->dir, r->dir->queue, type, flush);
 }
 
 static bool goes_to_journal(struct replica *r)

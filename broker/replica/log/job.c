@@ -3,9 +3,11 @@
 
 #include "base/mem.h"
 #include "broker/clock.h"
+#include "broker/replica/log/awaited.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/watchdog.h"
 
 static void run(void *arg)
 {
@@ -38,6 +40,33 @@ static bool is_free(const struct replica_job *job)
            !(opens && replicas_is_claimed(job->dir, job->name.text));
 }
 
+/* A job without a replica holds up the next log of its name. */
+static bool is_awaited(const void *arg)
+{
+    const struct replica_job *job = arg;
+    if (job->replica != NULL) {
+        return replica_job_is_awaited(job->replica);
+    }
+    LIST_EACH(node, &job->broker->replicas->jobs_waiting)
+    {
+        const struct replica_job *next = LIST_ENTRY(node, struct replica_job, node);
+        if (next->dir == job->dir && strcmp(next->name.text, job->name.text) == 0) {
+            return replica_job_is_awaited(next->replica);
+        }
+    }
+    return false;
+}
+
+static bool is_release_awaited(struct broker_journal_wait *wait)
+{
+    return is_awaited(container_of(wait, struct replica_job, journal_wait));
+}
+
+static bool is_checkpoint_awaited(struct replicas_checkpoint_wait *wait)
+{
+    return is_awaited(container_of(wait, struct replica_job, written));
+}
+
 static void journal_released(struct broker_journal_wait *wait);
 
 /* Entries in the journal would be replayed over what a job does to the log, so it waits until there
@@ -49,6 +78,7 @@ static void give_to_thread(struct replica_job *job)
     if (job->log != NULL && store_log_is_journaled(job->log)) {
         job->journal_wait.log = job->log;
         job->journal_wait.released = journal_released;
+        job->journal_wait.is_awaited = is_release_awaited;
         if (broker_journal_wait(job->dir, &job->journal_wait)) {
             return;
         }
@@ -57,7 +87,11 @@ static void give_to_thread(struct replica_job *job)
     /* A deletion goes behind the flushes of its log, which write files by their names. */
     struct net_work_queue *queue = job->done == deleted ? job->dir->queue : job->dir->log_queue;
     if (queue != NULL) {
-        net_work_on(queue, run, completed, job);
+        const char *name = job->done == deleted ? "deletion"
+                           : job->log == NULL   ? "open"
+                                                : "truncation";
+        struct disk_op_type type = {name, run, completed, is_awaited};
+        disk_watchdog_run(job->dir, queue, type, job);
     } else { /* the broker ends, and the journal is closed after the threads */
         run(job);
         completed(job);
@@ -103,6 +137,7 @@ static void start_op(struct replica_op *op, struct replica *r)
     job->recovery_point = r->log == NULL ? 0 : store_log_recovery_point(r->log);
     job->producers = r->producers;
     job->producers.counter = &broker_evictor_limit(&replicas->evictor)->counter;
+    job->written.is_awaited = is_checkpoint_awaited;
     list_init(&job->written.node);
     list_init(&job->journal_wait.node);
     r->log = NULL;

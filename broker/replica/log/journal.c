@@ -2,7 +2,9 @@
 #include "broker/replica/log/journal.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/awaited.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas_private.h"
 
 enum {
@@ -208,6 +210,51 @@ bool broker_journal_wait(struct broker_dir *dir, struct broker_journal_wait *wai
     return true;
 }
 
+/* ---- what acknowledgements wait for ---- */
+
+static bool is_release_awaited(const struct broker_journal *journal)
+{
+    LIST_EACH(node, &journal->waits)
+    {
+        struct broker_journal_wait *wait = LIST_ENTRY(node, struct broker_journal_wait, node);
+        if (wait->is_awaited(wait)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_next_commit_awaited(const struct broker_journal *journal)
+{
+    LIST_EACH(node, &journal->waiting)
+    {
+        if (replica_sync_is_awaited(LIST_ENTRY(node, struct replica, in_commit_queue))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_commit_awaited(const void *arg)
+{
+    const struct broker_journal *journal = arg;
+    LIST_EACH(node, &journal->committing)
+    {
+        if (replica_sync_is_awaited(LIST_ENTRY(node, struct replica, in_commit))) {
+            return true;
+        }
+    }
+    return is_next_commit_awaited(journal) || is_release_awaited(journal);
+}
+
+/* Replicas wait without a commit under way when the journal is full. */
+static bool is_checkpoint_awaited(const void *arg)
+{
+    const struct broker_journal *journal = arg;
+    return (!journal->is_committing && is_next_commit_awaited(journal)) ||
+           is_release_awaited(journal);
+}
+
 /* ---- checkpoints ---- */
 
 static void checkpoint_work(void *arg)
@@ -297,11 +344,15 @@ static void advance(void *arg)
             store_journal_commit_begin(journal->store)) {
             journal->is_committing = true;
             journal->commit_since_us = net_now_us(journal->dir->broker->loop);
-            net_work_on(journal->queue, commit_work, commit_done, journal);
+            struct disk_op_type type = {"journal commit", commit_work, commit_done,
+                                        is_commit_awaited};
+            disk_watchdog_run(journal->dir, journal->queue, type, journal);
         }
     }
     if (!backs_off && store_journal_checkpoint_begin(journal->store)) {
-        net_work_on(journal->dir->queue, checkpoint_work, checkpoint_done, journal);
+        struct disk_op_type type = {"journal checkpoint", checkpoint_work, checkpoint_done,
+                                    is_checkpoint_awaited};
+        disk_watchdog_run(journal->dir, journal->dir->queue, type, journal);
     }
 }
 

@@ -28,6 +28,7 @@ struct broker_journal_wait {
     const struct store_log *log;
     /* Also called if the journal has ended and the log is still journaled. */
     void (*released)(struct broker_journal_wait *wait);
+    bool (*is_awaited)(struct broker_journal_wait *wait); /* by an acknowledgement */
 };
 
 /* False: the journal has ended, and the log must be left as it is. */

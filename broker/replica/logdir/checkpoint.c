@@ -10,6 +10,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/replicas_private.h"
 
@@ -428,6 +429,27 @@ static void job_done(void *arg)
     }
 }
 
+static bool is_any_awaited(const struct list *waits, const struct broker_dir *dir)
+{
+    LIST_EACH(node, waits)
+    {
+        struct replicas_checkpoint_wait *wait =
+            LIST_ENTRY(node, struct replicas_checkpoint_wait, node);
+        if (wait->dir == dir && wait->is_awaited != NULL && wait->is_awaited(wait)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Those that wait for the next job wait for this one too. */
+static bool job_is_awaited(const void *arg)
+{
+    const struct replicas_checkpoint_job *job = arg;
+    return is_any_awaited(&job->waits, job->dir) ||
+           is_any_awaited(&job->dir->broker->replicas->checkpoint_waits, job->dir);
+}
+
 static void job_start(struct broker_dir *dir, const bool wanted[COLUMNS])
 {
     struct replicas_checkpoint_job *job = MEM_NEW(struct replicas_checkpoint_job);
@@ -445,7 +467,8 @@ static void job_start(struct broker_dir *dir, const bool wanted[COLUMNS])
     }
     dir->checkpoint_job = job;
     dir->checkpoint_lost = false;
-    net_work_on(dir->queue, job_work, job_done, job);
+    struct disk_op_type type = {"checkpoint", job_work, job_done, job_is_awaited};
+    disk_watchdog_run(dir, dir->queue, type, job);
 }
 
 /* What a job has not written yet must not replace what is written from now on. */

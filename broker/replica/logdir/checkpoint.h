@@ -23,6 +23,8 @@ struct replicas_checkpoint_wait {
     struct list node; /* alone: does not wait */
     struct broker_dir *dir;
     void (*written)(struct replicas_checkpoint_wait *wait);
+    /* Does an acknowledgement wait for the waiter? NULL: never. */
+    bool (*is_awaited)(struct replicas_checkpoint_wait *wait);
 };
 
 /* Has them written soon, in the background, once for all who wait. On a full disk that takes until

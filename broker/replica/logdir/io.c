@@ -2,6 +2,7 @@
 #include "broker/replica/logdir/io.h"
 
 #include "base/mem.h"
+#include "broker/replica/logdir/watchdog.h"
 
 enum {
     /* What a thread gets at once: enough that waking it costs a tenth of the writes. */
@@ -13,10 +14,6 @@ enum {
     /* After a round that took this long, so many rounds go to threads whatever their size. */
     SLOW_ROUND_US = 10 * 1000,
     SLOW_ROUNDS = 256,
-    /* The watchdog counts its ticks, so that a pause of the whole process is not a stall. */
-    TICK_MS = 500,
-    STALL_TICKS = 4,  /* without the end of any round */
-    STUCK_TICKS = 60, /* of a single round, while others end */
 };
 
 struct dir_io {
@@ -28,9 +25,6 @@ struct dir_io {
     struct list ready;  /* struct dir_write */
     struct list rounds; /* struct io_round that threads have */
     bool dispatch_deferred;
-    struct net_timer watchdog;
-    int idle_ticks; /* since a round ended */
-    bool stalled;
 };
 
 /* Writes that one thread makes one after the other. */
@@ -43,55 +37,7 @@ struct io_round {
     int64_t took_us;
     size_t bytes;
     bool plain;
-    int ticks;
 };
-
-/* ---- the watchdog ---- */
-
-static void set_stalled(struct dir_io *io, bool stalled)
-{
-    struct broker *broker = io->dir->broker;
-    if (io->stalled == stalled) {
-        return;
-    }
-    io->stalled = stalled;
-    if (stalled) {
-        log_warn(broker->log, "replica", "writes stall, heartbeats are held back", "dir=%s",
-                 io->dir->path);
-    } else {
-        log_info(broker->log, "replica", "writes go on", "dir=%s", io->dir->path);
-        broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
-    }
-}
-
-static void on_tick(void *arg)
-{
-    struct dir_io *io = arg;
-    bool stuck = false;
-    LIST_EACH(node, &io->rounds)
-    {
-        struct io_round *round = LIST_ENTRY(node, struct io_round, node);
-        round->ticks++;
-        stuck = stuck || round->ticks >= STUCK_TICKS;
-    }
-    bool busy = !list_empty(&io->rounds);
-    io->idle_ticks = busy ? io->idle_ticks + 1 : 0;
-    set_stalled(io, stuck || io->idle_ticks > STALL_TICKS);
-    if (busy) {
-        net_timer_set(&io->watchdog, TICK_MS);
-    }
-}
-
-bool dir_io_is_any_stalled(const struct broker *broker)
-{
-    for (size_t i = 0; i < broker->dirs->count; i++) {
-        const struct broker_dir *dir = broker->dirs->items[i];
-        if (dir->io != NULL && dir->io->stalled && dir->online) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* ---- rounds ---- */
 
@@ -143,7 +89,6 @@ static void on_round_done(void *arg)
     struct io_round *round = arg;
     list_remove(&round->node);
     round->io->threads_free++;
-    round->io->idle_ticks = 0;
     end_round(round);
 }
 
@@ -191,10 +136,8 @@ static void dispatch(void *arg)
         }
         io->threads_free--;
         list_add_tail(&io->rounds, &round->node);
-        if (!net_timer_is_set(&io->watchdog)) {
-            net_timer_set(&io->watchdog, TICK_MS);
-        }
-        net_work_on(io->threads, run_round, on_round_done, round);
+        struct disk_op_type type = {"append", run_round, on_round_done, disk_op_always_awaited};
+        disk_watchdog_run(io->dir, io->threads, type, round);
     }
 }
 
@@ -231,7 +174,6 @@ void dir_io_start(struct broker_dir *dir)
     io->inline_bytes_max = (size_t)settings_int(broker->given, "craft.log.inline.write.bytes");
     list_init(&io->ready);
     list_init(&io->rounds);
-    net_timer_init(&io->watchdog, broker->loop, on_tick, io);
     dir->io = io;
 }
 
@@ -244,7 +186,6 @@ void dir_io_stop(struct broker_dir *dir)
     net_work_queue_free(io->threads);
     ASSERT(list_empty(&io->ready));
     net_undefer(dir->broker->loop, dispatch, io);
-    net_timer_stop(&io->watchdog);
     mem_free(io);
     dir->io = NULL;
 }

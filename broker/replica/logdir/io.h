@@ -8,10 +8,7 @@
  * cache. So when no thread is writing and an iteration has only a few plain writes, of at most
  * craft.log.inline.write.bytes together, the main loop makes them itself. Once writes have been
  * slow it stops that for a while, so a slow disk delays the main loop once and not for each write.
- *
- * A watchdog tells a disk that hangs from one that is slow. When threads are writing and none has
- * finished for 2 s, or a single write has run for 30 s, the broker holds its heartbeats back. It is
- * then fenced, where it would go on leading partitions to which nothing can be appended. */
+ */
 #ifndef BROKER_DIR_IO_H
 #define BROKER_DIR_IO_H
 
@@ -46,9 +43,6 @@ void dir_io_add(struct broker_dir *dir, struct dir_write *write);
 /* True: `run` and `end` will not be called, though `begin` may have been. False: a thread has the
  * write, and `end` follows. */
 bool dir_io_withdraw(struct dir_write *write);
-
-/* Does the watchdog of any directory say that its disk hangs? */
-bool dir_io_is_any_stalled(const struct broker *broker);
 
 void dir_io_start(struct broker_dir *dir);
 

@@ -6,6 +6,7 @@
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/private.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/compact.h"
@@ -379,13 +380,23 @@ static void work_done(void *arg)
     move_step_soon(move);
 }
 
+static bool is_swap_awaited(const void *arg)
+{
+    const struct replica_move *move = arg;
+    return move->replica != NULL && replica_op_is_queued(&move->swap) &&
+           replica_queue_last(move->replica) != &move->swap;
+}
+
 /* Appends that wait for the swap must not wait for other moves, too. */
 static void work(struct replica_move *move, net_fn *run, net_fn *done)
 {
-    bool swaps = replica_op_is_queued(&move->swap);
     move->busy = true;
-    net_work_on(swaps ? move->view.to->log_queue : move->broker->replicas->move_queue, run, done,
-                move);
+    if (replica_op_is_queued(&move->swap)) {
+        struct disk_op_type type = {"swap", run, done, is_swap_awaited};
+        disk_watchdog_run(move->view.to, move->view.to->log_queue, type, move);
+    } else {
+        net_work_on(move->broker->replicas->move_queue, run, done, move);
+    }
 }
 
 static void flush_piece(void *arg)

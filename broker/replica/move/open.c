@@ -1,5 +1,6 @@
 /* Future logs: made, found again after a restart, closed. */
 #include "base/mem.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/private.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/open.h"
@@ -113,7 +114,8 @@ static void mark_cancelled(const struct replica_move *move, struct replica_move_
     struct cancellation *c = MEM_NEW(struct cancellation);
     *c = (struct cancellation){move->broker->fs, cancel_mark_of(store_log_dir(move->log)), wait};
     wait_hold(wait);
-    net_work_on(move->view.to->log_queue, write_mark, mark_written, c);
+    struct disk_op_type type = {"move", write_mark, mark_written, NULL};
+    disk_watchdog_run(move->view.to, move->view.to->log_queue, type, c);
 }
 
 static bool is_cancelled(const struct broker *broker, const char *future)

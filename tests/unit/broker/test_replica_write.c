@@ -141,12 +141,12 @@ START_TEST(a_write_that_hangs_is_found_and_not_waited_for)
 {
     start(FIXTURE_ME);
     struct sent *s = submit_held(0);
-    ck_assert(!dir_io_is_any_stalled(&f.broker));
-    UNTIL(dir_io_is_any_stalled(&f.broker));
+    ck_assert(!disk_watchdog_worst(&f.broker).is_stalled);
+    UNTIL(disk_watchdog_worst(&f.broker).is_stalled);
     ck_assert_int_eq(s->told, 0);
     sem_post(&gate.released);
     expect(s, ERR_NONE, 0);
-    UNTIL(!dir_io_is_any_stalled(&f.broker));
+    UNTIL(!disk_watchdog_worst(&f.broker).is_stalled);
     stop();
 }
 END_TEST
@@ -364,16 +364,16 @@ START_TEST(a_directory_fails_during_a_write)
 }
 END_TEST
 
-/* They would name the failure, and the other directories are sound. */
-START_TEST(a_failed_directory_holds_no_heartbeats_back)
+/* Heartbeats name the failure, and the other directories are sound. */
+START_TEST(a_failed_directory_does_not_count_as_stalled)
 {
     start(FIXTURE_ME);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/other"), ERR_NONE);
     broker_dirs_add(&f.broker, "/other", (struct uuid){8, 8001});
     submit_held(0);
-    UNTIL(dir_io_is_any_stalled(&f.broker));
+    UNTIL(disk_watchdog_worst(&f.broker).is_stalled);
     broker_dir_fail(f.r->dir, "the test says so");
-    ck_assert(!dir_io_is_any_stalled(&f.broker));
+    ck_assert(!disk_watchdog_worst(&f.broker).is_stalled);
     sem_post(&gate.released);
     stop();
 }
@@ -639,7 +639,7 @@ UNIT_MAIN("replica_write", replication_does_not_wait_behind_clients,
           a_topic_is_deleted_and_created_again_during_a_write,
           a_broker_that_is_freed_tells_everybody,
           a_failed_directory_acknowledges_nothing_and_leaves_no_snapshot,
-          a_directory_fails_during_a_write, a_failed_directory_holds_no_heartbeats_back,
+          a_directory_fails_during_a_write, a_failed_directory_does_not_count_as_stalled,
           a_move_ends_between_two_writes,
           a_new_leader_cancels_a_waiting_swap_and_the_move_still_ends,
           the_rename_holds_appends_back_and_cannot_be_cancelled,

@@ -7,6 +7,7 @@
 
 #include "broker/link/assign.h"
 #include "broker/replica/log/job.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/private.h"
 #include "broker/replica/log/txn.h"
 #include "store/snapshot.h"

@@ -520,6 +520,39 @@ START_TEST(a_cluster_goes_on_while_a_disk_hangs)
 }
 END_TEST
 
+static int32_t leader_of(struct house *w, const char *topic)
+{
+    const struct metadata_image *image = controller_server_image(house_active(w)->controller);
+    return metadata_partition(metadata_topic_by_name(image, slice_str(topic)), 0)->leader;
+}
+
+START_TEST(a_broker_is_fenced_for_as_long_as_its_syncs_hang)
+{
+    struct house w;
+    house_init(&w, 25, 1, 3);
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    struct wire_create_topics_request_topics_assignments assignment = {0, (int32_t[]){1, 2, 3}, 3};
+    struct wire_create_topics_request_topics_configs config = {slice_str("flush.messages"),
+                                                               slice_str("1")};
+    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str("wide"),
+                                                                 .num_partitions = -1,
+                                                                 .replication_factor = -1,
+                                                                 .assignments = &assignment,
+                                                                 .assignments_count = 1,
+                                                                 .configs = &config,
+                                                                 .configs_count = 1});
+    w.disk_hangs_until_us = sim_net_now_us(w.net) + 40 * HOUSE_SECOND_US;
+    sim_disk_set_sync_time(broker_of(&w, 1)->disk, 1);
+    house_run_for(&w, 15 * HOUSE_SECOND_US); /* the flush of the new log's names hangs */
+    ck_assert(!is_fenced(&w));
+    produce_wide(&w, 1);
+    HOUSE_UNTIL(&w, 11, leader_of(&w, "wide") == 2);
+    HOUSE_UNTIL(&w, 40, !is_fenced(&w));
+    ck_assert_int_ge(sim_net_now_us(w.net), w.disk_hangs_until_us);
+    house_fini(&w);
+}
+END_TEST
+
 static bool is_segment_of(const void *partition, const char *path)
 {
     return strstr(path, partition) != NULL && strstr(path, ".log") != NULL;
@@ -555,6 +588,7 @@ int main(void)
     tcase_add_test(tc, a_slow_disk_fences_nobody_and_one_that_hangs_does);
     tcase_add_test(tc, a_disk_that_hangs_silences_nobody);
     tcase_add_test(tc, a_cluster_goes_on_while_a_disk_hangs);
+    tcase_add_test(tc, a_broker_is_fenced_for_as_long_as_its_syncs_hang);
     tcase_add_test(tc, checkpoints_and_flushes_begin_by_age);
     return unit_run(suite_create("disks"), tc);
 }

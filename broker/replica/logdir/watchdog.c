@@ -1,0 +1,276 @@
+/* The watchdog of a broker's disks; see watchdog.h. */
+#include "broker/replica/logdir/watchdog.h"
+
+#include "base/mem.h"
+#include "broker/replica/replicas_private.h"
+#include "raft/node/node.h"
+#include "store/progress.h"
+
+enum {
+    TICK_MS = 500,
+    STALLED_MS = 2000,
+    BEYOND_SESSION_MS = 1000,
+    /* Calls that begin within this time after a hung one has returned must return too. */
+    PROBATION_MS = 1000,
+    LOG_INTERVAL_MS = 60 * 1000, /* of the stalls of a disk that is slow all the time */
+    DIR_QUEUES_MAX = 4,          /* appends, journal, flushes, logs */
+};
+
+struct progress {
+    unsigned steps;     /* at the last tick */
+    int64_t moved_ms;   /* the tick that saw the last progress */
+    int64_t awaited_ms; /* the same, or the last tick at which nobody waited */
+};
+
+struct watched_queue {
+    const struct net_work_queue *queue;
+    bool has_moved; /* since the last tick */
+};
+
+struct disk_op {
+    struct list node;
+    struct disk_op_type type;
+    void *arg;
+    struct watched_queue *queue;
+    atomic_uint steps; /* 0: it waits for a thread */
+    struct progress progress;
+};
+
+struct disk {
+    struct list ops; /* in the order of their submission */
+    struct watched_queue queues[DIR_QUEUES_MAX];
+    struct disk_status status;
+    int64_t probation_until_ms;
+    int64_t quiet_until_ms;
+    bool has_warned;
+};
+
+struct disk_watchdog {
+    struct broker *broker;
+    struct net_timer timer;
+    int64_t now_ms; /* counts ticks, so that a pause of the whole process is no stall */
+    struct progress metadata;
+    struct disk disks[BROKER_DIRS_MAX + 1]; /* by the index of disk_watchdog_status() */
+};
+
+/* NULL is behind the last. */
+static size_t index_of(const struct broker_dirs *dirs, const struct broker_dir *dir)
+{
+    size_t i = 0;
+    while (i < dirs->count && dirs->items[i] != dir) {
+        i++;
+    }
+    return i;
+}
+
+static size_t metadata_index(const struct broker *broker)
+{
+    const char *path = broker->dirs->metadata_dir;
+    return path == NULL ? 0 : index_of(broker->dirs, broker_dir_by_path(broker, slice_str(path)));
+}
+
+/* ---- operations ---- */
+
+static struct watched_queue *queue_of(struct disk *disk, const struct net_work_queue *queue)
+{
+    size_t i = 0;
+    while (disk->queues[i].queue != NULL && disk->queues[i].queue != queue) {
+        i++;
+        ASSERT(i < DIR_QUEUES_MAX);
+    }
+    disk->queues[i].queue = queue;
+    return &disk->queues[i];
+}
+
+static void run_op(void *arg)
+{
+    struct disk_op *op = arg;
+    store_run_counted(&op->steps, op->type.work, op->arg);
+}
+
+static void end_op(void *arg)
+{
+    struct disk_op *op = arg;
+    list_remove(&op->node);
+    op->queue->has_moved = true;
+    if (op->type.done != NULL) {
+        op->type.done(op->arg);
+    }
+    mem_free(op);
+}
+
+void disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
+                       struct disk_op_type type, void *arg)
+{
+    struct disk_watchdog *w = dir->broker->replicas->watchdog;
+    struct disk *disk = &w->disks[index_of(dir->broker->dirs, dir)];
+    int64_t next_tick_ms = w->now_ms + TICK_MS;
+    struct disk_op *op = mem_alloc(sizeof *op);
+    *op = (struct disk_op){.type = type,
+                           .arg = arg,
+                           .queue = queue_of(disk, queue),
+                           .progress = {.moved_ms = next_tick_ms, .awaited_ms = next_tick_ms}};
+    list_add_tail(&disk->ops, &op->node);
+    net_work_on(queue, run_op, end_op, op);
+}
+
+bool disk_op_always_awaited(const void *arg)
+{
+    (void)arg;
+    return true;
+}
+
+/* ---- ticks ---- */
+
+static void take_if_older(const struct disk_watchdog *w, struct disk_status *status,
+                          const struct progress *progress, const char *operation)
+{
+    int64_t age_ms = w->now_ms - (status->is_hung ? progress->moved_ms : progress->awaited_ms);
+    if (age_ms > status->oldest_ms) {
+        status->oldest_ms = age_ms;
+        status->operation = operation;
+    }
+}
+
+/* Threads take a queue's operations in order, so those that run come before those that wait. */
+static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
+{
+    LIST_EACH(node, &disk->ops)
+    {
+        struct disk_op *op = LIST_ENTRY(node, struct disk_op, node);
+        unsigned steps = atomic_load_explicit(&op->steps, memory_order_relaxed);
+        if (steps == 0 ? op->queue->has_moved : steps != op->progress.steps) {
+            op->queue->has_moved = true;
+            op->progress = (struct progress){steps, w->now_ms, w->now_ms};
+        } else if (op->type.is_awaited == NULL || !op->type.is_awaited(op->arg)) {
+            op->progress.awaited_ms = w->now_ms;
+        }
+        take_if_older(w, &disk->status, &op->progress, op->type.name);
+    }
+    for (size_t i = 0; i < DIR_QUEUES_MAX; i++) {
+        disk->queues[i].has_moved = false;
+    }
+}
+
+/* It is always awaited: meanwhile the broker learns of no new leader or partition. */
+static void sample_metadata_log(struct disk_watchdog *w, struct disk *disk)
+{
+    unsigned steps = 0;
+    if (!node_disk_progress(w->broker->node, &steps) || steps != w->metadata.steps) {
+        w->metadata = (struct progress){steps, w->now_ms, w->now_ms};
+    }
+    take_if_older(w, &disk->status, &w->metadata, "metadata sync");
+}
+
+static void judge(const struct disk_watchdog *w, struct disk *disk)
+{
+    struct disk_status *status = &disk->status;
+    int64_t session_ms = settings_int(w->broker->given, "broker.session.timeout.ms");
+    if (status->oldest_ms >= max_i64(session_ms + BEYOND_SESSION_MS, STALLED_MS)) {
+        status->is_hung = true;
+        disk->probation_until_ms = w->now_ms + PROBATION_MS;
+    } else if (w->now_ms - status->oldest_ms > disk->probation_until_ms) {
+        status->is_hung = false;
+    }
+    status->is_stalled = status->is_hung || status->oldest_ms >= STALLED_MS;
+}
+
+static void report(const struct disk_watchdog *w, struct disk *disk, bool was_hung)
+{
+    struct broker *broker = w->broker;
+    const struct disk_status *s = &disk->status;
+    if (s->is_hung && !was_hung) {
+        log_error(broker->log, "disk", "disk hangs, asking to be fenced",
+                  "dir=%s operation=\"%s\" waited_ms=%" PRId64, s->path, s->operation,
+                  s->oldest_ms);
+        disk->has_warned = true;
+    } else if (s->is_stalled && !disk->has_warned && w->now_ms >= disk->quiet_until_ms) {
+        log_warn(broker->log, "disk", "writes stall", "dir=%s operation=\"%s\" waited_ms=%" PRId64,
+                 s->path, s->operation, s->oldest_ms);
+        disk->has_warned = true;
+        disk->quiet_until_ms = w->now_ms + LOG_INTERVAL_MS;
+    } else if (!s->is_stalled && disk->has_warned) {
+        log_info(broker->log, "disk", "writes go on", "dir=%s", s->path);
+        disk->has_warned = false;
+    }
+    if (s->is_hung != was_hung) {
+        broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
+    }
+}
+
+static bool has_failed(const struct broker_dirs *dirs, size_t index)
+{
+    return index < dirs->count && !dirs->items[index]->online;
+}
+
+void disk_watchdog_tick(void *arg)
+{
+    const struct broker *broker = arg;
+    struct disk_watchdog *w = broker->replicas->watchdog;
+    struct disk_status before;
+    w->now_ms += TICK_MS;
+    for (size_t i = 0; disk_watchdog_status(broker, i, &before); i++) {
+        struct disk *disk = &w->disks[i];
+        if (has_failed(broker->dirs, i)) {
+            continue;
+        }
+        disk->status = (struct disk_status){.path = before.path,
+                                            .operation = before.is_hung ? before.operation : NULL,
+                                            .is_hung = before.is_hung};
+        sample_ops(w, disk);
+        if (broker->node != NULL && i == metadata_index(broker)) {
+            sample_metadata_log(w, disk);
+        }
+        judge(w, disk);
+        report(w, disk, before.is_hung);
+    }
+    net_timer_set(&w->timer, TICK_MS);
+}
+
+/* ---- queries, start and end ---- */
+
+bool disk_watchdog_status(const struct broker *broker, size_t index, struct disk_status *out)
+{
+    const struct broker_dirs *dirs = broker->dirs;
+    if (index >= dirs->count && index != metadata_index(broker)) {
+        return false;
+    }
+    *out = has_failed(dirs, index) ? (struct disk_status){0}
+                                   : broker->replicas->watchdog->disks[index].status;
+    out->path = index < dirs->count ? dirs->items[index]->path : dirs->metadata_dir;
+    return true;
+}
+
+struct disk_status disk_watchdog_worst(const struct broker *broker)
+{
+    struct disk_status worst = {0};
+    struct disk_status status;
+    for (size_t i = 0; !worst.is_hung && disk_watchdog_status(broker, i, &status); i++) {
+        if (i == 0 || status.is_hung || status.oldest_ms > worst.oldest_ms) {
+            worst = status;
+        }
+    }
+    return worst;
+}
+
+void disk_watchdog_start(struct broker *broker)
+{
+    struct disk_watchdog *w = MEM_NEW(struct disk_watchdog);
+    w->broker = broker;
+    for (size_t i = 0; i < ARRAY_LEN(w->disks); i++) {
+        list_init(&w->disks[i].ops);
+    }
+    net_timer_init(&w->timer, broker->loop, disk_watchdog_tick, broker);
+    net_timer_set(&w->timer, TICK_MS);
+    broker->replicas->watchdog = w;
+}
+
+void disk_watchdog_free(struct broker *broker)
+{
+    struct disk_watchdog *w = broker->replicas->watchdog;
+    for (size_t i = 0; i < ARRAY_LEN(w->disks); i++) {
+        ASSERT(list_empty(&w->disks[i].ops));
+    }
+    net_timer_stop(&w->timer);
+    mem_free(w);
+}

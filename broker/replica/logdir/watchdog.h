@@ -1,0 +1,61 @@
+/* Tells a disk that hangs from one that is slow, for all log directories and the metadata log.
+ *
+ * An operation makes progress whenever one of its file calls returns or, while it is queued, when
+ * one that has a thread of its queue does. Its age is the time for which an acknowledgement has
+ * waited for it without progress. So neither a long recovery nor a background flush has an age, but
+ * an append to a single file that hangs has one, and so has a flush behind a hung background flush.
+ *
+ *     the oldest age                      the disk is
+ *     2 s                                 stalled: that is logged
+ *     broker.session.timeout.ms + 1 s     hung: the broker asks to be fenced, so that others lead
+ *
+ * Once the broker is fenced nobody waits for its disk. So a disk stays hung until the call has
+ * returned, and so have those that followed it, each within the limit.
+ *
+ * A call that hangs on the main loop (io.h) stops the heartbeats, which has the same effect.
+ * Everything here is called on the main loop. */
+#ifndef BROKER_REPLICA_LOGDIR_WATCHDOG_H
+#define BROKER_REPLICA_LOGDIR_WATCHDOG_H
+
+#include "broker/replica/logdir/dirs.h"
+
+struct disk_op_type {
+    const char *name; /* for the log */
+    net_fn *work;
+    net_fn *done; /* may be NULL */
+    /* Does an acknowledgement wait for it now? Called twice a second while it makes no progress,
+     * and so while `work` may be running. NULL: never. */
+    bool (*is_awaited)(const void *arg);
+};
+
+/* net_work_on() for all work on the queues of a log directory. */
+void disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
+                       struct disk_op_type type, void *arg);
+
+/* For `is_awaited`. */
+bool disk_op_always_awaited(const void *arg);
+
+struct disk_status {
+    const char *path;
+    const char *operation; /* the oldest, or the one that hung; NULL: none has an age */
+    int64_t oldest_ms;     /* its age, which goes on growing while the disk is hung */
+    bool is_stalled;       /* also if it is hung */
+    bool is_hung;
+};
+
+/* Of the log directories in their order, then of the metadata log's if it is none of them. A failed
+ * directory counts as idle. False: `index` is behind the last. */
+bool disk_watchdog_status(const struct broker *broker, size_t index, struct disk_status *out);
+
+/* Of a hung disk if there is one, otherwise of the one with the oldest operation. */
+struct disk_status disk_watchdog_worst(const struct broker *broker);
+
+void disk_watchdog_start(struct broker *broker);
+
+/* Half a second has passed for the broker `arg`. Its own timer calls it, and so may a test. */
+void disk_watchdog_tick(void *arg);
+
+/* After the work queues of the log directories were freed. */
+void disk_watchdog_free(struct broker *broker);
+
+#endif
