@@ -7,7 +7,7 @@
 struct broker;
 
 enum broker_fetch_progress {
-    BROKER_FETCH_IDLE,     /* nothing is fetched from it, or a long poll is running */
+    BROKER_FETCH_IDLE,     /* no response is due, or one is still arriving */
     BROKER_FETCH_RESPONDS, /* it has responded since `since_ms` */
     BROKER_FETCH_STALLED,  /* on some connection it has not, and a response is overdue */
 };

@@ -41,7 +41,7 @@ int broker_listening_port(const struct broker *broker);
 /* The socket of broker->listeners[i]; NULL: there is none any more. */
 struct net_listener *broker_listening_socket(const struct broker *broker, int i);
 
-/* Closes the connections of all clients, which may connect again. */
+/* Closes the connections of all clients once their requests have responses. */
 void broker_listening_close_clients(struct broker *broker);
 
 /* Closes the sockets and their connections, for good. */

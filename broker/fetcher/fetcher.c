@@ -435,7 +435,8 @@ enum broker_fetch_progress broker_fetchers_progress(const struct broker *broker,
         }
         if (s->responded_ms >= since_ms) {
             progress = BROKER_FETCH_RESPONDS;
-        } else if (s->response_due_ms != 0 && s->response_due_ms < net_now_ms(broker->loop)) {
+        } else if (s->response_due_ms != 0 && s->response_due_ms < net_now_ms(broker->loop) &&
+                   !net_client_is_receiving(s->client)) {
             return BROKER_FETCH_STALLED;
         }
     }

@@ -213,6 +213,22 @@ static void reset(struct broker_successors *s)
     s->disconnect_interval_ms = 0;
 }
 
+/* These writes would keep their connections open until they time out. A coordinator would take the
+ * error for the end of its leadership. */
+static void fail_stalled_writes(struct broker *broker)
+{
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        bool is_stalled = false;
+        for (int i = 0; i < r->part.state.isr_count; i++) {
+            is_stalled = is_stalled || broker_peer_is_unreachable(broker, r->part.state.isr[i]);
+        }
+        if (is_stalled && !broker_topic_is_internal(slice_str(r->topic))) {
+            replica_end_waits(r, ERR_NOT_LEADER_OR_FOLLOWER);
+        }
+    }
+}
+
 static void maybe_disconnect_clients(struct broker_successors *s)
 {
     struct broker *broker = s->broker;
@@ -229,6 +245,7 @@ static void maybe_disconnect_clients(struct broker_successors *s)
              "cut off from the active controller and other brokers, disconnecting clients",
              "again_in_ms=%" PRId64, s->disconnect_interval_ms);
     broker->tell(broker, BROKER_NEWS_PARTITIONED, NULL);
+    fail_stalled_writes(broker);
 }
 
 static void on_timer(void *arg)

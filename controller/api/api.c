@@ -96,7 +96,7 @@ static int64_t settle_soon(const void *body)
 
 /* By key. */
 static const struct rpc_api rows[] = {
-    {.key = WIRE_API_FETCH, .min_version = 12, .serve = controller_serve_fetch},
+    {.key = WIRE_API_FETCH, .min_version = 12, .serve = controller_serve_node},
     {.key = WIRE_API_SASL_HANDSHAKE, .serve = controller_serve_sasl},
     {.key = WIRE_API_API_VERSIONS, .serve = controller_serve_api_versions},
     {CHANGE(WIRE_API_CREATE_TOPICS, decide_create_topics_rpc, settle_create_topics),

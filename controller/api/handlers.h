@@ -7,7 +7,6 @@
 
 /* serve.c */
 void controller_serve_node(struct rpc *rpc); /* what the quorum itself answers */
-void controller_serve_fetch(struct rpc *rpc);
 void controller_serve_describe_quorum(struct rpc *rpc);
 void controller_serve_api_versions(struct rpc *rpc);
 void controller_serve_describe_configs(struct rpc *rpc);

@@ -8,13 +8,10 @@
 
 void controller_serve_node(struct rpc *rpc)
 {
+    if (rpc->header.api_key == WIRE_API_FETCH) {
+        controller_standbys_on_fetch(&rpc->server->standbys, rpc->server->node, rpc->body);
+    }
     node_handle(rpc->server->node, rpc->request);
-}
-
-void controller_serve_fetch(struct rpc *rpc)
-{
-    controller_standbys_on_fetch(&rpc->server->standbys, rpc->server->node, rpc->body);
-    controller_serve_node(rpc);
 }
 
 void controller_serve_describe_quorum(struct rpc *rpc)

@@ -14,6 +14,8 @@ struct report {
     LINK *links; /* by broker id */
     size_t count;
     size_t failing;
+    uint64_t number;
+    uint64_t failing_since; /* the number of its last report that added a failure */
 };
 
 static int compare_links(const void *a, const void *b)
@@ -21,6 +23,18 @@ static int compare_links(const void *a, const void *b)
     int32_t left = ((const LINK *)a)->broker_id;
     int32_t right = ((const LINK *)b)->broker_id;
     return (left > right) - (left < right);
+}
+
+static const LINK *find_link(const struct report *report, int32_t to)
+{
+    return report == NULL ? NULL
+                          : bsearch(&(LINK){.broker_id = to}, report->links, report->count,
+                                    sizeof(LINK), compare_links);
+}
+
+static bool fails(const LINK *link)
+{
+    return link != NULL && wire_link_fails((enum wire_link_state)link->state);
 }
 
 static void free_report(struct decide_links *links, struct report *report)
@@ -35,15 +49,22 @@ static void free_report(struct decide_links *links, struct report *report)
 void decide_links_note(struct decide_links *links,
                        const struct wire_broker_heartbeat_request *request)
 {
+    const struct report *before = map_get(&links->by_reporter, MAP_KEY(request->broker_id));
     struct report *report = MEM_NEW(struct report);
+    report->number = ++links->reports;
+    report->failing_since = before == NULL ? 0 : before->failing_since;
     report->broker_id = request->broker_id;
     report->broker_epoch = request->broker_epoch;
     report->is_supported = request->links_count >= 0;
     report->count = (size_t)max_i64(request->links_count, 0);
     report->links = mem_zalloc(report->count + 1, sizeof(LINK));
     for (size_t i = 0; i < report->count; i++) {
-        report->links[i] = request->links[i];
-        report->failing += wire_link_fails((enum wire_link_state)request->links[i].state);
+        const LINK *link = &request->links[i];
+        report->links[i] = *link;
+        report->failing += fails(link);
+        if (fails(link) && !fails(find_link(before, link->broker_id))) {
+            report->failing_since = report->number;
+        }
     }
     qsort(report->links, report->count, sizeof(LINK), compare_links);
     links->failing += report->failing;
@@ -73,24 +94,40 @@ static const struct report *report_of(const struct decide_input *in, int32_t bro
 
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to)
 {
-    const struct report *report = report_of(in, from);
+    const LINK *link = find_link(report_of(in, from), to);
     const struct metadata_broker *peer = metadata_broker(in->image, to);
-    if (report == NULL || peer == NULL) {
-        return WIRE_LINK_UNKNOWN;
-    }
-    const LINK *link = bsearch(&(LINK){.broker_id = to}, report->links, report->count, sizeof(LINK),
-                               compare_links);
-    return link != NULL && link->broker_epoch == peer->epoch ? (enum wire_link_state)link->state
-                                                             : WIRE_LINK_UNKNOWN;
+    bool counts = link != NULL && peer != NULL && link->broker_epoch == peer->epoch;
+    return counts ? (enum wire_link_state)link->state : WIRE_LINK_UNKNOWN;
 }
 
-int decide_links_count(const struct decide_input *in, int32_t to,
-                       bool (*test)(enum wire_link_state state))
+static bool has_reported_since(const struct decide_input *in, int32_t broker_id, uint64_t number)
+{
+    const struct report *report = report_of(in, broker_id);
+    return report != NULL && report->is_supported && report->number > number;
+}
+
+bool decide_links_refute(const struct decide_input *in, int32_t from, int32_t to)
+{
+    const struct report *report = report_of(in, from);
+    if (report == NULL || !has_reported_since(in, to, report->failing_since)) {
+        return false;
+    }
+    struct metadata_iter it = metadata_brokers(in->image);
+    for (const struct metadata_broker *other; (other = metadata_broker_next(&it)) != NULL;) {
+        if (wire_link_works(decide_link(in, other->id, to)) &&
+            has_reported_since(in, other->id, report->failing_since)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int decide_links_witnesses(const struct decide_input *in, int32_t to)
 {
     int count = 0;
     struct metadata_iter it = metadata_brokers(in->image);
     for (const struct metadata_broker *from; (from = metadata_broker_next(&it)) != NULL;) {
-        count += test(decide_link(in, from->id, to));
+        count += wire_link_fails(decide_link(in, from->id, to));
     }
     return count;
 }
@@ -106,7 +143,7 @@ int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids rep
         int32_t id = replicas.items[i];
         cut_off += id != candidate && wire_link_fails(decide_link(in, id, candidate));
     }
-    return cut_off == 0 ? 0 : (cut_off << 32) + decide_links_count(in, candidate, wire_link_fails);
+    return cut_off == 0 ? 0 : (cut_off << 32) + decide_links_witnesses(in, candidate);
 }
 
 bool decide_links_confirm(const struct decide_input *in, int32_t broker_id, bool steadily)

@@ -14,7 +14,8 @@
 /* Zeroed: nothing is reported. */
 struct decide_links {
     struct map by_reporter;
-    size_t failing; /* links in all reports */
+    size_t failing;   /* links in all reports */
+    uint64_t reports; /* so far */
 };
 
 /* Replaces the sender's report. */
@@ -26,10 +27,12 @@ void decide_links_clear(struct decide_links *links);
 
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to);
 
-/* How many brokers have a link to `to` for which `test` holds. One of only two brokers also reports
- * on its own address. */
-int decide_links_count(const struct decide_input *in, int32_t to,
-                       bool (*test)(enum wire_link_state state));
+/* How many brokers cannot reach `to`. One of only two brokers also reports on its own address. */
+int decide_links_witnesses(const struct decide_input *in, int32_t to);
+
+/* Have `to` and a broker that reaches it both reported since `from` began to report its failures?
+ * Older reports prove nothing: their senders may have died together, and not be fenced yet. */
+bool decide_links_refute(const struct decide_input *in, int32_t from, int32_t to);
 
 /* Orders the candidates for leading these replicas, the best first: by how many replicas cannot
  * reach it, then by how many brokers. 0: no replica reports it. */

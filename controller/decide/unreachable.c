@@ -1,15 +1,21 @@
 /* See unreachable.h. */
 #include "controller/decide/unreachable.h"
 
+#include <stdlib.h>
+
 #include "controller/decide/elect.h"
 #include "controller/decide/elr.h"
 
 enum { WITNESSES_MIN = 2, NAMED_MAX = 4 };
 
+/* Unlike decide_min_isr() it takes this controller's file as a guess of what the brokers' say. */
 static size_t needed_replicas(const struct decide_input *in, const struct metadata_topic *topic,
                               const struct metadata_partition *p)
 {
-    return (size_t)min_i64(decide_min_isr(in, topic->name), p->replica_count);
+    struct settings_view view = {in->settings, in->image, -1};
+    const char *value =
+        settings_topic_effective(&view, topic->name, DECIDE_MIN_ISR, in->arena).value;
+    return (size_t)min_i64(strtol(value, NULL, 10), p->replica_count);
 }
 
 static void remove_from_isr(const struct decide_input *in, struct decide_change *change, int32_t id)
@@ -47,7 +53,7 @@ static struct slice name_witnesses(const struct decide_input *in, int32_t leader
 static bool hand_over(const struct decide_input *in, int32_t follower, int32_t leader,
                       struct decision *out)
 {
-    if (decide_links_count(in, leader, wire_link_fails) < WITNESSES_MIN) {
+    if (decide_links_witnesses(in, leader) < WITNESSES_MIN) {
         return false;
     }
     size_t before = out->count;
@@ -60,8 +66,9 @@ static bool hand_over(const struct decide_input *in, int32_t follower, int32_t l
         struct decide_change change = decide_change_begin(it.topic, it.index, p);
         remove_from_isr(in, &change, leader);
         int32_t successor = decide_best_leader(in, &change);
-        if (successor != METADATA_NO_LEADER && decide_links_rank(in, change.replicas, successor) <
-                                                   decide_links_rank(in, change.replicas, leader)) {
+        bool helps = successor == follower || wire_link_works(decide_link(in, follower, successor));
+        if (helps && decide_links_rank(in, change.replicas, successor) <
+                         decide_links_rank(in, change.replicas, leader)) {
             decide_change_build(in, &change, out);
         }
     }
@@ -73,7 +80,7 @@ static bool hand_over(const struct decide_input *in, int32_t follower, int32_t l
 static bool remove_follower(const struct decide_input *in, int32_t follower, int32_t leader,
                             struct decision *out)
 {
-    if (decide_links_count(in, leader, wire_link_works) == 0) {
+    if (!decide_links_refute(in, follower, leader)) {
         return false;
     }
     size_t before = out->count;

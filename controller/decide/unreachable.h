@@ -1,10 +1,11 @@
 /* The rules for nodes that run, but that some other nodes cannot reach (G-PROGRESS).
  *
- * 1. A leader hands over if a replica has lost it, two brokers cannot reach it, and a replica that
- *    may be elected cleanly has a better rank (links.h). One broken follower is only one witness.
- *    The rank falls with each hand-over, so leadership does not flap.
+ * 1. A leader hands over if a replica has lost it, two brokers cannot reach it, and that replica
+ *    reaches a successor of a better rank (links.h) that may be elected cleanly. One broken
+ * follower is only one witness. The rank falls with each hand-over, so leadership does not flap.
  * 2. Otherwise a follower that has lost its leader leaves the ISR, if some broker still reaches the
- *    leader and min.insync.replicas remain. It joins again by fetching.
+ *    leader and min.insync.replicas remain. It joins again by fetching. Leaders that make no
+ *    reports are left to do that themselves: they would go on waiting for it.
  * 3. Every election takes a candidate of the best rank, and the periodic preferred election waits
  *    until another broker reaches the candidate (elect.c, leaders.c).
  * 4. The active controller hands over to a standby that brokers reach while they cannot reach it:

@@ -51,7 +51,7 @@ static bool is_deposed(const struct replica *r)
         return false;
     }
     const struct metadata_partition *p = replica_in_image(r);
-    return p == NULL || p->leader != r->broker->id;
+    return p == NULL || p->leader != r->broker->id || partition_must_step_down(&r->part);
 }
 
 static bool needs_leader(const struct replica_append *append)

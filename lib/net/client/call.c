@@ -166,6 +166,7 @@ void call_take_response(struct net_client *client, struct net_response *raw)
     net_call_done *done = call->done;
     void *arg = call->arg;
     client->answered = true;
+    client->receiving = false;
     free_call(call);
     if (done != NULL) {
         done(arg, ERR_NONE, raw->decoded, raw);

@@ -103,6 +103,9 @@ static void on_frame(struct stream *s, struct slice frame, struct frame_buf *buf
 
 static void on_part(struct stream *s)
 {
+    if (link_of(s)->client != NULL) {
+        link_of(s)->client->receiving = true;
+    }
     handoff_maybe_begin(link_of(s), call_take_response);
 }
 
@@ -128,6 +131,7 @@ static void let_go(struct net_client *client)
     bool worked = client->answered && client->state != CLIENT_LOGGING_IN;
     client->link->client = NULL;
     client->link = NULL;
+    client->receiving = false;
     client->state = CLIENT_IDLE;
     client_login_lost(client);
     calls_fail(&client->sent, ERR_CLOSED);
@@ -339,6 +343,11 @@ void net_client_connect(struct net_client *client)
 bool net_client_is_open(const struct net_client *client)
 {
     return client->state == CLIENT_OPEN;
+}
+
+bool net_client_is_receiving(const struct net_client *client)
+{
+    return client->receiving;
 }
 
 void net_client_set_address(struct net_client *client, const char *host, int port)

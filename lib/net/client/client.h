@@ -65,6 +65,9 @@ void net_client_disconnect(struct net_client *client);
 
 bool net_client_is_open(const struct net_client *client);
 
+/* Has a response begun to arrive that is not complete yet? */
+bool net_client_is_receiving(const struct net_client *client);
+
 /* Why the last attempt to connect failed, for people ("127.0.0.1:9092: Connection refused"); NULL:
  * none was made, or it is under way, or it succeeded. Valid until the loop turns. */
 const char *net_client_failure(const struct net_client *client);

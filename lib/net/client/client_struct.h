@@ -48,6 +48,7 @@ struct net_client {
     bool refused;                     /* the last attempt: nobody listens there */
     int64_t next_dial_ms;             /* not before */
     int16_t greeting_version;         /* of ApiVersions */
+    bool receiving;                   /* a part of the next response has arrived */
     bool answered;                    /* this connection has brought a response */
     struct sasl_client *exchange;     /* of the login under way, or NULL */
     struct sasl_login *own_login;     /* what it goes by, if that may change or end before it */

@@ -233,7 +233,7 @@ void net_listener_close_clients(struct net_listener *listener)
     {
         struct net_conn *conn = LIST_ENTRY(node, struct net_conn, registered);
         if (conn->branch->listener == listener && !conn->is_node) {
-            net_conn_close(conn);
+            net_conn_finish(conn);
         }
     }
 }

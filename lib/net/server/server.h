@@ -285,7 +285,7 @@ enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits,
                                  struct net_error *why) MUST_USE;
 
-/* Closes the listener's connections, except those of other nodes. On the listening loop. */
+/* net_conn_finish() for all its connections but those of other nodes. On the listening loop. */
 void net_listener_close_clients(struct net_listener *listener);
 
 /* Stops accepting, closes the listener's connections and frees it; sockets on other loops follow

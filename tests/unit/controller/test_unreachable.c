@@ -83,8 +83,14 @@ START_TEST(one_broken_follower_leaves_the_isr_and_deposes_nobody)
     set_up(3, "1,2,3", "2");
     struct uuid pair = world_topic(&world, "pair", "1,3");
     world_config(&world, "pair", "min.insync.replicas", "2");
-    ck_assert_uint_eq(report(3, "L+-"), 0); /* nobody is known to reach the leader */
+    report(1, "-++");
     report(2, "+-+");
+    ck_assert_uint_eq(report(3, "L+-"), 0); /* both may have died since */
+    report(2, "+-+");
+    ck_assert_uint_eq(report(3, "L+-"), 0);
+    report(1, NULL); /* an older release */
+    ck_assert_uint_eq(report(3, "L+-"), 0);
+    report(1, "-++");
     ck_assert_uint_eq(report(3, "L+-"), 1);
     ck_assert(slice_eq_str(world.decision.reason, "broker 3 cannot reach leader 1"));
     ck_assert_str_eq(state(), "1/0/1 isr=1,2");
@@ -127,6 +133,15 @@ START_TEST(a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly)
         ck_assert(!partition_of(world.image, topic, 0)->recovering);
         tear_down();
     }
+}
+END_TEST
+
+START_TEST(two_broken_brokers_do_not_make_an_unproven_replica_lead)
+{
+    set_up(4, "1,2,3", "3");
+    report(1, "--LL");
+    ck_assert_uint_eq(report(4, "L-L-") + report(3, "L--L"), 0);
+    tear_down();
 }
 END_TEST
 
@@ -201,6 +216,7 @@ UNIT_MAIN("unreachable", a_leader_that_two_brokers_cannot_reach_hands_over_until
           nothing_changes_if_nobody_reaches_anybody,
           the_second_witness_may_be_an_outsider_or_the_leader,
           a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly,
+          two_broken_brokers_do_not_make_an_unproven_replica_lead,
           a_failover_skips_an_unreachable_replica, the_report_of_a_fenced_broker_does_not_count,
           a_broker_is_unreached_until_a_peer_reaches_this_incarnation,
           the_controller_hands_over_for_most_brokers_or_once_for_needed_ones)
