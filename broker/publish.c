@@ -16,6 +16,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/tiered/tiered.h"
 #include "daemon/batch.h"
+#include "daemon/isr_log.h"
 #include "raft/node/node.h"
 
 struct broker_publisher {
@@ -28,6 +29,7 @@ struct broker_publisher {
     bool deferred;
     net_fn *published;
     void *published_arg;
+    struct isr_log isr_log;
 };
 
 /* ---- replay ---- */
@@ -320,6 +322,8 @@ static void publish(void *arg)
                                        .scram = see_scram,
                                        .token = see_token};
     apply_replicas(&changes);
+    struct settings_view view = broker_settings_view(broker);
+    isr_log_changes(&publisher->isr_log, before, &view);
     metadata_diff(before, after, &visitor);
     broker_groups_publish(broker->groups, changes.topics);
     broker_txns_publish(broker->txns);
@@ -358,6 +362,7 @@ struct broker_publisher *broker_publisher_new(struct broker *broker)
 {
     struct broker_publisher *publisher = MEM_NEW(struct broker_publisher);
     publisher->broker = broker;
+    isr_log_init(&publisher->isr_log, broker->loop, broker->log, "replica");
     publisher->previous_epoch = -1;
     publisher->loaded = metadata_image_new(broker->cluster_id);
     broker->image = metadata_image_ref(publisher->loaded);
@@ -375,5 +380,6 @@ void broker_publisher_free(struct broker_publisher *publisher)
     metadata_load_drop(publisher->load);
     metadata_image_unref(publisher->loaded);
     net_undefer(publisher->broker->loop, publish, publisher);
+    isr_log_fini(&publisher->isr_log);
     mem_free(publisher);
 }

@@ -5,7 +5,18 @@
 
 #include "controller/server_struct.h"
 
-enum { ACTIVE, BROKERS, FENCED, TOPICS, PARTITIONS, OFFLINE, NOT_PREFERRED, UNCLEAN };
+enum {
+    ACTIVE,
+    BROKERS,
+    FENCED,
+    TOPICS,
+    PARTITIONS,
+    OFFLINE,
+    NOT_PREFERRED,
+    UNCLEAN,
+    SHRINKS,
+    EXPANDS
+};
 
 #define NAME(what) "kafka_controller_kafkacontroller_" what
 static const struct metric metrics[] = {
@@ -21,6 +32,9 @@ static const struct metric metrics[] = {
                        "Partitions that their first replica does not lead."},
     [UNCLEAN] = {"kafka_controller_controllerstats_uncleanleaderelections_total", METRIC_COUNTER,
                  "Elections that may have lost records."},
+    [SHRINKS] = {"craft_controller_isr_shrinks_total", METRIC_COUNTER,
+                 "ISRs that lost a member while this controller was active, also by fencing."},
+    [EXPANDS] = {"craft_controller_isr_expands_total", METRIC_COUNTER, "ISRs that gained one."},
 };
 
 void controller_metrics_init(struct controller_metrics *m, struct controller_server *server)
@@ -30,17 +44,23 @@ void controller_metrics_init(struct controller_metrics *m, struct controller_ser
     m->node.door = &server->front.door;
     m->node.node = server->node;
     m->node.commits = &m->commits;
+    isr_log_init(&m->isr_log, server->options.loop, server->options.log, "controller");
 }
 
 void controller_metrics_fini(struct controller_metrics *m)
 {
+    isr_log_fini(&m->isr_log);
     daemon_metrics_fini(&m->node);
 }
 
-void controller_metrics_committed(struct controller_metrics *m, const struct node_batch *batch)
+void controller_metrics_committed(struct controller_metrics *m, const struct node_batch *batch,
+                                  const struct metadata_image *before)
 {
     int64_t ms = net_wall_ms(m->server->options.loop) - batch->append_timestamp_ms;
     histogram_add(&m->commits, max_i64(ms, 0) * 1000);
+    struct settings_view after = {m->server->options.settings,
+                                  controller_committed(m->server->controller), -1};
+    isr_log_changes(&m->isr_log, before, &after);
 }
 
 static void count_brokers(const struct metadata_image *image, double *row)
@@ -59,6 +79,8 @@ static void gather_cluster(const struct controller_metrics *m, struct metrics_pa
     double *row = metrics_row(metrics_sheet(page, metrics, ARRAY_LEN(metrics)));
     row[ACTIVE] = controller_is_active(controller);
     row[UNCLEAN] = (double)m->unclean_elections;
+    row[SHRINKS] = (double)(m->isr_log.totals[ISR_SHRUNK] + m->isr_log.totals[ISR_UNDER_MIN]);
+    row[EXPANDS] = (double)m->isr_log.totals[ISR_EXPANDED];
     if (!controller_is_active(controller)) {
         return;
     }

@@ -84,9 +84,14 @@ static void on_commit(void *arg, const struct node_batch *batch)
 {
     struct controller_server *s = arg;
     if (controller_is_active(s->controller)) {
-        controller_metrics_committed(&s->metrics, batch);
+        const struct metadata_image *before =
+            metadata_image_ref(controller_committed(s->controller));
+        controller_on_commit(s->controller, batch);
+        controller_metrics_committed(&s->metrics, batch, before);
+        metadata_image_unref(before);
+    } else {
+        controller_on_commit(s->controller, batch);
     }
-    controller_on_commit(s->controller, batch);
     daemon_snapshots_committed(&s->snapshots, s->node, batch, controller_replayed(s->controller));
 }
 

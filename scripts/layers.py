@@ -87,7 +87,7 @@ PUBLIC = {
     "lib/planner": ["plan.h"],
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h"],
-    "lib/daemon": "daemon.h format_state.h front.h jvm_options.h migration.h "
+    "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
                   "node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
@@ -125,7 +125,7 @@ PUBLIC = {
     "broker/coordinator": ["groups.h", "log_ends.h", "txns.h", "txn_ask.h", "share_ask.h",
                            "share_states.h"],
     "broker/clients": "*",
-    "broker/queues": "queues.h",
+    "broker/queues": "queues.h headers.h",
     "broker/api": "api.h",
     "broker/metrics": "metrics.h",
     "broker/console": "console.h",

@@ -198,6 +198,9 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
         cluster, "kafka_server_replicamanager_underreplicatedpartitions") or 0) >= 6, 20,
         "partitions lack a replica")
     assert (of_cluster(cluster, "kafka_server_replicamanager_isrshrinks_total") or 0) >= 0
+    assert (of_cluster(cluster, "craft_controller_isr_shrinks_total") or 0) >= 6
+    cluster.node(cluster.active_controller()).wait_for_line("controller: ISR shrunk partition=")
+    cluster.node("broker-1").wait_for_line("replica: ISR shrunk partition=")
     cluster.start("broker-3")
     wait_for(lambda: of_cluster(
         cluster, "kafka_server_replicamanager_underreplicatedpartitions") == 0, 30, "all is well")
