@@ -291,6 +291,12 @@ static void send_heartbeat(struct broker_lifecycle *l)
     request.broker_epoch = broker->epoch;
     request.current_metadata_offset = broker_replicas_made_offset(broker, broker->metadata_offset);
     request.want_fence = wants_fence(l);
+    struct disk_status disk = disk_watchdog_worst(broker);
+    if (disk.is_hung) {
+        request.fence_reason =
+            slice_str(arena_printf(&arena, "its disk hangs: %s for %" PRId64 " s in %s",
+                                   disk.operation, disk.oldest_ms / 1000, disk.path));
+    }
     request.time_ms = net_wall_ms(broker->loop);
     request.want_shut_down = l->state == LIFECYCLE_PENDING_CONTROLLED_SHUTDOWN;
     struct metadata_dirs failed = broker_dirs_ids(broker, false, &arena);

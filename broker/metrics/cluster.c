@@ -1,6 +1,7 @@
 /* The cluster as a whole: its brokers and topics, as kafka_exporter has them, and its time. */
 #include "broker/clock.h"
 #include "broker/link/lifecycle.h"
+#include "broker/link/reachability.h"
 #include "broker/metrics/private.h"
 
 static const struct metric brokers[] = {
@@ -38,6 +39,23 @@ static void add_heartbeats(const struct broker *broker, struct metrics_page *pag
     row[AGE] = (double)(net_now_ms(broker->loop) - stats->accepted_ms) / 1000;
 }
 
+static const struct metric peers[] = {
+    {"craft_broker_peer_unreachable", METRIC_GAUGE,
+     "1: that unfenced broker does not respond to this one."},
+};
+
+static void add_peers(const struct broker *broker, struct metrics_page *page)
+{
+    struct metrics_sheet *sheet = metrics_sheet(page, peers, ARRAY_LEN(peers));
+    struct metadata_iter it = metadata_brokers(broker->image);
+    for (const struct metadata_broker *peer; (peer = metadata_broker_next(&it)) != NULL;) {
+        if (peer->id != broker->id && !peer->fenced) {
+            metrics_label_int(sheet, "peer", peer->id);
+            metrics_row(sheet)[0] = broker_peer_is_unreachable(broker, peer->id);
+        }
+    }
+}
+
 static void add_info(const struct broker *broker, struct metrics_page *page)
 {
     const struct metadata_address *at = &broker->listeners[0].advertised;
@@ -58,6 +76,7 @@ void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page)
     metrics_row(metrics_sheet(page, clock_state, ARRAY_LEN(clock_state)))[0] =
         !broker_clock_is_confirmed(broker);
     add_heartbeats(broker, page);
+    add_peers(broker, page);
     add_info(broker, page);
     struct metrics_sheet *sheet = metrics_sheet(page, topics, ARRAY_LEN(topics));
     struct metadata_partition_iter it =

@@ -94,7 +94,7 @@ static void enter(const struct decide_input *in, const struct metadata_broker *b
 {
     switch (next) {
     case DECIDE_BROKER_FENCED:
-        out->reason = slice_str("the broker asks to be fenced, as it does when its disk hangs");
+        out->reason = slice_str("the broker asks to be fenced");
         decide_fence(in, broker->id, out);
         break;
     case DECIDE_BROKER_SHUTDOWN_NOW:
@@ -177,6 +177,8 @@ static enum decide_broker_state step(const struct decide_input *in,
         enter(in, broker, next, out);
         if (dirs.offline.count > 0) {
             out->reason = slice_str("all log directories of the broker failed");
+        } else if (next == DECIDE_BROKER_FENCED && request->fence_reason.len > 0) {
+            out->reason = decide_text(out->arena, "%.*s", SLICE_ARG(request->fence_reason));
         }
     }
     return next;

@@ -46,6 +46,8 @@ request 0-2 flexible 0+
         BrokerId int32
         BrokerEpoch int64
         State int8                          # link_state.h
+    # craft's own: why a broker that has been serving wants to be fenced.
+    FenceReason string 0+ tag 170 ignorable
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32
