@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
+#include "broker/api/record_times.h"
 #include "broker/replica/log/txn.h"
 #include "broker/tiered/read.h"
 #include "broker/tiered/search.h"
@@ -81,6 +82,7 @@ struct listing {
     struct list waiting; /* struct lookup */
     int searches;        /* of them: those that wait for a thread, */
     int downloads;       /* and those that wait for the store */
+    int32_t times;       /* of TimesOf that were begun */
     int64_t search_until_ms;
     int64_t epoch_until_ms;
 };
@@ -93,10 +95,11 @@ struct lookup {
     const QUESTION *question;
     ANSWER *answer;
     struct tiered_search *search; /* NULL: none has begun */
-    bool found;                   /* only the leader epoch is missing */
+    bool found;                   /* only the leader epoch and the times are missing */
     int *counted;                 /* in which count of the listing it waits */
     struct tiered_wait wait;      /* for the leader epoch */
     struct net_timer timer;       /* while it waits for the store */
+    struct record_times times;
 };
 
 static void lookup_free(struct lookup *lookup)
@@ -105,6 +108,7 @@ static void lookup_free(struct lookup *lookup)
     list_remove(&lookup->wait.node);
     net_timer_stop(&lookup->timer);
     tiered_search_free(lookup->search);
+    record_times_fini(&lookup->times);
     mem_free(lookup);
 }
 
@@ -164,6 +168,27 @@ static enum err find_epoch(struct lookup *lookup, const struct replica *r)
     return e == ERR_WOULD_BLOCK ? e : ERR_NONE;
 }
 
+/* They get as long as a leader epoch does. */
+static enum err find_times(struct lookup *lookup, struct replica *r)
+{
+    struct listing *l = lookup->listing;
+    ANSWER *out = lookup->answer;
+    int32_t count = (int32_t)min_i64(lookup->question->times_of_count, WIRE_TIMES_MAX - l->times);
+    if (lookup->times.count == 0 && count > 0 && net_now_ms(l->broker->loop) <= l->epoch_until_ms) {
+        l->times += count;
+        out->times = ARENA_ARRAY(&l->req->arena, (size_t)count, int64_t);
+        lookup->times = (struct record_times){.offsets = lookup->question->times_of,
+                                              .times = out->times,
+                                              .count = count,
+                                              .ready = on_ready,
+                                              .arg = lookup};
+    }
+    enum err e = record_times_step(&lookup->times, r);
+    out->times_count = lookup->times.done;
+    out->log_start_offset = r->part.log_start_offset;
+    return e;
+}
+
 static char *asked_key(struct listing *l, struct slice topic, int32_t index)
 {
     return arena_printf(&l->req->arena, "%.*s-%" PRId32, SLICE_ARG(topic), index);
@@ -213,7 +238,8 @@ static enum err answer_partition(struct lookup *lookup)
         lookup->found = true;
     }
     bool has_epoch = l->req->header.api_version >= LIST_VERSION_LEADER_EPOCH;
-    return has_epoch && lookup->answer->offset >= 0 ? find_epoch(lookup, r) : ERR_NONE;
+    TRY(has_epoch && lookup->answer->offset >= 0 ? find_epoch(lookup, r) : ERR_NONE);
+    return question->times_of_count < 0 ? ERR_NONE : find_times(lookup, r);
 }
 
 /* ERR_WOULD_BLOCK unless its time for the store is up. */

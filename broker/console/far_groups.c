@@ -80,7 +80,8 @@ static void watch_ends(const struct far_broker *b)
         for (int32_t t = 0; t < group->topics_count; t++) {
             for (int32_t p = 0; p < group->topics[t].partitions_count; p++) {
                 broker_log_ends_watch(b->far->ends, group->topics[t].name,
-                                      group->topics[t].partitions[p].partition_index);
+                                      group->topics[t].partitions[p].partition_index,
+                                      group->topics[t].partitions[p].committed_offset);
             }
         }
     }

@@ -37,6 +37,11 @@ double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms)
     if (next == end->count) {
         return 0;
     }
+    const struct log_mark *mark = log_marks_find(&end->marks, offset);
+    if (mark != NULL && mark->state != LOG_MARK_UNKNOWN) {
+        return mark->state == LOG_MARK_RECORD ? (double)max_i64(now_ms - mark->written_ms, 0) / 1000
+                                              : 0;
+    }
     int64_t came_ms = end->samples[next].first_ms;
     if (next > 0) {
         const struct log_end_sample *before = &end->samples[next - 1];

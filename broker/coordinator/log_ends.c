@@ -18,6 +18,7 @@ enum {
 struct watched {
     struct buf key; /* index, name */
     uint64_t look;  /* the last one that it is of interest for */
+    struct uuid topic_id;
     struct log_end end;
     struct outbox_item item;
 };
@@ -27,6 +28,7 @@ struct broker_log_ends {
     struct map partitions; /* struct watched */
     struct net_timer timer;
     uint64_t look;
+    struct broker_peers *peers; /* its own, as responses may wait for a disk */
     struct outbox *outbox;
 };
 
@@ -68,6 +70,7 @@ static void forget(struct broker_log_ends *ends, struct watched *watched)
 {
     map_remove(&ends->partitions, buf_slice(&watched->key));
     outbox_remove(&watched->item);
+    log_marks_fini(&watched->end.marks);
     buf_fini(&watched->key);
     mem_free(watched);
 }
@@ -75,7 +78,7 @@ static void forget(struct broker_log_ends *ends, struct watched *watched)
 /* ---- what is watched ---- */
 
 static void watch_until(struct broker_log_ends *ends, struct slice topic, int32_t partition,
-                        uint64_t look)
+                        int64_t offset, uint64_t look)
 {
     struct watched *watched = find(ends, topic, partition);
     if (watched == NULL) {
@@ -84,18 +87,23 @@ static void watch_until(struct broker_log_ends *ends, struct slice topic, int32_
         map_put(&ends->partitions, buf_slice(&watched->key), watched);
     }
     watched->look = watched->look > look ? watched->look : look;
+    if (offset >= 0) {
+        log_marks_watch(&watched->end.marks, offset, look);
+    }
 }
 
 static void watch(void *arg, const struct group_committed *committed)
 {
     struct broker_log_ends *ends = arg;
-    watch_until(ends, committed->topic, committed->partition, ends->look);
+    watch_until(ends, committed->topic, committed->partition, committed->offset, ends->look);
 }
 
-void broker_log_ends_watch(struct broker_log_ends *ends, struct slice topic, int32_t partition)
+void broker_log_ends_watch(struct broker_log_ends *ends, struct slice topic, int32_t partition,
+                           int64_t offset)
 {
-    watch_until(ends, topic, partition, ends->look + LOOKS_KEPT);
-    if (broker_log_end(ends, topic, partition) == NULL &&
+    watch_until(ends, topic, partition, offset, ends->look + LOOKS_KEPT);
+    const struct log_end *end = broker_log_end(ends, topic, partition);
+    if ((end == NULL || (offset >= 0 && log_marks_find(&end->marks, offset) == NULL)) &&
         net_timer_due_ms(&ends->timer) > net_now_ms(ends->broker->loop) + SOON_MS) {
         net_timer_set(&ends->timer, SOON_MS);
     }
@@ -116,47 +124,111 @@ static void watch_all(struct broker_log_ends *ends)
     for (struct watched *watched; (watched = map_next(&ends->partitions, &at)) != NULL;) {
         if (watched->look < ends->look) {
             forget(ends, watched);
+        } else { /* those of the last look stand in until this one has its response */
+            log_marks_expire(&watched->end.marks, ends->look - 1);
         }
     }
 }
 
 /* ---- questions ---- */
 
+#define QUERY struct wire_list_offsets_request_topics_partitions
+#define RESULT struct wire_list_offsets_response_topics_partitions
+
+static void take_result(struct broker_log_ends *ends, struct watched *watched, const QUERY *query,
+                        const RESULT *result)
+{
+    struct log_marks *marks = &watched->end.marks;
+    int64_t now_ms = net_now_ms(ends->broker->loop);
+    int64_t wall_ms = net_wall_ms(ends->broker->loop);
+    log_end_note(&watched->end, result->offset, now_ms);
+    log_marks_note_log(marks, result->leader_epoch, result->log_start_offset);
+    for (int32_t i = 0; i < query->times_of_count; i++) {
+        int64_t time = i < result->times_count ? result->times[i] : WIRE_TIME_UNKNOWN;
+        log_marks_note(marks, query->times_of[i], time, now_ms, wall_ms);
+    }
+}
+
+/* An authorizer may refuse a broker's query to itself. */
+static void note_own_end(const struct broker_log_ends *ends, struct watched *watched)
+{
+    const struct replica *r = broker_replica(ends->broker, watched->topic_id, index_of(watched));
+    if (r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
+        log_end_note(&watched->end, r->part.high_watermark, net_now_ms(ends->broker->loop));
+    }
+}
+
+static const QUERY *find_query(const struct wire_list_offsets_request *request,
+                               const struct watched *watched)
+{
+    for (int32_t t = 0; t < request->topics_count; t++) {
+        const QUERY *query = request->topics[t].partitions;
+        if (query->partition_index == index_of(watched) &&
+            slice_eq(request->topics[t].name, topic_of(watched))) {
+            return query;
+        }
+    }
+    return NULL;
+}
+
 /* What has failed waits for the next look. */
 static void apply(void *owner, struct outbox_batch *batch, enum err e, const void *response)
 {
-    (void)batch;
     struct broker_log_ends *ends = owner;
     const struct wire_list_offsets_response *answer = response;
-    int64_t now_ms = net_now_ms(ends->broker->loop);
     for (int t = 0; e == ERR_NONE && t < answer->topics_count; t++) {
         const struct wire_list_offsets_response_topics *topic = &answer->topics[t];
         for (int i = 0; i < topic->partitions_count; i++) {
-            struct watched *watched = find(ends, topic->name, topic->partitions[i].partition_index);
-            if (watched != NULL && topic->partitions[i].error_code == ERR_NONE) {
-                log_end_note(&watched->end, topic->partitions[i].offset, now_ms);
+            const RESULT *result = &topic->partitions[i];
+            struct watched *watched = find(ends, topic->name, result->partition_index);
+            const QUERY *query = watched == NULL ? NULL : find_query(batch->request, watched);
+            if (query != NULL && result->error_code == ERR_NONE) {
+                take_result(ends, watched, query, result);
+            } else if (query != NULL && result->error_code == ERR_TOPIC_AUTHORIZATION_FAILED) {
+                note_own_end(ends, watched);
             }
         }
     }
 }
 
+/* The lowest offsets first: those groups have the most lag. */
+static QUERY *new_query(const struct broker_log_ends *ends, const struct watched *watched,
+                        struct arena *arena)
+{
+    const struct log_marks *marks = &watched->end.marks;
+    QUERY *query = wire_new(&wire_msg_list_offsets_request_topics_partitions, arena);
+    query->partition_index = index_of(watched);
+    query->timestamp = WIRE_OFFSETS_LATEST;
+    query->times_of = ARENA_ARRAY(arena, min_size(marks->count + 1, WIRE_TIMES_MAX), int64_t);
+    query->times_of_count = 0;
+    for (size_t i = 0; i < marks->count && query->times_of_count < WIRE_TIMES_MAX; i++) {
+        if (marks->items[i].due_ms <= net_now_ms(ends->broker->loop)) {
+            query->times_of[query->times_of_count++] = marks->items[i].offset;
+        }
+    }
+    return query;
+}
+
 /* One `topics` entry for each partition. */
 static const void *build(void *owner, struct outbox_batch *batch)
 {
-    (void)owner;
     struct arena *arena = &batch->arena;
     struct wire_list_offsets_request *request = wire_new(wire_request(batch->api), arena);
     request->replica_id = CONSUMER;
     request->topics = wire_new_array(&wire_msg_list_offsets_request_topics, arena, batch->capacity);
+    int32_t times = 0;
     for (struct outbox_item *item; (item = outbox_next(batch)) != NULL;) {
         const struct watched *watched = container_of(item, struct watched, item);
+        QUERY *query = new_query(owner, watched, arena);
+        times += query->times_of_count;
+        if (times > WIRE_TIMES_MAX) {
+            break;
+        }
         struct wire_list_offsets_request_topics *topic = &request->topics[request->topics_count++];
         outbox_take(batch, item);
-        topic->name = topic_of(watched);
-        topic->partitions = wire_new(&wire_msg_list_offsets_request_topics_partitions, arena);
+        topic->name = slice_str(arena_printf(arena, "%.*s", SLICE_ARG(topic_of(watched))));
+        topic->partitions = query;
         topic->partitions_count = 1;
-        topic->partitions[0].partition_index = index_of(watched);
-        topic->partitions[0].timestamp = WIRE_OFFSETS_LATEST;
     }
     return request;
 }
@@ -165,26 +237,27 @@ static void route(void *owner, struct outbox_item *item)
 {
     struct broker_log_ends *ends = owner;
     struct watched *watched = container_of(item, struct watched, item);
-    struct broker *broker = ends->broker;
-    const struct metadata_topic *topic = metadata_topic_by_name(broker->image, topic_of(watched));
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(ends->broker->image, topic_of(watched));
     if (topic == NULL || index_of(watched) >= topic->partition_count) {
         return;
     }
+    if (!uuid_eq(topic->id, watched->topic_id)) {
+        watched->topic_id = topic->id;
+        log_marks_note_log(&watched->end.marks, -1, -1); /* it is another log */
+    }
     int32_t leader = metadata_partition(topic, index_of(watched))->leader;
-    const struct replica *r = broker_replica(broker, topic->id, index_of(watched));
-    if (leader == broker->id && r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
-        log_end_note(&watched->end, r->part.high_watermark, net_now_ms(broker->loop));
-    } else if (leader >= 0 && leader != broker->id) {
+    if (leader >= 0) {
         outbox_queue(ends->outbox, item, leader);
     }
 }
 
 static const struct outbox_type list_offsets = {
     .api = WIRE_API_LIST_OFFSETS,
-    .version = 5,
+    .version = 6,
     .timeout_ms = 4000, /* over before the next look */
     .backoff_max_ms = LOOK_MS,
-    .batch_max = 1000,
+    .batch_max = WIRE_TIMES_MAX,
     .in_flight_max = 8, /* what a broker handles of one connection at a time */
     .idle_in_flight = true,
     .route = route,
@@ -211,7 +284,8 @@ struct broker_log_ends *broker_log_ends_new(struct broker *broker)
 {
     struct broker_log_ends *ends = MEM_NEW(struct broker_log_ends);
     ends->broker = broker;
-    ends->outbox = outbox_new(broker, broker->peers, &list_offsets, ends);
+    ends->peers = broker_peers_new(broker, "lag");
+    ends->outbox = outbox_new(broker, ends->peers, &list_offsets, ends);
     net_timer_init(&ends->timer, broker->loop, look, ends);
     net_timer_set(&ends->timer, 0);
     return ends;
@@ -224,6 +298,7 @@ void broker_log_ends_free(struct broker_log_ends *ends)
     }
     net_timer_stop(&ends->timer);
     outbox_free(ends->outbox);
+    broker_peers_free(ends->peers);
     size_t at = 0;
     for (struct watched *watched; (watched = map_next(&ends->partitions, &at)) != NULL;) {
         forget(ends, watched);

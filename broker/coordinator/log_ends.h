@@ -1,12 +1,46 @@
-/* Where the logs end that the groups of this coordinator read, now and in the last minutes: how far
- * they are behind, in records and in seconds.
+/* How far the groups of this coordinator are behind, in records and in seconds.
  *
- * The leaders of the partitions are asked every few seconds, each in one request for all of them;
- * what is led here is looked at. Runs only while somebody wants to know (craft.http.listener). */
+ * Every few seconds the leaders are queried for the ends of the logs, and for the timestamps of the
+ * records at the committed offsets. Where there is none (the leader is Apache Kafka or an earlier
+ * release, or the record cannot be read), the history of the log's end gives a lower bound.
+ * Runs only while somebody wants to know (craft.http.listener). */
 #ifndef BROKER_LOG_ENDS_H
 #define BROKER_LOG_ENDS_H
 
 #include "broker/replica/replica.h"
+
+/* ---- the committed offsets of one log (log_marks.c); times are by net_now_ms() ---- */
+
+struct log_mark {
+    int64_t offset;
+    enum { LOG_MARK_NEW, LOG_MARK_UNKNOWN, LOG_MARK_NO_RECORD, LOG_MARK_RECORD } state;
+    int64_t written_ms;  /* of the next record, by its timestamp */
+    int64_t due_ms;      /* from then on the leader is queried for it again */
+    uint64_t until_look; /* the last round of queries for which it is of interest */
+};
+
+struct log_marks {
+    struct log_mark *items; /* by offset */
+    size_t count;
+    int32_t leader_epoch;
+    int64_t start;
+};
+
+void log_marks_watch(struct log_marks *marks, int64_t offset, uint64_t until_look);
+void log_marks_expire(struct log_marks *marks, uint64_t look);
+void log_marks_fini(struct log_marks *marks);
+
+/* From a leader's response, in this order. Marks whose record may be gone become due. `time` is one
+ * of ListOffsets' Times. */
+void log_marks_note_log(struct log_marks *marks, int32_t leader_epoch, int64_t start);
+void log_marks_note(struct log_marks *marks, int64_t offset, int64_t time, int64_t now_ms,
+                    int64_t wall_ms);
+
+/* The last mark at or below `offset` that is not new, or NULL. So a group that has committed since
+ * the last query is taken to be where it was then. */
+const struct log_mark *log_marks_find(const struct log_marks *marks, int64_t offset);
+
+/* ---- its end (log_end.c) ---- */
 
 enum { LOG_END_SAMPLES = 16 };
 
@@ -21,21 +55,25 @@ struct log_end_sample {
 struct log_end {
     struct log_end_sample samples[LOG_END_SAMPLES]; /* oldest first */
     int count;                                      /* 0: no leader has said */
+    struct log_marks marks;
 };
 
 void log_end_note(struct log_end *end, int64_t offset, int64_t now_ms);
 
-/* For how many seconds the record at `offset` has been there; 0: there is none yet. Between two
- * samples records are taken to have come evenly. `count` must not be 0. */
+/* The age of the next record at or after `offset`; 0: there is none. Without a mark, records are
+ * taken to have come evenly between two samples. `count` must not be 0. */
 double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms);
+
+/* ---- all logs (log_ends.c) ---- */
 
 struct broker_log_ends *broker_log_ends_new(struct broker *broker);
 
 /* NULL is allowed. */
 void broker_log_ends_free(struct broker_log_ends *ends);
 
-/* For a minute, the end of that partition is asked for, too. */
-void broker_log_ends_watch(struct broker_log_ends *ends, struct slice topic, int32_t partition);
+/* For a minute, that partition and committed offset are queried too. */
+void broker_log_ends_watch(struct broker_log_ends *ends, struct slice topic, int32_t partition,
+                           int64_t offset);
 
 /* NULL: nobody has said yet. */
 const struct log_end *broker_log_end(const struct broker_log_ends *ends, struct slice topic,

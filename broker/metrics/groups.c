@@ -10,7 +10,7 @@ static const struct metric metrics[] = {
     [OFFSET] = {NAME("current_offset"), METRIC_GAUGE, "The offset that the group committed."},
     [LAG] = {NAME("lag"), METRIC_GAUGE, "Records behind it."},
     [LAG_SECONDS] = {NAME("lag_seconds"), METRIC_GAUGE,
-                     "For how long the oldest of them has been there, to a few seconds."},
+                     "Age of the first of them, by the timestamp of its batch."},
 };
 
 enum { OFFSET_SUM, LAG_SUM };

@@ -2,6 +2,7 @@
 #include "broker/queues/headers.h"
 
 #include "base/mem.h"
+#include "proto/kafka/batch.h"
 
 void queue_headers_free(struct queue_headers *headers)
 {
@@ -97,4 +98,11 @@ enum err queue_headers_read(struct replica *r, struct queue_headers *headers,
         replica_read_on_thread(r->broker, list_on_thread, on_ready, headers);
     }
     return e;
+}
+
+int64_t queue_batch_timestamp(const struct store_batch *batch)
+{
+    int other_meaning = WIRE_BATCH_LOG_APPEND_TIME | WIRE_BATCH_DELETE_HORIZON;
+    bool has_first = batch->base_timestamp >= 0 && (batch->attributes & other_meaning) == 0;
+    return has_first ? batch->base_timestamp : batch->max_timestamp;
 }

@@ -44,4 +44,7 @@ enum err queue_headers_read(struct replica *r, struct queue_headers *headers,
 /* At any time; `ready` is not called afterwards. NULL is allowed. */
 void queue_headers_free(struct queue_headers *headers);
 
+/* Of its first record if the header has that, otherwise the largest; -1: none. */
+int64_t queue_batch_timestamp(const struct store_batch *batch);
+
 #endif

@@ -25,10 +25,7 @@ static void read_oldest(struct queue_partition *p, struct replica *r)
         return;
     }
     if (e == ERR_NONE && p->oldest.read->batches.len > 0) {
-        const struct store_batch *batch = (const void *)p->oldest.read->batches.data;
-        int other_meaning = WIRE_BATCH_LOG_APPEND_TIME | WIRE_BATCH_DELETE_HORIZON;
-        bool has_first = batch->base_timestamp >= 0 && (batch->attributes & other_meaning) == 0;
-        p->oldest.timestamp = has_first ? batch->base_timestamp : batch->max_timestamp;
+        p->oldest.timestamp = queue_batch_timestamp((const void *)p->oldest.read->batches.data);
     } else {
         p->oldest.offset = -1;
     }

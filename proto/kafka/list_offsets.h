@@ -12,4 +12,11 @@ enum wire_offsets_at {
     WIRE_OFFSETS_EARLIEST_PENDING_UPLOAD = -6
 };
 
+/* In Times: the record has no timestamp or cannot be read; there is none below the high watermark.
+ */
+enum { WIRE_TIME_UNKNOWN = -1, WIRE_TIME_NO_RECORD = -2 };
+
+/* Of all TimesOf in a request so many get a response: a few milliseconds of the main loop. */
+enum { WIRE_TIMES_MAX = 256 };
+
 #endif

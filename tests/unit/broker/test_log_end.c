@@ -1,5 +1,6 @@
 /* How long records have been waiting for a group, by what is known of the log's end. */
 #include "broker/coordinator/log_ends.h"
+#include "proto/kafka/list_offsets.h"
 #include "tests/unit/unit.h"
 
 START_TEST(who_has_read_everything_is_not_behind)
@@ -57,6 +58,55 @@ START_TEST(a_log_that_begins_anew_has_no_past)
 }
 END_TEST
 
-UNIT_MAIN("log_end", who_has_read_everything_is_not_behind, records_come_evenly_between_two_looks,
+enum { NOW_MS = 1000, WALL_MS = 900 * 1000 };
+
+static void mark(struct log_end *end, int64_t offset, int64_t time)
+{
+    log_marks_watch(&end->marks, offset, 1);
+    log_marks_note(&end->marks, offset, time, NOW_MS, WALL_MS);
+}
+
+START_TEST(timestamps_count_instead_of_samples)
+{
+    struct log_end end = {0};
+    log_end_note(&end, 100, 0);
+    mark(&end, 99, WIRE_TIME_NO_RECORD);
+    mark(&end, 10, WALL_MS - 500 * 1000);
+    mark(&end, 70, INT64_MAX);
+    mark(&end, 50, WIRE_TIME_UNKNOWN);
+    log_marks_watch(&end.marks, 20, 2);
+    ck_assert(log_end_age_s(&end, 10, NOW_MS + 2000) == 502);
+    ck_assert(log_end_age_s(&end, 20, NOW_MS) == 500); /* until the next response */
+    ck_assert(log_end_age_s(&end, 50, NOW_MS) == 1);
+    ck_assert(log_end_age_s(&end, 70, NOW_MS + 2000) == 2); /* from when it was seen */
+    ck_assert(log_end_age_s(&end, 99, NOW_MS + 2000) == 0);
+    mark(&end, 10, WIRE_TIME_UNKNOWN);
+    ck_assert(log_end_age_s(&end, 10, NOW_MS) == 500);
+    log_marks_expire(&end.marks, 2);
+    ck_assert_uint_eq(end.marks.count, 1);
+    log_marks_fini(&end.marks);
+}
+END_TEST
+
+START_TEST(a_timestamp_is_read_again_if_its_record_may_be_gone)
+{
+    struct log_end end = {0};
+    mark(&end, 10, 1);
+    mark(&end, 20, 2);
+    log_marks_note_log(&end.marks, 0, 20);
+    ck_assert_int_le(end.marks.items[0].due_ms, NOW_MS);
+    ck_assert_int_gt(end.marks.items[1].due_ms, NOW_MS);
+    mark(&end, 10, 2);
+    log_marks_note_log(&end.marks, 0, 20);
+    ck_assert_int_gt(end.marks.items[0].due_ms, NOW_MS);
+    log_marks_note_log(&end.marks, 1, 20);
+    ck_assert_int_le(end.marks.items[1].due_ms, NOW_MS);
+    log_marks_fini(&end.marks);
+}
+END_TEST
+
+UNIT_MAIN("log_end", timestamps_count_instead_of_samples,
+          a_timestamp_is_read_again_if_its_record_may_be_gone,
+          who_has_read_everything_is_not_behind, records_come_evenly_between_two_looks,
           before_the_first_look_it_is_at_least_as_old, a_long_time_fits,
           a_log_that_begins_anew_has_no_past)
