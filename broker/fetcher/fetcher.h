@@ -28,7 +28,9 @@ void broker_fetcher_tell_leader(struct replica *r);
 /* Leaders' addresses may have changed. */
 void broker_fetchers_brokers_changed(struct broker *broker);
 
-broker_fetch_progress_fn broker_fetchers_progress;
+/* Of all connections to that leader. */
+enum broker_fetch_progress broker_fetchers_progress(const struct broker *broker, int32_t leader_id,
+                                                    int64_t since_ms);
 
 void broker_fetchers_free(struct broker *broker);
 

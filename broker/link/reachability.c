@@ -22,7 +22,7 @@ struct peer_link {
 
 struct broker_reachability {
     struct broker *broker;
-    broker_fetch_progress_fn *fetch_progress;
+    struct broker_reachability_options options;
     struct broker_peers *peers;
     struct map links; /* struct peer_link, by id */
     int64_t session_ms;
@@ -42,7 +42,7 @@ static const char *failure_of(const struct peer_link *link)
         return "another node responds at its address";
     }
     enum broker_fetch_progress fetches =
-        reach->fetch_progress(reach->broker, link->id, reach->last_tick_ms);
+        reach->options.fetch_progress(reach->broker, link->id, reach->last_tick_ms);
     if (fetches == BROKER_FETCH_RESPONDS || (fetches == BROKER_FETCH_IDLE && !link->awaits_probe)) {
         return NULL;
     }
@@ -219,11 +219,11 @@ bool broker_may_be_partitioned(const struct broker *broker)
 
 /* ---- life ---- */
 
-void broker_reachability_start(struct broker *broker, broker_fetch_progress_fn *fetch_progress)
+void broker_reachability_start(struct broker *broker, struct broker_reachability_options options)
 {
     struct broker_reachability *reach = MEM_NEW(struct broker_reachability);
     reach->broker = broker;
-    reach->fetch_progress = fetch_progress;
+    reach->options = options;
     reach->peers = broker_peers_new(broker, "probe");
     reach->session_ms = settings_int(broker->settings, "broker.session.timeout.ms");
     reach->tick_ms = max_i64(reach->session_ms / TICKS_PER_SESSION, TICK_MIN_MS);

@@ -11,8 +11,13 @@
 #include "broker/broker.h"
 #include "broker/fetch_progress.h"
 
+struct broker_reachability_options {
+    enum broker_fetch_progress (*fetch_progress)(const struct broker *broker, int32_t leader_id,
+                                                 int64_t since_ms);
+};
+
 /* Begins to probe. Until then the other functions know of no peer. */
-void broker_reachability_start(struct broker *broker, broker_fetch_progress_fn *fetch_progress);
+void broker_reachability_start(struct broker *broker, struct broker_reachability_options options);
 void broker_reachability_stop(struct broker *broker);
 
 /* Probes newly unfenced brokers at once: their readiness waits for it. */

@@ -2,7 +2,6 @@
 #include "broker/replica/replicas.h"
 
 #include "base/mem.h"
-#include "broker/clock.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/aged.h"
 #include "broker/replica/log/damage.h"
@@ -551,30 +550,9 @@ const struct histogram *broker_replicas_flushes(const struct broker *broker)
     return &broker->replicas->flushes_took;
 }
 
-/* ---- producers that have gone away ---- */
-
 const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker)
 {
     return &broker->replicas->evictor.limit;
-}
-
-static void set_expiry_timer(struct broker *broker)
-{
-    net_timer_set(&broker->replicas->expiry_timer,
-                  settings_int(broker->settings, "producer.id.expiration.check.interval.ms"));
-}
-
-static void expire_producers(void *arg)
-{
-    struct broker *broker = arg;
-    int64_t before_ms = broker_clock_earliest_ms(broker) -
-                        settings_int(broker->settings, "producer.id.expiration.ms");
-    size_t at = 0;
-    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
-         r = broker_replicas_next(broker, &at)) {
-        producers_expire(&r->producers, before_ms);
-    }
-    set_expiry_timer(broker);
 }
 
 /* ---- start and end ---- */
@@ -641,10 +619,9 @@ void broker_replicas_start(struct broker *broker)
         }
     }
     replicas_checkpoints_start(broker);
-    net_timer_init(&replicas->expiry_timer, broker->loop, expire_producers, broker);
     net_timer_init(&replicas->reopen_timer, broker->loop, reopen, broker);
     net_timer_init(&replicas->open_timer, broker->loop, tell_open, replicas);
-    set_expiry_timer(broker);
+    replicas_expiry_start(broker);
     replicas_retention_start(broker);
 }
 

@@ -170,4 +170,7 @@ void replicas_removals_drop(struct broker *broker);
 /* Renames a partition directory so that nobody takes it for a partition again. Any thread. */
 enum err replicas_set_aside(struct broker *broker, const char *path) MUST_USE;
 
+/* replicas_expiry.c: starts `expiry_timer`. */
+void replicas_expiry_start(struct broker *broker);
+
 #endif

@@ -41,7 +41,8 @@ static void tell_changes(const struct rpc *rpc)
 static void done(struct controller_op *op, enum err e)
 {
     struct rpc *rpc = container_of(op, struct rpc, op);
-    if (e == ERR_NONE && op->decision.response == NULL && op->decision.wanted_count > 0) {
+    if (e == ERR_NONE && op->decision.response == NULL &&
+        (op->decision.wanted_count > 0 || op->decision.awaits_links)) {
         controller_survivors_wait(&rpc->server->survivors, rpc, rpc->news);
         return;
     }

@@ -50,7 +50,8 @@ struct decision {
     size_t wanted_count;
     struct decide_unclean_loss *losses;
     size_t losses_count;
-    void *response; /* struct wire_…_response * of the request's API, or NULL */
+    bool awaits_links; /* no response yet: brokers must first report on a candidate (links.h) */
+    void *response;    /* struct wire_…_response * of the request's API, or NULL */
 };
 
 void decision_init(struct decision *out, struct arena *arena);

@@ -38,7 +38,12 @@ static enum err elect_preferred(const struct decide_input *in, struct decide_cha
     size_t before = out->count;
     change->election = DECIDE_ELECT_PREFERRED;
     const struct metadata_partition_change *record = decide_change_build(in, change, out);
-    if (record == NULL || record->leader != preferred) {
+    bool is_elected = record != NULL && record->leader == preferred;
+    if (is_elected && !decide_links_confirm(in, preferred, false)) {
+        out->awaits_links = out->awaits_links || decide_links_witnesses(in, preferred) == 0;
+        is_elected = false;
+    }
+    if (!is_elected) {
         decision_cut(out, before);
         return ERR_PREFERRED_LEADER_NOT_AVAILABLE;
     }
@@ -171,7 +176,7 @@ void decide_elect_leaders(const struct decide_input *in,
     } else {
         elect_named(in, request, response, out);
     }
-    if (out->wanted_count > 0) {
+    if (out->wanted_count > 0 || out->awaits_links) {
         /* The request is decided again, whole, when the replicas have answered. */
         decision_cut(out, 0);
         out->losses_count = 0;

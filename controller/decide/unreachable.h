@@ -6,7 +6,7 @@
  * 2. Otherwise a follower that has lost its leader leaves the ISR, if some broker still reaches the
  *    leader and min.insync.replicas remain. It joins again by fetching. Leaders that make no
  *    reports are left to do that themselves: they would go on waiting for it.
- * 3. Every election takes a candidate of the best rank, and the periodic preferred election waits
+ * 3. Every election takes a candidate of the best rank, and a preferred election waits
  *    until another broker reaches the candidate (elect.c, leaders.c).
  * 4. The active controller hands over to a standby that brokers reach while they cannot reach it:
  *    always if they outnumber those that it hears, and once if a partition needs them.

@@ -137,7 +137,7 @@ void controller_survivors_hear(struct survivors *s,
                                             .broker_epoch = request->broker_epoch},
             &told);
     }
-    if (some) {
+    if (some || !list_empty(&s->waiting)) {
         controller_survivors_look(s);
     }
 }

@@ -3,7 +3,7 @@
  * Decisions say what they want to know; brokers are asked by the answers to their heartbeats and
  * tell by their next ones. Whatever is new (an answer, one that did not come in time, a change of
  * the metadata) is a reason to look at partitions without a leader again, and to decide
- * ElectLeaders again that waited for it.
+ * ElectLeaders again that waited for it, or for reports on links (decide/links.h).
  *
  * SOFT STATE of the active controller, as sessions are. */
 #ifndef CONTROLLER_LIVENESS_SURVIVORS_H

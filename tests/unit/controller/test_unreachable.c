@@ -165,6 +165,34 @@ START_TEST(the_report_of_a_fenced_broker_does_not_count)
 }
 END_TEST
 
+/* The partition's error code; -1: the request waits. */
+static int elect_preferred(void)
+{
+    struct decision *out = world_begin(&world);
+    struct decide_input in = world_input(&world);
+    decide_elect_leaders(&in, &(struct wire_elect_leaders_request){.topic_partitions_count = -1},
+                         out);
+    world_apply(&world);
+    const struct wire_elect_leaders_response *response = out->response;
+    ck_assert(out->awaits_links == (response == NULL));
+    return response == NULL ? -1 : response->replica_election_results->partition_result->error_code;
+}
+
+START_TEST(an_operators_election_waits_for_a_report_on_the_candidate)
+{
+    set_up(3, "1,2", "1");
+    world_fence(&world, 1);
+    world_broker(&world, 1, NULL);
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "2,1"), 0);
+    ck_assert_int_eq(elect_preferred(), -1);
+    report(3, "s");
+    ck_assert_int_eq(elect_preferred(), ERR_PREFERRED_LEADER_NOT_AVAILABLE);
+    report(3, "r");
+    ck_assert_int_eq(elect_preferred(), ERR_NONE);
+    tear_down();
+}
+END_TEST
+
 static bool is_unreached(int32_t id)
 {
     report(id, "");
@@ -218,5 +246,6 @@ UNIT_MAIN("unreachable", a_leader_that_two_brokers_cannot_reach_hands_over_until
           a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly,
           two_broken_brokers_do_not_make_an_unproven_replica_lead,
           a_failover_skips_an_unreachable_replica, the_report_of_a_fenced_broker_does_not_count,
+          an_operators_election_waits_for_a_report_on_the_candidate,
           a_broker_is_unreached_until_a_peer_reaches_this_incarnation,
           the_controller_hands_over_for_most_brokers_or_once_for_needed_ones)

@@ -1,0 +1,29 @@
+/* Expires the state of producers that have gone away, in all replicas. */
+#include "broker/clock.h"
+#include "broker/replica/replicas.h"
+#include "broker/replica/replicas_private.h"
+
+static void set_expiry_timer(struct broker *broker)
+{
+    net_timer_set(&broker->replicas->expiry_timer,
+                  settings_int(broker->settings, "producer.id.expiration.check.interval.ms"));
+}
+
+static void expire_producers(void *arg)
+{
+    struct broker *broker = arg;
+    int64_t before_ms = broker_clock_earliest_ms(broker) -
+                        settings_int(broker->settings, "producer.id.expiration.ms");
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        producers_expire(&r->producers, before_ms);
+    }
+    set_expiry_timer(broker);
+}
+
+void replicas_expiry_start(struct broker *broker)
+{
+    net_timer_init(&broker->replicas->expiry_timer, broker->loop, expire_producers, broker);
+    set_expiry_timer(broker);
+}
