@@ -43,6 +43,7 @@ struct broker_dirs;
 struct broker_fetchers;
 struct broker_forward;
 struct broker_groups;
+struct broker_health;
 struct broker_isr;
 struct broker_lifecycle;
 struct broker_listening;
@@ -166,6 +167,7 @@ struct broker {
     struct broker_sessions *sessions;
     struct broker_queues *queues;
     struct broker_groups *groups;
+    struct broker_health *health;
     struct broker_peers *peers;
     struct broker_txns *txns;
     struct broker_txn_asks *txn_asks;

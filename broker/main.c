@@ -60,6 +60,7 @@ static enum err new_server(const struct daemon_context *context, void **server, 
                                             .seed = context->seed,
                                             .failed = context->failed,
                                             .ready = context->ready,
+                                            .starting = context->starting,
                                             .arg = context->arg};
     enum err e = combined_server_new(&options, &node->server, why);
     if (e != ERR_NONE) {

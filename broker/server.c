@@ -20,6 +20,7 @@
 #include "broker/dispatch.h"
 #include "broker/dynamic.h"
 #include "broker/fetcher/fetcher.h"
+#include "broker/health/health.h"
 #include "broker/link/assign.h"
 #include "broker/link/channel.h"
 #include "broker/link/cluster_id.h"
@@ -187,7 +188,11 @@ static enum err open_pages(struct broker_server *server, struct buf *why)
                                            .settings = broker->settings,
                                            .secure = broker->front->secure,
                                            .gather = broker_metrics_gather,
-                                           .unready = broker_metrics_unready,
+                                           .unready = broker_health_unready,
+                                           .not_serving = broker_health_not_serving,
+                                           .server = broker->health,
+                                           .monitor = broker_health_monitor(broker->health),
+                                           .node_id = broker->id,
                                            .arg = server->metrics,
                                            .more = broker_console_pages(broker->console)};
     return daemon_pages_new(&options, &server->pages, why);
@@ -271,6 +276,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     broker_dynamic_set_rates(broker);
     broker_read_replica_init(broker);
     new_parts(broker);
+    broker->health = broker_health_new(broker, options->own_controller);
     broker_queues_observe(broker->queues, options->acquired, options->arg);
     TRY(broker_observer_new(broker, options, &server->observer, why));
     TRY(broker_tiered_start(broker, options->objects, why));
@@ -339,6 +345,7 @@ static void on_unfenced(void *arg)
     broker_reachability_start(&server->broker, broker_fetchers_progress);
     broker_successors_start(&server->broker);
     server->serving = true;
+    broker_health_start(server->broker.health, server->options.starting, server->options.arg);
     if (server->options.ready != NULL) {
         server->options.ready(server->options.arg);
     }
@@ -465,6 +472,7 @@ void broker_server_start(struct broker_server *server)
 static void leave(void *arg)
 {
     struct broker_server *server = arg;
+    broker_health_stop(server->broker.health);
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
     broker_successors_stop(&server->broker);
@@ -535,6 +543,7 @@ void broker_server_free(struct broker_server *server)
     daemon_alterer_fini(&server->alterer);
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
+    broker_health_free(broker->health);
     close_pages(server);
     broker_successors_stop(broker);
     broker_reachability_stop(broker);

@@ -46,6 +46,8 @@ struct broker_server_options {
     /* The broker cannot go on; the process must end. */
     void (*failed)(void *arg, const char *what);
     void (*ready)(void *arg); /* its listeners are open; NULL: nobody asks */
+    /* After that, each new reason why it is not ready, and at last NULL. May be NULL. */
+    void (*starting)(void *arg, const char *obstacle);
     /* For simulations: a share fetch has acquired these records. May be NULL. */
     void (*acquired)(void *arg, const struct share_key *key, const struct share_range *range);
     void *arg;

@@ -59,6 +59,8 @@ static void start(void *arg)
         controller_server_start(p->server);
     }
     p->context.ready(p->context.arg);
+    /* Waiting for a leader would block a script that starts the voters one after the other. */
+    p->context.starting(p->context.arg, NULL);
 }
 
 /* `retired` is the attempt whose log is moved away in between, or NULL. */

@@ -139,18 +139,3 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     controller_archive_gather(m->server->archive, page);
     controller_balancer_gather(m->server->balancer, page);
 }
-
-/* It leads or follows in the present epoch, and has what is committed there. */
-const char *controller_metrics_unready(void *metrics_of)
-{
-    const struct controller_metrics *m = metrics_of;
-    if (daemon_space_state(m->server->space).full) {
-        return "the disk of the metadata log is full";
-    }
-    struct node_glance quorum;
-    node_glance(m->server->node, &quorum);
-    if (quorum.leader_id < 0) {
-        return "no active controller is known";
-    }
-    return quorum.high_watermark < 0 ? "it has not heard yet what is committed" : NULL;
-}

@@ -1,4 +1,4 @@
-/* What a controller tells Prometheus, and whether it is ready. What all nodes tell is
+/* What a controller tells Prometheus. What all nodes tell is
  * daemon/metrics.h. */
 #ifndef CONTROLLER_METRICS_H
 #define CONTROLLER_METRICS_H
@@ -30,6 +30,5 @@ void controller_metrics_committed(struct controller_metrics *m, const struct nod
 
 /* For struct daemon_pages_options. */
 void controller_metrics_gather(void *metrics, struct metrics_page *page);
-const char *controller_metrics_unready(void *metrics);
 
 #endif

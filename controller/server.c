@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "controller/api/api.h"
 #include "controller/api/dispatch.h"
+#include "controller/health.h"
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
 
@@ -443,12 +444,17 @@ static enum err make_pages(struct controller_server *s, struct buf *why)
     if (s->options.beside_broker || !daemon_pages_wanted(s->options.settings)) {
         return ERR_NONE;
     }
+    s->monitor = controller_health_monitor_new(s);
     struct daemon_pages_options options = {.loop = s->options.loop,
                                            .log = s->options.log,
                                            .settings = s->options.settings,
                                            .secure = s->front.secure,
                                            .gather = controller_metrics_gather,
-                                           .unready = controller_metrics_unready,
+                                           .unready = controller_health_unready,
+                                           .not_serving = controller_health_not_serving,
+                                           .server = s,
+                                           .monitor = s->monitor,
+                                           .node_id = s->config.node_id,
                                            .arg = &s->metrics};
     return daemon_pages_new(&options, &s->pages, why);
 }
@@ -504,7 +510,7 @@ struct daemon_own_controller controller_server_own(struct controller_server *ser
     return (struct daemon_own_controller){.node = server->node,
                                           .times = server->front.door.times,
                                           .gather = controller_metrics_gather,
-                                          .unready = controller_metrics_unready,
+                                          .unready = controller_health_unready,
                                           .arg = &server->metrics,
                                           .try_change = controller_dynamic_try,
                                           .server = server};
@@ -529,6 +535,7 @@ void controller_server_free(struct controller_server *server)
         return;
     }
     controller_dynamic_stop(&server->dynamic);
+    health_monitor_free(server->monitor);
     daemon_pages_free(server->pages);
     daemon_space_free(server->space);
     controller_metrics_fini(&server->metrics);

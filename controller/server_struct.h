@@ -50,8 +50,9 @@ struct controller_server {
     struct controller_dynamic dynamic;
     struct token_index tokens;
     struct controller_metrics metrics;
-    struct daemon_pages *pages; /* NULL: nobody may ask */
-    int32_t leader_id;          /* of the quorum; -1: not known */
+    struct health_monitor *monitor; /* with `pages` */
+    struct daemon_pages *pages;     /* NULL: nobody may ask */
+    int32_t leader_id;              /* of the quorum; -1: not known */
 };
 
 #endif

@@ -62,7 +62,7 @@ struct migrate_next migrate_mixed_next(const struct migrate_mixed *cluster)
     if (away != NULL) {
         return (struct migrate_next){MIGRATE_START, away};
     }
-    if (cluster->under_replicated > 0 || cluster->without_leader > 0) {
+    if (cluster->under_replicated > 0 || cluster->without_leader > 0 || cluster->obstacle != NULL) {
         return (struct migrate_next){MIGRATE_WAIT, NULL};
     }
     if (old != NULL && (!old->is_controller || unknown == NULL)) {

@@ -27,13 +27,14 @@ struct migrate_mixed {
     bool has_brokers;         /* false: only controllers were asked */
     int64_t under_replicated; /* partitions */
     int64_t without_leader;
+    const char *obstacle;   /* why the next node may not stop now (health/health.h), or NULL */
     bool is_craft_encoding; /* of the metadata: the way back is closed */
 };
 
 /* What is to be done next, in the order in which it counts. */
 enum migrate_step {
     MIGRATE_START,    /* `node` is away: start it, as whatever it was */
-    MIGRATE_WAIT,     /* replicas are not in sync */
+    MIGRATE_WAIT,     /* replicas are not in sync, or there is an obstacle */
     MIGRATE_MOVE,     /* `node` can be moved */
     MIGRATE_ASK,      /* `node` could not be asked who runs it */
     MIGRATE_FINALIZE, /* all nodes are craft's */

@@ -55,7 +55,7 @@ spec:
   template:
     metadata: {labels: {app: craft-controller}}
     spec:
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: 180
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       affinity:
         podAntiAffinity:
@@ -86,6 +86,8 @@ spec:
           startupProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /health/ready, port: http}, periodSeconds: 10, timeoutSeconds: 5}
+          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
+          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -109,7 +111,7 @@ spec:
   template:
     metadata: {labels: {app: craft-broker}}
     spec:
-      terminationGracePeriodSeconds: 120
+      terminationGracePeriodSeconds: 180
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       affinity:
         podAntiAffinity:
@@ -144,7 +146,10 @@ spec:
           startupProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
           # An update and a drained machine wait until the replicas here are in sync.
+          # A load balancer checks /health/serving instead, which stays 200 without a quorum.
           readinessProbe: {httpGet: {path: /health/ready, port: http}, periodSeconds: 10, timeoutSeconds: 5}
+          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
+          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -15,6 +15,7 @@ FLOORS = {
     "lib/net/os": 1,  # tests/sim/net takes its place in simulations
     "raft": 2, "metadata": 2, "lib/store": 2,
     "lib/security": 2.3, "lib/net": 2.6,
+    "lib/health": 2.3, "lib/health/survey": 3,
     "raft/node": 3, "lib/objects": 3, "lib/remote": 3,
     "lib/daemon": 3.5,  # the landing in front of the executables: what they have in common
     "migrate": 3.7,  # from Apache Kafka's ZooKeeper
@@ -33,7 +34,7 @@ FLOORS = {
 # No clock, no I/O, no sockets, no globals (scripts/purity.py looks at their objects). Pure rooms of
 # an executable know their own headers and the pure floors, not the executable around them.
 PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean", "lib/planner",
-        "controller/decide", "controller/balance",
+        "lib/health", "controller/decide", "controller/balance",
         "broker/partition", "broker/group", "broker/txn",
         "broker/share_state",
         "broker/share",
@@ -59,7 +60,7 @@ ROOMS = {
     "broker/cleaner": 4, "broker/repair": 4, "broker/coordinator": 4,
     "broker/clients": 5,
     "broker/queues": 5,
-    "broker/api": 6,
+    "broker/api": 6, "broker/health": 6,
     "broker/metrics": 7,
     "broker/console": 8,
 }
@@ -85,6 +86,8 @@ PUBLIC = {
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "lib/planner": ["plan.h"],
+    "lib/health": "health.h",
+    "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h"],
     "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
@@ -127,6 +130,7 @@ PUBLIC = {
     "broker/clients": "*",
     "broker/queues": "queues.h headers.h",
     "broker/api": "api.h",
+    "broker/health": "health.h",
     "broker/metrics": "metrics.h",
     "broker/console": "console.h",
 }

@@ -11,6 +11,7 @@
 static const struct net_http_path paths[] = {{"/", console_say_html},
                                              {"/console/console.css", console_say_css},
                                              {"/console/cluster", console_say_cluster},
+                                             {"/console/health", console_say_health},
                                              {"/console/topics", console_say_topics},
                                              {"/console/groups", console_say_groups},
                                              {"/console/messages", console_say_messages},

@@ -1,9 +1,11 @@
 /* All groups of the cluster, and how far they are behind. An offset is [topic, partition,
  * committed, end of the log or null: its leader has not said yet]. `waits`: so many brokers have
  * not told their groups yet. */
+#include "base/grow.h"
 #include "broker/console/far_groups.h"
 #include "broker/console/private.h"
 #include "broker/coordinator/groups.h"
+#include "health/health.h"
 #include "metadata/record/quote.h"
 
 struct telling {
@@ -16,12 +18,18 @@ struct telling {
     bool in_group;
     bool in_offsets;
     bool hidden; /* the group that is being told is */
+    /* The same for the health checks. */
+    struct arena *arena;
+    struct health_group *groups;
+    size_t group_count;
+    bool lacks_ends;
 };
 
 static void end_group(struct telling *t)
 {
     if (t->in_group) {
         buf_printf(&t->out, "],\"lagSeconds\":%.0f}", t->lag_s);
+        t->groups[t->group_count - 1].lag_ms = (int64_t)(t->lag_s * 1000);
     }
     t->lag_s = 0;
 }
@@ -43,6 +51,8 @@ static void begin_group(struct telling *t, struct slice id, struct slice type, s
         return;
     }
     end_group(t);
+    t->groups = GROW(t->arena, t->groups, t->group_count);
+    t->groups[t->group_count++] = (struct health_group){.id = id, .member_count = (int32_t)members};
     buf_put_str(&t->out, t->in_group ? ",{\"id\":" : "{\"id\":");
     metadata_quote(&t->out, id);
     buf_put_str(&t->out, ",\"state\":");
@@ -69,7 +79,10 @@ static void put_offset(void *arg, const struct group_committed *committed)
     buf_printf(&t->out, ",%d,%lld,", committed->partition, (long long)committed->offset);
     if (end == NULL) {
         buf_put_str(&t->out, "null]");
+        t->lacks_ends = true;
     } else {
+        t->groups[t->group_count - 1].lag +=
+            max_i64(end->samples[end->count - 1].offset - max_i64(committed->offset, 0), 0);
         buf_printf(&t->out, "%lld]", (long long)end->samples[end->count - 1].offset);
         double age_s = log_end_age_s(end, committed->offset, t->now_ms);
         t->lag_s = age_s > t->lag_s ? age_s : t->lag_s;
@@ -124,6 +137,38 @@ static void put_far(struct telling *t, const struct far_answer *answer)
     }
 }
 
+/* Returns how many brokers have not told their groups yet. */
+static int put_all(struct broker_console *console, struct telling *t)
+{
+    t->ends = console->ends;
+    t->broker = console->broker->id;
+    t->now_ms = net_now_ms(console->broker->loop);
+    put_near(t, console->broker->groups);
+    int waits = 0;
+    size_t at = 0;
+    for (struct far_answer answer; far_groups_next(console->far_groups, &at, &answer);) {
+        t->broker = answer.broker;
+        if (answer.groups == NULL) {
+            waits++;
+        } else {
+            put_far(t, &answer);
+        }
+    }
+    end_group(t);
+    return waits;
+}
+
+bool console_add_group_facts(struct broker_console *console, const struct viewer *viewer,
+                             struct health_facts *facts, struct arena *arena)
+{
+    struct telling t = {.viewer = viewer, .arena = arena};
+    int waits = put_all(console, &t);
+    buf_fini(&t.out);
+    facts->groups = t.groups;
+    facts->group_count = t.group_count;
+    return waits == 0 && !t.lacks_ends;
+}
+
 void console_say_groups(void *arg, struct net_http_request *req)
 {
     struct broker_console *console = arg;
@@ -131,24 +176,12 @@ void console_say_groups(void *arg, struct net_http_request *req)
     if (!viewer_of(&console->viewers, req, &viewer)) {
         return;
     }
-    struct telling t = {.viewer = &viewer,
-                        .ends = console->ends,
-                        .broker = console->broker->id,
-                        .now_ms = net_now_ms(console->broker->loop)};
+    struct arena arena = {0};
+    struct telling t = {.viewer = &viewer, .arena = &arena};
     buf_put_str(&t.out, "{\"groups\":[");
-    put_near(&t, console->broker->groups);
-    int waits = 0;
-    size_t at = 0;
-    for (struct far_answer answer; far_groups_next(console->far_groups, &at, &answer);) {
-        t.broker = answer.broker;
-        if (answer.groups == NULL) {
-            waits++;
-        } else {
-            put_far(&t, &answer);
-        }
-    }
-    end_group(&t);
+    int waits = put_all(console, &t);
     buf_printf(&t.out, "],\"waits\":%d}\n", waits);
     net_http_reply(req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&t.out));
     buf_fini(&t.out);
+    arena_fini(&arena);
 }

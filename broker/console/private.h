@@ -8,6 +8,7 @@
 
 struct broker_peers;
 struct far_groups;
+struct health_facts;
 
 /* What came in a few seconds (rates.c). */
 struct console_sample {
@@ -42,8 +43,9 @@ struct broker_console {
     int looks;
     struct list calls; /* pending Kafka requests (request.c) */
     int call_count;
-    int pasts;     /* looks at the metadata log, under way */
-    bool ends_all; /* nobody waits for an answer */
+    int health_requests; /* that wait for a survey */
+    int pasts;           /* looks at the metadata log, under way */
+    bool ends_all;       /* nobody waits for an answer */
 };
 
 #define CONSOLE_JSON "application/json"
@@ -59,7 +61,7 @@ void console_say_html(void *console, struct net_http_request *req);
 void console_say_css(void *console, struct net_http_request *req);
 /* clang-format off */
 #define CONSOLE_SCRIPTS(X) \
-    X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(findings) X(groups) X(history) \
+    X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(groups) X(history) \
     X(messages) X(operations) X(overview) X(queues) X(settings) X(table) X(topics)
 /* clang-format on */
 #define CONSOLE_DECLARE_SCRIPT(name) \
@@ -68,6 +70,7 @@ CONSOLE_SCRIPTS(CONSOLE_DECLARE_SCRIPT)
 
 /* The subjects, one a file. */
 void console_say_cluster(void *console, struct net_http_request *req);
+void console_say_health(void *console, struct net_http_request *req);
 void console_say_topics(void *console, struct net_http_request *req);
 void console_say_groups(void *console, struct net_http_request *req);
 void console_say_messages(void *console, struct net_http_request *req);
@@ -78,6 +81,10 @@ void console_say_message(void *console, struct net_http_request *req);
 void console_request(void *console, struct net_http_request *req);
 void console_log_in(void *console, struct net_http_request *req);
 void console_log_out(void *console, struct net_http_request *req);
+
+/* Sets the groups that the viewer may see. False: the lag of some is not known yet. */
+bool console_add_group_facts(struct broker_console *console, const struct viewer *viewer,
+                             struct health_facts *facts, struct arena *arena);
 
 void console_rates_start(struct console_rates *rates, const struct broker *broker,
                          const struct broker_log_ends *ends);

@@ -8,6 +8,7 @@
  * page makes rates. DescribeBrokerStats returns the same to the consoles of other brokers. */
 #include "broker/console/private.h"
 #include "broker/coordinator/groups.h"
+#include "broker/health/health.h"
 #include "broker/metrics/metrics.h"
 #include "broker/queues/queues.h"
 #include "broker/repair/repair.h"
@@ -190,7 +191,7 @@ static void fill_tiers(const struct broker *broker,
     }
 }
 
-void broker_console_describe_stats(void *arg, struct net_request *req)
+static void respond_with_stats(void *arg, struct net_request *req)
 {
     const struct broker *broker = arg;
     const struct traffic *traffic = broker_replicas_traffic(broker);
@@ -210,6 +211,7 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
         }
     }
     fill_tiers(broker, &response);
+    broker_health_describe(broker->health, req, &response);
     broker_repairs_describe(broker, &req->arena, &response);
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
@@ -220,4 +222,15 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
         fill_samples(&broker->console->rates, &req->arena, &response);
     }
     net_reply(req, &response);
+}
+
+void broker_console_describe_stats(void *arg, struct net_request *req)
+{
+    struct broker *broker = arg;
+    const struct wire_describe_broker_stats_request *request = req->body;
+    if (request->probe) {
+        broker_health_probe(broker->health, req, respond_with_stats);
+    } else {
+        respond_with_stats(broker, req);
+    }
 }

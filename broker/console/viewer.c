@@ -230,6 +230,21 @@ bool viewer_may(const struct viewer *viewer, int16_t api, const char *names, str
     return may;
 }
 
+bool viewer_may_describe_configs(const struct viewer *viewer, int8_t resource_type,
+                                 struct slice name)
+{
+    struct arena arena = {0};
+    struct acl_request asks = {.api = WIRE_API_DESCRIBE_CONFIGS,
+                               .arena = &arena,
+                               .client = viewer->client,
+                               .image = viewer->broker->image};
+    struct acl_question question = {METADATA_OPERATION_DESCRIBE_CONFIGS, resource_type, name};
+    bool may =
+        !has_guard(viewer->broker) || acl_guard_may(viewer->broker->guard, &asks, &question, false);
+    arena_fini(&arena);
+    return may;
+}
+
 /* ---- life ---- */
 
 void viewers_init(struct viewers *viewers, const struct broker *broker)

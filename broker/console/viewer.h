@@ -46,4 +46,8 @@ bool viewer_is_private(const struct net_http_request *req);
 /* Would a client of that name get it from that request? `names` as in security/acl/needs.h. */
 bool viewer_may(const struct viewer *viewer, int16_t api, const char *names, struct slice name);
 
+/* Has the viewer DESCRIBE_CONFIGS on that resource? */
+bool viewer_may_describe_configs(const struct viewer *viewer, int8_t resource_type,
+                                 struct slice name);
+
 #endif

@@ -25,6 +25,7 @@ void broker_metrics_free(struct broker_metrics *metrics)
     if (metrics != NULL) {
         broker_log_ends_free(metrics->log_ends);
         daemon_metrics_fini(&metrics->node);
+        arena_fini(&metrics->findings.arena);
         mem_free(metrics);
     }
 }
@@ -51,11 +52,12 @@ static void gather_listeners(struct broker_metrics *m, struct metrics_page *page
 void broker_metrics_gather(void *metrics, struct metrics_page *page)
 {
     static void (*const subjects[])(struct broker_metrics *, struct metrics_page *) = {
-        gather_listeners,       broker_metrics_replicas,     broker_metrics_cluster,
-        broker_metrics_disks,   broker_metrics_topics,       broker_metrics_rebuilds,
-        broker_metrics_repairs, broker_metrics_groups,       broker_metrics_partitions,
-        broker_metrics_clients, broker_metrics_producers,    broker_metrics_share_states,
-        broker_metrics_queues,  broker_metrics_remote_reads, broker_metrics_remote_copies,
+        gather_listeners,        broker_metrics_replicas,     broker_metrics_cluster,
+        broker_metrics_disks,    broker_metrics_topics,       broker_metrics_rebuilds,
+        broker_metrics_repairs,  broker_metrics_groups,       broker_metrics_partitions,
+        broker_metrics_clients,  broker_metrics_producers,    broker_metrics_share_states,
+        broker_metrics_queues,   broker_metrics_remote_reads, broker_metrics_remote_copies,
+        broker_metrics_findings,
     };
     struct broker_metrics *m = metrics;
     if (m->controller != NULL) {

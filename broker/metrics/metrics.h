@@ -1,4 +1,4 @@
-/* The room of the numbers: what a broker tells Prometheus, and whether it is ready. On top of all
+/* The room of the numbers: what a broker tells Prometheus. On top of all
  * others: it reads what they count, and nobody knows it but server.c.
  *
  * A subject is a file with a table of metrics and a function that gathers them (metrics.c has their
@@ -28,6 +28,5 @@ int32_t broker_metrics_late_transactions(const struct broker *broker);
 
 /* For struct daemon_pages_options. */
 void broker_metrics_gather(void *metrics, struct metrics_page *page);
-const char *broker_metrics_unready(void *metrics);
 
 #endif

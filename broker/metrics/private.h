@@ -3,8 +3,20 @@
 #define BROKER_METRICS_PRIVATE_H
 
 #include "broker/metrics/metrics.h"
+#include "health/survey/monitor.h"
 
 enum { METRICS_LISTENERS_MAX = 8 };
+
+/* The last evaluation of the cluster's health (findings.c). */
+struct metrics_findings {
+    struct health_waiter waiter;
+    bool is_waiting;
+    int64_t due_ms; /* of the next one */
+    struct arena arena;
+    struct health_report report;
+    struct finding_row *rows;
+    size_t row_count;
+};
 
 struct broker_metrics {
     struct broker *broker;
@@ -12,10 +24,11 @@ struct broker_metrics {
     struct daemon_metrics node;
     struct broker_log_ends *log_ends;
     struct daemon_listener_rates listeners[METRICS_LISTENERS_MAX];
-    bool was_in_sync; /* since it started, once: see ready.c */
+    struct metrics_findings findings;
 };
 
 /* The subjects, one a file. */
+void broker_metrics_findings(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_topics(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_replicas(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_partitions(struct broker_metrics *m, struct metrics_page *page);

@@ -22,6 +22,7 @@ struct peer {
     struct list link;
     int32_t id; /* CLIENT_ANY: of the list of servers */
     const char *address;
+    struct metadata_address given;
     struct net_client *net;
     char *reason; /* why it could not be reached the last time; NULL: it could */
 };
@@ -67,6 +68,7 @@ static struct peer *add_peer(struct cli *cli, struct list *list, int32_t id,
                                          .security = cli->client->security,
                                          .api_versions = true};
     peer->id = id;
+    peer->given = *address;
     peer->address = client_address(&cli->arena, slice_str(address->host), address->port);
     peer->net = net_client_new(cli->client->loop, &options);
     list_add_tail(list, &peer->link);
@@ -121,6 +123,23 @@ static int server_count(const struct client *client)
         count++;
     }
     return count;
+}
+
+size_t client_servers(struct cli *cli, const struct metadata_address **out)
+{
+    struct metadata_address *all = ARENA_ARRAY(&cli->arena, SERVERS_MAX, struct metadata_address);
+    size_t count = 0;
+    LIST_EACH(at, &cli->client->servers)
+    {
+        all[count++] = LIST_ENTRY(at, struct peer, link)->given;
+    }
+    *out = all;
+    return count;
+}
+
+const struct net_security *client_security(const struct cli *cli)
+{
+    return cli->client->security;
 }
 
 void client_turn(struct cli *cli)

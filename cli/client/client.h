@@ -80,6 +80,14 @@ const char *client_why(const struct cli *cli);
 
 /* ---- servers ---- */
 
+struct metadata_address;
+
+/* The list of servers, in the command's arena; returns how many. */
+size_t client_servers(struct cli *cli, const struct metadata_address **out);
+
+/* For further connections to the same cluster. */
+const struct net_security *client_security(const struct cli *cli);
+
 /* Makes a node known, or its new address. */
 void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port);
 

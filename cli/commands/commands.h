@@ -7,7 +7,7 @@
 /* A command is a `const struct cli_verb cli_NAME`. In the order of --help. */
 /* clang-format off */
 #define COMMANDS(X) \
-    X(dev) X(run) X(format) X(ready) X(doctor) X(top) \
+    X(dev) X(run) X(format) X(ready) X(doctor) X(may_stop) X(top) \
     X(cluster_start) X(cluster_stop) X(cluster_restart) X(cluster_status) X(cluster_kill) \
     X(cluster_term) X(cluster_pause) X(cluster_resume) X(cluster_logs) X(cluster_wipe) \
     X(cluster_describe) X(quorum_status) X(quorum_add) \

@@ -6,11 +6,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/admin/quorum.h"
 
-enum {
-    PAUSE_MS = 100,
-    /* A voter that works has had all records within this time of the leader. */
-    QUORUM_MS_MAX = 5000,
-};
+enum { PAUSE_MS = 100 };
 
 struct probe {
     struct cli *cli;
@@ -53,13 +49,9 @@ static bool check_quorum(struct probe *p)
         return failed(p, e);
     }
     int with_leader = 0;
-    const struct quorum_replica *leader = quorum_voter(quorum, quorum->leader_id);
-    int64_t now_ms = leader == NULL ? net_wall_ms(client_loop(p->cli)) : leader->last_caught_up_ms;
     for (int i = 0; i < quorum->voter_count; i++) {
-        const struct quorum_replica *voter = &quorum->voters[i];
-        with_leader +=
-            voter->id == quorum->leader_id ||
-            (voter->last_caught_up_ms >= 0 && now_ms - voter->last_caught_up_ms <= QUORUM_MS_MAX);
+        with_leader += quorum_state(p->cli, quorum, &quorum->voters[i], HEALTH_VOTER_LATE_MS) ==
+                       HEALTH_VOTER_FOLLOWS;
     }
     return with_leader * 2 > quorum->voter_count ||
            no(p, "only %d of %d controllers have the newest metadata", with_leader,

@@ -1,5 +1,6 @@
 /* craft upgrade plan: in which order the nodes of a running cluster are restarted. */
 #include "cli/client/cluster.h"
+#include "cli/client/admin/health.h"
 #include "cli/client/admin/quorum.h"
 
 static void add_step(struct cli *cli, const char *what, int32_t node, const char *then)
@@ -49,6 +50,40 @@ static void add_brokers(struct cli *cli, const struct quorum *quorum)
     }
 }
 
+static void check_node(struct cli *cli, const struct health_facts *facts, int32_t node)
+{
+    struct health_stop stop = health_may_stop(facts, node, &cli->arena);
+    if (stop.verdict == HEALTH_STOP_NOT_NOW) {
+        cli_complain(cli, "do not begin yet: node %" PRId32 " may not stop: %s", node,
+                     observer_explain(cli, stop));
+    } else if (stop.verdict == HEALTH_STOP_OUTAGE) {
+        cli_say(cli, "expect an outage while node %" PRId32 " restarts: %s", node,
+                observer_explain(cli, stop));
+    }
+}
+
+/* Each step waits until no partition is under-replicated, so none may be at the start. */
+static void check_cluster(struct cli *cli, const struct quorum *quorum)
+{
+    const struct health_facts *facts = observer_survey(observer_new(cli));
+    struct health_report report = {.arena = &cli->arena};
+    health_evaluate(facts, &report);
+    for (size_t i = 0; i < report.count; i++) {
+        const struct health_finding *f = &report.items[i];
+        if (f->check == HEALTH_PARTITIONS && f->severity != HEALTH_OK) {
+            cli_complain(cli, "do not begin yet: %s; %s", f->text, f->advice);
+        }
+    }
+    for (int i = 0; i < quorum->voter_count; i++) {
+        check_node(cli, facts, quorum->voters[i].id);
+    }
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        if (quorum_voter(quorum, facts->brokers[i].id) == NULL) {
+            check_node(cli, facts, facts->brokers[i].id);
+        }
+    }
+}
+
 static void plan(struct cli *cli)
 {
     struct quorum quorum;
@@ -57,18 +92,12 @@ static void plan(struct cli *cli)
         quorum_fail(cli, &quorum, e);
     }
     client_restart_clock(cli);
-    cluster_ask(cli, NULL, 0);
+    cluster_ask_brokers(cli);
     add_controllers(cli, &quorum);
     add_brokers(cli, &quorum);
     add_step(cli, "craft feature upgrade --latest", -1, "there is no way back to the old release");
     cli_print_rows(cli);
-    struct cluster_health health = cluster_health(cli);
-    if (health.under_replicated > 0 || health.without_leader > 0) {
-        cli_complain(cli,
-                     "do not begin yet: %" PRId64 " partitions are under-replicated, %" PRId64
-                     " have no leader; see craft topic describe --under-replicated",
-                     health.under_replicated, health.without_leader);
-    }
+    check_cluster(cli, &quorum);
 }
 
 static const struct table_column columns[] = {{"STEP", "step", TABLE_NUMBER},
@@ -80,9 +109,9 @@ static const struct table_column columns[] = {{"STEP", "step", TABLE_NUMBER},
 const struct cli_verb cli_upgrade_plan = {
     .name = "upgrade plan",
     .about = "Prints the restart order for a rolling upgrade",
-    .more = "Installing a package restarts no node. The exit code is 1 while under-replicated "
-            "partitions\n"
-            "would make a restart disrupt clients.",
+    .more =
+        "Installing a package restarts no node. The exit code is 1 while partitions are\n"
+        "under-replicated or a node has to wait for another. Run craft may-stop before each step.",
     .examples = "craft upgrade plan {B}",
     .columns = columns,
     .ask = plan,

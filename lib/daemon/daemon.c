@@ -198,7 +198,15 @@ static void on_ready(void *arg)
     /* Testcontainers and start scripts wait for these words of Kafka's log. */
     log_info(&d->log, "daemon", "ready",
              "kafka=\"Transitioning from RECOVERY to RUNNING; Kafka Server started\"");
-    tell_manager("READY=1\nSTATUS=serves");
+}
+
+static void on_starting(void *arg, const char *obstacle)
+{
+    (void)arg;
+    struct arena arena = {0};
+    tell_manager(obstacle == NULL ? "READY=1\nSTATUS=serves"
+                                  : arena_printf(&arena, "STATUS=not ready: %s", obstacle));
+    arena_fini(&arena);
 }
 
 static void on_stopped(void *arg)
@@ -288,6 +296,7 @@ static int run(struct daemon *d)
                                      .seed = uuid_random().lo,
                                      .failed = on_failed,
                                      .ready = on_ready,
+                                     .starting = on_starting,
                                      .arg = d};
     struct buf why = {0};
     enum err e = format_if_wanted(d, &why);

@@ -34,8 +34,9 @@ struct daemon_context {
     uint64_t seed; /* differs between processes */
     /* To be called by a server that cannot go on: the process ends with DAEMON_FAILED. */
     void (*failed)(void *arg, const char *what);
-    /* By a server that serves: who started the process goes on (notify.h). */
-    void (*ready)(void *arg);
+    void (*ready)(void *arg); /* by a server whose listeners are open */
+    /* What the server still waits for. After NULL, the service manager goes on (notify.h). */
+    void (*starting)(void *arg, const char *obstacle);
     void *arg;
 };
 

@@ -22,8 +22,8 @@ struct daemon_own_controller {
     struct daemon_times *times; /* where requests are counted (door_times.h) */
     /* As in struct daemon_pages_options. */
     void (*gather)(void *arg, struct metrics_page *page);
-    const char *(*unready)(void *arg);
     void *arg;
+    const char *(*unready)(void *server);
     /* Dynamic settings of the node are the controller's, too: as in struct daemon_alterer. */
     enum err (*try_change)(void *server, const struct daemon_trial *trial, struct buf *why);
     void *server;

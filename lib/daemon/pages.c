@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "daemon/may_stop.h"
 #include "daemon/secure.h"
 #include "metadata/settings/addresses.h"
 #include "net/http/http_status.h"
@@ -16,6 +17,7 @@ enum {
 struct daemon_pages {
     struct daemon_pages_options options;
     struct net_http *http;
+    struct daemon_may_stop may_stop;
     int scrapes; /* under way */
     char *token; /* that /metrics requires; NULL: none */
 };
@@ -32,14 +34,35 @@ static void say_live(void *arg, struct net_http_request *req)
     net_http_reply(req, NET_HTTP_OK, plain, slice_str("live\n"));
 }
 
+static void say_probe(struct net_http_request *req, const char *state, const char *why_not)
+{
+    struct buf text = {0};
+    if (why_not == NULL) {
+        buf_printf(&text, "%s\n", state);
+    } else {
+        buf_printf(&text, "not %s: %s\n", state, why_not);
+    }
+    net_http_reply(req, why_not == NULL ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, plain,
+                   buf_slice(&text));
+    buf_fini(&text);
+}
+
 static void say_ready(void *arg, struct net_http_request *req)
 {
     const struct daemon_pages *pages = arg;
-    const char *why = pages->options.unready(pages->options.arg);
-    struct buf text = {0};
-    buf_printf(&text, "%s%s\n", why == NULL ? "ready" : "not ready: ", why == NULL ? "" : why);
-    net_http_reply(req, why == NULL ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, plain, buf_slice(&text));
-    buf_fini(&text);
+    say_probe(req, "ready", pages->options.unready(pages->options.server));
+}
+
+static void say_serving(void *arg, struct net_http_request *req)
+{
+    const struct daemon_pages *pages = arg;
+    say_probe(req, "serving", pages->options.not_serving(pages->options.server));
+}
+
+static void say_may_stop(void *arg, struct net_http_request *req)
+{
+    struct daemon_pages *pages = arg;
+    daemon_may_stop_handle(&pages->may_stop, req);
 }
 
 /* ---- metrics ---- */
@@ -121,8 +144,8 @@ static void say_metrics(void *arg, struct net_http_request *req)
 /* ---- life ---- */
 
 static const struct net_http_path paths[] = {
-    {"/health/live", say_live},
-    {"/health/ready", say_ready},
+    {"/health/live", say_live},       {"/health/ready", say_ready},
+    {"/health/serving", say_serving}, {"/health/may-stop", say_may_stop},
     {"/metrics", say_metrics},
 };
 
@@ -206,6 +229,8 @@ enum err daemon_pages_new(const struct daemon_pages_options *options, struct dae
     struct place place;
     struct daemon_pages *pages = MEM_NEW(struct daemon_pages);
     pages->options = *options;
+    pages->may_stop = (struct daemon_may_stop){
+        .loop = options->loop, .monitor = options->monitor, .node_id = options->node_id};
     enum err e = find_place(options, &arena, &place, why);
     e = e != ERR_NONE ? e : read_token(pages, why);
     e = e != ERR_NONE ? e : listen_at(pages, &place, why);

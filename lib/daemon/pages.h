@@ -1,4 +1,4 @@
-/* The pages of a node: /metrics for Prometheus, /health/live and /health/ready for whoever starts
+/* The pages of a node: /metrics for Prometheus, /health/… for whoever starts
  * and stops it. On a listener of their own, craft.http.listener, which is off unless it is set:
  * "HOST:PORT" or "http://HOST:PORT", and with TLS "https://HOST:PORT". With
  * craft.http.metrics.token, /metrics requires that bearer token. */
@@ -10,6 +10,7 @@
 
 struct daemon_pages;
 struct daemon_secure;
+struct health_monitor;
 struct settings;
 
 struct daemon_pages_options {
@@ -19,9 +20,14 @@ struct daemon_pages_options {
     struct daemon_secure *secure; /* outlives the pages */
     /* Everything that the node has to tell. */
     void (*gather)(void *arg, struct metrics_page *page);
-    /* Why the node is not ready, in a few words that say nothing of its users; NULL: it is. */
-    const char *(*unready)(void *arg);
     void *arg;
+    /* The probes of health/probes.h. */
+    const char *(*unready)(void *server);
+    const char *(*not_serving)(void *server);
+    void *server;
+    /* For /health/may-stop. The monitor is freed just before the pages. */
+    struct health_monitor *monitor;
+    int32_t node_id;
     struct net_http_table more; /* what only this kind of node serves; may be empty */
 };
 

@@ -1,6 +1,6 @@
 # One static library for each folder, and which others it may use.
 FOLDERS := lib/base proto proto/kafka raft metadata lib/store lib/security lib/net/os lib/net \
-           lib/objects lib/remote lib/planner \
+           lib/objects lib/remote lib/planner lib/health lib/health/survey \
            raft/node lib/daemon migrate controller broker broker/combined cli cli/dev \
            tests/sim/net tests/sim/fs tests/sim/cluster jepsen/client jepsen/check \
            jepsen/key jepsen/queue jepsen/queue/consumer
@@ -33,6 +33,8 @@ NEEDS_proto/kafka := $(PROTOCOL)
 NEEDS_lib/planner := lib/base lib/planner
 NEEDS_raft := lib/base raft
 NEEDS_metadata := $(PROTOCOL) proto metadata
+NEEDS_lib/health := $(NEEDS_metadata) lib/health
+NEEDS_lib/health/survey := $(NEEDS_lib/health) lib/net lib/health/survey
 NEEDS_lib/store := $(PROTOCOL) lib/store
 NEEDS_lib/security := $(NEEDS_metadata) lib/security
 NEEDS_lib/net/os := lib/base lib/net/os
@@ -41,7 +43,7 @@ NEEDS_lib/objects := $(NEEDS_lib/security) lib/store lib/net/os lib/net lib/obje
 NEEDS_lib/remote := $(NEEDS_lib/security) lib/store lib/remote
 NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
 NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
-                    raft/node lib/daemon
+                    lib/health lib/health/survey raft/node lib/daemon
 NEEDS_migrate := $(NEEDS_lib/daemon) migrate
 NEEDS_controller := $(NEEDS_lib/daemon) lib/planner controller
 NEEDS_broker := $(NEEDS_lib/daemon) broker

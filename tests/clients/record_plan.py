@@ -15,7 +15,7 @@ from typing import Any
 from nodes import APACHE, MixedNode, Nodes
 
 from lib import BIN, create_topic  # isort: skip (nodes.py finds it)
-from recorded import Answers, pass_on, serve  # isort: skip
+from recorded import Answers, pass_on, serve, stored_key  # isort: skip
 from recorded import save as save_answers  # isort: skip
 
 BEHIND = 4000  # from the port that is known to the one where the node listens
@@ -39,7 +39,7 @@ def record(node: MixedNode, answers: Answers) -> None:
 
     def answer(request: bytes, key: str) -> bytes:
         body = pass_on(node.port + BEHIND, request)
-        found[key] = base64.b64encode(body).decode()
+        found[stored_key(request, key)] = base64.b64encode(body).decode()
         return body
     serve(node.port, answer)
 

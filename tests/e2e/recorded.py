@@ -63,6 +63,11 @@ def serve(port: int, answer: Answer) -> socket.socket:
     return listener
 
 
+def stored_key(request: bytes, key: str) -> str:
+    """DescribeConfigs is sent for a broker, and for one setting of all topics."""
+    return f"{key} of topics" if b"min.insync.replicas" in request else key
+
+
 @contextlib.contextmanager
 def recorded(path: str) -> Iterator[list[int]]:
     """The ports that answer as in the file."""
@@ -70,7 +75,7 @@ def recorded(path: str) -> Iterator[list[int]]:
         answers: Answers = json.load(file)
 
     def of(port: str) -> Answer:
-        return lambda _, key: base64.b64decode(answers[port][key])
+        return lambda request, key: base64.b64decode(answers[port][stored_key(request, key)])
     listeners = [serve(int(port), of(port)) for port in answers]
     try:
         yield [int(port) for port in answers]

@@ -19,7 +19,8 @@ from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_netwo
 from queues import ACCEPT, REJECT, Queue
 from wire import Connection
 
-JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates"]
+JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates",
+              "/console/health"]
 OTHER_HOST = "192.0.2.1"  # of this machine, too, but not its loopback
 
 
@@ -408,13 +409,14 @@ def by_tls_all_is_for_others_too(_cluster: Cluster) -> None:
 
 @case
 def users_see_what_acls_allow(_cluster: Cluster) -> None:
-    guarded = Cluster("guarded", 1, 1, [LISTENER], secure=True)
+    guarded = Cluster("guarded", 1, 2, [LISTENER], secure=True)
     guarded.start()
     config = ["--bootstrap-server", guarded.bootstrap]
     subprocess.run([f"{BIN}/craft", "user", "add", "reports", *config, "--command-config",
                     guarded.command_config()], input="secret\n", text=True, check=True)
     for topic in ["open", "closed"]:
-        status, _out, why = guarded.craft("topic", "create", topic, *config)
+        status, _out, why = guarded.craft("topic", "create", topic, "--replication-factor", "2",
+                                          "--config", "min.insync.replicas=2", *config)
         assert status == 0, why
     status, _out, why = guarded.craft("acl", "add", "allow", "User:reports", "read", "topic",
                                       "open", *config)
@@ -439,6 +441,10 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     login = guarded.login
     _, admin = log_in(guarded, login["sasl.username"], login["sasl.password"])
     assert "closed" in seen("/console/topics", admin.split(";")[0])[1]
+    assert guarded.craft("config", "set", "broker", "2", "message.max.bytes=99999", *config)[0] == 0
+    health = seen("/console/health", admin.split(";")[0])[1]
+    assert all(word in health for word in ['"open"', '"closed"', "99999"]), health
+    assert json.loads(seen("/console/health", mine)[1]) == {"complete": False, "findings": []}
     send(guarded, "broker-1", "/console/logout", b"{}", Cookie=mine)
     assert seen("/console/topics", mine)[0] == 401, "a session outlives its end"
     log = guarded.log_text("broker-1")

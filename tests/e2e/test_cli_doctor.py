@@ -97,8 +97,10 @@ def an_advertised_address_that_fails(cluster):
         return [f for f in json.loads(out) if f["target"] == f"broker 2, {wrong}"]
     [finding] = wait_for(found, 30, "the wrong address of broker 2")
     assert finding["result"] == "FAILED" and "refused" in finding["finding"], finding
-    port = wrong.split(":")[1]
-    assert f"advertised.listeners=PLAINTEXT://127.0.0.1:{port}" in finding["advice"], finding
+    assert finding["nodes"] == [2] and "127.0.0.1" not in finding["advice"], finding
+    advice = [f["advice"] for f in findings("--bootstrap-server", cluster.bootstrap, status=FAILED)
+              if f["target"] == finding["target"]]
+    assert f"responds at {cluster.address('broker-2')}" in advice[0], advice
     # Now that of another broker.
     wrong = cluster.address("broker-3")
     advertise(cluster, "broker-2", wrong)

@@ -3,7 +3,7 @@
 import json
 
 import tiers
-from lib import Cluster, case, main, produce_all, read_all, wait_for
+from lib import Cluster, case, http_get, main, produce_all, read_all, wait_for
 from mock_s3 import MockS3
 
 S3 = MockS3()
@@ -33,6 +33,8 @@ def a_store_that_refuses_is_named_and_delays_no_producer(cluster: Cluster) -> No
     produce_all(cluster, topic, [{"value": b"kept"}], acks="all")
     for target in "broker 1", "backups":
         expect(cluster, target, "FAILED", "AccessDenied")
+    console = json.loads(http_get(cluster.node("broker-1"), "/console/health")[1])
+    assert "AccessDenied" in console["findings"][0]["finding"], console
     assert len(read_all(cluster, topic)[0]) == 1
     S3.heal()
     tiers.wait_until_tiered(cluster, topic, 0, 1)
@@ -57,4 +59,5 @@ def a_node_without_a_store_is_named(cluster: Cluster) -> None:
 
 
 main(needs_nodes=True, controllers=1, brokers=1,
-     overrides=[*tiers.settings(S3.settings()), "craft.remote.timeout.ms=60000"])
+     overrides=[*tiers.settings(S3.settings()), "craft.remote.timeout.ms=60000",
+                "craft.http.listener=127.0.0.1:0"])

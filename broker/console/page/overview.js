@@ -1,11 +1,9 @@
 /* The overview: is all well? */
-import { askBrokers, attempt, getGroups, getTopics, kafka } from "./api.js";
+import { askBrokers, attempt, get, getGroups, getTopics, kafka } from "./api.js";
 import { diskTable, dirsOf } from "./brokers.js";
 import { charts, topicRates } from "./charts.js";
-import { badge, count, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
+import { badge, brokerLink, count, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
   from "./dom.js";
-import { findings } from "./findings.js";
-import { BROKER, describeConfigs } from "./settings.js";
 import { table } from "./table.js";
 
 const TOP_ROWS = 5;
@@ -16,7 +14,6 @@ async function getQuorum() {
     { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] });
   const leader = quorum.currentVoters.find(({ replicaId }) => replicaId === quorum.leaderId);
   return {
-    fullDisks: quorum.fullDisks ?? [],
     voters: quorum.currentVoters.map(({ replicaId, logEndOffset, lastCaughtUpTimestamp }) => ({
       id: replicaId,
       leads: replicaId === quorum.leaderId,
@@ -27,22 +24,24 @@ async function getQuorum() {
   };
 }
 
-async function getStats(cluster) {
-  const askedMs = Date.now();
-  const stats = await askBrokers(cluster, "DescribeBrokerStats", () => ({ includeSamples: true }));
-  stats.forEach(({ value }) => value && Object.assign(value, { askedMs, waitedMs: Date.now() - askedMs }));
-  return stats;
+function subjectOf({ check, target }) {
+  const [, broker, rest] = /^broker (\d+)(.*)$/s.exec(target) ?? [];
+  return check === "group" ? ["group ", groupLink(target)]
+    : [target.startsWith(check) ? "" : `${check}, `, ...broker === undefined ? [target]
+      : ["broker ", brokerLink(Number(broker)), rest]];
 }
 
-function showHealth(parent, found, complete) {
-  const level = found[0]?.level ?? (complete ? "good" : "");
+const levelOf = ({ severity }) => severity === "error" ? "bad" : "warn";
+
+function showHealth(parent, { findings: found, complete }) {
+  const level = found.length > 0 ? levelOf(found[0]) : complete ? "good" : "";
   parent.className = `health ${level}`;
   fill(parent,
     h("h1", {}, found.length > 0 ? count(found.length, "problem")
       : complete ? "All is well" : "No problems in what you can see"),
-    !complete && note("Some checks need DESCRIBE and DESCRIBE_CONFIGS on the cluster, or a broker did not respond."),
+    !complete && note("Some checks need DESCRIBE and DESCRIBE_CONFIGS on the cluster, or a broker has not responded yet."),
     h("ul", {}, found.slice(0, FINDINGS_MAX).map((one) => h("li", {},
-      badge(one.level, one.level === "bad" ? "error" : "warning"), " ", one.subject, " ", one.text,
+      badge(levelOf(one), one.severity), " ", subjectOf(one), ": ", one.finding,
       note(one.advice)))),
     found.length > FINDINGS_MAX && note(`craft doctor lists the other ${found.length - FINDINGS_MAX}.`));
 }
@@ -69,16 +68,15 @@ export function overview() {
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
   const ratesOf = topicRates();
-  let configs = null; /* large, and rarely changed: loaded once */
 
   async function refresh(cluster) {
-    configs ??= await askBrokers(cluster, "DescribeConfigs", (id) => describeConfigs(BROKER, id));
+    /* The findings are shown first: the other requests may wait long for a node that is down. */
     const [topics, groups, quorum, stats, logDirs] = await Promise.all([getTopics(), getGroups(),
-      attempt(getQuorum()), getStats(cluster), askBrokers(cluster, "DescribeLogDirs", () => ({ topics: [] }))]);
+      attempt(getQuorum()), askBrokers(cluster, "DescribeBrokerStats", () => ({ includeSamples: true })),
+      askBrokers(cluster, "DescribeLogDirs", () => ({ topics: [] })),
+      get("health").then((verdict) => showHealth(health, verdict))]);
     const partitions = topics.flatMap((topic) => topic.partitions);
     const dirs = dirsOf(logDirs);
-    showHealth(health, findings({ cluster, partitions, groups, quorum, stats, dirs, configs }),
-      [quorum, ...logDirs, ...configs].every(({ error }) => error === undefined));
     const serving = cluster.brokers.filter(({ state }) => state === "serving").length;
     fill(totals, tiles([
       ["Brokers", link(`${serving} of ${cluster.brokers.length}`, "brokers")],

@@ -4,7 +4,7 @@ import { badge, duration, groupLink, h, partitionLink, stateBadge, sum } from ".
 import { table } from "./table.js";
 
 /* What the leaders report of their share partitions, from DescribeBrokerStats responses. */
-export const queuesIn = (stats) => stats.flatMap(({ value }) => value?.queues ?? []);
+const queuesIn = (stats) => stats.flatMap(({ value }) => value?.queues ?? []);
 
 export const getQueues = async (cluster) =>
   queuesIn(await askBrokers(cluster, "DescribeBrokerStats", () => ({})));

@@ -11,7 +11,7 @@ const TOPIC_SOURCE = 1;
 const DEFAULT_SOURCE = 5;
 const SOURCES = { 1: "topic", 2: "broker (dynamic)", 3: "cluster default", 4: "broker's file", 5: "default" };
 
-export const describeConfigs = (resourceType, name, includeDocumentation = false) => ({
+const describeConfigs = (resourceType, name, includeDocumentation = false) => ({
   resources: [{ resourceType, resourceName: String(name), configurationKeys: null }], includeDocumentation });
 
 const alter = (topic, config) => kafka("IncrementalAlterConfigs",

@@ -219,6 +219,22 @@ const struct quorum_replica *quorum_voter(const struct quorum *quorum, int32_t i
     return NULL;
 }
 
+int64_t quorum_now_ms(const struct cli *cli, const struct quorum *quorum)
+{
+    const struct quorum_replica *leader = quorum_voter(quorum, quorum->leader_id);
+    return leader == NULL || leader->last_caught_up_ms < 0 ? net_wall_ms(client_loop(cli))
+                                                           : leader->last_caught_up_ms;
+}
+
+enum health_voter_state quorum_state(const struct cli *cli, const struct quorum *quorum,
+                                     const struct quorum_replica *replica, int64_t late_ms)
+{
+    struct health_voter voter = {replica->id, replica->last_fetch_ms, replica->last_caught_up_ms};
+    return replica == quorum_voter(quorum, quorum->leader_id)
+               ? HEALTH_VOTER_FOLLOWS
+               : health_voter_state(&voter, quorum_now_ms(cli, quorum), late_ms);
+}
+
 const struct quorum_replica *quorum_observer(const struct quorum *quorum, int32_t id,
                                              struct uuid but)
 {

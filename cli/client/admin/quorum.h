@@ -4,6 +4,7 @@
 #define CLI_CLIENT_ADMIN_QUORUM_H
 
 #include "cli/client/ask.h"
+#include "health/health.h"
 
 /* A voter, or an observer: a broker, or a controller that is no voter. */
 struct quorum_replica {
@@ -55,6 +56,13 @@ enum err quorum_call(struct cli *cli, const struct quorum *quorum, int16_t api,
 noreturn void quorum_fail(struct cli *cli, const struct quorum *quorum, enum err e);
 
 const struct quorum_replica *quorum_voter(const struct quorum *quorum, int32_t id);
+
+/* The time by the leader's clock, which all others here refer to; this machine's if it has none. */
+int64_t quorum_now_ms(const struct cli *cli, const struct quorum *quorum);
+
+/* health_voter_state(); the leader follows. */
+enum health_voter_state quorum_state(const struct cli *cli, const struct quorum *quorum,
+                                     const struct quorum_replica *replica, int64_t late_ms);
 
 /* The one that fetched last of those with this id, in another directory than `but`; NULL: none. */
 const struct quorum_replica *quorum_observer(const struct quorum *quorum, int32_t id,

@@ -1,10 +1,10 @@
-/* craft doctor: groups that are behind, and transactions that hold readers up. */
-#include "cli/commands/doctor/subjects.h"
+/* Group lag and hanging transactions, as any Kafka client can find them; see groups.h. */
+#include "cli/commands/doctor/groups.h"
+
 #include "cli/client/admin/groups.h"
 #include "cli/client/admin/txns.h"
 
 enum {
-    BEHIND_MS = 5 * 60 * 1000, /* a record has waited for so long: the group is behind */
     HANGING_MS = 15 * 60 * 1000,
     /* Each of them takes questions of its own. */
     GROUPS_MAX = 500,
@@ -33,95 +33,96 @@ static enum err look(struct cli *cli, const struct group *group, struct behind *
     if (young.count == 0) {
         return ERR_NONE;
     }
-    TRY(cluster_offsets(cli, &young, net_wall_ms(client_loop(cli)) - BEHIND_MS));
+    TRY(cluster_offsets(cli, &young, net_wall_ms(client_loop(cli)) - HEALTH_GROUP_LAG_MS));
     for (int32_t i = 0; i < young.count; i++) {
         const struct part *part = &young.items[i];
         bool none_is_young = part->offset < 0;
-        out->long_ago = out->long_ago ||
-                        (part->error == ERR_NONE && (none_is_young || part->offset > committed[i]));
+        TRY(part->error);
+        out->long_ago = out->long_ago || none_is_young || part->offset > committed[i];
     }
     return ERR_NONE;
 }
 
-static void judge(struct doctor *d, const struct group_listing *listing)
+static const char *why_of(const struct cli *cli, enum err e)
 {
-    struct arena *arena = &d->cli->arena;
-    struct finding f = {.check = "group", .start_ms = doctor_begin(d)};
+    return client_why(cli)[0] == '\0' ? err_text(e) : client_why(cli);
+}
+
+void doctor_coordinator(struct doctor *d)
+{
+    static const char target[] = "__consumer_offsets";
+    int32_t node;
+    client_restart_clock(d->cli);
+    enum err e = ask_coordinator(d->cli, "craft-doctor", &node);
+    if (e == ERR_NONE) {
+        health_add(&d->report, HEALTH_COORDINATOR, target, "broker %" PRId32 ", %s", node,
+                   client_node_address(d->cli, node));
+    } else {
+        health_fail(health_add(&d->report, HEALTH_COORDINATOR, target, "%s", why_of(d->cli, e)),
+                    HEALTH_NOBODY,
+                    "consumer groups do not work: can __consumer_offsets be created with "
+                    "offsets.topic.replication.factor, and has each of its partitions a leader?");
+    }
+}
+
+static void add_group(struct doctor *d, struct slice name)
+{
     struct group group;
     struct behind behind = {0};
-    f.target = arena_str(arena, listing->name);
-    enum err e = group_describe_any(d->cli, listing->name, &group);
+    client_restart_clock(d->cli);
+    enum err e = group_describe_any(d->cli, name, &group);
     e = e == ERR_NONE ? group_add_offsets(d->cli, &group) : e;
     e = e == ERR_NONE ? group_add_log_ends(d->cli, &group) : e;
+    e = e == ERR_NONE && client_left_ms(d->cli) == 0 ? ERR_TIMED_OUT
+                                                     : e; /* some ends are missing */
     e = e == ERR_NONE ? look(d->cli, &group, &behind) : e;
-    if (e == ERR_GROUP_ID_NOT_FOUND) {
-        return; /* it has gone */
+    if (e == ERR_NONE) {
+        d->facts.groups[d->facts.group_count++] = (struct health_group){
+            name, group.member_count, behind.records, behind.long_ago ? HEALTH_GROUP_LAG_MS : 0};
+    } else if (e != ERR_GROUP_ID_NOT_FOUND) {
+        health_add_unchecked(&d->report, HEALTH_GROUP, arena_str(&d->cli->arena, name),
+                             why_of(d->cli, e));
     }
-    if (e != ERR_NONE) {
-        doctor_add_failure(d, &f, e);
-        return;
-    }
-    f.text = arena_printf(arena, "%" PRId64 " records behind%s", behind.records,
-                          behind.long_ago ? ", some for over 5 minutes" : "");
-    if (behind.long_ago) {
-        f.verdict = DOCTOR_DOUBTFUL;
-        f.advice = group.member_count == 0
-                       ? arena_printf(arena,
-                                      "nobody reads for it: start its consumers; or, if it is not "
-                                      "needed any more, craft group delete %s",
-                                      f.target)
-                       : arena_printf(arena,
-                                      "its %" PRId32 " members do not keep up: add some, or see "
-                                      "which stands still: craft group describe %s",
-                                      group.member_count, f.target);
-    }
-    doctor_add(d, &f);
 }
 
 void doctor_groups(struct doctor *d)
 {
     struct group_list list = {0};
-    struct finding f = {.check = "group", .target = "all groups", .start_ms = doctor_begin(d)};
+    client_restart_clock(d->cli);
     enum err e = group_list(d->cli, &list);
     if (e != ERR_NONE) {
-        doctor_add_failure(d, &f, e);
+        health_add_unchecked(&d->report, HEALTH_GROUP, "all groups", why_of(d->cli, e));
     }
-    for (int32_t i = 0; i < list.count && i < GROUPS_MAX; i++) {
-        judge(d, &list.items[i]);
+    d->facts.groups = ARENA_ARRAY(&d->cli->arena, GROUPS_MAX, struct health_group);
+    int32_t done = 0;
+    /* After one timeout the other groups would probably time out, too. */
+    while (done < list.count && done < GROUPS_MAX && client_left_ms(d->cli) > 0) {
+        add_group(d, list.items[done++].name);
     }
-    if (list.count > GROUPS_MAX) {
-        f.text = arena_printf(&d->cli->arena, "%" PRId32 " more were not looked at",
-                              list.count - GROUPS_MAX);
-        doctor_add(d, &f);
+    if (done < list.count) {
+        health_add(&d->report, HEALTH_GROUP, "all groups", "%" PRId32 " more were not looked at",
+                   list.count - done);
     }
 }
 
 void doctor_transactions(struct doctor *d)
 {
-    struct finding f = {
-        .check = "transactions", .target = "all topics", .start_ms = doctor_begin(d)};
     struct hanging_query query = {
         .topic = SLICE_NULL, .partition = -1, .broker = -1, .older_than_ms = HANGING_MS};
     struct open_txns hanging = {0};
-    int64_t partitions = cluster_health(d->cli).partitions;
-    if (partitions > PARTITIONS_MAX) {
-        f.text =
-            arena_printf(&d->cli->arena,
-                         "%" PRId64 " partitions are too many to ask each: see craft txn abort "
-                         "--hanging --dry-run",
-                         partitions);
-        doctor_add(d, &f);
+    if (d->facts.partition_count > PARTITIONS_MAX) {
+        health_add(
+            &d->report, HEALTH_TRANSACTIONS, "all topics",
+            "%zu partitions are too many to ask each: see craft txn abort --hanging --dry-run",
+            d->facts.partition_count);
         return;
     }
+    client_restart_clock(d->cli);
     enum err e = txns_find_hanging(d->cli, &query, &hanging);
     if (e != ERR_NONE) {
-        doctor_add_failure(d, &f, e);
+        health_add_unchecked(&d->report, HEALTH_TRANSACTIONS, "all topics", why_of(d->cli, e));
         return;
     }
-    f.text = arena_printf(&d->cli->arena, "%" PRId32 " hang", hanging.count);
-    if (hanging.count > 0) {
-        f.verdict = DOCTOR_BAD;
-        f.advice = "they hold up all who read committed records: craft txn abort --hanging";
-    }
-    doctor_add(d, &f);
+    d->facts.has_searched_transactions = true;
+    d->facts.hanging_transactions = hanging.count;
 }

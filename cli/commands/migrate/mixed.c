@@ -3,13 +3,11 @@
 
 #include "cli/client/admin/configs.h"
 #include "cli/client/admin/features.h"
+#include "cli/client/admin/health.h"
 #include "base/grow.h"
 #include "cli/client/admin/quorum.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
-
-/* A voter that works has had all records within this time of the leader. */
-enum { QUORUM_MS_MAX = 5000 };
 
 #define RESULT struct wire_describe_configs_response_results
 #define CONFIG struct wire_describe_configs_response_results_configs
@@ -74,19 +72,18 @@ static void add_brokers(struct mixed *m)
 
 static void add_controllers(struct mixed *m, const struct quorum *quorum)
 {
-    const struct quorum_replica *leader = quorum_voter(quorum, quorum->leader_id);
     for (int i = 0; i < quorum->voter_count; i++) {
         const struct quorum_replica *voter = &quorum->voters[i];
         bool is_leader = voter->id == quorum->leader_id;
         bool is_late =
-            leader != NULL && leader->last_caught_up_ms - voter->last_caught_up_ms > QUORUM_MS_MAX;
+            quorum_state(m->cli, quorum, voter, HEALTH_VOTER_LATE_MS) != HEALTH_VOTER_FOLLOWS;
         bool is_known = !slice_is_null(voter->host);
         add_node(m,
                  (struct migrate_node){
                      .id = voter->id,
                      .is_controller = true,
                      .is_leader = is_leader,
-                     .is_away = is_late && !is_leader,
+                     .is_away = is_late,
                      .address = is_known ? client_address(&m->cli->arena, voter->host, voter->port)
                                          : NULL});
         if (is_known && !client_has_node(m->cli, voter->id)) {
@@ -244,6 +241,13 @@ void mixed_ask(struct cli *cli, struct mixed *out)
     for (size_t i = 0; i < out->cluster.count; i++) {
         client_restart_clock(cli);
         ask_node(out, &out->cluster.nodes[i]);
+    }
+    struct migrate_next next = migrate_mixed_next(&out->cluster);
+    if (next.step == MIGRATE_MOVE) {
+        struct health_stop stop =
+            health_may_stop(observer_survey(observer_new(cli)), next.node->id, &cli->arena);
+        out->cluster.obstacle =
+            stop.verdict == HEALTH_STOP_NOT_NOW ? observer_explain(cli, stop) : NULL;
     }
 }
 

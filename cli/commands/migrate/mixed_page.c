@@ -48,6 +48,9 @@ static const char *next_text(const struct mixed *m, const struct migrate_next *n
     case MIGRATE_START:
         return arena_printf(arena, "wait for %s, or start it: it does not serve", who);
     case MIGRATE_WAIT:
+        if (m->cluster.obstacle != NULL) {
+            return arena_printf(arena, "wait: the next node may not stop: %s", m->cluster.obstacle);
+        }
         return arena_printf(arena,
                             "wait: %" PRId64 " partitions lack replicas that are in sync, %" PRId64
                             " have no leader",

@@ -128,7 +128,7 @@ static const struct quorum_replica *find_other(const struct change *change,
 {
     const struct quorum_replica *other =
         quorum_observer(&change->quorum, change->id, voter->directory_id);
-    int64_t now_ms = net_wall_ms(client_loop(change->cli));
+    int64_t now_ms = quorum_now_ms(change->cli, &change->quorum);
     bool works = other != NULL && other->last_caught_up_ms >= now_ms - CAUGHT_UP_MS;
     return works ? other : NULL;
 }

@@ -4,9 +4,6 @@
 
 #include "cli/client/admin/quorum.h"
 
-/* A voter that works fetches twice a second at least. */
-enum { SILENCE_DEFAULT_MS = 5000 };
-
 struct view {
     struct cli *cli;
     const struct quorum *quorum;
@@ -16,11 +13,6 @@ struct view {
 };
 
 /* ---- is it well? ---- */
-
-static bool is_late(const struct view *view, int64_t time_ms)
-{
-    return time_ms < 0 || view->now_ms - time_ms > view->patience_ms;
-}
 
 static const char *ago(const struct view *view, int64_t time_ms)
 {
@@ -36,9 +28,10 @@ static const char *state_of(const struct view *view, const struct quorum_replica
     if (voter->id == view->quorum->leader_id) {
         return "leader";
     }
-    return is_late(view, voter->last_fetch_ms)       ? "silent"
-           : is_late(view, voter->last_caught_up_ms) ? "lagging"
-                                                     : "follower";
+    static const char *const names[] = {[HEALTH_VOTER_FOLLOWS] = "follower",
+                                        [HEALTH_VOTER_LAGS] = "lagging",
+                                        [HEALTH_VOTER_SILENT] = "silent"};
+    return names[quorum_state(view->cli, view->quorum, voter, view->patience_ms)];
 }
 
 static int64_t lag_of(const struct quorum *quorum, const struct quorum_replica *replica)
@@ -67,7 +60,8 @@ static void examine(struct view *view, const struct quorum_replica *voter)
         uuid_is_zero(voter->directory_id)
             ? NULL
             : quorum_observer(view->quorum, voter->id, voter->directory_id);
-    if (other != NULL && !is_late(view, other->last_fetch_ms)) {
+    if (other != NULL &&
+        quorum_state(view->cli, view->quorum, other, view->patience_ms) != HEALTH_VOTER_SILENT) {
         problem = arena_printf(arena,
                                "controller %" PRId32 " runs on another disk (directory %s) "
                                "and is no voter: craft quorum replace %" PRId32,
@@ -183,8 +177,8 @@ static void status(struct cli *cli)
     if (e != ERR_NONE) {
         quorum_fail(cli, &quorum, e);
     }
-    struct view view = {cli, &quorum, net_wall_ms(client_loop(cli)),
-                        cli_number(cli, "max-lag-ms", SILENCE_DEFAULT_MS), json_array()};
+    struct view view = {cli, &quorum, quorum_now_ms(cli, &quorum),
+                        cli_number(cli, "max-lag-ms", HEALTH_VOTER_LATE_MS), json_array()};
     struct buf out = {0};
     for (int i = 0; i < quorum.voter_count; i++) {
         examine(&view, &quorum.voters[i]);

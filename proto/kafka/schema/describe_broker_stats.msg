@@ -3,6 +3,7 @@ api 10003 DescribeBrokerStats
 
 request 0 flexible 0+
     IncludeSamples bool
+    Probe bool tag 150                       # fill Links, which takes up to 2 s
 
 response 0 flexible 0+
     ErrorCode int16
@@ -47,3 +48,15 @@ response 0 flexible 0+
         EndOffset int64
         Reason string
         Repaired bool
+    # Evidence for lib/health/health.h.
+    NodeId int32 default -1 tag 150                     # -1: a release without these fields
+    MetadataOffset int64 default -1 tag 151
+    PartitionCount int64 default -1 tag 152             # of the whole cluster
+    IsStopping bool tag 153
+    DiskWaitMs int64 tag 154                            # the age of the oldest disk operation
+    Links []struct tag 155 as ProbedLink                # to the other unfenced brokers and voters
+        NodeId int32
+        IsController bool
+        RoundTripMs int32                               # -1: no response
+        FollowerLagMs int64                             # its worst, in the ISRs of partitions led here
+    CertificateExpiryMs int64 default -1 tag 156        # -1: none in use expires soon

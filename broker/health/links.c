@@ -1,0 +1,250 @@
+/* Measures this broker's links when a survey asks; see health.h.
+ *
+ * broker/link/reachability.h watches the brokers all the time, and is slow to change its mind
+ * because elections follow it. A diagnosis needs the state of this moment, the round trip, and the
+ * standby controllers, to which a broker otherwise never connects. */
+#include "base/mem.h"
+#include "broker/health/private.h"
+#include "broker/link/lifecycle.h"
+#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/replicas.h"
+#include "daemon/front.h"
+#include "daemon/secure.h"
+#include "raft/node/node.h"
+
+enum {
+    /* The fastest one counts, so neither a handshake nor a busy moment makes a link slow. */
+    ATTEMPTS = 3,
+    FAST_MS = 50, /* no further attempt is needed */
+    IDLE_MS = 2 * 60 * 1000,
+};
+
+struct link_key {
+    int32_t id;
+    int32_t is_controller; /* a combined node has two addresses */
+};
+
+struct link_probe {
+    struct link_key key;
+    struct broker_health *health;
+    struct net_client *client;
+    struct net_call *call;
+    int attempts; /* 0: it is not part of this round */
+    int64_t sent_ms;
+    int64_t round_trip_ms; /* −1: no response */
+    int64_t follower_lag_ms;
+};
+
+struct waiting_request {
+    struct list node;
+    struct net_request *req;
+    void (*respond)(void *broker, struct net_request *req);
+};
+
+static void send_probe(struct link_probe *probe);
+
+static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)response;
+    (void)raw;
+    struct link_probe *probe = arg;
+    int64_t took_ms = net_now_ms(probe->health->broker->loop) - probe->sent_ms;
+    probe->call = NULL;
+    if (e == ERR_NONE && (probe->round_trip_ms < 0 || took_ms < probe->round_trip_ms)) {
+        probe->round_trip_ms = took_ms;
+    }
+    if ((e != ERR_NONE || took_ms > FAST_MS) && probe->attempts < ATTEMPTS) {
+        send_probe(probe);
+    } else if (--probe->health->probes.pending == 0) {
+        net_timer_set(&probe->health->probes.deadline, 0);
+    }
+}
+
+static void send_probe(struct link_probe *probe)
+{
+    struct wire_api_versions_request request;
+    wire_init(&wire_msg_api_versions_request, &request);
+    probe->attempts++;
+    probe->sent_ms = net_now_ms(probe->health->broker->loop);
+    probe->call = net_call(probe->client, &(struct net_call_args){.api = WIRE_API_API_VERSIONS,
+                                                                  .request = &request,
+                                                                  .done = on_response,
+                                                                  .arg = probe});
+}
+
+static void start_probe(struct broker_health *health, struct link_key key, struct slice host,
+                        int port)
+{
+    const struct broker *broker = health->broker;
+    struct link_probe *probe = map_get(&health->probes.targets, MAP_KEY(key));
+    if (key.id == broker->id || (probe != NULL && probe->attempts > 0)) {
+        return;
+    }
+    char *name = slice_dup_str(host);
+    if (probe == NULL) {
+        struct net_client_options options = {.host = name,
+                                             .port = port,
+                                             .client_id = "craft-health",
+                                             .security = key.is_controller ? broker->to_controllers
+                                                                           : broker->to_brokers,
+                                             .idle_ms = IDLE_MS};
+        probe = MEM_NEW(struct link_probe);
+        probe->key = key;
+        probe->health = health;
+        probe->client = net_client_new(broker->loop, &options);
+        map_put(&health->probes.targets, MAP_KEY(probe->key), probe);
+    }
+    net_client_set_address(probe->client, name, port);
+    mem_free(name);
+    probe->round_trip_ms = -1;
+    probe->follower_lag_ms = 0;
+    health->probes.pending++;
+    send_probe(probe);
+}
+
+static void start_round(struct broker_health *health)
+{
+    const struct broker *broker = health->broker;
+    health->probes.pending = 0;
+    struct metadata_iter it = metadata_brokers(broker->image);
+    for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
+        const struct metadata_endpoint *at =
+            metadata_endpoint_find(b->endpoints, slice_str(broker->inter_broker_listener));
+        if (at != NULL && !b->fenced) {
+            start_probe(health, (struct link_key){b->id, false}, at->host, at->port);
+        }
+    }
+    const struct node_voter *voters;
+    int count = node_voters(broker->node, &voters);
+    for (int i = 0; i < count; i++) {
+        if (voters[i].host != NULL && voters[i].id >= 0) {
+            start_probe(health, (struct link_key){voters[i].id, true}, slice_str(voters[i].host),
+                        voters[i].port);
+        }
+    }
+    net_timer_set(&health->probes.deadline,
+                  health->probes.pending == 0 ? 0 : HEALTH_PROBE_TIMEOUT_MS);
+}
+
+/* A follower of an idle partition was last seen caught up when its fetch began to wait. */
+static void measure_followers(struct broker_health *health)
+{
+    const struct broker *broker = health->broker;
+    int64_t due_ms =
+        net_now_ms(broker->loop) - settings_int(broker->settings, "replica.fetch.wait.max.ms");
+    size_t at = 0;
+    for (const struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        const struct partition *p = &r->part;
+        for (int i = 0; p->role == PARTITION_ROLE_LEADER && i < p->remotes_count; i++) {
+            const struct partition_remote *follower = &p->remotes[i];
+            struct link_key key = {follower->id, false};
+            bool delays = follower->log_end_offset >= 0 &&
+                          follower->log_end_offset < p->log_end_offset &&
+                          partition_in_isr(p, follower->id);
+            struct link_probe *probe =
+                delays ? map_get(&health->probes.targets, MAP_KEY(key)) : NULL;
+            if (probe != NULL) {
+                probe->follower_lag_ms =
+                    max_i64(probe->follower_lag_ms, due_ms - follower->last_caught_up_ms);
+            }
+        }
+    }
+}
+
+/* Only connections that work are kept, so that a link that has healed is seen at once. */
+static void end_probes(struct link_probes *probes, bool keeps_connections)
+{
+    size_t at = 0;
+    for (struct link_probe *probe; (probe = map_next(&probes->targets, &at)) != NULL;) {
+        bool works = probe->attempts > 0 && probe->call == NULL && probe->round_trip_ms >= 0;
+        probe->attempts = 0;
+        if (probe->call != NULL) {
+            net_call_cancel(probe->call);
+        }
+        if (!works || !keeps_connections) {
+            map_remove(&probes->targets, MAP_KEY(probe->key));
+            net_client_free(probe->client);
+            mem_free(probe);
+        }
+    }
+}
+
+static void respond_to_all(struct broker_health *health)
+{
+    LIST_EACH(at, &health->probes.waiting)
+    {
+        struct waiting_request *waiting = LIST_ENTRY(at, struct waiting_request, node);
+        waiting->respond(health->broker, waiting->req);
+        list_remove(at);
+        mem_free(waiting);
+    }
+}
+
+static void end_round(void *arg)
+{
+    struct broker_health *health = arg;
+    measure_followers(health);
+    while (!list_empty(&health->probes.waiting)) { /* a response may let the next request in */
+        respond_to_all(health);
+    }
+    end_probes(&health->probes, true);
+}
+
+void broker_health_probe(struct broker_health *health, struct net_request *req,
+                         void (*respond)(void *broker, struct net_request *req))
+{
+    if (!health->is_listening) {
+        respond(health->broker, req);
+        return;
+    }
+    if (list_empty(&health->probes.waiting)) {
+        start_round(health);
+    }
+    struct waiting_request *waiting = MEM_NEW(struct waiting_request);
+    waiting->req = req;
+    waiting->respond = respond;
+    list_add_tail(&health->probes.waiting, &waiting->node);
+}
+
+void broker_health_describe(const struct broker_health *health, struct net_request *req,
+                            struct wire_describe_broker_stats_response *response)
+{
+    const struct broker *broker = health->broker;
+    const struct wire_describe_broker_stats_request *request = req->body;
+    const struct map *targets = &health->probes.targets;
+    response->node_id = broker->id;
+    response->metadata_offset = metadata_image_offset(broker->image);
+    response->partition_count = (int64_t)metadata_partition_count(broker->image);
+    response->is_stopping = broker_lifecycle_is_leaving(broker->lifecycle);
+    response->disk_wait_ms = disk_watchdog_worst(broker).oldest_ms;
+    int64_t expiry_ms = daemon_secure_expiry_ms(broker->front->secure);
+    response->certificate_expiry_ms =
+        expiry_ms < net_wall_ms(broker->loop) + DAEMON_EXPIRY_WARN_MS ? expiry_ms : -1;
+    response->links = ARENA_ARRAY(&req->arena, targets->count + 1, struct wire_probed_link);
+    size_t at = 0;
+    for (const struct link_probe *probe;
+         request->probe && (probe = map_next(targets, &at)) != NULL;) {
+        if (probe->attempts > 0) {
+            response->links[response->links_count++] =
+                (struct wire_probed_link){.node_id = probe->key.id,
+                                          .is_controller = probe->key.is_controller,
+                                          .round_trip_ms = (int32_t)probe->round_trip_ms,
+                                          .follower_lag_ms = probe->follower_lag_ms};
+        }
+    }
+}
+
+void link_probes_init(struct broker_health *health)
+{
+    list_init(&health->probes.waiting);
+    net_timer_init(&health->probes.deadline, health->broker->loop, end_round, health);
+}
+
+void link_probes_stop(struct broker_health *health)
+{
+    net_timer_stop(&health->probes.deadline);
+    end_probes(&health->probes, false);
+    map_fini(&health->probes.targets);
+    health->probes.targets = (struct map){0};
+    respond_to_all(health);
+}

@@ -1,0 +1,107 @@
+/* The findings of lib/health about the whole cluster, as this broker sees it.
+ *
+ * A scrape cannot wait for silent nodes, so it shows the last evaluation and starts the next. */
+#include "base/grow.h"
+#include "broker/health/health.h"
+#include "broker/metrics/private.h"
+
+enum {
+    /* Every broker that is scraped queries all others, so larger clusters do it less often. */
+    INTERVAL_MS_PER_BROKER = 1000,
+    INTERVAL_MS_PER_PARTITION = 1,
+    STALE_MS = 5 * 60 * 1000, /* after it is due, an evaluation is shown for this long */
+};
+
+static const struct metric totals[] = {
+    {"craft_health_findings", METRIC_GAUGE, "Findings of the cluster's health check, by severity."},
+};
+
+static const struct metric details[] = {
+    {"craft_health_finding", METRIC_GAUGE,
+     "Findings by check, severity and the node that is blamed; craft doctor explains them."},
+};
+
+static const char *const severities[] = {
+    [HEALTH_UNCHECKED] = "unchecked", [HEALTH_WARNING] = "warning", [HEALTH_ERROR] = "error"};
+
+struct finding_row {
+    enum health_check check;
+    enum health_severity severity;
+    int32_t node;
+    int64_t count;
+};
+
+static void count_finding(struct metrics_findings *f, const struct health_finding *finding,
+                          int32_t node)
+{
+    for (size_t i = 0; i < f->row_count; i++) {
+        struct finding_row *row = &f->rows[i];
+        if (row->check == finding->check && row->severity == finding->severity &&
+            row->node == node) {
+            row->count++;
+            return;
+        }
+    }
+    f->rows = GROW(&f->arena, f->rows, f->row_count);
+    f->rows[f->row_count++] = (struct finding_row){finding->check, finding->severity, node, 1};
+}
+
+static void on_facts(struct health_waiter *waiter, const struct health_facts *facts)
+{
+    struct broker_metrics *m = container_of(waiter, struct broker_metrics, findings.waiter);
+    struct metrics_findings *f = &m->findings;
+    arena_fini(&f->arena);
+    *f = (struct metrics_findings){0};
+    if (facts == NULL || facts->broker_count == 0) { /* this broker stops, or is starting */
+        return;
+    }
+    f->report.arena = &f->arena;
+    health_evaluate(facts, &f->report);
+    f->due_ms = net_now_ms(m->broker->loop) +
+                (int64_t)facts->broker_count * INTERVAL_MS_PER_BROKER +
+                (int64_t)facts->partition_count * INTERVAL_MS_PER_PARTITION;
+    for (size_t i = 0; i < f->report.count; i++) {
+        const struct health_finding *finding = &f->report.items[i];
+        if (finding->severity != HEALTH_OK && finding->node_count == 0) {
+            count_finding(f, finding, HEALTH_NOBODY);
+        }
+        for (int32_t k = 0; k < finding->node_count; k++) {
+            count_finding(f, finding, finding->nodes[k]);
+        }
+    }
+}
+
+static void add_rows(const struct metrics_findings *f, struct metrics_page *page)
+{
+    struct metrics_sheet *sheet = metrics_sheet(page, totals, ARRAY_LEN(totals));
+    for (enum health_severity severity = HEALTH_UNCHECKED; severity <= HEALTH_ERROR; severity++) {
+        metrics_label(sheet, "severity", slice_str(severities[severity]));
+        metrics_row(sheet)[0] = (double)health_count(&f->report, severity);
+    }
+    sheet = metrics_sheet(page, details, ARRAY_LEN(details));
+    for (size_t i = 0; i < f->row_count; i++) {
+        const struct finding_row *row = &f->rows[i];
+        metrics_label(sheet, "check", slice_str(health_check_name(row->check)));
+        metrics_label(sheet, "severity", slice_str(severities[row->severity]));
+        if (row->node == HEALTH_NOBODY) {
+            metrics_label(sheet, "node", slice_str(""));
+        } else {
+            metrics_label_int(sheet, "node", row->node);
+        }
+        metrics_row(sheet)[0] = (double)row->count;
+    }
+}
+
+void broker_metrics_findings(struct broker_metrics *m, struct metrics_page *page)
+{
+    struct metrics_findings *f = &m->findings;
+    int64_t now_ms = net_now_ms(m->broker->loop);
+    if (f->report.count > 0 && now_ms < f->due_ms + STALE_MS) {
+        add_rows(f, page);
+    }
+    if (!f->is_waiting && now_ms >= f->due_ms) {
+        f->is_waiting = true;
+        f->waiter.done = on_facts;
+        health_monitor_wait(broker_health_monitor(m->broker->health), &f->waiter);
+    }
+}

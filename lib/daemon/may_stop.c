@@ -1,0 +1,80 @@
+/* The route /health/may-stop; see may_stop.h. */
+#include "daemon/may_stop.h"
+
+#include "base/mem.h"
+#include "metadata/settings/rows.h"
+#include "net/http/http_request.h"
+#include "net/http/http_status.h"
+
+enum {
+    WAITING_MAX = 64,
+    WAIT_MAX_S = 600, /* a request waits on after its client has left */
+};
+
+struct question {
+    struct health_waiter waiter;
+    struct daemon_may_stop *route;
+    struct net_http_request *req;
+    int64_t deadline_ms;
+    bool accepts_outage;
+};
+
+static void respond(struct net_http_request *req, int status, const char *reason)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%s%s%s\n", status == NET_HTTP_OK ? "may stop" : "may not stop",
+               reason == NULL ? "" : ": ", reason == NULL ? "" : reason);
+    net_http_reply(req, status, "text/plain; charset=utf-8", buf_slice(&text));
+    buf_fini(&text);
+}
+
+static void on_facts(struct health_waiter *waiter, const struct health_facts *facts)
+{
+    struct question *q = container_of(waiter, struct question, waiter);
+    struct arena arena = {0};
+    struct health_stop stop = {.verdict = HEALTH_STOP_NOT_NOW, .reason = "it is shutting down"};
+    if (facts != NULL) {
+        stop = health_may_stop(facts, q->route->node_id, &arena);
+    }
+    if (facts != NULL && stop.verdict == HEALTH_STOP_NOT_NOW &&
+        net_now_ms(q->route->loop) < q->deadline_ms) {
+        health_monitor_wait(q->route->monitor, waiter);
+    } else {
+        bool may = health_stop_is_allowed(stop, q->accepts_outage);
+        respond(q->req, may ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, stop.reason);
+        q->route->waiting--;
+        mem_free(q);
+    }
+    arena_fini(&arena);
+}
+
+static bool read_parameters(struct question *q)
+{
+    struct buf wait = {0};
+    struct buf outage = {0};
+    int64_t wait_s = 0;
+    bool is_valid = !net_http_parameter(q->req, "wait", &wait) ||
+                    (wait.len > 0 && settings_parse_long(buf_slice(&wait), &wait_s) &&
+                     wait_s >= 0 && wait_s <= WAIT_MAX_S);
+    q->accepts_outage = net_http_parameter(q->req, "outage", &outage);
+    is_valid &= !q->accepts_outage || slice_eq_str(buf_slice(&outage), "accept");
+    q->deadline_ms = is_valid ? net_now_ms(q->route->loop) + wait_s * 1000 : 0;
+    buf_fini(&wait);
+    buf_fini(&outage);
+    return is_valid;
+}
+
+void daemon_may_stop_handle(struct daemon_may_stop *route, struct net_http_request *req)
+{
+    struct question asked = {.waiter.done = on_facts, .route = route, .req = req};
+    if (!read_parameters(&asked)) {
+        respond(req, NET_HTTP_BAD_REQUEST, "expected wait=SECONDS, at most 600, or outage=accept");
+    } else if (route->waiting == WAITING_MAX) {
+        respond(req, NET_HTTP_UNAVAILABLE, "too many requests are waiting");
+    } else {
+        struct question *q = MEM_NEW(struct question);
+        *q = asked;
+        route->waiting++;
+        health_monitor_wait(route->monitor, &q->waiter);
+    }
+}

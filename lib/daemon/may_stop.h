@@ -1,0 +1,19 @@
+/* GET /health/may-stop: 200 if this node may stop now, else 503 with the reason.
+ *
+ *     ?wait=SECONDS     responds as soon as it may, or when that time is over
+ *     ?outage=accept    also 200 if the cluster has too few voters or replicas by design */
+#ifndef DAEMON_MAY_STOP_H
+#define DAEMON_MAY_STOP_H
+
+#include "health/survey/monitor.h"
+
+struct daemon_may_stop {
+    struct net_loop *loop;
+    struct health_monitor *monitor; /* freeing it responds to the requests that wait */
+    int32_t node_id;
+    int waiting;
+};
+
+void daemon_may_stop_handle(struct daemon_may_stop *route, struct net_http_request *req);
+
+#endif

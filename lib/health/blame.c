@@ -1,0 +1,200 @@
+/* Which nodes explain the bad links.
+ *
+ * A bad link has two ends, and each sees the other as the problem. So a node is at fault only if
+ * nobody reaches it, if it reports a bad disk itself, or if it is the common end of two or more bad
+ * links that no other fault explains. The nodes with the most such links are blamed first. */
+#include "base/grow.h"
+#include "health/private.h"
+
+enum {
+    ROUND_TRIP_SLOW_MS = 300, /* more than between any two regions */
+    FOLLOWER_SLOW_MS = 2000,  /* every write with acks=all waits for as long */
+    /* Beside a slow follower, a second one that lags this much points at their leader. */
+    SECOND_FOLLOWER_SLOW_MS = 500,
+};
+
+static struct health_node *find_node(const struct health_blame *blame, int32_t id)
+{
+    for (size_t i = 0; i < blame->node_count; i++) {
+        if (blame->nodes[i]->id == id) {
+            return blame->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static struct health_link *find_link(const struct health_blame *blame, int32_t a, int32_t b)
+{
+    for (size_t i = 0; i < blame->link_count; i++) {
+        struct health_link *link = &blame->links[i];
+        if ((link->from->id == a && link->to->id == b) ||
+            (link->from->id == b && link->to->id == a)) {
+            return link;
+        }
+    }
+    return NULL;
+}
+
+enum health_fault health_fault_of(const struct health_blame *blame, int32_t id)
+{
+    const struct health_node *node = find_node(blame, id);
+    return node == NULL ? FAULT_NONE : node->fault;
+}
+
+bool health_is_cut(const struct health_blame *blame, int32_t a, int32_t b)
+{
+    const struct health_link *link = find_link(blame, a, b);
+    return link != NULL && link->state == LINK_CUT;
+}
+
+/* ---- the evidence ---- */
+
+static struct health_node *add_node(struct health_blame *blame, int32_t id, struct arena *arena)
+{
+    struct health_node *node = find_node(blame, id);
+    if (node == NULL) {
+        node = ARENA_NEW(arena, struct health_node);
+        node->id = id;
+        blame->nodes = GROW(arena, blame->nodes, blame->node_count);
+        blame->nodes[blame->node_count++] = node;
+    }
+    return node;
+}
+
+static void add_link(struct health_blame *blame, struct health_link link, struct arena *arena)
+{
+    struct health_link *known = find_link(blame, link.from->id, link.to->id);
+    if (known == NULL) {
+        blame->links = GROW(arena, blame->links, blame->link_count);
+        blame->links[blame->link_count++] = link;
+    } else if (link.state > known->state) {
+        *known = link;
+    }
+}
+
+static void add_probes(struct health_blame *blame, struct health_node *from,
+                       const struct wire_describe_broker_stats_response *stats, struct arena *arena)
+{
+    int64_t lag_max_ms = FOLLOWER_SLOW_MS;
+    for (int32_t i = 0; i < stats->links_count; i++) {
+        if (stats->links[i].round_trip_ms >= 0 &&
+            stats->links[i].follower_lag_ms >= FOLLOWER_SLOW_MS) {
+            lag_max_ms = SECOND_FOLLOWER_SLOW_MS;
+        }
+    }
+    for (int32_t i = 0; i < stats->links_count; i++) {
+        const struct wire_probed_link *probe = &stats->links[i];
+        struct health_node *to = add_node(blame, probe->node_id, arena);
+        to->is_controller |= probe->is_controller;
+        to->is_alive |= probe->round_trip_ms >= 0;
+        if (probe->round_trip_ms < 0) {
+            add_link(blame, (struct health_link){from, to, LINK_CUT, 0}, arena);
+        } else if (probe->round_trip_ms >= ROUND_TRIP_SLOW_MS) {
+            add_link(blame, (struct health_link){from, to, LINK_SLOW, probe->round_trip_ms}, arena);
+        } else if (probe->follower_lag_ms >= lag_max_ms) {
+            add_link(blame, (struct health_link){from, to, LINK_LAGS, probe->follower_lag_ms},
+                     arena);
+        }
+    }
+}
+
+static bool has_bad_disk(const struct health_broker *broker)
+{
+    for (int32_t i = 0; broker->dirs != NULL && i < broker->dirs->results_count; i++) {
+        const struct wire_describe_log_dirs_response_results *dir = &broker->dirs->results[i];
+        if (dir->error_code != ERR_NONE || (dir->total_bytes > 0 && dir->usable_bytes == 0)) {
+            return true;
+        }
+    }
+    return broker->stats != NULL && broker->stats->disk_wait_ms >= HEALTH_DISK_HUNG_MS;
+}
+
+static void add_evidence(struct health_blame *blame, const struct health_facts *facts,
+                         struct arena *arena)
+{
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const struct health_broker *broker = &facts->brokers[i];
+        struct health_node *node = add_node(blame, broker->id, arena);
+        node->is_alive |= health_broker_responds(facts, broker);
+        node->fault = has_bad_disk(broker) ? FAULT_DISK : FAULT_NONE;
+        if (broker->stats != NULL) {
+            add_probes(blame, node, broker->stats, arena);
+        }
+    }
+    const struct health_quorum *quorum = &facts->quorum;
+    for (size_t i = 0; i < quorum->voter_count; i++) {
+        const struct health_voter *voter = &quorum->voters[i];
+        bool has_witness = find_node(blame, voter->id) != NULL;
+        struct health_node *node = add_node(blame, voter->id, arena);
+        node->is_controller = true;
+        node->is_alive |= !has_witness || health_voter_is_confirmed(quorum, voter);
+    }
+}
+
+/* ---- the conclusion ---- */
+
+static bool counts_for(const struct health_link *link, enum health_fault fault)
+{
+    return health_link_is_unexplained(link) && (link->state == LINK_CUT || fault == FAULT_SLOW);
+}
+
+static const char *peers_of(const struct health_blame *blame, const struct health_node *node,
+                            enum health_fault fault, struct arena *arena)
+{
+    const char *text = "";
+    for (size_t i = 0; i < blame->link_count; i++) {
+        const struct health_link *link = &blame->links[i];
+        if (counts_for(link, fault) && (link->from == node || link->to == node)) {
+            text = arena_printf(arena, "%s%s%" PRId32, text, text[0] == '\0' ? "" : ", ",
+                                (link->from == node ? link->to : link->from)->id);
+        }
+    }
+    return text;
+}
+
+/* Blames all nodes that have the most links, as nothing tells them apart. False: none has two. */
+static bool blame_common_ends(struct health_blame *blame, enum health_fault fault,
+                              struct arena *arena)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < blame->node_count; i++) {
+        blame->nodes[i]->degree = 0;
+    }
+    for (size_t i = 0; i < blame->link_count; i++) {
+        if (counts_for(&blame->links[i], fault)) {
+            most = max_size(most, ++blame->links[i].from->degree);
+            most = max_size(most, ++blame->links[i].to->degree);
+        }
+    }
+    if (most < 2) {
+        return false;
+    }
+    for (size_t i = 0; i < blame->node_count; i++) {
+        if (blame->nodes[i]->degree == most) {
+            blame->nodes[i]->peers = peers_of(blame, blame->nodes[i], fault, arena);
+        }
+    }
+    for (size_t i = 0; i < blame->node_count; i++) {
+        if (blame->nodes[i]->degree == most) {
+            blame->nodes[i]->fault = fault;
+        }
+    }
+    return true;
+}
+
+struct health_blame health_blame(const struct health_facts *facts, struct arena *arena)
+{
+    struct health_blame blame = {0};
+    add_evidence(&blame, facts, arena);
+    for (size_t i = 0; i < blame.node_count; i++) {
+        if (!blame.nodes[i]->is_alive) {
+            blame.nodes[i]->fault = FAULT_DOWN;
+        }
+        blame.has_fault |= blame.nodes[i]->fault != FAULT_NONE;
+    }
+    while (blame_common_ends(&blame, FAULT_CUT, arena) ||
+           blame_common_ends(&blame, FAULT_SLOW, arena)) {
+        blame.has_fault = true;
+    }
+    return blame;
+}

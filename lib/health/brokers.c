@@ -1,0 +1,130 @@
+/* Findings about brokers that are fenced, silent or out of sync. */
+#include "health/private.h"
+
+/* Partitions whose ISR lacks a broker. */
+struct absence {
+    int64_t partitions;
+    int64_t own; /* of them, those where nothing points at the leader or the link */
+};
+
+/* Without probes, a leader that has lost all its followers is as suspect as they are. */
+static bool is_leader_suspect(const struct evaluation *e, const struct health_partition *p,
+                              int32_t follower)
+{
+    const struct health_broker *leader = health_find_broker(e->facts, p->leader);
+    if (leader == NULL || health_is_cut(&e->blame, p->leader, follower)) {
+        return true;
+    }
+    bool has_probes = leader->stats != NULL && leader->stats->links_count > 0;
+    return !has_probes && p->isr.count == 1;
+}
+
+/* In the order of facts->brokers. */
+static struct absence *count_absences(const struct evaluation *e)
+{
+    const struct health_facts *facts = e->facts;
+    struct absence *all = ARENA_ARRAY(e->arena, facts->broker_count + 1, struct absence);
+    for (size_t i = 0; i < facts->partition_count; i++) {
+        const struct health_partition *p = &facts->partitions[i];
+        for (size_t k = 0; k < p->replicas.count && p->isr.count < p->replicas.count; k++) {
+            const struct health_broker *broker = health_find_broker(facts, p->replicas.items[k]);
+            if (broker != NULL && !metadata_ids_contain(p->isr, broker->id)) {
+                all[broker - facts->brokers].partitions++;
+                all[broker - facts->brokers].own += !is_leader_suspect(e, p, broker->id);
+            }
+        }
+    }
+    return all;
+}
+
+/* A broker that works is not blamed for what another node's fault may have done to it. */
+static int32_t unless_victim(const struct evaluation *e, int32_t id)
+{
+    return e->blame.has_fault && health_fault_of(&e->blame, id) == FAULT_NONE ? HEALTH_NOBODY : id;
+}
+
+static bool lacks_controller(const struct evaluation *e, const struct health_broker *broker)
+{
+    const struct health_quorum *quorum = &e->facts->quorum;
+    return quorum->error == ERR_NONE && (broker->quorum_error == ERR_TIMED_OUT ||
+                                         health_is_cut(&e->blame, broker->id, quorum->leader_id));
+}
+
+static void check_fenced(const struct evaluation *e, const struct health_broker *broker,
+                         int64_t missing)
+{
+    struct health_finding *f =
+        health_add(e->report, HEALTH_BROKER, health_node_name(e, broker->id),
+                   "it does not serve, and %" PRId64 " partitions lack it", missing);
+    if (!health_broker_responds(e->facts, broker)) {
+        health_fail(f, broker->id,
+                    arena_printf(e->arena,
+                                 "craft broker list says since when and why. Start it; if it is "
+                                 "gone for good: craft broker unregister %" PRId32,
+                                 broker->id));
+    } else if (lacks_controller(e, broker)) {
+        int32_t active = e->facts->quorum.leader_id;
+        health_fail(f, health_fault_of(&e->blame, active) == FAULT_CUT ? HEALTH_NOBODY : broker->id,
+                    arena_printf(e->arena,
+                                 "it runs, but does not reach the active controller, %" PRId32
+                                 ": check the network between the two",
+                                 active));
+    } else {
+        health_fail(f, unless_victim(e, broker->id),
+                    "it runs, but is fenced: craft broker list says since when and why");
+    }
+}
+
+/* A node that is cut off sees everybody else as down, so it needs a second witness. */
+static bool is_witnessed(const struct health_facts *facts)
+{
+    size_t witnesses = 0;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        witnesses += health_broker_responds(facts, &facts->brokers[i]);
+    }
+    return !facts->by_node || witnesses > 1;
+}
+
+static void check_unfenced(const struct evaluation *e, const struct health_broker *broker,
+                           struct absence absence)
+{
+    const char *target = health_node_name(e, broker->id);
+    enum health_fault fault = health_fault_of(&e->blame, broker->id);
+    if (fault == FAULT_DOWN) {
+        health_fail(
+            health_add(e->report, HEALTH_BROKER, target, "it is not fenced, but does not respond"),
+            is_witnessed(e->facts) ? broker->id : HEALTH_NOBODY,
+            arena_printf(e->arena,
+                         "check that it runs, its network and its advertised.listeners. If it is "
+                         "gone for good: craft broker unregister %" PRId32,
+                         broker->id));
+    } else if (absence.partitions > 0) {
+        int32_t blamed = absence.own > 0 ? unless_victim(e, broker->id) : HEALTH_NOBODY;
+        health_warn(
+            health_add(e->report, HEALTH_BROKER, target,
+                       "it serves, but is not in sync in %" PRId64 " partitions",
+                       absence.partitions),
+            blamed,
+            blamed == HEALTH_NOBODY
+                ? "the cause may be their leader or the link to it: see the other findings, and "
+                  "craft topic describe --under-replicated"
+                : "after a start it catches up by itself. If the number does not fall, look at "
+                  "its log, its disk and the network between the brokers");
+    } else if (fault == FAULT_NONE && health_broker_responds(e->facts, broker) &&
+               e->facts->source != NULL) {
+        health_add(e->report, HEALTH_BROKER, target, "it serves, and is in sync");
+    }
+}
+
+void health_check_brokers(const struct evaluation *e)
+{
+    const struct absence *absences = count_absences(e);
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        const struct health_broker *broker = &e->facts->brokers[i];
+        if (broker->is_fenced) {
+            check_fenced(e, broker, absences[i].partitions);
+        } else {
+            check_unfenced(e, broker, absences[i]);
+        }
+    }
+}

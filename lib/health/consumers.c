@@ -1,0 +1,87 @@
+/* Findings about groups that are behind, and about transactions that block consumers. */
+#include "base/map.h"
+#include "health/private.h"
+
+static void check_group(const struct evaluation *e, const struct health_group *group)
+{
+    const char *id = arena_str(e->arena, group->id);
+    bool is_behind = group->lag_ms >= HEALTH_GROUP_LAG_MS;
+    struct health_finding *f =
+        health_add(e->report, HEALTH_GROUP, id, "%" PRId64 " records behind%s", group->lag,
+                   is_behind ? arena_printf(e->arena, ", some for over %" PRId64 " minutes",
+                                            group->lag_ms / 60000)
+                             : "");
+    if (is_behind && group->member_count == 0) {
+        health_warn(f, HEALTH_NOBODY,
+                    arena_printf(e->arena,
+                                 "it has no active members: start its consumers; or, if it is not "
+                                 "needed any more, craft group delete %s",
+                                 id));
+    } else if (is_behind) {
+        health_warn(f, HEALTH_NOBODY,
+                    arena_printf(e->arena,
+                                 "its consumers do not keep up: add some, or see which one stalls: "
+                                 "craft group describe %s",
+                                 id));
+    }
+}
+
+/* One finding for each share group that is not in `reported`, and is added to it. */
+static void check_queues(const struct evaluation *e, bool of_dead_letters, struct map *reported)
+{
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        const struct wire_describe_broker_stats_response *stats = e->facts->brokers[i].stats;
+        for (int32_t k = 0; stats != NULL && k < stats->queues_count; k++) {
+            struct wire_describe_broker_stats_response_queues *q = &stats->queues[k];
+            bool applies = of_dead_letters ? !slice_is_null(q->dead_letter_failure)
+                                           : q->oldest_age_ms >= HEALTH_GROUP_LAG_MS;
+            if (!applies || map_put(reported, q->group_id, q) != NULL) {
+                continue;
+            }
+            const char *id = arena_str(e->arena, q->group_id);
+            if (of_dead_letters) {
+                health_fail(health_add(e->report, HEALTH_GROUP, id,
+                                       "it cannot write its dead letters: %.*s",
+                                       SLICE_ARG(q->dead_letter_failure)),
+                            HEALTH_NOBODY,
+                            "they are kept and retried, and the queue stalls behind them. The "
+                            "leader's log has the details");
+            } else {
+                health_warn(health_add(e->report, HEALTH_GROUP, id,
+                                       "it has a record waiting for %" PRId64 " min",
+                                       q->oldest_age_ms / 60000),
+                            HEALTH_NOBODY,
+                            "start or add consumers, or delete the group if it is unused");
+            }
+        }
+    }
+}
+
+void health_check_groups(const struct evaluation *e)
+{
+    struct map reported = {0};
+    check_queues(e, true, &reported);
+    check_queues(e, false, &reported);
+    for (size_t i = 0; i < e->facts->group_count; i++) {
+        if (map_get(&reported, e->facts->groups[i].id) == NULL) {
+            check_group(e, &e->facts->groups[i]);
+        }
+    }
+    map_fini(&reported);
+}
+
+void health_check_transactions(const struct evaluation *e)
+{
+    const struct health_facts *facts = e->facts;
+    int64_t count = facts->hanging_transactions;
+    for (size_t i = 0; i < facts->broker_count && !facts->has_searched_transactions; i++) {
+        count += facts->brokers[i].stats == NULL ? 0 : facts->brokers[i].stats->late_transactions;
+    }
+    if (count > 0) {
+        health_fail(
+            health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hang", count),
+            HEALTH_NOBODY, "they block read_committed consumers: craft txn abort --hanging");
+    } else if (facts->has_searched_transactions) {
+        health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hang");
+    }
+}

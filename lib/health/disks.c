@@ -1,0 +1,119 @@
+/* Findings about disks that have failed, hang or run full, and about damaged replicas. */
+#include "health/private.h"
+#include "metadata/topic_name.h"
+
+enum { LOW_PERCENT = 15, FULL_PERCENT = 3 };
+
+/* The command that shrinks the largest topic in a directory, if the sizes were requested. */
+static const char *advise_retention(const struct evaluation *e,
+                                    const struct wire_describe_log_dirs_response_results *dir)
+{
+    struct slice largest = slice_str("TOPIC");
+    double most = 0;
+    for (int32_t i = 0; i < dir->topics_count; i++) {
+        double sum = 0;
+        for (int32_t k = 0; k < dir->topics[i].partitions_count; k++) {
+            sum += (double)dir->topics[i].partitions[k].partition_size;
+        }
+        if (sum > most && !metadata_topic_is_internal(dir->topics[i].name)) {
+            most = sum;
+            largest = dir->topics[i].name;
+        }
+    }
+    return arena_printf(e->arena, "craft config set topic %.*s retention.ms=86400000",
+                        SLICE_ARG(largest));
+}
+
+static void check_dir(const struct evaluation *e, int32_t id,
+                      const struct wire_describe_log_dirs_response_results *dir)
+{
+    const char *target =
+        arena_printf(e->arena, "broker %" PRId32 ", %.*s", id, SLICE_ARG(dir->log_dir));
+    if (dir->error_code != ERR_NONE) {
+        health_fail(
+            health_add(e->report, HEALTH_DISK, target, "%s", err_text((enum err)dir->error_code)),
+            id,
+            "the broker's log says why. Fix the disk and restart the broker, or take the "
+            "directory out of its log.dirs");
+    } else if (dir->total_bytes <= 0) {
+        health_add(e->report, HEALTH_DISK, target, "it works");
+    } else if (dir->usable_bytes == 0) {
+        health_fail(health_add(e->report, HEALTH_DISK, target,
+                               "0 %% are free: the disk is full, and takes no records"),
+                    id,
+                    arena_printf(e->arena,
+                                 "delete a topic, or keep less, e.g. %s; or grow the disk. The "
+                                 "broker goes on by itself",
+                                 advise_retention(e, dir)));
+    } else {
+        int percent = (int)((double)dir->usable_bytes * 100 / (double)dir->total_bytes);
+        struct health_finding *f =
+            health_add(e->report, HEALTH_DISK, target, "%d %% are free", percent);
+        if (percent < LOW_PERCENT) {
+            health_warn(f, id,
+                        arena_printf(e->arena,
+                                     "when it is full, producers are refused. Keep less, e.g. %s; "
+                                     "or craft rebalance plan",
+                                     advise_retention(e, dir)));
+            f->severity = percent < FULL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
+        }
+    }
+}
+
+/* Of controllers, and of brokers that have a separate metadata.log.dir. */
+static void check_metadata_logs(const struct evaluation *e)
+{
+    const struct health_quorum *quorum = &e->facts->quorum;
+    for (size_t i = 0; i < quorum->full_disks.count; i++) {
+        int32_t id = quorum->full_disks.items[i];
+        bool votes = health_find_voter(e->facts, id) != NULL;
+        if (votes || metadata_ids_contain(quorum->observers, id)) {
+            const char *target = arena_printf(e->arena, "%s %" PRId32 ", metadata log",
+                                              votes ? "controller" : "node", id);
+            health_fail(health_add(e->report, HEALTH_DISK, target,
+                                   "the disk is full; the node lives on its reserve"),
+                        id,
+                        "free space there or grow the disk; the node's log names the directory. It "
+                        "goes on by itself");
+        }
+    }
+}
+
+static void check_stats(const struct evaluation *e, int32_t id,
+                        const struct wire_describe_broker_stats_response *stats)
+{
+    if (stats->disk_wait_ms >= HEALTH_DISK_HUNG_MS) {
+        health_fail(
+            health_add(e->report, HEALTH_DISK, health_node_name(e, id),
+                       "a write or sync has hung for %" PRId64 " s", stats->disk_wait_ms / 1000),
+            id, "the broker's log names the directory; check that disk and the kernel's log");
+    }
+    if (stats->damaged_replicas > 0) {
+        const struct wire_damaged_range *first = stats->damage;
+        const char *example =
+            stats->damage_count <= 0
+                ? ""
+                : arena_printf(e->arena, "; %.*s-%" PRId32 " at offset %" PRId64 ": %.*s",
+                               SLICE_ARG(first->topic), first->partition, first->first_offset,
+                               SLICE_ARG(first->reason));
+        health_fail(
+            health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
+                       "damaged replicas: %" PRId32 "%s", stats->damaged_replicas, example),
+            id, "a repair needs an intact replica in the ISR; craft log scrub lists the ranges");
+    }
+}
+
+void health_check_disks(const struct evaluation *e)
+{
+    check_metadata_logs(e);
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        const struct health_broker *broker = &e->facts->brokers[i];
+        health_note_missing(e, HEALTH_DISK, broker, broker->dirs_error);
+        for (int32_t k = 0; broker->dirs != NULL && k < broker->dirs->results_count; k++) {
+            check_dir(e, broker->id, &broker->dirs->results[k]);
+        }
+        if (broker->stats != NULL) {
+            check_stats(e, broker->id, broker->stats);
+        }
+    }
+}

@@ -1,0 +1,91 @@
+/* Findings about partitions that lack replicas, now or by design. They blame no node. */
+#include "health/private.h"
+
+void health_check_partitions(const struct evaluation *e)
+{
+    if (e->facts->source == NULL) {
+        health_fail(
+            health_add(e->report, HEALTH_PARTITIONS, "all topics", "no broker has described them"),
+            HEALTH_NOBODY, "see the other findings");
+        return;
+    }
+    size_t offline = 0;
+    size_t under_replicated = 0;
+    size_t under_min_isr = 0;
+    for (size_t i = 0; i < e->facts->partition_count; i++) {
+        const struct health_partition *p = &e->facts->partitions[i];
+        offline += p->leader < 0;
+        under_replicated += p->isr.count < p->replicas.count;
+        under_min_isr +=
+            p->leader >= 0 && p->isr.count < min_size((size_t)p->min_isr, p->replicas.count);
+    }
+    struct health_finding *f =
+        health_add(e->report, HEALTH_PARTITIONS, "all topics",
+                   "%zu partitions, %zu without a leader, %zu under-replicated%s",
+                   e->facts->partition_count, offline, under_replicated,
+                   under_min_isr == 0
+                       ? ""
+                       : arena_printf(e->arena, ", %zu below min.insync.replicas", under_min_isr));
+    if (offline > 0) {
+        health_fail(f, HEALTH_NOBODY,
+                    "see craft topic describe --unavailable, and craft broker list");
+    } else if (under_min_isr > 0) {
+        health_fail(
+            f, HEALTH_NOBODY,
+            "those take no writes with acks=all: see craft topic describe --under-replicated");
+    } else if (under_replicated > 0) {
+        health_warn(f, HEALTH_NOBODY,
+                    "see craft topic describe --under-replicated, and craft broker list");
+    }
+}
+
+static void warn_of_min_isr(const struct evaluation *e, const struct health_partition *p)
+{
+    const char *topic = arena_str(e->arena, p->topic);
+    health_warn(health_add(e->report, HEALTH_REPLICAS, topic,
+                           "min.insync.replicas is %" PRId32
+                           " of %zu replicas: without one broker it takes no writes with acks=all",
+                           p->min_isr, p->replicas.count),
+                HEALTH_NOBODY,
+                arena_printf(e->arena, "craft config set topic %s min.insync.replicas=%zu", topic,
+                             p->replicas.count - 1));
+}
+
+void health_check_replicas(const struct evaluation *e)
+{
+    size_t count_before = e->report->count;
+    size_t sole_count = 0;
+    struct slice sole = SLICE_NULL;
+    struct slice warned = SLICE_NULL;
+    bool is_complete = true;
+    for (size_t i = 0; i < e->facts->partition_count; i++) {
+        const struct health_partition *p = &e->facts->partitions[i];
+        if (p->replicas.count <= 1) {
+            sole_count++;
+            sole = p->topic;
+        } else if (p->min_isr == 0) {
+            is_complete = false;
+        } else if ((size_t)p->min_isr >= p->replicas.count && !slice_eq(p->topic, warned)) {
+            warn_of_min_isr(e, p);
+            warned = p->topic;
+        }
+    }
+    if (sole_count > 0) {
+        struct health_finding *f =
+            health_add(e->report, HEALTH_REPLICAS, "all topics",
+                       "partitions with only one replica: %zu, for example in %.*s", sole_count,
+                       SLICE_ARG(sole));
+        if (e->facts->broker_count > 1) {
+            health_warn(f, HEALTH_NOBODY,
+                        "they do not survive a broker failure: see craft partition reassign plan "
+                        "--replication-factor");
+        }
+    }
+    if (!is_complete) {
+        health_add_unchecked(e->report, HEALTH_REPLICAS, "all topics",
+                             "min.insync.replicas of some topics could not be read");
+    }
+    if (e->report->count == count_before && e->facts->partition_count > 0) {
+        health_add(e->report, HEALTH_REPLICAS, "all topics", "each may lose a broker");
+    }
+}

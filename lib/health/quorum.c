@@ -1,0 +1,63 @@
+/* Findings about the controllers. Without a leader, the brokers' probes still tell which are down.
+ */
+#include "health/private.h"
+
+static void check_leader(const struct evaluation *e)
+{
+    const struct health_quorum *quorum = &e->facts->quorum;
+    if (quorum->error == ERR_NONE) {
+        health_add(e->report, HEALTH_CONTROLLER, "quorum",
+                   "controller %" PRId32 " leads in epoch %" PRId32, quorum->leader_id,
+                   quorum->epoch);
+    } else if (quorum->error == ERR_CLUSTER_AUTHORIZATION_FAILED && e->facts->by_node) {
+        health_add_unchecked(e->report, HEALTH_CONTROLLER, "quorum", err_text(quorum->error));
+    } else if (quorum->error == ERR_CLUSTER_AUTHORIZATION_FAILED) { /* an exit code must say it */
+        health_fail(
+            health_add(e->report, HEALTH_CONTROLLER, "quorum", "%s", err_text(quorum->error)),
+            HEALTH_NOBODY, "most checks need DESCRIBE on the cluster");
+    } else if (quorum->error != ERR_UNSUPPORTED_VERSION) { /* ZooKeeper mode has no quorum */
+        health_fail(health_add(e->report, HEALTH_CONTROLLER, "quorum",
+                               "no controller leads, or no broker reaches it: %s",
+                               err_text(quorum->error)),
+                    HEALTH_NOBODY,
+                    "topics cannot be created and leaders not elected: is a majority of the "
+                    "controllers running? See craft quorum status");
+    }
+}
+
+static void check_controller(const struct evaluation *e, const struct health_node *node)
+{
+    const struct health_quorum *quorum = &e->facts->quorum;
+    const struct health_voter *voter = health_find_voter(e->facts, node->id);
+    const char *target = arena_printf(e->arena, "controller %" PRId32, node->id);
+    enum health_voter_state state = HEALTH_VOTER_FOLLOWS;
+    if (voter != NULL && voter->id != quorum->leader_id && quorum->now_ms >= 0) {
+        state = health_voter_state(voter, quorum->now_ms, HEALTH_VOTER_LATE_MS);
+    }
+    if (node->fault == FAULT_DOWN) {
+        health_fail(
+            health_add(e->report, HEALTH_CONTROLLER, target, "no broker gets a response from it"),
+            node->id, "start it, or check its network; stop no other controller meanwhile");
+    } else if (state == HEALTH_VOTER_SILENT) {
+        health_fail(health_add(e->report, HEALTH_CONTROLLER, target,
+                               "it does not fetch from the leader, controller %" PRId32,
+                               quorum->leader_id),
+                    node->id,
+                    "check that it runs, its log, its disk, and the network between the two; see "
+                    "craft quorum status");
+    } else if (state == HEALTH_VOTER_LAGS) {
+        health_warn(
+            health_add(e->report, HEALTH_CONTROLLER, target, "it is not caught up with the leader"),
+            node->id, "after a start it catches up by itself; else check its disk and its network");
+    }
+}
+
+void health_check_quorum(const struct evaluation *e)
+{
+    check_leader(e);
+    for (size_t i = 0; i < e->blame.node_count; i++) {
+        if (e->blame.nodes[i]->is_controller) {
+            check_controller(e, e->blame.nodes[i]);
+        }
+    }
+}

@@ -1,0 +1,370 @@
+/* The requests of a survey, and the facts that each response gives. */
+#include "health/survey/private.h"
+
+enum { WATCH_REPEATS_MAX = 10 }; /* 2 s, in which a healthy voter fetches four times */
+
+static struct arena *arena_of(const struct visit *visit)
+{
+    return &visit->survey->run.arena;
+}
+
+static bool is_bootstrap(const struct visit *visit)
+{
+    return visit->seen.id == HEALTH_BOOTSTRAP;
+}
+
+static bool offers(const struct visit *visit, int16_t api, int16_t version)
+{
+    return net_client_max_version(visit->client, api) >= version;
+}
+
+static int64_t ahead_ms(const struct visit *visit, int64_t time_ms)
+{
+    return max_i64(time_ms, 0) - net_wall_ms(visit->survey->options.loop);
+}
+
+static enum survey_next fail(struct visit *visit, enum err e)
+{
+    const char *why = net_client_failure(visit->client);
+    if (why != NULL && strcmp(why, err_text(ERR_CLOSED)) == 0) {
+        why =
+            "it closes the connection at once, or does not speak the Kafka protocol in plain text";
+    }
+    visit->seen.error = e;
+    visit->seen.failure =
+        e == ERR_UNSUPPORTED_VERSION
+            ? arena_printf(arena_of(visit), "%s does not support Metadata", visit->seen.address)
+            : arena_printf(arena_of(visit), "cannot reach %s: %s", visit->seen.address,
+                           why == NULL ? err_text(e) : why);
+    return SURVEY_END;
+}
+
+/* A server that has stopped responding costs one timeout, not one for each step. */
+static enum survey_next next_unless_silent(struct visit *visit, enum err e)
+{
+    return e == ERR_TIMED_OUT || e == ERR_CLOSED ? fail(visit, e) : SURVEY_NEXT;
+}
+
+/* ---- who is there ---- */
+
+static enum survey_next take_versions(struct visit *visit, enum err e, const void *response)
+{
+    (void)response;
+    if (e == ERR_NONE && !visit->survey->options.of_controllers &&
+        !offers(visit, WIRE_API_METADATA, 0)) {
+        e = ERR_UNSUPPORTED_VERSION;
+    }
+    return e == ERR_NONE ? SURVEY_NEXT : fail(visit, e);
+}
+
+/* False: it is another cluster. */
+static bool take_cluster_id(struct visit *visit, struct slice id)
+{
+    struct health_facts *facts = &visit->survey->run.facts;
+    visit->seen.cluster_id = slice_is_null(id) ? slice_str("") : id;
+    if (slice_is_null(facts->cluster_id)) {
+        facts->cluster_id = visit->seen.cluster_id;
+    }
+    return slice_eq(facts->cluster_id, visit->seen.cluster_id);
+}
+
+/* Unlike Metadata it lists fenced brokers, and a broker that knows it is fenced responds to it. */
+static bool fill_cluster(struct visit *visit, void *request)
+{
+    ((struct wire_describe_cluster_request *)request)->include_fenced_brokers = true;
+    return offers(visit, WIRE_API_DESCRIBE_CLUSTER, 2);
+}
+
+static enum survey_next take_cluster(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_describe_cluster_response *response = body;
+    if (e != ERR_NONE) {
+        return fail(visit, e);
+    }
+    bool is_ours = take_cluster_id(visit, response->cluster_id);
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        const struct wire_describe_cluster_response_brokers *broker = &response->brokers[i];
+        visit->seen.broker_count += !broker->is_fenced;
+        if (is_ours && broker->broker_id >= 0) {
+            survey_add_visit(visit->survey, broker->broker_id, broker->host, broker->port);
+        }
+    }
+    return is_ours ? SURVEY_NEXT : SURVEY_END;
+}
+
+static bool fill_brokers(struct visit *visit, void *request)
+{
+    (void)request;
+    return slice_is_null(visit->seen.cluster_id);
+}
+
+static enum survey_next take_brokers(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_metadata_response *response = body;
+    if (e != ERR_NONE) {
+        return fail(visit, e);
+    }
+    bool is_ours = take_cluster_id(visit, response->cluster_id);
+    visit->seen.broker_count = response->brokers_count;
+    for (int32_t i = 0; i < response->brokers_count && is_ours; i++) {
+        const struct wire_metadata_response_brokers *broker = &response->brokers[i];
+        if (broker->node_id >= 0) {
+            survey_add_visit(visit->survey, broker->node_id, broker->host, broker->port);
+        }
+    }
+    return is_ours ? SURVEY_NEXT : SURVEY_END;
+}
+
+/* ---- how it is ---- */
+
+static bool fill_settings(struct visit *visit, void *body)
+{
+    struct wire_describe_configs_request *request = body;
+    request->resources = ARENA_NEW(arena_of(visit), struct wire_describe_configs_request_resources);
+    request->resources_count = 1;
+    request->resources->resource_type = METADATA_CONFIG_BROKER;
+    request->resources->resource_name =
+        slice_str(arena_printf(arena_of(visit), "%" PRId32, visit->seen.id));
+    request->resources->configuration_keys_count = -1;
+    return !is_bootstrap(visit);
+}
+
+/* A broker describes only its own settings, which shows who is behind the address. */
+static enum survey_next take_settings(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_describe_configs_response *response = body;
+    if (e == ERR_NONE) {
+        e = response->results_count == 1 ? (enum err)response->results->error_code : ERR_MALFORMED;
+    }
+    visit->seen.settings = e == ERR_NONE ? response->results : NULL;
+    visit->seen.settings_error = e;
+    visit->seen.is_other_broker = e == ERR_INVALID_REQUEST;
+    return visit->seen.is_other_broker ? SURVEY_END : next_unless_silent(visit, e);
+}
+
+static bool fill_dirs(struct visit *visit, void *request)
+{
+    ((struct wire_describe_log_dirs_request *)request)->topics_count =
+        visit->survey->options.by_node ? 0 : -1;
+    return !is_bootstrap(visit);
+}
+
+static enum survey_next take_dirs(struct visit *visit, enum err e, const void *response)
+{
+    visit->seen.dirs = response;
+    visit->seen.dirs_error = e;
+    return next_unless_silent(visit, e);
+}
+
+static bool fill_stats(struct visit *visit, void *request)
+{
+    ((struct wire_describe_broker_stats_request *)request)->probe = !is_bootstrap(visit);
+    return true;
+}
+
+static enum survey_next take_stats(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_describe_broker_stats_response *response = body;
+    if (e == ERR_NONE && !is_bootstrap(visit) && response->node_id >= 0 &&
+        response->node_id != visit->seen.id) {
+        visit->seen.is_other_broker = true;
+        visit->seen.dirs = NULL;
+        return SURVEY_END;
+    }
+    visit->seen.stats = response;
+    visit->seen.stats_error = e;
+    visit->seen.clock_ahead_ms = e == ERR_NONE ? ahead_ms(visit, response->now_ms) : 0;
+    return next_unless_silent(visit, e);
+}
+
+/* ---- the quorum ---- */
+
+static bool fill_quorum(struct visit *visit, void *body)
+{
+    struct wire_describe_quorum_request *request = body;
+    request->topics = ARENA_NEW(arena_of(visit), struct wire_describe_quorum_request_topics);
+    request->topics_count = 1;
+    request->topics->topic_name = slice_str("__cluster_metadata");
+    request->topics->partitions =
+        ARENA_NEW(arena_of(visit), struct wire_describe_quorum_request_topics_partitions);
+    request->topics->partitions_count = 1;
+    return true;
+}
+
+static struct health_quorum
+read_quorum(const struct visit *visit,
+            const struct wire_describe_quorum_response_topics_partitions *p)
+{
+    size_t voter_count = (size_t)max_i64(p->current_voters_count, 0);
+    size_t observer_count = (size_t)max_i64(p->observers_count, 0);
+    struct health_voter *voters =
+        ARENA_ARRAY(arena_of(visit), voter_count + 1, struct health_voter);
+    int32_t *observers = ARENA_ARRAY(arena_of(visit), observer_count + 1, int32_t);
+    int64_t now_ms = -1;
+    for (size_t i = 0; i < voter_count; i++) {
+        voters[i] = (struct health_voter){p->current_voters[i].replica_id,
+                                          p->current_voters[i].last_fetch_timestamp,
+                                          p->current_voters[i].last_caught_up_timestamp};
+        if (voters[i].id == p->leader_id) { /* which is caught up at any time */
+            now_ms = max_i64(voters[i].caught_up_ms, -1);
+        }
+    }
+    for (size_t i = 0; i < observer_count; i++) {
+        observers[i] = p->observers[i].replica_id;
+    }
+    bool is_same = visit->quorum.error == ERR_NONE && visit->quorum.epoch == p->leader_epoch;
+    return (struct health_quorum){
+        .leader_id = p->leader_id,
+        .epoch = p->leader_epoch,
+        .now_ms = now_ms,
+        .watched_ms = is_same ? visit->quorum.watched_ms : now_ms,
+        .clock_ahead_ms = ahead_ms(visit, now_ms),
+        .voters = voters,
+        .voter_count = voter_count,
+        .observers = {observers, observer_count},
+        .full_disks = {p->full_disks, (size_t)max_i64(p->full_disks_count, 0)}};
+}
+
+static enum survey_next take_quorum(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_describe_quorum_response *response = body;
+    if (e == ERR_NONE) {
+        bool has_one = response->topics_count == 1 && response->topics->partitions_count == 1;
+        e = has_one ? (enum err)response->topics->partitions->error_code : ERR_MALFORMED;
+    }
+    visit->quorum = e == ERR_NONE ? read_quorum(visit, response->topics->partitions)
+                                  : (struct health_quorum){.error = e};
+    visit->seen.quorum_error = e;
+    if (e == ERR_TIMED_OUT) { /* later responses would queue behind this one */
+        net_client_disconnect(visit->client);
+    }
+    return SURVEY_NEXT;
+}
+
+static bool fill_watch(struct visit *visit, void *request)
+{
+    return visit->quorum.error == ERR_NONE && fill_quorum(visit, request);
+}
+
+/* Until each voter has fetched again, except for those that have long been silent. */
+static enum survey_next take_watch(struct visit *visit, enum err e, const void *response)
+{
+    const struct health_quorum *quorum = &visit->quorum;
+    take_quorum(visit, e, response);
+    for (size_t i = 0; i < quorum->voter_count && visit->repeats < WATCH_REPEATS_MAX; i++) {
+        const struct health_voter *voter = &quorum->voters[i];
+        bool is_gone =
+            voter->fetched_ms >= 0 &&
+            health_voter_state(voter, quorum->now_ms, HEALTH_VOTER_LATE_MS) == HEALTH_VOTER_SILENT;
+        if (!is_gone && !health_voter_is_confirmed(quorum, voter)) {
+            return SURVEY_REPEAT;
+        }
+    }
+    if (visit->survey->options.of_controllers) {
+        visit->survey->run.source = visit;
+    }
+    return SURVEY_NEXT;
+}
+
+/* ---- the whole cluster ---- */
+
+static bool fill_topics(struct visit *visit, void *request)
+{
+    (void)visit;
+    ((struct wire_metadata_request *)request)->topics_count = -1;
+    return true;
+}
+
+static enum survey_next take_topics(struct visit *visit, enum err e, const void *response)
+{
+    if (e != ERR_NONE || take_brokers(visit, e, response) == SURVEY_END) {
+        return SURVEY_END;
+    }
+    visit->survey->run.source = visit;
+    visit->survey->run.metadata = response;
+    return SURVEY_NEXT;
+}
+
+static bool fill_min_isr(struct visit *visit, void *body)
+{
+    const struct wire_metadata_response *metadata = visit->survey->run.metadata;
+    struct wire_describe_configs_request *request = body;
+    struct slice *key = ARENA_NEW(arena_of(visit), struct slice);
+    *key = slice_str("min.insync.replicas");
+    request->resources = wire_new_array(&wire_msg_describe_configs_request_resources,
+                                        arena_of(visit), metadata->topics_count);
+    for (int32_t i = 0; i < metadata->topics_count; i++) {
+        if (!slice_is_null(metadata->topics[i].name)) {
+            request->resources[request->resources_count++] =
+                (struct wire_describe_configs_request_resources){
+                    .resource_type = METADATA_CONFIG_TOPIC,
+                    .resource_name = metadata->topics[i].name,
+                    .configuration_keys = key,
+                    .configuration_keys_count = 1};
+        }
+    }
+    return request->resources_count > 0;
+}
+
+/* Without a response the next source is tried: the partitions are of no use alone. */
+static enum survey_next take_min_isr(struct visit *visit, enum err e, const void *response)
+{
+    struct survey_run *run = &visit->survey->run;
+    run->topic_settings = response;
+    if (e != ERR_NONE) {
+        run->source = NULL;
+        run->metadata = NULL;
+    }
+    return e == ERR_NONE ? SURVEY_NEXT : SURVEY_END;
+}
+
+static bool fill_archive(struct visit *visit, void *request)
+{
+    (void)request;
+    struct survey_run *run = &visit->survey->run;
+    bool is_tiered = false;
+    for (size_t i = 0; i < run->visit_count; i++) {
+        is_tiered |= health_broker_is_tiered(&run->visits[i]->seen);
+    }
+    run->facts.archive_error = is_tiered ? visit->quorum.error : ERR_NONE;
+    return is_tiered && visit->quorum.error == ERR_NONE;
+}
+
+static enum survey_next take_archive(struct visit *visit, enum err e, const void *response)
+{
+    visit->survey->run.facts.archive = response;
+    visit->survey->run.facts.archive_error = e;
+    return SURVEY_NEXT;
+}
+
+const struct survey_step *survey_first_steps(const struct health_survey *survey)
+{
+    static const struct survey_step of_broker[] = {
+        {WIRE_API_API_VERSIONS, 0, false, NULL, take_versions},
+        {WIRE_API_DESCRIBE_CLUSTER, 2, false, fill_cluster, take_cluster},
+        {WIRE_API_METADATA, 12, false, fill_brokers, take_brokers},
+        {WIRE_API_DESCRIBE_CONFIGS, 4, false, fill_settings, take_settings},
+        {WIRE_API_DESCRIBE_LOG_DIRS, 4, true, fill_dirs, take_dirs},
+        {WIRE_API_DESCRIBE_BROKER_STATS, 0, false, fill_stats, take_stats},
+        {WIRE_API_DESCRIBE_QUORUM, 1, false, fill_quorum, take_quorum},
+        {0}};
+    static const struct survey_step of_controller[] = {
+        {WIRE_API_API_VERSIONS, 0, false, NULL, take_versions},
+        {WIRE_API_DESCRIBE_QUORUM, 1, false, fill_quorum, take_quorum},
+        {0}};
+    return survey->options.of_controllers ? of_controller : of_broker;
+}
+
+const struct survey_step *survey_source_steps(const struct health_survey *survey)
+{
+    static const struct survey_step of_broker[] = {
+        {WIRE_API_DESCRIBE_QUORUM, 1, false, fill_watch, take_watch},
+        {WIRE_API_API_VERSIONS, 0, false, NULL, take_versions}, /* reconnects after a timeout */
+        {WIRE_API_METADATA, 12, true, fill_topics, take_topics},
+        {WIRE_API_DESCRIBE_CONFIGS, 4, true, fill_min_isr, take_min_isr},
+        {WIRE_API_DESCRIBE_ARCHIVES, 0, false, fill_archive, take_archive},
+        {0}};
+    static const struct survey_step of_controller[] = {
+        {WIRE_API_DESCRIBE_QUORUM, 1, false, fill_watch, take_watch}, {0}};
+    return survey->options.of_controllers ? of_controller : of_broker;
+}

@@ -1,0 +1,205 @@
+/* Each fault is found, and blamed on its node and on no other. */
+#include "tests/unit/health/site.h"
+
+static struct site s;
+
+/* `nodes` has a digit for each blamed node. `words` are in a finding that is not ok, or in its
+ * advice; NULL: there is none. */
+static void expect(const char *nodes, const char *words)
+{
+    struct arena arena = {0};
+    struct health_report report = {.arena = &arena};
+    health_evaluate(&s.facts, &report);
+    const char *said = "";
+    unsigned blamed = 0;
+    for (size_t i = 0; i < report.count; i++) {
+        const struct health_finding *f = &report.items[i];
+        if (f->severity != HEALTH_OK) {
+            said = arena_printf(&arena, "%s%s: %s; %s\n", said, f->target, f->text, f->advice);
+        }
+        for (int32_t k = 0; k < f->node_count; k++) {
+            blamed |= 1U << f->nodes[k];
+        }
+    }
+    for (const char *at = nodes; *at != '\0'; at++) {
+        blamed ^= 1U << (*at - '0');
+    }
+    ck_assert_msg(blamed == 0, "expected nodes \"%s\":\n%s", nodes, said);
+    ck_assert_msg(words == NULL ? said[0] == '\0' : strstr(said, words) != NULL, "%s", said);
+    arena_fini(&arena);
+}
+
+START_TEST(dead_nodes_are_named_also_without_a_quorum)
+{
+    site_init(&s, SEPARATE);
+    site_kill(&s, 8);
+    expect("8", "controller 8: no broker gets a response");
+    site_kill(&s, 7);
+    s.facts.quorum = (struct health_quorum){.error = ERR_TIMED_OUT};
+    expect("78", "no controller leads");
+    site_kill(&s, 9);
+    site_kill(&s, 3);
+    expect("3789", "broker 3: it is not fenced, but does not respond");
+    site_init(&s, COMBINED);
+    site_kill(&s, 3);
+    expect("3", "controller 3");
+}
+END_TEST
+
+START_TEST(a_leader_that_is_cut_off_is_blamed_and_not_its_followers)
+{
+    site_init(&s, SEPARATE);
+    site_cut_from_brokers(&s, 1);
+    expect("1", "cut off from nodes 2, 3");
+    s.partition.isr.count = 1;
+    expect("1", "1 below min.insync.replicas");
+    site_use_kafka(&s);
+    expect("", "the cause may be their leader");
+}
+END_TEST
+
+START_TEST(one_cut_link_names_both_ends_until_one_is_fenced)
+{
+    site_init(&s, SEPARATE);
+    site_delay(&s, 3, 7, -1);
+    expect("37", "broker 3 to controller 7");
+    s.brokers[2].is_fenced = true;
+    expect("3", "does not reach the active controller, 7");
+}
+END_TEST
+
+START_TEST(a_controller_that_no_broker_reaches_is_blamed_and_not_those_it_fenced)
+{
+    site_init(&s, SEPARATE);
+    site_cut_from_brokers(&s, 8);
+    s.brokers[2].is_fenced = true;
+    expect("8", "cut off from nodes 1, 2, 3");
+}
+END_TEST
+
+START_TEST(a_voter_that_only_brokers_reach_is_named)
+{
+    site_init(&s, SEPARATE);
+    s.voters[2].caught_up_ms = NOW_MS - 6000;
+    expect("9", "not caught up");
+    s.voters[2].fetched_ms = NOW_MS - 6000;
+    expect("9", "does not fetch");
+    site_use_kafka(&s);
+    expect("9", "does not fetch");
+}
+END_TEST
+
+START_TEST(slowness_is_blamed_on_the_common_end)
+{
+    site_init(&s, SEPARATE);
+    s.links[0][1].follower_lag_ms = 1999;
+    expect("", NULL);
+    s.links[0][1].follower_lag_ms = 7600;
+    expect("3", "7600 ms behind its leader, broker 1");
+    s.links[0][0].follower_lag_ms = 1500;
+    expect("1", "are slow");
+    site_init(&s, SEPARATE);
+    site_delay(&s, 2, 3, 400);
+    expect("23", "400 ms");
+    site_delay(&s, 2, 7, 400);
+    expect("2", "are slow");
+}
+END_TEST
+
+START_TEST(a_bad_disk_explains_followers_that_lag)
+{
+    site_init(&s, SEPARATE);
+    s.links[0][1].follower_lag_ms = 7000;
+    s.stats[0].disk_wait_ms = 7000;
+    expect("1", "has hung for 7 s");
+    struct wire_describe_log_dirs_response_results dir = {.total_bytes = 100};
+    struct wire_describe_log_dirs_response dirs = {.results = &dir, .results_count = 1};
+    s.stats[0].disk_wait_ms = 0;
+    s.brokers[0].dirs = &dirs;
+    expect("1", "the disk is full");
+    dir.error_code = ERR_KAFKA_STORAGE_ERROR;
+    expect("1", "Fix the disk");
+    s.brokers[0].dirs = NULL;
+}
+END_TEST
+
+START_TEST(the_clock_that_differs_from_the_majority_is_wrong)
+{
+    site_init(&s, SEPARATE);
+    s.brokers[1].clock_ahead_ms = 60000;
+    expect("2", "60 s ahead");
+    s.brokers[0].clock_ahead_ms = s.brokers[2].clock_ahead_ms = 60000;
+    s.facts.quorum.clock_ahead_ms = 60000;
+    expect("", "this machine: its clock is 60 s behind");
+}
+END_TEST
+
+START_TEST(only_an_address_of_the_broker_itself_is_proposed)
+{
+    static struct health_broker bootstrap;
+    site_init(&s, SEPARATE);
+    bootstrap = s.brokers[0];
+    bootstrap.address = "first:9092";
+    s.facts.bootstrap = &bootstrap;
+    s.facts.bootstrap_count = 1;
+    site_kill(&s, 3);
+    expect("3", "if the broker runs");
+    bootstrap.stats = &s.stats[2];
+    expect("3", "responds at first:9092");
+}
+END_TEST
+
+START_TEST(a_node_that_reaches_no_other_broker_blames_none)
+{
+    site_init(&s, SEPARATE);
+    s.facts.by_node = true;
+    site_kill(&s, 3);
+    expect("3", "does not respond");
+    site_kill(&s, 1);
+    expect("", "does not respond");
+}
+END_TEST
+
+START_TEST(what_was_not_observed_is_not_called_well)
+{
+    site_init(&s, SEPARATE);
+    s.brokers[0].dirs_error = ERR_CLUSTER_AUTHORIZATION_FAILED;
+    expect("", "could not run");
+    s.partition.min_isr = 0;
+    expect("", "min.insync.replicas of some topics");
+    s.facts.source = NULL;
+    expect("", "no broker has described them");
+}
+END_TEST
+
+START_TEST(a_sole_replica_is_a_warning_where_there_could_be_more)
+{
+    site_init(&s, SEPARATE);
+    expect("", NULL);
+    s.partition.replicas.count = s.partition.isr.count = 1;
+    expect("", "only one replica: 1, for example in orders");
+    s.facts.broker_count = 1;
+    expect("", NULL);
+}
+END_TEST
+
+START_TEST(certificates_that_expire_are_found)
+{
+    site_init(&s, SEPARATE);
+    s.stats[1].certificate_expiry_ms = NOW_MS;
+    expect("2", "expires within 1 days");
+    s.stats[1].now_ms = NOW_MS;
+    expect("2", "has expired");
+}
+END_TEST
+
+UNIT_MAIN("evaluate", certificates_that_expire_are_found,
+          dead_nodes_are_named_also_without_a_quorum,
+          a_leader_that_is_cut_off_is_blamed_and_not_its_followers,
+          one_cut_link_names_both_ends_until_one_is_fenced,
+          a_controller_that_no_broker_reaches_is_blamed_and_not_those_it_fenced,
+          a_voter_that_only_brokers_reach_is_named, slowness_is_blamed_on_the_common_end,
+          a_bad_disk_explains_followers_that_lag, the_clock_that_differs_from_the_majority_is_wrong,
+          only_an_address_of_the_broker_itself_is_proposed,
+          a_node_that_reaches_no_other_broker_blames_none, what_was_not_observed_is_not_called_well,
+          a_sole_replica_is_a_warning_where_there_could_be_more)

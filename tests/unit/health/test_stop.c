@@ -1,0 +1,112 @@
+/* When a node may stop. */
+#include "tests/unit/health/site.h"
+
+static struct site s;
+
+static void expect(int32_t node, enum health_stop_verdict verdict, const char *words)
+{
+    struct arena arena = {0};
+    struct health_stop stop = health_may_stop(&s.facts, node, &arena);
+    const char *reason = stop.reason == NULL ? "" : stop.reason;
+    ck_assert_msg(stop.verdict == verdict && strstr(reason, words) != NULL,
+                  "node %d: verdict %d, \"%s\"", node, stop.verdict, reason);
+    ck_assert_ptr_null(strstr(reason, "orders"));
+    arena_fini(&arena);
+}
+
+START_TEST(what_is_not_known_is_a_no)
+{
+    site_init(&s, SEPARATE);
+    expect(5, HEALTH_STOP_NOT_NOW, "no such node");
+    s.partition.min_isr = 0;
+    expect(1, HEALTH_STOP_OUTAGE, "could not be read");
+    s.stats[1].partition_count = 2;
+    expect(1, HEALTH_STOP_NOT_NOW, "not visible");
+    s.facts.quorum.watched_ms = NOW_MS;
+    expect(1, HEALTH_STOP_NOT_NOW, "no majority of the voters follows");
+    s.facts.quorum = (struct health_quorum){.error = ERR_TIMED_OUT};
+    expect(1, HEALTH_STOP_NOT_NOW, "no active controller");
+    s.facts.source = NULL;
+    expect(1, HEALTH_STOP_NOT_NOW, "no broker");
+}
+END_TEST
+
+START_TEST(a_voter_that_has_just_stopped_does_not_count)
+{
+    site_init(&s, SEPARATE);
+    site_kill(&s, 9);
+    expect(7, HEALTH_STOP_NOT_NOW, "controller 9");
+    expect(8, HEALTH_STOP_NOT_NOW, "controller 9");
+    expect(9, HEALTH_STOP_SAFE, "");
+    expect(1, HEALTH_STOP_SAFE, "");
+}
+END_TEST
+
+/* Broker 3 is of no use, so it may stop and broker 1 may not. Begins a healthy site again. */
+static void expect_only_the_third(void)
+{
+    expect(1, HEALTH_STOP_NOT_NOW, "min.insync.replicas");
+    expect(3, HEALTH_STOP_SAFE, "");
+    site_init(&s, SEPARATE);
+}
+
+START_TEST(only_replicas_that_are_seen_to_work_count)
+{
+    site_init(&s, SEPARATE);
+    s.partition.isr.count = 2;
+    expect_only_the_third();
+    site_kill(&s, 3);
+    expect_only_the_third();
+    s.stats[2].is_stopping = true;
+    expect_only_the_third();
+    s.stats[2].disk_wait_ms = 6000;
+    expect_only_the_third();
+    s.brokers[2].quorum_error = ERR_TIMED_OUT;
+    expect_only_the_third();
+    site_delay(&s, 2, 3, -1);
+    expect_only_the_third();
+}
+END_TEST
+
+START_TEST(a_combined_node_must_pass_in_both_roles)
+{
+    site_init(&s, COMBINED);
+    expect(2, HEALTH_STOP_SAFE, "");
+    s.partition.isr.count = 2;
+    expect(2, HEALTH_STOP_NOT_NOW, "min.insync.replicas");
+    s.partition.min_isr = 1;
+    expect(2, HEALTH_STOP_SAFE, "");
+    s.stats[2].is_stopping = true;
+    expect(2, HEALTH_STOP_NOT_NOW, "controller 3");
+}
+END_TEST
+
+START_TEST(an_outage_by_design_hides_no_reason_to_wait)
+{
+    site_init(&s, SEPARATE);
+    s.facts.quorum.voter_count = 1;
+    expect(7, HEALTH_STOP_OUTAGE, "0 of 1 voters");
+    s.partition.min_isr = 3;
+    expect(1, HEALTH_STOP_OUTAGE, "need all their replicas");
+    s.partition.isr.count = 2;
+    expect(1, HEALTH_STOP_NOT_NOW, "min.insync.replicas");
+    s.partition.replicas.count = s.partition.isr.count = 1;
+    expect(1, HEALTH_STOP_OUTAGE, "no other replica");
+    expect(2, HEALTH_STOP_SAFE, "");
+}
+END_TEST
+
+START_TEST(any_node_of_a_healthy_kafka_cluster_may_stop)
+{
+    site_init(&s, SEPARATE);
+    site_use_kafka(&s);
+    for (int32_t i = 0; i < 3; i++) {
+        expect(1 + i, HEALTH_STOP_SAFE, "");
+        expect(SEPARATE + i, HEALTH_STOP_SAFE, "");
+    }
+}
+END_TEST
+
+UNIT_MAIN("stop", what_is_not_known_is_a_no, a_voter_that_has_just_stopped_does_not_count,
+          only_replicas_that_are_seen_to_work_count, a_combined_node_must_pass_in_both_roles,
+          an_outage_by_design_hides_no_reason_to_wait, any_node_of_a_healthy_kafka_cluster_may_stop)
