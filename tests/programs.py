@@ -21,6 +21,7 @@ EMULATION_SLOWDOWN = 10
 SIM_TIMEOUT_S = 300
 PLANTS_TIMEOUT_S = 1200
 E2E_TIMEOUT_S = 300
+E2E_EXTRA_S = {"test_prometheus": 900}  # a dozen clusters, each with its own Prometheus
 CLIENTS_TIMEOUT_S = 1200  # they are fetched and built in other languages
 
 # End-to-end tests that say how long something takes: nothing runs beside them.
@@ -129,6 +130,7 @@ def e2e_tests() -> Iterator[Test]:
         name = os.path.basename(path).removesuffix(".py")
         # Some go on for as long as they are told: CRAFT_EXACTLY_ONCE_S for test_exactly_once.
         asked_s = float(os.environ.get(f"CRAFT_{name.removeprefix('test_').upper()}_S", "0"))
+        asked_s += E2E_EXTRA_S.get(name, 0)
         yield Test("e2e/" + name, ["/usr/bin/python3", path], E2E_TIMEOUT_S + asked_s,
                    cores=1 if name in BUSY else 0.5, alone=name in MEASURING, asked=name in LONG)
 

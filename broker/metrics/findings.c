@@ -1,7 +1,7 @@
 /* The findings of lib/health about the whole cluster, as this broker sees it.
  *
  * A scrape cannot wait for silent nodes, so it shows the last evaluation and starts the next. */
-#include "base/grow.h"
+#include "base/map.h"
 #include "broker/health/health.h"
 #include "broker/metrics/private.h"
 
@@ -25,25 +25,29 @@ static const char *const severities[] = {
     [HEALTH_UNCHECKED] = "unchecked", [HEALTH_WARNING] = "warning", [HEALTH_ERROR] = "error"};
 
 struct finding_row {
-    enum health_check check;
-    enum health_severity severity;
+    const struct health_finding *first;
     int32_t node;
     int64_t count;
 };
 
-static void count_finding(struct metrics_findings *f, const struct health_finding *finding,
-                          int32_t node)
+static const char *problem_of(const struct health_finding *finding)
 {
-    for (size_t i = 0; i < f->row_count; i++) {
-        struct finding_row *row = &f->rows[i];
-        if (row->check == finding->check && row->severity == finding->severity &&
-            row->node == node) {
-            row->count++;
-            return;
-        }
+    return finding->problem == NULL ? "" : finding->problem;
+}
+
+static void count_finding(struct metrics_findings *f, struct map *by_labels,
+                          const struct health_finding *finding, int32_t node)
+{
+    struct slice labels =
+        slice_str(arena_printf(&f->arena, "%d %d %d %s %s", finding->check, finding->severity, node,
+                               problem_of(finding), finding->target));
+    struct finding_row *row = map_get(by_labels, labels);
+    if (row == NULL) {
+        row = &f->rows[f->row_count++];
+        *row = (struct finding_row){finding, node, 0};
+        map_put(by_labels, labels, row);
     }
-    f->rows = GROW(&f->arena, f->rows, f->row_count);
-    f->rows[f->row_count++] = (struct finding_row){finding->check, finding->severity, node, 1};
+    row->count++;
 }
 
 static void on_facts(struct health_waiter *waiter, const struct health_facts *facts)
@@ -60,15 +64,19 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
     f->due_ms = net_now_ms(m->broker->loop) +
                 (int64_t)facts->broker_count * INTERVAL_MS_PER_BROKER +
                 (int64_t)facts->partition_count * INTERVAL_MS_PER_PARTITION;
+    struct map by_labels = {0};
+    f->rows = ARENA_ARRAY(&f->arena, f->report.count * ARRAY_LEN(f->report.items->nodes),
+                          struct finding_row);
     for (size_t i = 0; i < f->report.count; i++) {
         const struct health_finding *finding = &f->report.items[i];
         if (finding->severity != HEALTH_OK && finding->node_count == 0) {
-            count_finding(f, finding, HEALTH_NOBODY);
+            count_finding(f, &by_labels, finding, HEALTH_NOBODY);
         }
         for (int32_t k = 0; k < finding->node_count; k++) {
-            count_finding(f, finding, finding->nodes[k]);
+            count_finding(f, &by_labels, finding, finding->nodes[k]);
         }
     }
+    map_fini(&by_labels);
 }
 
 static void add_rows(const struct metrics_findings *f, struct metrics_page *page)
@@ -81,8 +89,10 @@ static void add_rows(const struct metrics_findings *f, struct metrics_page *page
     sheet = metrics_sheet(page, details, ARRAY_LEN(details));
     for (size_t i = 0; i < f->row_count; i++) {
         const struct finding_row *row = &f->rows[i];
-        metrics_label(sheet, "check", slice_str(health_check_name(row->check)));
-        metrics_label(sheet, "severity", slice_str(severities[row->severity]));
+        metrics_label(sheet, "check", slice_str(health_check_name(row->first->check)));
+        metrics_label(sheet, "severity", slice_str(severities[row->first->severity]));
+        metrics_label(sheet, "problem", slice_str(problem_of(row->first)));
+        metrics_label(sheet, "target", slice_str(row->first->target));
         if (row->node == HEALTH_NOBODY) {
             metrics_label(sheet, "node", slice_str(""));
         } else {

@@ -56,6 +56,7 @@ static void check_fenced(const struct evaluation *e, const struct health_broker 
     struct health_finding *f =
         health_add(e->report, HEALTH_BROKER, health_node_name(e, broker->id),
                    "it does not serve, and %" PRId64 " partitions lack it", missing);
+    f->problem = "fenced";
     if (!health_broker_responds(e->facts, broker)) {
         health_fail(f, broker->id,
                     arena_printf(e->arena,

@@ -21,5 +21,6 @@ void health_check_certificates(const struct evaluation *e)
                                    "one expires within %" PRId64 " days", left_ms / DAY_MS + 1),
                         broker->id, advice);
         }
+        health_name_problem(e->report, "certificate");
     }
 }

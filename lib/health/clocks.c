@@ -66,6 +66,7 @@ void health_check_clocks(const struct evaluation *e)
                                    is_tie ? "this machine's" : "the others"),
                         is_tie ? HEALTH_NOBODY : id,
                         "retention and timestamps go by clocks: see timedatectl");
+            health_name_problem(e->report, "clock");
         }
     }
     if (e->report->count == count_before && has_leader_clock(e->facts)) {

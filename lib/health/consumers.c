@@ -46,12 +46,14 @@ static void check_queues(const struct evaluation *e, bool of_dead_letters, struc
                             HEALTH_NOBODY,
                             "they are kept and retried, and the queue stalls behind them. The "
                             "leader's log has the details");
+                health_name_problem(e->report, "dead_letters");
             } else {
                 health_warn(health_add(e->report, HEALTH_GROUP, id,
                                        "it has a record waiting for %" PRId64 " min",
                                        q->oldest_age_ms / 60000),
                             HEALTH_NOBODY,
                             "start or add consumers, or delete the group if it is unused");
+                health_name_problem(e->report, "queue_lags");
             }
         }
     }
@@ -81,6 +83,7 @@ void health_check_transactions(const struct evaluation *e)
         health_fail(
             health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hang", count),
             HEALTH_NOBODY, "they block read_committed consumers: craft txn abort --hanging");
+        health_name_problem(e->report, "hanging_transaction");
     } else if (facts->has_searched_transactions) {
         health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hang");
     }

@@ -35,6 +35,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
             id,
             "the broker's log says why. Fix the disk and restart the broker, or take the "
             "directory out of its log.dirs");
+        health_name_problem(e->report, "directory_failed");
     } else if (dir->total_bytes <= 0) {
         health_add(e->report, HEALTH_DISK, target, "it works");
     } else if (dir->usable_bytes == 0) {
@@ -45,6 +46,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
                                  "delete a topic, or keep less, e.g. %s; or grow the disk. The "
                                  "broker goes on by itself",
                                  advise_retention(e, dir)));
+        health_name_problem(e->report, "disk_full");
     } else {
         int percent = (int)((double)dir->usable_bytes * 100 / (double)dir->total_bytes);
         struct health_finding *f =
@@ -55,6 +57,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
                                      "when it is full, producers are refused. Keep less, e.g. %s; "
                                      "or craft rebalance plan",
                                      advise_retention(e, dir)));
+            f->problem = "low_space";
             f->severity = percent < FULL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
         }
     }
@@ -87,6 +90,7 @@ static void check_stats(const struct evaluation *e, int32_t id,
             health_add(e->report, HEALTH_DISK, health_node_name(e, id),
                        "a write or sync has hung for %" PRId64 " s", stats->disk_wait_ms / 1000),
             id, "the broker's log names the directory; check that disk and the kernel's log");
+        health_name_problem(e->report, "disk_hangs");
     }
     if (stats->damaged_replicas > 0) {
         const struct wire_damaged_range *first = stats->damage;
@@ -100,6 +104,7 @@ static void check_stats(const struct evaluation *e, int32_t id,
             health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
                        "damaged replicas: %" PRId32 "%s", stats->damaged_replicas, example),
             id, "a repair needs an intact replica in the ISR; craft log scrub lists the ranges");
+        health_name_problem(e->report, "damaged");
     }
 }
 

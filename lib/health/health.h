@@ -41,7 +41,8 @@ enum health_severity { HEALTH_OK, HEALTH_UNCHECKED, HEALTH_WARNING, HEALTH_ERROR
 struct health_finding {
     enum health_check check;
     enum health_severity severity;
-    const char *target; /* "broker 2", a topic, a group */
+    const char *target;  /* "broker 2", a topic, a group */
+    const char *problem; /* a stable name for those that have an alert of their own, or NULL */
     const char *text;
     const char *advice; /* NULL: nothing is to be done */
     int32_t nodes[2];   /* blamed: none for a consequence, both ends for a single link */
@@ -71,6 +72,9 @@ enum { HEALTH_NOBODY = -1 };
 /* Turns a finding into a warning or an error that blames `node`, or HEALTH_NOBODY. */
 void health_warn(struct health_finding *finding, int32_t node, const char *advice);
 void health_fail(struct health_finding *finding, int32_t node, const char *advice);
+
+/* Sets `problem` of the finding that was added last. */
+void health_name_problem(struct health_report *report, const char *problem);
 
 size_t health_count(const struct health_report *report, enum health_severity severity);
 

@@ -29,13 +29,16 @@ void health_check_partitions(const struct evaluation *e)
     if (offline > 0) {
         health_fail(f, HEALTH_NOBODY,
                     "see craft topic describe --unavailable, and craft broker list");
+        f->problem = "offline";
     } else if (under_min_isr > 0) {
         health_fail(
             f, HEALTH_NOBODY,
             "those take no writes with acks=all: see craft topic describe --under-replicated");
+        f->problem = "under_min_isr";
     } else if (under_replicated > 0) {
         health_warn(f, HEALTH_NOBODY,
                     "see craft topic describe --under-replicated, and craft broker list");
+        f->problem = "under_replicated";
     }
 }
 

@@ -22,6 +22,7 @@ static void check_leader(const struct evaluation *e)
                     HEALTH_NOBODY,
                     "topics cannot be created and leaders not elected: is a majority of the "
                     "controllers running? See craft quorum status");
+        health_name_problem(e->report, "no_controller");
     }
 }
 

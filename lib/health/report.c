@@ -66,6 +66,12 @@ void health_add_unchecked(struct health_report *report, enum health_check check,
     finding->advice = "this check could not run: see the other findings, and try again";
 }
 
+void health_name_problem(struct health_report *report, const char *problem)
+{
+    ASSERT(report->count > 0);
+    report->items[report->count - 1].problem = problem;
+}
+
 size_t health_count(const struct health_report *report, enum health_severity severity)
 {
     size_t count = 0;

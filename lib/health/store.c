@@ -14,12 +14,14 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
     f->severity = HEALTH_ERROR;
     if (slice_is_null(s->store_name)) {
         f->text = "the cluster has tiered storage, but this broker has no store";
+        f->problem = "store_missing";
         f->advice = "give it remote.log.storage.system.enable and the craft.remote.* settings of "
                     "the other nodes, and restart it";
     } else if (s->store_failing_since_ms >= 0) {
         f->text = arena_printf(
             arena, "%.*s has failed for %" PRId64 " s: %.*s", SLICE_ARG(s->store_name),
             (s->now_ms - s->store_failing_since_ms) / 1000, SLICE_ARG(s->store_last_error));
+        f->problem = "store_failing";
         f->advice = FIX_THE_STORE;
     } else if (s->copy_failing_partitions > 0) {
         f->text = arena_printf(arena, "%" PRId64 " partitions cannot be copied to %.*s",
@@ -30,6 +32,7 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
         f->text =
             arena_printf(arena, "%" PRId64 " bytes wait for %.*s, the oldest for %" PRId64 " s",
                          s->copy_lag_bytes, SLICE_ARG(s->store_name), s->copy_lag_ms / 1000);
+        f->problem = "copy_behind";
         f->advice = "a restore would lose them. Is the store slow, a transaction open, or "
                     "remote.log.manager.copy.max.bytes.per.second too low?";
     } else if (s->foreign_keys > 0) {
@@ -53,14 +56,17 @@ static void judge_archive(struct arena *arena, const struct wire_describe_archiv
                     "remote.log.storage.system.enable and craft.remote.* settings";
     } else if (a->superseded) {
         f->text = "a restored cluster has taken over the archive";
+        f->problem = "superseded";
         f->advice = "this cluster copies nothing any more: move its clients, and shut it down";
     } else if (!slice_is_null(a->problem)) {
         f->text = arena_printf(arena, "%.*s: %.*s", SLICE_ARG(a->store), SLICE_ARG(a->problem));
         f->advice = "fix that; until then a restore would lack the latest changes";
+        f->problem = "backup_old";
     } else if (a->backup_age_ms > MISSED_BACKUPS_MAX * a->backup_interval_ms) {
         f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "no backup has reached %.*s for %" PRId64 " s",
                                SLICE_ARG(a->store), a->backup_age_ms / 1000);
+        f->problem = "backup_old";
         f->advice = "the store is slow or stalls; a restore would lack the latest changes";
     } else {
         f->severity = HEALTH_OK;

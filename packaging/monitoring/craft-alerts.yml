@@ -1,14 +1,21 @@
 # Alerts for Prometheus (rule_files). Each says what is wrong and how to look at it; `craft doctor`
 # says more. Times are long enough for a rolling restart to pass unseen.
+#
+# What `craft doctor` judges is not judged again here: brokers export its findings as
+# craft_health_finding. While no broker does, three alerts fall back on the controllers' counts. The
+# other rules are about what brokers do not evaluate: trends, resources, consumer lag, and the clocks
+# and certificates of all nodes.
 groups:
   - name: craft
     rules:
       - alert: CraftNoActiveController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: >-
+          count(craft_health_finding{problem="no_controller"}) == count(craft_health_findings{severity="error"})
+          or (sum(kafka_controller_kafkacontroller_activecontrollercount) != 1 unless on() craft_health_findings)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} active controllers: there must be one"
+          summary: "no controller is active, or no broker reaches it"
           action: "craft quorum status; without a majority the metadata cannot change, see runbook-quorum-lost"
       - alert: CraftNodeSilent
         expr: up{job="craft"} == 0
@@ -18,32 +25,36 @@ groups:
           summary: "{{ $labels.instance }} is not responding"
           action: "check its log: journalctl -u craft-broker@N or craft-controller@N"
       - alert: CraftBrokerFenced
-        expr: max(kafka_controller_kafkacontroller_fencedbrokercount) > 0
+        expr: >-
+          count(max by (target) (craft_health_finding{problem="fenced"})) > 0
+          or (max(kafka_controller_kafkacontroller_fencedbrokercount) > 0 unless on() craft_health_findings)
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} brokers are fenced"
           action: "craft broker list shows which, since when and why; run craft broker unregister for a decommissioned one"
       - alert: CraftPartitionsOffline
-        expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        expr: >-
+          max(craft_health_finding{problem="offline"}) > 0
+          or (max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0 unless on() craft_health_findings)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions are offline: they have no leader"
+          summary: "partitions are offline: they have no leader"
           action: "craft topic describe --unavailable; restart a broker that has a replica"
       - alert: CraftUnderMinIsr
-        expr: sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
+        expr: max(craft_health_finding{problem=~"under_min_isr|offline"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions are below min.insync.replicas and reject acks=all"
+          summary: "partitions are below min.insync.replicas and reject acks=all"
           action: "craft doctor; restart the missing brokers"
       - alert: CraftUnderReplicated
-        expr: sum(kafka_server_replicamanager_underreplicatedpartitions) > 0
+        expr: max(craft_health_finding{problem=~"under_replicated|under_min_isr|offline"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions are under-replicated"
+          summary: "partitions are under-replicated"
           action: "craft doctor names them and the lagging broker"
       - alert: CraftUncleanElection
         expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
@@ -52,17 +63,17 @@ groups:
           summary: "an unclean election may have lost records"
           action: "the active controller's log has a line \"unclean election\" with what may be lost"
       - alert: CraftLogDirectoryFailed
-        expr: kafka_log_logmanager_offlinelogdirectorycount > 0
+        expr: max by (target) (craft_health_finding{problem="directory_failed"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost a log directory"
+          summary: "{{ $labels.target }}: the log directory has failed"
           action: "its log names the directory and the cause; repair the disk and restart the broker"
       - alert: CraftLogDamaged
-        expr: craft_log_unrepairable_replicas > 0
+        expr: max by (target) (craft_health_finding{problem="damaged"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} damaged replicas that it cannot repair"
+          summary: "{{ $labels.target }} has damaged replicas that are not repaired"
           action: "craft doctor names them; bring the other replicas back into the ISR"
       - alert: CraftDiskCorruptsData
         expr: increase(craft_log_damaged_segments_total[1d]) > 0
@@ -71,11 +82,11 @@ groups:
           summary: "{{ $labels.instance }} has found damaged segments"
           action: "its log names the directory; check that disk, and run craft log scrub"
       - alert: CraftDiskAlmostFull
-        expr: craft_log_directory_free_bytes / craft_log_directory_total_bytes < 0.1
+        expr: max by (target) (craft_health_finding{problem=~"low_space|disk_full"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.directory }} has {{ $value | humanizePercentage }} left"
+          summary: "{{ $labels.target }}: little space is left"
           action: "lower retention.ms or retention.bytes of the largest topics, or add brokers, and craft rebalance plan"
       - alert: CraftDiskFullSoon
         expr: predict_linear(craft_log_directory_free_bytes[1h], 4 * 3600) < 0
@@ -92,21 +103,21 @@ groups:
           summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
           action: "craft group describe {{ $labels.consumergroup }}: check that all members are running, or add more"
       - alert: CraftQueueLags
-        expr: max by (group, topic) (craft_share_oldest_record_age_seconds) > 300
+        expr: max by (target) (craft_health_finding{problem="queue_lags"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "a record of {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for the share group {{ $labels.group }}"
-          action: "craft group describe {{ $labels.group }}: check that its members are running, or add more"
+          summary: "a record has waited minutes for the share group {{ $labels.target }}"
+          action: "craft group describe {{ $labels.target }}: check that its members are running, or add more"
       - alert: CraftDeadLettersWait
-        expr: sum by (group, topic) (craft_share_dead_letters_waiting) > 0
+        expr: max by (target) (craft_health_finding{problem="dead_letters"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "dead letters of {{ $labels.group }} for {{ $labels.topic }} are not being written"
+          summary: "dead letters of {{ $labels.target }} are not being written"
           action: "the leader's log names the cause under 'dead letters not written'; the queue stops when too many wait"
       - alert: CraftTransactionHangs
-        expr: sum(kafka_server_replicamanager_partitionswithlatetransactionscount) > 0
+        expr: max(craft_health_finding{problem="hanging_transaction"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -120,11 +131,13 @@ groups:
           summary: "{{ $labels.instance }} is close to evicting idle producers, or does so already"
           action: "find the client that keeps creating producers, or raise craft.producer.ids.max"
       - alert: CraftLoopBusy
-        expr: kafka_network_socketserver_networkprocessoravgidle_percent < 0.2
+        expr: >-
+          kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent < 0.2
+          or kafka_network_socketserver_networkprocessoravgidle_percent < 0.2
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has a main loop that is only {{ $value | humanizePercentage }} idle"
+          summary: "{{ $labels.instance }} has a main loop or network threads that are only {{ $value | humanizePercentage }} idle"
           action: "move leaders to other brokers: craft rebalance plan; or add brokers"
       - alert: CraftMetadataDiskSlow
         expr: histogram_quantile(0.99, rate(craft_metadata_sync_seconds_bucket[5m])) > 0.5
@@ -155,18 +168,18 @@ groups:
           summary: "{{ $labels.instance }} has suspended retention by time, as the other nodes do not confirm its clock"
           action: "check timedatectl on all nodes before the disks fill up"
       - alert: CraftStoreFailing
-        expr: craft_remote_store_failing_seconds > 0
+        expr: max by (target) (craft_health_finding{problem="store_failing"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the object store: its disks fill, and old records cannot be read"
+          summary: "{{ $labels.target }} cannot use the object store: its disks fill, and old records cannot be read"
           action: "craft doctor names the cause"
       - alert: CraftStoreMissing
-        expr: craft_remote_store_missing > 0
+        expr: max by (target) (craft_health_finding{problem="store_missing"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "the cluster has tiered storage, but {{ $labels.instance }} has no object store"
+          summary: "the cluster has tiered storage, but {{ $labels.target }} has no object store"
           action: "give it the craft.remote.* settings of the other nodes"
       - alert: CraftRemoteObjectDamaged
         expr: increase(craft_remote_damaged_objects_total[10m]) > 0
@@ -176,18 +189,18 @@ groups:
           summary: "{{ $labels.instance }} has read an object that is missing or damaged"
           action: "its log names the key; restore it from the bucket's versions, and check the lifecycle rules"
       - alert: CraftRemoteCopyBehind
-        expr: craft_remote_copy_lag_seconds > 300
+        expr: max by (target) (craft_health_finding{problem="copy_behind"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has records that have waited {{ $value | humanizeDuration }} for the object store"
-          action: "craft doctor; the limit here is the default of craft.remote.max.lag.ms"
+          summary: "{{ $labels.target }} has records that wait for the object store beyond craft.remote.max.lag.ms"
+          action: "craft doctor"
       - alert: CraftBackupOld
-        expr: craft_archive_backup_age_seconds > 300
+        expr: max(craft_health_finding{problem="backup_old"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "the last metadata backup is {{ $value | humanizeDuration }} old"
+          summary: "metadata backups do not reach the object store"
           action: "craft doctor; until then no object is deleted, and a restore lacks the latest changes"
       - alert: CraftRestoreBehind
         expr: craft_archive_restore_lag_seconds > 300
@@ -197,9 +210,60 @@ groups:
           summary: "a restore could lose the records of the last {{ $value | humanizeDuration }}"
           action: "craft doctor; look for offline partitions and open transactions. With remote.copy.lag.* raise the limit here"
       - alert: CraftArchiveSuperseded
-        expr: craft_archive_superseded > 0
+        expr: max(craft_health_finding{problem="superseded"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "a restored cluster has taken over this cluster's archive"
           action: "move the clients, and shut this cluster down"
+      - alert: CraftDiskHangs
+        expr: max by (target) (craft_health_finding{problem="disk_hangs"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "a disk of {{ $labels.target }} hangs"
+          action: "its log names the directory; check that disk and the kernel's log"
+      - alert: CraftHeartbeatsFail
+        expr: craft_broker_heartbeat_age_seconds > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "no controller has accepted a heartbeat of {{ $labels.instance }} for {{ $value | humanizeDuration }}"
+          action: "its log has the error under 'heartbeat failed'; check its network to the controllers"
+      - alert: CraftIsrFlapping
+        expr: >-
+          sum(changes(craft_controller_isr_shrinks_total[15m])) >= 3
+          unless on() changes(process_start_time_seconds{job="craft"}[20m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "ISRs have shrunk {{ $value }} times in 15 minutes, without a restart"
+          action: "the active controller's log names the replicas under 'ISR shrunk'; check their disks and network"
+      - alert: CraftCertificateExpiresSoon
+        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
+          action: "its log names the subject; replace the keystore or truststore, which needs no restart"
+      - alert: CraftCertificateExpires
+        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds) - time() < 3 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
+          action: "its log names the subject; replace the keystore or truststore, which needs no restart"
+      - alert: CraftHealthError
+        expr: max by (check, target) (craft_health_finding{severity="error", problem=~"|disk_full"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "the check '{{ $labels.check }}' fails for {{ $labels.target }}"
+          action: "craft doctor has the cause and the fix"
+      - alert: CraftHealthWarning
+        expr: max by (check, target) (craft_health_finding{severity!="error", problem=""}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the check '{{ $labels.check }}' warns or cannot run for {{ $labels.target }}"
+          action: "craft doctor has the cause and the fix"

@@ -44,7 +44,7 @@ test-prometheus: prometheus ## the shipped dashboard and alerts in a real Promet
 test-browser: build/.deps-browser ## the console in Chromium
 test-prometheus test-browser: test-%:
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=asan all
+	@$(MAKE) --no-print-directory V=asan all build/asan/jepsen/faults.so
 	@$(PYTHON) tests/run.py e2e/test_$*
 
 e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and Maven Central)

@@ -1,130 +1,371 @@
-"""A real Prometheus watches a cluster: the board and the alerts that craft ships find their data,
-and an alert fires when a broker dies. Needs Debian's prometheus, or `make prometheus`."""
+"""A real Prometheus watches real nodes. The shipped dashboard finds its data. Each shipped alert is
+silent on a healthy cluster, and fires when its fault is injected."""
 import json
-import math
 import os
 import re
-import shutil
+import resource
+import struct
 import subprocess
 import sys
-import urllib.parse
-import urllib.request
+import threading
+import time
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import wraps
+from pathlib import Path
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
 import tiers
-from lib import (DIR, ROOT, SKIPPED, Cluster, case, http_port, main, new_topic, produce_all,
-                 read_all, wait_for)
-from ports import free_port
-from queues import Queue
+from certificates import install_keystore, issue
+from lib import (BIN, DIR, ROOT, Cluster, Skip, case, fresh_dir, http_port, main, metric, new_topic,
+                 produce_all, read_all, scope, wait_for)
+from own_nodes import must, tool
+from prometheus import PROGRAM, PROMTOOL, RULES, SHIPPED, TIMEOUT_S, Prometheus
+from queues import REJECT, Queue
+from txn import producer_of
 from wire import Connection
 
-SHIPPED = ROOT + "/packaging/monitoring"
-PROGRAM = shutil.which("prometheus", path=f"{os.environ['PATH']}:{ROOT}/build/prometheus/usr/bin")
-ALERT = re.compile(r"alert: (\w+)\s+expr: (.*)")
-COMPARED = re.compile(r"(.*) (?:[<>]|[!=]=) [\d.]+")
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from nemesis import preload  # noqa: E402
+
+HOUR_NS = 3600 * 10**9
+DISK_BYTES = 1 << 30
+SMALL = ["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
+         "transaction.state.log.num.partitions=1", "craft.disk.reserve.bytes=1048576",
+         "craft.journal.bytes=1048576"]
+COVERED: set[str] = set()
 
 
-class Prometheus:
-    """Looks every second, and fires alerts without waiting."""
+class Watched(Cluster):
+    """Its nodes run with jepsen/shim, on a file system that nothing else fills."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.dir = os.path.join(DIR, "prometheus")
-        shutil.rmtree(self.dir, ignore_errors=True)
-        os.makedirs(self.dir)
-        with open(SHIPPED + "/craft-alerts.yml") as file:
-            self.rules = file.read()
-        with open(self.dir + "/alerts.yml", "w") as file:
-            file.write(re.sub(r"for: \w+", "for: 0s", self.rules))
-        ports = [http_port(cluster.node(node)) for node in cluster.nodes]
-        with open(self.dir + "/prometheus.yml", "w") as file:
-            json.dump({"global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
-                       "rule_files": ["alerts.yml"],
-                       "scrape_configs": [{"job_name": "craft", "static_configs": [
-                           {"targets": [f"127.0.0.1:{port}" for port in ports]}]}]}, file)
-        self.address = f"127.0.0.1:{free_port()}"
-        with open(self.dir + "/log", "w") as log:
-            self.process = subprocess.Popen(
-                [str(PROGRAM), "--config.file=prometheus.yml", "--storage.tsdb.path=data",
-                 "--web.listen-address=" + self.address], cwd=self.dir, stderr=log)
+    def __init__(self, stack: ExitStack, overrides: list[str], **options: Any) -> None:
+        self.disk = fresh_dir("disk")
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", self.disk],
+                       check=True)
+        stack.callback(subprocess.run, ["umount", "--lazy", self.disk], check=True)
+        stack.callback(self.keep_logs)
+        stack.enter_context(scope())
+        super().__init__("disk/cluster", overrides=SMALL + overrides, **options)
+        self.options.append("--console")
+        for name in self.nodes:
+            Path(self.disk, name).write_bytes(bytes(preload.SIZE))
+            self.wrapper = ["env", f"LD_PRELOAD={os.path.realpath(BIN)}/../jepsen/faults.so",
+                            f"JEPSEN_FAULTS={self.disk}/{name}",
+                            "ASAN_OPTIONS=verify_asan_link_order=0"]
+            self.start(name)
+        self.wrapper = ()
+        self.wait_until_whole()
 
-    def ask(self, path: str, **words: str) -> Any:
-        url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(words)}"
-        with urllib.request.urlopen(url, timeout=5) as answer:
-            return json.load(answer)["data"]
+    def keep_logs(self) -> None:
+        for log in Path(self.dir).glob("*.log"):
+            Path(DIR, log.name).write_bytes(log.read_bytes())
 
-    def has_data(self, expression: str) -> bool:
-        values = [float(row["value"][1]) for row in self.ask("query", query=expression)["result"]]
-        return any(not math.isnan(value) for value in values)
+    def inject(self, name: str, fault: str, value: int) -> None:
+        offset, kind = preload.FIELDS[fault]
+        with open(f"{self.disk}/{name}", "r+b") as file:
+            os.pwrite(file.fileno(), struct.pack(kind, value), offset)
 
-    def fires(self, alert: str) -> bool:
-        return any(row["labels"]["alertname"] == alert and row["state"] == "firing"
-                   for row in self.ask("alerts")["alerts"])
+    def run(self, *words: str) -> str:
+        return must(*words, "--bootstrap-server", self.bootstrap)
 
-    def end(self) -> None:
-        self.process.terminate()
-        self.process.wait(20)
+    def dial(self, id: int) -> Connection:
+        return Connection("127.0.0.1", self.port(f"broker-{id}"))
 
-
-def expressions(board: Any) -> list[str]:
-    """What the panels ask, with all that can be chosen, over ten seconds."""
-    found = [target["expr"] for panel in board["panels"] for target in panel.get("targets", [])]
-    return [re.sub(r"\$(node|topic|group)", ".*", text.replace("$__rate_interval", "10s"))
-            for text in found]
+    def commit(self, topic: str, offset: int) -> None:
+        group = Consumer({"bootstrap.servers": self.bootstrap, "group.id": "watched"})
+        wait_for(lambda: group.commit(offsets=[TopicPartition(topic, 0, offset)],
+                                      asynchronous=False), TIMEOUT_S, "a commit")
+        group.close()
 
 
-def work(cluster: Cluster, topic: str) -> None:
-    """Something of everything: records written and read, a group that is behind."""
-    produce_all(cluster, topic, ({"value": b"x"} for _ in range(10)))
-    read_all(cluster, topic)
-    group = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "watched"})
-    group.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
-    group.close()
+Scenario = Callable[[Watched, Prometheus], None]
+
+
+def scenario(alerts: str, settings: Callable[[], list[str]] = list, controllers: int = 1,
+             brokers: int = 1, **options: Any) -> Callable[[Scenario], object]:
+    """A case that gets a cluster on which no alert fires, and must raise exactly these."""
+    COVERED.update(alerts.split())
+
+    def register(function: Scenario) -> object:
+        @wraps(function)
+        def run() -> None:
+            if PROGRAM is None:
+                raise Skip("Prometheus is not here; `make prometheus` gets it")
+            with ExitStack() as stack:
+                cluster = Watched(stack, settings(), controllers=controllers, brokers=brokers,
+                                  **options)
+                watch = Prometheus([http_port(cluster.node(name)) for name in cluster.nodes])
+                stack.callback(watch.end)
+                watch.wait_until_silent()
+                function(cluster, watch)
+                assert watch.seen == set(alerts.split()), watch.seen
+        return case(run)
+    return register
+
+
+def tiered() -> list[str]:
+    return tiers.settings(tiers.new_store())
 
 
 @case
-def board_and_alerts_have_data(cluster: Cluster) -> None:
-    topic = new_topic(cluster, "watched", 2, replicas=2, flush_messages=1)
-    prometheus = Prometheus(cluster)
+def every_alert_has_a_scenario_and_is_documented() -> None:
+    shipped = set(re.findall(r"- alert: (\w+)", RULES))
+    documented = set(re.findall(r"`(Craft\w+)`", Path(ROOT, "docs/monitoring.md").read_text()))
+    assert shipped == COVERED, shipped ^ COVERED
+    assert shipped == documented, shipped ^ documented
+
+
+@case
+def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
+    [minutes] = re.findall(r"HEALTH_GROUP_LAG_MS = (\d+) \* 60 \* 1000",
+                           Path(ROOT, "lib/health/health.h").read_text())
+    [days] = re.findall(r"DAEMON_EXPIRY_WARN_MS = (\d+) \* 24 \* 3600 \* 1000",
+                        Path(ROOT, "lib/daemon/secure.h").read_text())
+    assert f"(kafka_consumergroup_lag_seconds) > {int(minutes) * 60}\n" in RULES
+    assert f"time() < {days} * 86400\n" in RULES
+
+
+@scenario("", tiered, brokers=3)
+def the_dashboard_has_data_and_traffic_raises_no_alert(cluster: Watched, watch: Prometheus) -> None:
+    subprocess.run([str(PROMTOOL), "check", "config", SHIPPED / "prometheus.yml"], check=True,
+                   capture_output=True)
+    panels = json.loads((SHIPPED / "grafana-craft.json").read_text())["panels"]
+    left = [re.sub(r"\$(node|topic|group)", ".*", target["expr"].replace("$__rate_interval", "10s"))
+            for panel in panels for target in panel.get("targets", [])]
+    assert len(left) > 25, left
+    topic = new_topic(cluster, "watched", 2, flush_messages=1)
+    queue = Queue(cluster.dial, topic)
+    queue.produce(1)
+    with queue.member() as member:
+        member.take()
+
+    def complete() -> bool:
+        produce_all(cluster, topic, [{"value": b"x"}] * 10)
+        read_all(cluster, topic)
+        cluster.commit(topic, 1)
+        left[:] = [text for text in left if not watch.has_data(text)]
+        return not left
     try:
-        wait_for(lambda: prometheus.has_data("sum(up) == 3"), 30, "all nodes are scraped")
-        with open(SHIPPED + "/grafana-craft.json") as file:
-            wanted = expressions(json.load(file))
-        rules = ALERT.findall(prometheus.rules)
-        assert len(wanted) > 25 and len(rules) > 10, (len(wanted), len(rules))
-        for _, expression in rules:
-            compared = COMPARED.fullmatch(expression)
-            assert compared, expression
-            wanted.append(compared[1])
+        wait_for(complete, 30, "data for everything")
+    except AssertionError as error:
+        raise AssertionError(f"without data: {left}") from error
+    watch.wait_until_silent()
 
-        left = wanted
-        queue = Queue(lambda node: Connection("127.0.0.1", cluster.port(f"broker-{node}")), topic)
-        queue.produce(1)
-        with queue.member() as member:
-            member.take()
 
-        def complete() -> bool:
-            nonlocal left
-            work(cluster, topic)
-            left = [text for text in left if not prometheus.has_data(text)]
-            return not left
-        try:
-            wait_for(complete, 30, "data for everything")
-        except AssertionError as error:
-            raise AssertionError(f"without data: {left}") from error
-
-        assert not prometheus.fires("CraftBrokerFenced")
+@scenario("CraftBrokerFenced CraftNodeSilent CraftUnderReplicated CraftUnderMinIsr "
+          "CraftPartitionsOffline CraftUncleanElection CraftHealthWarning", brokers=3)
+def brokers_die(cluster: Watched, watch: Prometheus) -> None:
+    with watch.raises("CraftHealthWarning"):  # it cannot lose a broker
+        cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2:3",
+                    "--config", "min.insync.replicas=2")
+    with watch.raises("CraftBrokerFenced", "CraftNodeSilent", "CraftUnderReplicated",
+                      "CraftUnderMinIsr"):
+        cluster.kill("broker-3")
+    with watch.raises("CraftPartitionsOffline"):
         cluster.kill("broker-2")
-        for alert in ["CraftBrokerFenced", "CraftNodeSilent", "CraftUnderReplicated"]:
-            wait_for(lambda: prometheus.fires(alert), 20, f"{alert} fires")
-    finally:
-        prometheus.end()
+    with watch.raises("CraftUncleanElection"):
+        cluster.start("broker-3")
+        wait_for(lambda: cluster.unfenced() == {1, 3}, TIMEOUT_S, "broker 3 serves")
+        cluster.run("craft", "config", "set", "topic", "t", "unclean.leader.election.enable=true")
+    cluster.start("broker-2")
+    watch.wait_until_silent("CraftUnderMinIsr", "CraftUnderReplicated", "CraftNodeSilent")
+    with watch.raises("CraftBrokerFenced", "CraftPartitionsOffline"):  # without any evaluation
+        for name in cluster.brokers:
+            cluster.kill(name)
+        watch.wait_for("absent(craft_health_findings offset 2s)")
 
 
-if PROGRAM is None:
-    print("SKIPPED: Prometheus is not here; `make prometheus` gets it")
-    sys.exit(SKIPPED)
-main(needs_nodes=True, controllers=1, brokers=2, overrides=[
-    "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1",
-    *tiers.settings(tiers.new_store())])
+@scenario("CraftHealthError CraftNoActiveController CraftHeartbeatsFail", controllers=3)
+def controllers_die(cluster: Watched, watch: Prometheus) -> None:
+    active = cluster.active_controller()
+    standbys = [name for name in cluster.controllers if name != active]
+    with watch.raises("CraftHealthError"):
+        cluster.kill(standbys[0])
+    with watch.raises("CraftNoActiveController", "CraftHeartbeatsFail"):
+        cluster.kill(standbys[1])
+        cluster.kill(active)
+    cluster.node("broker-1").wait_for_line("WARN  lifecycle: heartbeat failed")
+    cluster.start()
+    cluster.node("broker-1").wait_for_line("heartbeats succeed again")
+    watch.wait_until_silent()
+
+
+@scenario("CraftIsrFlapping", lambda: ["replica.lag.time.max.ms=2000"], brokers=2)
+def a_follower_keeps_pausing(cluster: Watched, watch: Prometheus) -> None:
+    cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2",
+                "--config", "min.insync.replicas=1")
+    queue = Queue(cluster.dial, "t")
+    with watch.raises("CraftIsrFlapping"):
+        for pauses in range(1, 4):
+            cluster.pause("broker-2")
+            queue.produce(1)
+            watch.wait_for(f"changes(craft_controller_isr_shrinks_total[15m]) >= {pauses}")
+            cluster.resume("broker-2")
+            cluster.wait_until_whole()
+
+
+@scenario("CraftDiskHangs CraftMetadataDiskSlow", controllers=0, brokers=3, combined=3)
+def the_disk_of_a_combined_node_is_slow_and_hangs(cluster: Watched, watch: Prometheus) -> None:
+    """Its topic asks for no syncs, so only the metadata log waits for the disk."""
+    name = cluster.active_controller()
+    node, id = cluster.node(name), int(name[-1])
+    cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment",
+                f"{id}:{id % 3 + 1}:{(id + 1) % 3 + 1}")
+    with watch.raises("CraftMetadataDiskSlow"):
+        cluster.inject(name, "sync_delay_ms", 600)
+    assert "lifecycle: fenced" not in node.log()
+    with watch.raises("CraftDiskHangs"):
+        cluster.inject(name, "sync_delay_ms", 3600 * 1000)
+    node.wait_for_line("lifecycle: fenced")
+    assert metric(node, "craft_disk_hung") == 1
+    assert metric(node, "craft_disk_oldest_operation_seconds") >= 10
+    cluster.kill(name)
+    assert "its disk hangs: metadata sync" in must(
+        "craft", "metadata", "why", "t-0", "--bootstrap-controller",
+        cluster.quorum_address(cluster.active_controller()))
+
+
+@scenario("CraftLogDamaged CraftDiskCorruptsData CraftDiskAlmostFull CraftDiskFullSoon "
+          "CraftLogDirectoryFailed", log_dirs=2)
+def disks_rot_fill_and_fail(cluster: Watched, watch: Prometheus) -> None:
+    topic = new_topic(cluster, "rots", replicas=1)
+    produce_all(cluster, topic, [{"value": bytes(1000)}])
+    [segment] = Path(cluster.dir).glob(f"**/{topic}-0/*.log")
+    with watch.raises("CraftLogDamaged", "CraftDiskCorruptsData"), segment.open("r+b") as file:
+        os.pwrite(file.fileno(), b"damage", 500)
+        tool("craft", "log", "scrub", topic, "--bootstrap-server", cluster.bootstrap)
+    with watch.raises("CraftDiskAlmostFull", "CraftDiskFullSoon"):
+        with open(f"{cluster.disk}/filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, DISK_BYTES * 9 // 10)
+    with watch.raises("CraftLogDirectoryFailed"):
+        [second] = [path.parent for path in Path(cluster.dir).glob("broker-1*/**/meta.properties")
+                    if not (path.parent / "__cluster_metadata-0").exists()]
+        second.rename(f"{cluster.disk}/gone")
+        cluster.run("kafka-topics", "--create", "--topic", "t", "--partitions", "4")
+
+
+@scenario("CraftGroupLags CraftQueueLags CraftDeadLettersWait CraftTooManyProducerIds",
+          lambda: ["craft.producer.ids.max=2"])
+def clients_misbehave(cluster: Watched, watch: Prometheus) -> None:
+    topic = new_topic(cluster, "jobs", replicas=1)
+    queue = Queue(cluster.dial, topic, errors_deadletterqueue_topic_name="dlq.missing")
+    queue.produce(2, age_s=3600)
+    with watch.raises("CraftGroupLags"):
+        cluster.commit(topic, 0)
+    with queue.member() as member:
+        with watch.raises("CraftQueueLags"):
+            member.take()
+        with watch.raises("CraftDeadLettersWait"):
+            assert member.acknowledge((0, 0, REJECT)) == 0
+    with watch.raises("CraftTooManyProducerIds"):
+        for _ in range(2):
+            produce_all(cluster, topic, [{"value": b"x"}], **{"enable.idempotence": True})
+
+
+@scenario("CraftClockOff CraftClockUnconfirmed CraftTransactionHangs", brokers=2)
+def an_hour_passes_without_a_coordinator(cluster: Watched, watch: Prometheus) -> None:
+    for topic, id in ("t", "1"), ("__transaction_state", "2"):
+        cluster.run("kafka-topics", "--create", "--topic", topic, "--replica-assignment", id)
+    producer = producer_of(cluster, "open")
+    producer.begin_transaction()
+    producer.produce("t", b"x")
+    assert producer.flush(30) == 0
+    cluster.stop("broker-2")
+    with watch.raises("CraftTransactionHangs"):
+        with watch.raises("CraftClockOff", "CraftClockUnconfirmed"):
+            cluster.inject("broker-1", "clock_offset_ns", HOUR_NS)
+        cluster.inject("controller-1", "clock_offset_ns", HOUR_NS)
+
+
+def flood(cluster: Watched, stop: threading.Event) -> None:
+    """With requests that keep the main loop busy, and not the network threads."""
+    resources = [{"ResourceType": 4, "ResourceName": "1", "ConfigurationKeys": None}] * 20
+    with cluster.dial(1) as broker:
+        while not stop.is_set():
+            for _ in broker.send_together("DescribeConfigs", 4, [{"Resources": resources}] * 8):
+                broker.receive(int.from_bytes(broker.receive(4), "big"))
+
+
+@scenario("CraftLoopBusy CraftDescriptorsScarce")
+def a_broker_is_overloaded(cluster: Watched, watch: Prometheus) -> None:
+    with ExitStack() as stack, watch.raises("CraftLoopBusy"):
+        stop = threading.Event()
+        for _ in range(4):
+            thread = threading.Thread(target=flood, args=(cluster, stop))
+            thread.start()
+            stack.callback(thread.join)
+        stack.callback(stop.set)
+    node = cluster.node("broker-1")
+    with ExitStack() as stack, watch.raises("CraftDescriptorsScarce"):
+        resource.prlimit(node.pid, resource.RLIMIT_NOFILE, (400, 400))
+        for _ in range(290 - int(metric(node, "process_open_fds"))):
+            stack.enter_context(cluster.dial(1))
+
+
+@scenario("CraftCertificateExpiresSoon CraftCertificateExpires")
+def a_certificate_runs_out(cluster: Watched, watch: Prometheus) -> None:
+    folder = fresh_dir("certificates")
+    keystore = install_keystore(folder, "node", issue(folder, "node", 100))
+    cluster.stop("broker-1")
+    cluster.start("broker-1", overrides=[
+        f"listeners=PLAINTEXT://{cluster.bootstrap},SSL://127.0.0.1:0",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+        f"ssl.keystore.location={keystore}"])
+    watch.wait_for("craft_tls_certificate_expiry_timestamp_seconds offset 2s")
+    for alert, days in ("CraftCertificateExpiresSoon", 20), ("CraftCertificateExpires", 2):
+        with watch.raises(alert):
+            install_keystore(folder, "node", issue(folder, "node", days))
+
+
+@scenario("CraftRemoteCopyBehind CraftRemoteObjectDamaged CraftStoreFailing CraftBackupOld "
+          "CraftRestoreBehind CraftStoreMissing", tiered)
+def the_object_store_fails(cluster: Watched, watch: Prometheus) -> None:
+    store = Path(DIR, "store")
+    topic = tiers.new_topic(cluster, "tiered", replicas=1)
+    produce_all(cluster, topic, [{"value": bytes(600_000)}] * 2)
+    tiers.wait_until_local_start(cluster, topic, 0, 1)
+    producer = producer_of(cluster, "open")
+    with watch.raises("CraftRemoteCopyBehind"):
+        producer.begin_transaction()
+        producer.produce(topic, b"x")
+    with watch.raises("CraftRemoteObjectDamaged"), cluster.dial(1) as broker:
+        for path in (store / key for key in tiers.keys(str(store))):
+            if path.exists() and path.stat().st_size > 600_000:
+                path.write_bytes(b"?" * path.stat().st_size)
+        broker.call("Fetch", 11, MaxWaitMs=1000, MinBytes=1, Topics=[
+            {"Topic": topic, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}])
+    with watch.raises("CraftStoreFailing", "CraftBackupOld"):
+        store.rename(Path(fresh_dir("gone"), "store"))
+        producer.commit_transaction(30)
+        new_topic(cluster, "not-backed-up", replicas=1)
+    with watch.raises("CraftRestoreBehind"):  # an hour later
+        for name in cluster.nodes:
+            cluster.inject(name, "clock_offset_ns", HOUR_NS)
+    with watch.raises("CraftStoreMissing"):
+        cluster.stop("broker-1")
+        cluster.start("broker-1", overrides=["remote.log.storage.system.enable=false"])
+
+
+@scenario("CraftArchiveSuperseded", tiered)
+def another_cluster_restores_the_archive(cluster: Watched, watch: Prometheus) -> None:
+    produce_all(cluster, tiers.new_topic(cluster, "tiered", replicas=1), [{"value": b"x"}])
+    now_ms = time.time() * 1000
+    with cluster.dial(1) as broker:
+        wait_for(lambda: broker.call("DescribeArchives", 0)["CopiedUpToMs"] > now_ms, TIMEOUT_S,
+                 "a backup")
+    [row] = json.loads(cluster.run("craft", "restore", "--format", "json"))
+    second = tiers.TieredCluster("second", os.path.abspath(f"{DIR}/store"), SMALL, controllers=1,
+                                 brokers=1)
+    second.start()
+    with watch.raises("CraftArchiveSuperseded"):
+        must("craft", "restore", row["archive"], "--yes", "--timeout", "60", "--bootstrap-server",
+             second.bootstrap)
+
+
+if PROGRAM is not None and "CRAFT_OWN_MOUNTS" not in os.environ:
+    os.environ["CRAFT_OWN_MOUNTS"] = "yes"
+    os.execvp("unshare", ["unshare", "--map-root-user", "--mount", sys.executable, *sys.argv])
+main(own_clusters=True)
