@@ -45,7 +45,7 @@ class Watched(Cluster):
         self.disk = fresh_dir("disk")
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", self.disk],
                        check=True)
-        stack.callback(subprocess.run, ["umount", "--lazy", self.disk], check=True)
+        stack.callback(subprocess.check_call, ["umount", "--lazy", self.disk])
         stack.callback(self.keep_logs)
         stack.enter_context(scope())
         super().__init__("disk/cluster", overrides=SMALL + overrides, **options)
@@ -61,7 +61,8 @@ class Watched(Cluster):
 
     def keep_logs(self) -> None:
         for log in Path(self.dir).glob("*.log"):
-            Path(DIR, log.name).write_bytes(log.read_bytes())
+            with open(f"{DIR}/{log.name}", "ab") as kept:
+                kept.write(log.read_bytes())
 
     def inject(self, name: str, fault: str, value: int) -> None:
         offset, kind = preload.FIELDS[fault]
@@ -86,7 +87,7 @@ Scenario = Callable[[Watched, Prometheus], None]
 
 def scenario(alerts: str, settings: Callable[[], list[str]] = list, controllers: int = 1,
              brokers: int = 1, **options: Any) -> Callable[[Scenario], object]:
-    """A case that gets a cluster on which no alert fires, and must raise exactly these."""
+    """A case that gets a cluster on which no alert fires, and must raise each of these."""
     COVERED.update(alerts.split())
 
     def register(function: Scenario) -> object:
@@ -210,7 +211,7 @@ def a_follower_keeps_pausing(cluster: Watched, watch: Prometheus) -> None:
 @scenario("CraftDiskHangs CraftMetadataDiskSlow", controllers=0, brokers=3, combined=3)
 def the_disk_of_a_combined_node_is_slow_and_hangs(cluster: Watched, watch: Prometheus) -> None:
     """Its topic asks for no syncs, so only the metadata log waits for the disk."""
-    name = cluster.active_controller()
+    name = min(set(cluster.voters) - {cluster.active_controller()})
     node, id = cluster.node(name), int(name[-1])
     cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment",
                 f"{id}:{id % 3 + 1}:{(id + 1) % 3 + 1}")
@@ -281,7 +282,7 @@ def an_hour_passes_without_a_coordinator(cluster: Watched, watch: Prometheus) ->
 
 
 def flood(cluster: Watched, stop: threading.Event) -> None:
-    """With requests that keep the main loop busy, and not the network threads."""
+    """With requests that cost the broker much more than this client."""
     resources = [{"ResourceType": 4, "ResourceName": "1", "ConfigurationKeys": None}] * 20
     with cluster.dial(1) as broker:
         while not stop.is_set():

@@ -98,6 +98,7 @@ static void start(int32_t leader, const char *setting, bool journaled)
     sem_init(&gate.entered, 0, 0);
     sem_init(&gate.released, 0, 0);
     fixture_begin(&f, 0);
+    net_timer_stop(&f.r->flush.timer); /* the flush of a new log's names would meet the gate */
     struct store_journal_stats stats;
     for (int i = 0; journaled && i < 2; i++) {
         append();
