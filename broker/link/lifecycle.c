@@ -201,9 +201,22 @@ static void note_fencing(struct broker_lifecycle *l, bool fenced)
     }
 }
 
+static bool has_unfenced_peer(const struct broker *broker)
+{
+    struct metadata_iter it = metadata_brokers(broker->image);
+    for (const struct metadata_broker *peer; (peer = metadata_broker_next(&it)) != NULL;) {
+        if (peer->id != broker->id && !peer->fenced) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The last broker serves what it can without its disk. */
 static bool wants_fence(const struct broker_lifecycle *l)
 {
-    return !l->ready || disk_watchdog_worst(l->broker).is_hung;
+    return !l->ready ||
+           (disk_watchdog_worst(l->broker).is_hung && (l->fenced || has_unfenced_peer(l->broker)));
 }
 
 /* Until it is unfenced a broker asks often: the answer changes as soon as it has caught up. */

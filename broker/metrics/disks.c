@@ -47,7 +47,7 @@ enum { OLDEST, HUNG };
 static const struct metric stalls[] = {
     [OLDEST] = {"craft_disk_oldest_operation_seconds", METRIC_GAUGE,
                 "Age of the oldest file call that an acknowledgement waits for."},
-    [HUNG] = {"craft_disk_hung", METRIC_GAUGE, "1: the broker asks to be fenced for that."},
+    [HUNG] = {"craft_disk_hung", METRIC_GAUGE, "1: that has exceeded a session."},
 };
 
 static void add_stalls(const struct broker *broker, struct metrics_page *page)

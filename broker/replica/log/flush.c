@@ -114,6 +114,15 @@ static bool is_awaited(const void *arg)
            list_empty(&r->in_commit);
 }
 
+static uint64_t estimate_unsynced_bytes(const struct store_log *log)
+{
+    int64_t end = store_log_end_offset(log);
+    int64_t all = end - store_log_base_offset(log);
+    int64_t unsynced = min_i64(end - store_log_recovery_point(log), all);
+    return unsynced <= 0 ? 0
+                         : (uint64_t)((double)store_log_size(log) * (double)unsynced / (double)all);
+}
+
 static void begin(struct replica *r)
 {
     if (r->log == NULL) {
@@ -143,7 +152,8 @@ static void begin(struct replica *r)
     list_add_tail(&r->broker->replicas->flushes, &flush->node);
     r->flush.running = flush;
     struct disk_op_type type = {"flush", run, done, is_awaited};
-    disk_watchdog_run(r->dir, r->dir->queue, type, flush);
+    disk_op_allow_for(disk_watchdog_run(r->dir, r->dir->queue, type, flush),
+                      names_only ? 0 : estimate_unsynced_bytes(r->log));
 }
 
 static bool goes_to_journal(struct replica *r)

@@ -352,7 +352,8 @@ static void advance(void *arg)
     if (!backs_off && store_journal_checkpoint_begin(journal->store)) {
         struct disk_op_type type = {"journal checkpoint", checkpoint_work, checkpoint_done,
                                     is_checkpoint_awaited};
-        disk_watchdog_run(journal->dir, journal->dir->queue, type, journal);
+        disk_op_allow_for(disk_watchdog_run(journal->dir, journal->dir->queue, type, journal),
+                          store_journal_stats(journal->store).live_bytes);
     }
 }
 

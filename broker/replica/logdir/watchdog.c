@@ -12,8 +12,9 @@ enum {
     BEYOND_SESSION_MS = 1000,
     /* Calls that begin within this time after a hung one has returned must return too. */
     PROBATION_MS = 1000,
-    LOG_INTERVAL_MS = 60 * 1000, /* of the stalls of a disk that is slow all the time */
-    DIR_QUEUES_MAX = 4,          /* appends, journal, flushes, logs */
+    LOG_INTERVAL_MS = 60 * 1000,   /* of the stalls of a disk that is slow all the time */
+    SLOW_BYTES_PER_MS = 20 * 1000, /* a sixth of a small cloud volume */
+    DIR_QUEUES_MAX = 4,            /* appends, journal, flushes, logs */
 };
 
 struct progress {
@@ -34,6 +35,7 @@ struct disk_op {
     struct watched_queue *queue;
     atomic_uint steps; /* 0: it waits for a thread */
     struct progress progress;
+    int64_t allowed_ms;
 };
 
 struct disk {
@@ -99,8 +101,8 @@ static void end_op(void *arg)
     mem_free(op);
 }
 
-void disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
-                       struct disk_op_type type, void *arg)
+struct disk_op *disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
+                                  struct disk_op_type type, void *arg)
 {
     struct disk_watchdog *w = dir->broker->replicas->watchdog;
     struct disk *disk = &w->disks[index_of(dir->broker->dirs, dir)];
@@ -112,6 +114,12 @@ void disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
                            .progress = {.moved_ms = next_tick_ms, .awaited_ms = next_tick_ms}};
     list_add_tail(&disk->ops, &op->node);
     net_work_on(queue, run_op, end_op, op);
+    return op;
+}
+
+void disk_op_allow_for(struct disk_op *op, uint64_t unsynced_bytes)
+{
+    op->allowed_ms = (int64_t)(unsynced_bytes / SLOW_BYTES_PER_MS);
 }
 
 bool disk_op_always_awaited(const void *arg)
@@ -142,6 +150,9 @@ static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
         if (steps == 0 ? op->queue->has_moved : steps != op->progress.steps) {
             op->queue->has_moved = true;
             op->progress = (struct progress){steps, w->now_ms, w->now_ms};
+        } else if (steps > 0 && w->now_ms - op->progress.moved_ms < op->allowed_ms) {
+            op->queue->has_moved = true;
+            op->progress.awaited_ms = w->now_ms;
         } else if (op->type.is_awaited == NULL || !op->type.is_awaited(op->arg)) {
             op->progress.awaited_ms = w->now_ms;
         }
@@ -180,9 +191,8 @@ static void report(const struct disk_watchdog *w, struct disk *disk, bool was_hu
     struct broker *broker = w->broker;
     const struct disk_status *s = &disk->status;
     if (s->is_hung && !was_hung) {
-        log_error(broker->log, "disk", "disk hangs, asking to be fenced",
-                  "dir=%s operation=\"%s\" waited_ms=%" PRId64, s->path, s->operation,
-                  s->oldest_ms);
+        log_error(broker->log, "disk", "disk hangs", "dir=%s operation=\"%s\" waited_ms=%" PRId64,
+                  s->path, s->operation, s->oldest_ms);
         disk->has_warned = true;
     } else if (s->is_stalled && !disk->has_warned && w->now_ms >= disk->quiet_until_ms) {
         log_warn(broker->log, "disk", "writes stall", "dir=%s operation=\"%s\" waited_ms=%" PRId64,

@@ -7,7 +7,7 @@
  *
  *     the oldest age                      the disk is
  *     2 s                                 stalled: that is logged
- *     broker.session.timeout.ms + 1 s     hung: the broker asks to be fenced, so that others lead
+ *     broker.session.timeout.ms + 1 s     hung: the broker asks to be fenced, if others serve
  *
  * Once the broker is fenced nobody waits for its disk. So a disk stays hung until the call has
  * returned, and so have those that followed it, each within the limit.
@@ -28,9 +28,13 @@ struct disk_op_type {
     bool (*is_awaited)(const void *arg);
 };
 
-/* net_work_on() for all work on the queues of a log directory. */
-void disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
-                       struct disk_op_type type, void *arg);
+/* net_work_on() for all work on the queues of a log directory. The result is valid until `done`. */
+struct disk_op *disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
+                                  struct disk_op_type type, void *arg);
+
+/* One of its syncs may have about so much to write, and shows no progress meanwhile. Its calls
+ * count as progress for as long as a slow disk would need for that. */
+void disk_op_allow_for(struct disk_op *op, uint64_t unsynced_bytes);
 
 /* For `is_awaited`. */
 bool disk_op_always_awaited(const void *arg);

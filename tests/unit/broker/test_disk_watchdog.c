@@ -197,12 +197,13 @@ static void sync_often(void *arg)
     }
 }
 
-static void hold_job(struct net_work_queue *queue, bool awaited)
+static struct disk_op *hold_job(struct net_work_queue *queue, bool awaited)
 {
     struct disk_op_type type = {"job", sync_often, NULL, awaited ? disk_op_always_awaited : NULL};
     gate.holds = SIM_OP_SYNC_DIR;
-    disk_watchdog_run(f.r->dir, queue, type, NULL);
+    struct disk_op *op = disk_watchdog_run(f.r->dir, queue, type, NULL);
     until_held();
+    return op;
 }
 
 static void hold_next_call(void)
@@ -221,6 +222,17 @@ START_TEST(slow_calls_are_no_hang_for_their_job_or_those_behind_it)
         ck_assert(!after_s(SLOW_S).is_hung);
         hold_next_call();
     }
+    release_and_stop();
+}
+END_TEST
+
+START_TEST(a_large_sync_gets_time_for_its_bytes)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    disk_op_allow_for(hold_job(f.r->dir->queue, false), 1 << 30);
+    append();
+    ck_assert_int_eq(after_s(40).oldest_ms, 0);
+    ck_assert(after_s(30).is_hung);
     release_and_stop();
 }
 END_TEST
@@ -371,6 +383,7 @@ int main(void)
     tcase_add_test(tc, a_background_flush_may_take_any_time);
     tcase_add_loop_test(tc, nobody_waits_for_a_follower_outside_the_isr, 0, 2);
     tcase_add_test(tc, slow_calls_are_no_hang_for_their_job_or_those_behind_it);
+    tcase_add_test(tc, a_large_sync_gets_time_for_its_bytes);
     tcase_add_loop_test(tc, a_sync_hangs, 0, 4);
     tcase_add_test(tc, the_sync_of_a_directory_hangs);
     tcase_add_test(tc, a_roll_hangs);

@@ -262,14 +262,44 @@ static bool is_fenced(struct house *w)
     return metadata_broker(controller_server_image(house_active(w)->controller), 1)->fenced;
 }
 
+/* Broker 1 has the only replicas. */
+static void start_wide(struct house *w, int brokers)
+{
+    static int32_t replicas[] = {1};
+    struct wire_create_topics_request_topics_assignments all[WIDE];
+    for (int i = 0; i < WIDE; i++) {
+        all[i] = (struct wire_create_topics_request_topics_assignments){i, replicas, 1};
+    }
+    house_init(w, 24, 1, brokers);
+    HOUSE_UNTIL(w, 30, house_all_unfenced(w));
+    house_create(w, &(struct wire_create_topics_request_topics){.name = slice_str("wide"),
+                                                                .num_partitions = -1,
+                                                                .replication_factor = -1,
+                                                                .assignments = all,
+                                                                .assignments_count = WIDE});
+    HOUSE_UNTIL(w, 30, logs_that_end_at(w, 1, "wide", 0) == WIDE);
+}
+
+START_TEST(the_last_broker_is_not_fenced_for_its_disk)
+{
+    struct house w;
+    int64_t hang_us = 20 * HOUSE_SECOND_US;
+    start_wide(&w, 1);
+    sim_host_set_work(broker_of(&w, 1)->host,
+                      (struct sim_delay){.min_us = hang_us, .max_us = hang_us});
+    produce_wide(&w, 8);
+    house_run_for(&w, 15 * HOUSE_SECOND_US);
+    ck_assert(!w.answered && !is_fenced(&w));
+    HOUSE_UNTIL(&w, 15, w.answered);
+    house_fini(&w);
+}
+END_TEST
+
 START_TEST(a_slow_disk_fences_nobody_and_one_that_hangs_does)
 {
     struct house w;
     struct prober prober;
-    house_init(&w, 24, 1, 1);
-    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
-    house_create_topic(&w, "wide", WIDE, 1);
-    HOUSE_UNTIL(&w, 30, logs_that_end_at(&w, 1, "wide", 0) == WIDE);
+    start_wide(&w, 2);
     sim_disk_set_write_rate(broker_of(&w, 1)->disk, THREAD_BYTES_PER_S);
     prober_start(&prober, &w, "b1");
     produce_wide(&w, WIDE);
@@ -585,6 +615,7 @@ int main(void)
     TCase *tc = tcase_create("disks");
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, a_follower_that_cuts_its_logs_stays_there);
+    tcase_add_test(tc, the_last_broker_is_not_fenced_for_its_disk);
     tcase_add_test(tc, a_slow_disk_fences_nobody_and_one_that_hangs_does);
     tcase_add_test(tc, a_disk_that_hangs_silences_nobody);
     tcase_add_test(tc, a_cluster_goes_on_while_a_disk_hangs);
