@@ -179,7 +179,9 @@ int64_t daemon_secure_expiry_ms(const struct daemon_secure *secure)
     {
         for (enum tls_certificate_kind kind = 0; kind < TLS_CERTIFICATE_KINDS; kind++) {
             const struct tls_expiry *expiry = expiry_of(LIST_ENTRY(node, struct side, link), kind);
-            first_ms = expiry == NULL ? first_ms : min_i64(first_ms, expiry->expires_ms);
+            if (expiry != NULL && kind != TLS_CERTIFICATE_TRUSTED) { /* it may be out of use */
+                first_ms = min_i64(first_ms, expiry->expires_ms);
+            }
         }
     }
     return first_ms;

@@ -34,18 +34,18 @@ def both_roles_follow_their_stores() -> None:
     node.format()
     node.start()
     node.wait_for_line("lifecycle: unfenced")
-    wait_for_days(node, own=100, chain=200, trusted=300)
+    wait_for_days(node, own=100, chain=200, issuer=300, trusted=300)
 
     clients = issue(folder, "clients", 3)
     install(truststore, root, clients)
     install_keystore(folder, "node", issue(folder, "node", 5, "middle"),
                      issue(folder, "middle", 4, "root"))
-    wait_for_days(node, own=5, chain=4, trusted=3)
+    wait_for_days(node, own=5, chain=4, issuer=300, trusted=3)
 
     install(truststore, root, clients, issue(folder, "clients", 250))
-    wait_for_days(node, own=5, chain=4, trusted=250)
+    wait_for_days(node, own=5, chain=4, issuer=300, trusted=250)
     install(truststore, root, *(issue(folder, f"public-{n}", 1) for n in range(BUNDLE)))
-    wait_for_days(node, own=5, chain=4, trusted=300)
+    wait_for_days(node, own=5, chain=4, issuer=300)
 
     for listener in "SSL", "CONTROLLER":
         for kind, subject in ("own", "node"), ("chain", "middle"), ("trusted", "clients"):

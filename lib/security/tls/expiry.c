@@ -9,7 +9,7 @@
 
 const char *tls_certificate_kind_name(enum tls_certificate_kind kind)
 {
-    static const char *const names[TLS_CERTIFICATE_KINDS] = {"own", "chain", "trusted"};
+    static const char *const names[TLS_CERTIFICATE_KINDS] = {"own", "chain", "issuer", "trusted"};
     return names[kind];
 }
 
@@ -51,7 +51,7 @@ void tls_expiries_read(SSL_CTX *ctx, struct tls_expiry out[TLS_CERTIFICATE_KINDS
     const X509 *own = SSL_CTX_get0_certificate(ctx);
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
     STACK_OF(X509) *chain = NULL;
-    struct tls_expiry *authority = &out[TLS_CERTIFICATE_TRUSTED];
+    struct tls_expiry *authority = &out[TLS_CERTIFICATE_ISSUER];
     for (int i = 0; i < TLS_CERTIFICATE_KINDS; i++) {
         out[i] = (struct tls_expiry){.expires_ms = INT64_MAX};
     }
@@ -68,7 +68,7 @@ void tls_expiries_read(SSL_CTX *ctx, struct tls_expiry out[TLS_CERTIFICATE_KINDS
     int count = sk_X509_num(trusted);
     for (int i = 0; i < count && count <= TLS_PRIVATE_TRUSTSTORE_MAX; i++) {
         const X509_NAME *subject = X509_get_subject_name(sk_X509_value(trusted, i));
-        take_if_earlier(authority, latest_named(trusted, subject));
+        take_if_earlier(&out[TLS_CERTIFICATE_TRUSTED], latest_named(trusted, subject));
     }
     sk_X509_pop_free(trusted, X509_free);
 }

@@ -12,8 +12,9 @@ struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 
 enum tls_certificate_kind {
     TLS_CERTIFICATE_OWN,
-    TLS_CERTIFICATE_CHAIN, /* the others in the keystore */
-    TLS_CERTIFICATE_TRUSTED,
+    TLS_CERTIFICATE_CHAIN,   /* the others in the keystore */
+    TLS_CERTIFICATE_ISSUER,  /* of those, in the truststore */
+    TLS_CERTIFICATE_TRUSTED, /* any in the truststore; nobody may be using it */
     TLS_CERTIFICATE_KINDS
 };
 
