@@ -2,9 +2,9 @@
 # says more. Times are long enough for a rolling restart to pass unseen.
 #
 # What `craft doctor` judges is not judged again here: brokers export its findings as
-# craft_health_finding. While no broker does, three alerts fall back on the controllers' counts. The
-# other rules are about what brokers do not evaluate: trends, resources, consumer lag, and the clocks
-# and certificates of all nodes.
+# craft_health_finding. The four alerts of an outage also use the nodes' plain counts, so that they fire
+# when no broker can evaluate. The other rules are about what brokers do not evaluate: trends,
+# resources, consumer lag, and the clocks and certificates of all nodes.
 groups:
   - name: craft
     rules:
@@ -36,14 +36,16 @@ groups:
       - alert: CraftPartitionsOffline
         expr: >-
           max(craft_health_finding{problem="offline"}) > 0
-          or (max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0 unless on() craft_health_findings)
+          or max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "partitions are offline: they have no leader"
           action: "craft topic describe --unavailable; restart a broker that has a replica"
       - alert: CraftUnderMinIsr
-        expr: max(craft_health_finding{problem=~"under_min_isr|offline"}) > 0
+        expr: >-
+          max(craft_health_finding{problem=~"under_min_isr|offline"}) > 0
+          or sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -96,7 +98,10 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.directory }} will be full within four hours"
           action: "lower retention.ms or retention.bytes of the largest topics, or add brokers, and craft rebalance plan"
       - alert: CraftGroupLags
-        expr: max by (consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
+        expr: >-
+          max by (consumergroup, topic) (kafka_consumergroup_lag_seconds > 300
+          unless kafka_consumergroup_current_offset
+          >= kafka_consumergroup_current_offset offset 5m + kafka_consumergroup_lag offset 5m)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -247,7 +252,7 @@ groups:
           summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
           action: "its log names the subject; replace the keystore or truststore, which needs no restart"
       - alert: CraftCertificateExpires
-        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds) - time() < 3 * 86400
+        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds{certificate!="trusted"}) - time() < 3 * 86400
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -267,3 +272,10 @@ groups:
         annotations:
           summary: "the check '{{ $labels.check }}' warns or cannot run for {{ $labels.target }}"
           action: "craft doctor has the cause and the fix"
+      - alert: CraftHealthUnknown
+        expr: absent(craft_health_findings)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "no broker reports the cluster's health, so most alerts cannot fire"
+          action: "check that brokers run, are scraped, and have this release"

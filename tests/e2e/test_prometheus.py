@@ -125,8 +125,25 @@ def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
                            Path(ROOT, "lib/health/health.h").read_text())
     [days] = re.findall(r"DAEMON_EXPIRY_WARN_MS = (\d+) \* 24 \* 3600 \* 1000",
                         Path(ROOT, "lib/daemon/secure.h").read_text())
-    assert f"(kafka_consumergroup_lag_seconds) > {int(minutes) * 60}\n" in RULES
+    assert f"(kafka_consumergroup_lag_seconds > {int(minutes) * 60}\n" in RULES
     assert f"time() < {days} * 86400\n" in RULES
+
+
+@case
+def a_group_that_keeps_up_with_old_records_does_not_lag() -> None:
+    if PROMTOOL is None:
+        raise Skip("promtool is not here; `make prometheus` gets it")
+    series = [{"series": f'kafka_consumergroup_{name}{{consumergroup="{group}"}}', "values": values}
+              for group, lag in (("backfills", 10), ("slow", 1000))
+              for name, values in (("current_offset", "0+100x20"), ("lag", f"{lag}+0x20"),
+                                   ("lag_seconds", "9999+0x20"))]
+    test = Path(fresh_dir("promtool"), "test.yml")
+    test.write_text(json.dumps({"rule_files": [str(SHIPPED / "craft-alerts.yml")], "tests": [{
+        "interval": "1m", "input_series": series, "promql_expr_test": [{
+            "expr": 'sum by (consumergroup) (ALERTS{consumergroup!="", alertstate="firing"})',
+            "eval_time": "20m",
+            "exp_samples": [{"labels": '{consumergroup="slow"}', "value": 1}]}]}]}))
+    subprocess.run([PROMTOOL, "test", "rules", test], check=True)
 
 
 @scenario("", tiered, brokers=3)
@@ -157,7 +174,8 @@ def the_dashboard_has_data_and_traffic_raises_no_alert(cluster: Watched, watch: 
 
 
 @scenario("CraftBrokerFenced CraftNodeSilent CraftUnderReplicated CraftUnderMinIsr "
-          "CraftPartitionsOffline CraftUncleanElection CraftHealthWarning", brokers=3)
+          "CraftPartitionsOffline CraftUncleanElection CraftHealthWarning CraftHealthUnknown",
+          brokers=3)
 def brokers_die(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftHealthWarning"):  # it cannot lose a broker
         cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2:3",
@@ -173,7 +191,7 @@ def brokers_die(cluster: Watched, watch: Prometheus) -> None:
         cluster.run("craft", "config", "set", "topic", "t", "unclean.leader.election.enable=true")
     cluster.start("broker-2")
     watch.wait_until_silent("CraftUnderMinIsr", "CraftUnderReplicated", "CraftNodeSilent")
-    with watch.raises("CraftBrokerFenced", "CraftPartitionsOffline"):  # without any evaluation
+    with watch.raises("CraftBrokerFenced", "CraftPartitionsOffline", "CraftHealthUnknown"):
         for name in cluster.brokers:
             cluster.kill(name)
         watch.wait_for("absent(craft_health_findings offset 2s)")
