@@ -2,9 +2,11 @@
 #include "tests/sim/cluster/client.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/mem.h"
 #include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/check/progress.h"
 
 enum { METADATA_VERSION = 12, REFRESH_MS = 3000, SOON_MS = 50, METADATA_CALL_MS = 2000 };
 
@@ -81,7 +83,14 @@ struct net_client *sim_client_node(struct sim_client *c, int32_t id)
 
 struct net_client *sim_client_any(struct sim_client *c)
 {
-    return c->peers[prng_below(&c->prng, (uint64_t)c->peer_count)].net;
+    int first = (int)prng_below(&c->prng, (uint64_t)c->peer_count);
+    for (int i = 0; i < c->peer_count; i++) {
+        const struct sim_peer *peer = &c->peers[(first + i) % c->peer_count];
+        if (!sim_progress_is_avoided(sim_machine_of_node(c->world, abs(peer->id)))) {
+            return peer->net;
+        }
+    }
+    return c->peers[first].net;
 }
 
 struct net_call *sim_client_ask(struct net_client *to, const struct sim_ask *ask)

@@ -7,7 +7,7 @@
 
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
-enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11 };
+enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST = 8 };
 
 static void draw_settings(struct draw *d)
 {
@@ -134,6 +134,10 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     bool is_mixed = false;
     sim_scenario_init(s, seed);
     prng_init(&d.p, seed);
+    if (seed % LASTING_EVERY == LASTING_FIRST) {
+        draw_lasting(&d);
+        return;
+    }
     s->may_lose = true;
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
     d.flushed = chance(&d, 35);

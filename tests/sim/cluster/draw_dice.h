@@ -117,6 +117,9 @@ void draw_idle_files(struct draw *d);
 /* a whole scenario for one state of one kind of log. Consecutive numbers take all in turn. */
 void draw_aimed(struct draw *d, uint64_t number);
 
+/* draw_lasting.c: a whole scenario of faults that last, with the checks of progress. */
+void draw_lasting(struct draw *d);
+
 /* draw_changes.c: settings that change under load, or differ between brokers. */
 void draw_changes(struct draw *d);
 

@@ -11,6 +11,8 @@
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
  *              batch to each partition. With until=MS it ends at that time
  *     acks1    topic=NAME [every=TIMES]    acks=1, not idempotent, without retries
+ *     probe    topic=NAME    writes to and reads from the true leader of each partition, and tries
+ *              former leaders (check/progress.h). Its client must not be restarted
  *     consume  topic=NAME [rack=NAME] [again=TIMES]   reads all partitions; with a rack, from
  *              followers too; again: starts over from offset 0
  *     group    topic=NAME group=NAME [every=TIMES] [instance=NAME]   a member of a classic
@@ -132,6 +134,7 @@ int64_t sim_load_draw_ms(struct sim_worker *w, const char *key, const char *othe
 extern const struct sim_load_kind sim_load_topic;
 extern const struct sim_load_kind sim_load_produce;
 extern const struct sim_load_kind sim_load_acks1;
+extern const struct sim_load_kind sim_load_probe;
 extern const struct sim_load_kind sim_load_consume;
 extern const struct sim_load_kind sim_load_config;
 extern const struct sim_load_kind sim_load_elect;

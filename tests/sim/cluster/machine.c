@@ -396,6 +396,7 @@ static void after_crash(struct sim_machine *m, enum sim_crash how)
     }
     m->doomed = false;
     m->paused = false;
+    m->syncs_hang = false;
     m->restart_us = INT64_MAX;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "tests/sim/cluster/check/progress.h"
 
 enum { FIND_VERSION = 3, CHECK_EVERY = 8 };
 
@@ -232,6 +233,7 @@ enum err sim_member_committed(struct sim_member *m, enum err e,
     }
     if (e == ERR_NONE) {
         m->committed_in = m->worker.client->world->phase;
+        sim_progress_note_client(m->worker.client->world, "commit", m->group, 0);
     }
     return e;
 }

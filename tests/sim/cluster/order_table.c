@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/aim.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
 
 /* ---- processes ---- */
@@ -159,6 +160,34 @@ static void dns(struct sim_world *world, const struct sim_order *order)
     }
 }
 
+/* The setting takes a restart. */
+static void set_address(struct sim_machine *m, const char *host, int port)
+{
+    struct buf why = {0};
+    bool was_up = sim_machine_is_up(m);
+    sim_machine_crash(m, SIM_CRASH_KILL);
+    const char *pair =
+        arena_printf(&m->world->arena, "advertised.listeners=PLAINTEXT://%s:%d", host, port);
+    if (settings_set_pair(m->settings, pair, &why) != ERR_NONE) {
+        sim_fail(m->world, "Scenario: that is no address", "%.*s", SLICE_ARG(buf_slice(&why)));
+    }
+    m->misaddressed = strcmp(host, m->name) != 0 || port != SIM_BROKER_PORT;
+    if (was_up) {
+        sim_machine_start(m);
+    }
+    buf_fini(&why);
+}
+
+static void advertise(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machine *m = sim_word_machine(world, order->argv[1]);
+    const struct sim_machine *host = sim_word_machine(world, order->argv[2]);
+    if (m != NULL) {
+        set_address(m, host != NULL ? host->name : "nowhere",
+                    (int)strtol(order->argv[3], NULL, 10));
+    }
+}
+
 static void accept_order(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
@@ -199,6 +228,7 @@ void sim_heal(struct sim_world *world)
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         m->is_full = false;
+        m->syncs_hang = false;
         sim_disk_heal(m->disk);
         *sim_bucket_faults(m) =
             (struct sim_store_faults){.page_keys = sim_bucket_faults(m)->page_keys};
@@ -210,6 +240,9 @@ void sim_heal(struct sim_world *world)
         sim_host_fail_accepts(m->host, 0);
         sim_host_set_work(m->host, (struct sim_delay){0});
         resume_machine(m);
+        if (m->misaddressed) {
+            set_address(m, m->name, SIM_BROKER_PORT);
+        }
         m->held = false;
         sim_machine_start(m);
     }
@@ -232,6 +265,7 @@ static const struct sim_order_kind kinds[] = {
     {"reset", 4, 4, sim_order_reset},
     {"stall", 4, 4, sim_order_stall},
     {"dns", 3, 3, dns},
+    {"advertise", 4, 4, advertise},
     {"accept", 4, 4, accept_order},
     {"slow", 3, 3, slow},
     {"work", 3, 3, work},
@@ -239,6 +273,7 @@ static const struct sim_order_kind kinds[] = {
     {"disk", 3, 10, sim_order_disk},
     {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
+    {"progress-within", 2, 2, sim_order_progress},
     {"quiet", 1, 1, quiet},
     {"heal", 1, 1, heal},
     {"note", 1, SIM_ARGS_MAX, note},
@@ -265,7 +300,7 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
     bool two = kind->obey == sim_order_cut || kind->obey == sim_order_mend ||
                kind->obey == sim_order_link || kind->obey == sim_order_reset ||
                kind->obey == sim_order_stall;
-    if (kind->obey != note && order->argc > 1 &&
+    if (kind->obey != note && kind->obey != sim_order_progress && order->argc > 1 &&
         (!sim_word_may_name(world, order->argv[1]) ||
          (two && !sim_word_may_name(world, order->argv[3])))) {
         buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);

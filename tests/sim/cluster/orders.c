@@ -24,11 +24,29 @@ static const struct metadata_partition *word_partition(struct sim_world *world, 
 
 static const char *const role_leader = "leader-of:";
 static const char *const role_follower = "follower-of:";
+static const char *const role_standby = "standby:";
+
+static bool is_standby(const char *word)
+{
+    return strncmp(word, role_standby, strlen(role_standby)) == 0;
+}
+
+static struct sim_machine *find_standby(struct sim_world *world, long number)
+{
+    const struct sim_machine *active = sim_active_controller(world);
+    for (int i = 0; i < world->count; i++) {
+        struct sim_machine *m = &world->machines[i];
+        if (m->votes && m != active && --number == 0) {
+            return m;
+        }
+    }
+    return NULL;
+}
 
 static bool is_role(const char *word)
 {
     return strcmp(word, "active") == 0 || strncmp(word, role_leader, strlen(role_leader)) == 0 ||
-           strncmp(word, role_follower, strlen(role_follower)) == 0;
+           strncmp(word, role_follower, strlen(role_follower)) == 0 || is_standby(word);
 }
 
 struct sim_machine *sim_word_machine(struct sim_world *world, const char *word)
@@ -38,6 +56,9 @@ struct sim_machine *sim_word_machine(struct sim_world *world, const char *word)
     }
     if (strcmp(word, "active") == 0) {
         return sim_active_controller(world);
+    }
+    if (is_standby(word)) {
+        return find_standby(world, strtol(word + strlen(role_standby), NULL, 10));
     }
     const struct metadata_partition *p = word_partition(world, strchr(word, ':') + 1);
     if (p == NULL || p->leader < 0) {

@@ -14,6 +14,7 @@
  *                                       default. Also with ->
  *     reset MM - MM · stall MM - MM     connections end, or one of them carries nothing any more
  *     dns M down · dns M up             no name resolves there
+ *     advertise M M|nowhere PORT        a broker is killed, and starts with that advertised address
  *     accept M fail N                   N connections are not accepted, for want of descriptors
  *     slow M TIME                       what a turn of its loop takes
  *     work M TIMES                      what a job of its threads takes
@@ -22,6 +23,7 @@
  *                                       busy (no descriptor is left)
  *     disk M rate BYTES                                     a second, of each write; 0: any
  *     disk M full BYTES · disk M slow TIMES · disk M heal · disk M writeback
+ *     disk M hang                       no sync ends before all faults do
  *     disk M writeback fail [TEXT]      of files whose path holds TEXT; another process collects
  *                                       the error, but not with `fail-unseen`
  *     disk M evict [all]                closed files leave the cache; all: open ones too (damage)
@@ -34,6 +36,7 @@
  *     store MM slow TIMES · store MM away 1|0      their requests to the object store
  *     store MM errors PERCENT · store MM garble PERCENT · store MM page KEYS
  *     load CLIENT KIND …                load.h
+ *     progress-within TIME              checks progress while faults last: check/progress.h
  *     quiet                             clients finish what they have begun
  *     heal                              all faults end, damaged disks are replaced, clients become
  *                                       quiet, all must converge
@@ -41,10 +44,10 @@
  *
  * Rot, bad pages and new disks strike only where others have everything (replace.c).
  *
- * M is a machine, or by its role at that moment: `active` (the controller that leads), `leader-of
- * TOPIC-N` written leader-of:TOPIC-N, `follower-of:TOPIC-N`. MM is a list of them with commas, or
- * all, controllers, brokers, clients, others (all but those of the other side). Private to
- * tests/sim/cluster/. */
+ * M is a machine, or by its role at that moment: `active` (the controller that leads), `standby:N`
+ * (the N-th other one), `leader-of:TOPIC-N`, `follower-of:TOPIC-N`. MM is a list of them with
+ * commas, or all, controllers, brokers, clients, others (all but those of the other side). Private
+ * to tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_ORDERS_H
 #define TESTS_SIM_CLUSTER_ORDERS_H
 

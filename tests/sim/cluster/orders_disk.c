@@ -244,6 +244,9 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         sim_disk_set_free(m->disk, strtoull(value, NULL, 10));
     } else if (strcmp(what, "slow") == 0 && sim_parse_times(value, &low, &high)) {
         sim_disk_set_speed(m->disk, low, high);
+    } else if (strcmp(what, "hang") == 0) {
+        m->syncs_hang = true;
+        sim_disk_set_sync_time(m->disk, world->heal_us);
     } else if (strcmp(what, "rate") == 0) {
         sim_disk_set_write_rate(m->disk, strtoll(value, NULL, 10));
     } else if (is_damage(what)) {

@@ -4,6 +4,7 @@
  * sent until all that is in flight has been answered or given up; then the batches are sent again
  * from the first, with the sequence numbers that they have: the broker knows those it has. */
 #include "tests/sim/cluster/check/ledger.h"
+#include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
 
 #include "base/list.h"
@@ -274,6 +275,8 @@ static void batch_acked(struct batch *b, int64_t base_offset)
 {
     struct partition *p = b->partition;
     p->written = true;
+    sim_progress_note_client(p->producer->worker.client->world, "produce", p->producer->topic,
+                             p->index);
     if (b->failed && standing_of(p) == CHECK_LOST) {
         sim_tally(p->producer->worker.client->world->report, "load retries after a loss", 1);
     }

@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "tests/sim/cluster/check/ledger.h"
+#include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
 #include "proto/kafka/batch.h"
 
@@ -161,6 +162,7 @@ static enum err read_batch(struct sim_reader *r, int32_t partition, const struct
         }
         if (!hidden) {
             sim_ledger_read(r->client->world->ledger, p->log, &record);
+            sim_progress_note_client(r->client->world, "consume", r->topic, partition);
         }
         p->position = record.offset + 1;
     }

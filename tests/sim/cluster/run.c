@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/commits.h"
 #include "tests/sim/cluster/check/ledger.h"
+#include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
 
 enum { SWEEP_MS = 100, CONVERGE_LOOK_MS = 250, NOT_HEALED = -1, DEFAULT_EXPIRATION_MS = 86400000 };
@@ -185,6 +186,7 @@ static void obey(void *arg)
     const struct planned *planned = arg;
     if (planned->world->healed_us == NOT_HEALED) {
         sim_order_obey(planned->world, planned->order);
+        sim_progress_check(planned->world);
     }
 }
 
@@ -200,6 +202,7 @@ static void sweep(void *arg)
 {
     struct sim_world *world = arg;
     sim_check_sweep(world->checks);
+    sim_progress_check(world);
     sim_replace_all(world);
     sim_net_at(world->net, sim_now_us(world) + SWEEP_MS * SIM_MS, sweep, world);
 }

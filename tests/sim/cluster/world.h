@@ -25,6 +25,7 @@ struct sim_checks;
 struct sim_clock_period;
 struct sim_commits;
 struct sim_ledger;
+struct sim_progress;
 
 enum {
     SIM_MACHINES_MAX = 18,
@@ -75,6 +76,8 @@ struct sim_machine {
     enum sim_end end;
     enum sim_crash halt_how; /* what a halt within a change of the disk will be */
     bool nameless;           /* no name resolves there, not even that of its listener */
+    bool misaddressed;       /* it advertises an address at which it does not listen */
+    bool syncs_hang;
     bool paused;
     int64_t resumed_us;
     bool stopping;
@@ -137,10 +140,11 @@ struct sim_world {
     struct sim_ledger *ledger;
     struct sim_commits *commits;
     struct sim_checks *checks;
-    int64_t heal_us;   /* when all faults are to end */
-    int64_t healed_us; /* when all faults ended; −1: they have not */
-    bool voter_leaves; /* its removal is asked for, and not answered yet */
-    bool quiet;        /* clients finish what they have begun */
+    struct sim_progress *progress; /* NULL: the scenario has not asked for these checks */
+    int64_t heal_us;               /* when all faults are to end */
+    int64_t healed_us;             /* when all faults ended; −1: they have not */
+    bool voter_leaves;             /* its removal is asked for, and not answered yet */
+    bool quiet;                    /* clients finish what they have begun */
     enum sim_phase phase;
     bool done;
     int64_t refused_starts;

@@ -39,7 +39,7 @@
  *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
  *
- * ledger.h and commits.h check what clients are told.
+ * ledger.h and commits.h check what clients are told, progress.h what holds while faults last.
  *
  * Checks change nothing: their reads bypass the faults of disks, rot too. Private to
  * tests/sim/cluster/. */

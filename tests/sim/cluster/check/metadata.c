@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "metadata/record/format.h"
 #include "metadata/kafka/kafka.h"
+#include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/check/state.h"
 
 void check_metadata_init(struct sim_checks *checks)
@@ -78,6 +79,7 @@ static void on_partition(void *arg, const struct metadata_partition_diff *d)
     check_isr_of_fenced(c, d);
     check_partition_commit(c->checks, d);
     check_election(c->checks, c->before, d);
+    sim_progress_note_partition(c->checks->world, d);
     if (before == NULL) {
         return;
     }

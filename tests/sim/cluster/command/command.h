@@ -11,7 +11,8 @@ struct command {
     uint64_t step;    /* from one seed to the next */
     uint64_t seconds; /* 0: as long as it takes */
     uint64_t jobs;
-    const char *file; /* NULL: seeds */
+    const char *file;   /* NULL: seeds */
+    bool single_faults; /* seeds are those of sim_draw_single_fault() */
     bool print;
     bool twice;
     bool keep_going; /* after a seed that fails */

@@ -1,0 +1,319 @@
+/* Progress while faults last; see progress.h. */
+#include "tests/sim/cluster/check/progress.h"
+
+#include "base/grow.h"
+#include "tests/sim/cluster/check/check.h"
+#include "tests/sim/cluster/check/reach.h"
+
+enum {
+    PROBE_MS = 1500, /* for a write and a read, with a retry if a preferred election intervenes */
+    DEPOSED_MS = 2000,
+    CLIENT_WAIT_MS = 20000, /* X-CLIENT-WAIT: a JoinGroup's timeout and a member's session */
+};
+
+struct partition {
+    struct uuid topic_id;
+    int32_t index;
+    const char *name;
+    uint32_t core;       /* the nodes that fulfil the premise; 0: it does not hold */
+    int64_t deadline_us; /* INT64_MAX: nothing is promised */
+    uint32_t elected;    /* since the last change */
+    int64_t deposed_us[SIM_MACHINES_MAX]; /* when a successor was elected; 0: none was */
+};
+
+struct activity {
+    const char *action;
+    const char *name;
+    int32_t index;
+    int64_t last_us;
+};
+
+struct sim_progress {
+    struct sim_world *world;
+    int64_t within_us;
+    struct sim_reach reach;
+    int64_t changed_us;
+    uint32_t impaired;        /* brokers that a fault has ever given a reason to depose */
+    bool brokers_were_split;  /* ever */
+    int32_t quorum_epoch;     /* of the last active controller */
+    int64_t quorum_change_us; /* when that one was first seen */
+    struct partition *partitions;
+    int partition_count;
+    struct activity *activities;
+    int activity_count;
+};
+
+/* NULL: the checks are off. */
+static struct sim_progress *progress_of(const struct sim_world *world)
+{
+    return world->quiet ? NULL : world->progress;
+}
+
+static struct partition *find(const struct sim_progress *s, struct uuid topic_id, int32_t index)
+{
+    for (int i = 0; s != NULL && i < s->partition_count; i++) {
+        if (s->partitions[i].index == index && uuid_eq(s->partitions[i].topic_id, topic_id)) {
+            return &s->partitions[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- the premise ---- */
+
+static int min_isr_of(struct sim_world *world, const struct metadata_topic *topic)
+{
+    static const char name[] = "min.insync.replicas";
+    struct slice own = metadata_config_get(sim_checks_image(world->checks), METADATA_CONFIG_TOPIC,
+                                           topic->name, slice_str(name));
+    ASSERT(own.len <= 1);
+    return own.len == 1 ? own.data[0] - '0' : settings_int(world->machines[0].settings, name);
+}
+
+static void set_deadline(struct sim_progress *s, const struct metadata_topic *topic, int32_t index)
+{
+    struct sim_world *world = s->world;
+    struct partition *p = find(s, topic->id, index);
+    if (p == NULL) {
+        s->partitions = GROW(&world->arena, s->partitions, s->partition_count);
+        p = &s->partitions[s->partition_count++];
+        *p = (struct partition){.topic_id = topic->id, .index = index};
+        p->name = arena_printf(&world->arena, "%.*s-%d", SLICE_ARG(topic->name), index);
+    }
+    uint32_t isr = sim_set_of_ids(world, metadata_isr(metadata_partition(topic, index)));
+    p->core = sim_reach_core(&s->reach, isr, min_isr_of(world, topic));
+    p->elected = 0;
+    p->deadline_us = p->core != 0 ? sim_now_us(world) + s->within_us : INT64_MAX;
+    if (!sim_reach_is_majority(&s->reach, s->reach.running) && s->impaired == 0 &&
+        !s->brokers_were_split) {
+        p->deadline_us = sim_now_us(world); /* G-NO-QUORUM */
+    }
+}
+
+/* It is faulty, or cut from a voter that could be active, or from more than one broker. */
+static bool is_impaired(const struct sim_reach *reach, const struct sim_machine *m)
+{
+    for (int i = 0; i < m->world->count; i++) {
+        bool may_lead =
+            m->world->machines[i].votes && sim_reach_is_majority(reach, reach->dials[i]);
+        if (may_lead && (reach->dials[m->index] >> i & 1) == 0) {
+            return true;
+        }
+    }
+    return (reach->healthy & sim_set_of(m)) == 0 || sim_set_size(sim_reach_cut_from(reach, m)) > 1;
+}
+
+static void note_faults(struct sim_progress *s)
+{
+    struct sim_world *world = s->world;
+    struct sim_reach reach = sim_reach_now(world);
+    if (memcmp(&reach, &s->reach, sizeof reach) == 0) {
+        return;
+    }
+    s->reach = reach;
+    s->changed_us = sim_now_us(world);
+    s->brokers_were_split |= !sim_reach_is_connected(&reach, reach.brokers);
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        s->impaired |= m->kind == SIM_BROKER && is_impaired(&reach, m) ? sim_set_of(m) : 0;
+    }
+    struct metadata_iter it = metadata_topics(sim_checks_image(world->checks));
+    const struct metadata_topic *topic;
+    while ((topic = metadata_topic_next(&it)) != NULL) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            set_deadline(s, topic, i);
+        }
+    }
+}
+
+void sim_order_progress(struct sim_world *world, const struct sim_order *order)
+{
+    world->progress = ARENA_ARRAY(&world->arena, 1, struct sim_progress);
+    *world->progress = (struct sim_progress){.world = world};
+    if (!sim_parse_time(order->argv[1], &world->progress->within_us)) {
+        sim_fail(world, "Scenario: that is no time", "%s", order->argv[1]);
+    }
+}
+
+/* ---- leaders ---- */
+
+/* The invariant that a change of the leader breaks, or NULL. A machine is NULL for no leader. */
+static const char *judge_election(const struct sim_progress *s, const struct partition *p,
+                                  const struct metadata_partition_diff *d)
+{
+    const struct sim_machine *from = sim_machine_of_node(s->world, d->before->leader);
+    const struct sim_machine *to = sim_machine_of_node(s->world, d->after->leader);
+    bool is_preferred = d->after->leader == metadata_replicas(d->after).items[0];
+    bool is_late = sim_now_us(s->world) > p->deadline_us;
+    bool was_healthy = from != NULL && (sim_set_of(from) & p->core & ~s->impaired) != 0;
+    if (was_healthy && !is_preferred) {
+        return "HealthyLeaderStays: it is deposed";
+    }
+    if (is_late && !is_preferred) {
+        return "NoFlapping: a leader changes after the deadline";
+    }
+    if (to == NULL) {
+        return NULL;
+    }
+    if (!metadata_ids_contain(metadata_isr(d->before), to->node_id) &&
+        !metadata_ids_contain(metadata_elr(d->before), to->node_id)) {
+        return "ElectionIsClean: the new leader was not eligible";
+    }
+    uint32_t others = s->reach.brokers & s->reach.running & ~sim_set_of(to);
+    bool is_known = is_late || (to->misaddressed && was_healthy);
+    if (is_known && others != 0 && sim_reach_cut_from(&s->reach, to) == others) {
+        return "LeaderIsReached: no broker reaches the new leader";
+    }
+    return (p->elected & sim_set_of(to)) != 0 ? "NoFlapping: a broker is elected again" : NULL;
+}
+
+void sim_progress_note_partition(struct sim_world *world, const struct metadata_partition_diff *d)
+{
+    struct sim_progress *s = progress_of(world);
+    if (s == NULL || (d->before != NULL && d->before->leader == d->after->leader)) {
+        return;
+    }
+    note_faults(s);
+    if (d->before == NULL) {
+        set_deadline(s, d->topic, d->index);
+        return;
+    }
+    struct partition *p = find(s, d->topic->id, d->index);
+    const char *broken = p->core == 0 ? NULL : judge_election(s, p, d);
+    sim_net_trace(world->net, "progress: %s goes from leader %d to %d", p->name, d->before->leader,
+                  d->after->leader);
+    if (broken != NULL) {
+        sim_fail(world, broken, "%s from %d to %d", p->name, d->before->leader, d->after->leader);
+    }
+    const struct sim_machine *from = sim_machine_of_node(world, d->before->leader);
+    const struct sim_machine *to = sim_machine_of_node(world, d->after->leader);
+    if (from != NULL && to != NULL) {
+        p->deposed_us[from->index] = sim_now_us(world);
+    }
+    if (to != NULL) {
+        p->deposed_us[to->index] = 0;
+        p->elected |= sim_set_of(to);
+    }
+}
+
+/* X-ISOLATED-LEADER: does it reach the active controller, or a healthy broker that does? */
+static bool can_learn(const struct sim_progress *s, const struct sim_machine *m)
+{
+    const struct sim_machine *active = sim_active_controller(s->world);
+    if (active == NULL) {
+        return false;
+    }
+    uint32_t informed = s->reach.peers[active->index] & (s->reach.brokers | sim_set_of(active));
+    return sim_reach_is_majority(&s->reach, s->reach.peers[active->index]) &&
+           (s->reach.dials[m->index] & informed) != 0;
+}
+
+bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, int32_t index)
+{
+    const struct sim_progress *s = progress_of(m->world);
+    const struct partition *p = find(s, topic_id, index);
+    if (p == NULL || p->deposed_us[m->index] == 0 || !can_learn(s, m)) {
+        return false;
+    }
+    int64_t since_us = max_i64(p->deposed_us[m->index], s->quorum_change_us);
+    return sim_now_us(m->world) >= since_us + DEPOSED_MS * SIM_MS;
+}
+
+static void check_quorum(struct sim_progress *s)
+{
+    struct sim_world *world = s->world;
+    const struct sim_machine *active = sim_active_controller(world);
+    bool is_due = sim_now_us(world) > s->changed_us + s->within_us &&
+                  sim_reach_core(&s->reach, s->reach.brokers, 1) != 0;
+    if (is_due && (active == NULL || (s->reach.dials[active->index] & s->reach.brokers) == 0)) {
+        sim_fail(world, "ControllerIsReached: no broker reaches an active controller", "%s",
+                 active == NULL ? "there is none" : active->name);
+    }
+    if (active == NULL) {
+        return;
+    }
+    struct node_glance glance;
+    node_glance(sim_machine_quorum_node(active), &glance);
+    if (glance.epoch <= s->quorum_epoch) {
+        return;
+    }
+    s->quorum_epoch = glance.epoch;
+    s->quorum_change_us = sim_now_us(world);
+    sim_net_trace(world->net, "progress: %s is the active controller", active->name);
+    if (is_due) {
+        sim_fail(world, "NoFlapping: the active controller changes after the deadline", "%s",
+                 active->name);
+    }
+}
+
+/* ---- clients ---- */
+
+void sim_progress_check_probe(struct sim_world *world, struct uuid topic_id, int32_t index,
+                              int64_t since_us)
+{
+    const struct partition *p = find(progress_of(world), topic_id, index);
+    int64_t now_us = sim_now_us(world);
+    if (p == NULL || now_us <= p->deadline_us) {
+        return;
+    }
+    sim_tally(world->report, "progress probes after the deadline", 1);
+    if (now_us - since_us > PROBE_MS * SIM_MS) {
+        const struct metadata_partition *now = metadata_partition(
+            metadata_topic_by_id(sim_checks_image(world->checks), topic_id), index);
+        sim_fail(world, "Progress: a partition takes no write or serves no read",
+                 "%s for %" PRId64 " ms, with leader %d and %zu in sync", p->name,
+                 (now_us - since_us) / SIM_MS, now->leader, metadata_isr(now).count);
+    }
+}
+
+void sim_progress_note_client(struct sim_world *world, const char *action, const char *name,
+                              int32_t index)
+{
+    struct sim_progress *s = progress_of(world);
+    if (s == NULL) {
+        return;
+    }
+    for (int i = 0; i < s->activity_count; i++) {
+        struct activity *a = &s->activities[i];
+        if (a->index == index && strcmp(a->action, action) == 0 && strcmp(a->name, name) == 0) {
+            a->last_us = sim_now_us(world);
+            return;
+        }
+    }
+    s->activities = GROW(&world->arena, s->activities, s->activity_count);
+    s->activities[s->activity_count++] = (struct activity){action, name, index, sim_now_us(world)};
+    sim_tally(world->report, arena_printf(&world->arena, "progress clients that %s", action), 1);
+}
+
+/* A client's partitions share connections (G-INDEPENDENT), so the last deadline counts. */
+static void check_clients(const struct sim_progress *s)
+{
+    int64_t deadline_us = 0;
+    for (int i = 0; i < s->partition_count; i++) {
+        deadline_us = max_i64(deadline_us, s->partitions[i].deadline_us);
+    }
+    for (int i = 0; i < s->activity_count; i++) {
+        const struct activity *a = &s->activities[i];
+        if (sim_now_us(s->world) - max_i64(a->last_us, deadline_us) > CLIENT_WAIT_MS * SIM_MS) {
+            sim_fail(s->world, "ClientsGoOn: a client stalls beyond its own timeouts",
+                     "%s: %s, partition %d, last at %" PRId64 " ms", a->action, a->name, a->index,
+                     a->last_us / SIM_MS);
+        }
+    }
+}
+
+bool sim_progress_is_avoided(const struct sim_machine *m)
+{
+    const struct sim_progress *s = progress_of(m->world);
+    return s != NULL && (m->misaddressed || !can_learn(s, m));
+}
+
+void sim_progress_check(struct sim_world *world)
+{
+    struct sim_progress *s = progress_of(world);
+    if (s != NULL) {
+        note_faults(s);
+        check_quorum(s);
+        check_clients(s);
+    }
+}

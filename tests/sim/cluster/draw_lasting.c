@@ -1,0 +1,229 @@
+/* Scenarios whose faults last, under the checks of check/progress.h: every single fault in turn,
+ * and drawn combinations. The timeouts of nodes are the defaults. */
+#include "tests/sim/cluster/draw_dice.h"
+
+enum {
+    SINGLE_MS = 15000, /* G-PROGRESS */
+    SEVERAL_MS = 30000,
+    CHECKS_FROM_MS = 4000,
+    FAULT_AT_MS = 8000,
+    PHASE_MS = 2000,    /* a heartbeat interval */
+    WATCHED_MS = 35000, /* after the deadline: beyond replica.lag.time.max.ms and its check */
+    NEW_TOPIC_AFTER_MS = 4000,
+    FAULTS_MAX = 512,
+    FAULT_ORDERS_MAX = 4,
+};
+
+enum target { CLUSTER, NODE, BROKER, BROKER_PAIR, LINK, DIRECTED_LINK };
+
+enum trait {
+    SEPARATE = 1 << 0,  /* on combined nodes it would repeat another fault, or leave no replicas */
+    SYNCED = 1 << 1,    /* it needs topics that wait for syncs */
+    NEW_TOPIC = 1 << 2, /* the restart takes the node's leaderships; a new topic gives it some */
+};
+
+/* In the orders, A and B stand for the nodes. */
+static const struct kind {
+    enum target target;
+    unsigned traits;
+    const char *orders[FAULT_ORDERS_MAX];
+} kinds[] = {
+    {DIRECTED_LINK, 0, {"cut A -> B"}},
+    {LINK, 0, {"cut A - B"}},
+    {NODE, 0, {"hold A", "crash A kill"}},
+    {NODE, 0, {"cut A - others"}},
+    {NODE, 0, {"pause A"}},
+    {NODE, 0, {"cut A - brokers,controllers"}},
+    {NODE, SEPARATE, {"cut A - brokers"}},
+    {NODE, SEPARATE, {"cut A - controllers"}},
+    {NODE, SYNCED, {"disk A hang"}},
+    {BROKER, 0, {"link brokers -> A refuse 1", "reset brokers - A"}},
+    {BROKER, NEW_TOPIC, {"advertise A A 9099"}},
+    {BROKER, NEW_TOPIC, {"advertise A nowhere 9092"}},
+    {BROKER_PAIR, NEW_TOPIC, {"advertise A B 9092"}},
+    {CLUSTER, SEPARATE, {"pause standby:1", "pause standby:2", "pause active"}},
+    {CLUSTER,
+     SEPARATE,
+     {"hold standby:1", "crash standby:1 kill", "hold active", "crash active kill"}},
+};
+
+/* Nodes are numbered from 0: the active controller, the standbys, the remaining brokers. */
+struct fault {
+    const struct kind *kind;
+    int a;
+    int b;
+};
+
+struct faults {
+    struct fault at[FAULTS_MAX];
+    size_t count;
+};
+
+static int first_broker(const struct sim_scenario *s)
+{
+    return s->combined ? 0 : s->controllers;
+}
+
+static bool is_possible(const struct sim_scenario *s, struct fault f)
+{
+    bool are_brokers = f.a >= first_broker(s) && f.b >= first_broker(s);
+    const bool fits[] = {[CLUSTER] = f.a == 0 && f.b == 0,
+                         [NODE] = f.a == f.b,
+                         [BROKER] = f.a == f.b && are_brokers,
+                         [BROKER_PAIR] = f.a != f.b && are_brokers,
+                         [LINK] = f.a < f.b,
+                         [DIRECTED_LINK] = f.a != f.b};
+    return fits[f.kind->target] && !(s->combined && (f.kind->traits & SEPARATE) != 0);
+}
+
+static void list_faults(const struct sim_scenario *s, struct faults *out)
+{
+    int nodes = first_broker(s) + s->brokers;
+    for (size_t k = 0; k < ARRAY_LEN(kinds); k++) {
+        for (int pair = 0; pair < nodes * nodes; pair++) {
+            struct fault f = {&kinds[k], pair / nodes, pair % nodes};
+            if (is_possible(s, f)) {
+                ASSERT(out->count < FAULTS_MAX);
+                out->at[out->count++] = f;
+            }
+        }
+    }
+    ASSERT(out->count > 0);
+}
+
+static void put_node(const struct sim_scenario *s, int node, struct buf *out)
+{
+    if (node == 0) {
+        buf_put_str(out, "active");
+    } else if (node < s->controllers) {
+        buf_printf(out, "standby:%d", node);
+    } else {
+        buf_printf(out, "broker-%d", node - first_broker(s) + 1);
+    }
+}
+
+static void inject(struct draw *d, struct fault f)
+{
+    for (int i = 0; i < FAULT_ORDERS_MAX && f.kind->orders[i] != NULL; i++) {
+        struct buf order = {0};
+        for (const char *c = f.kind->orders[i]; *c != '\0'; c++) {
+            if (*c == 'A' || *c == 'B') {
+                put_node(d->s, *c == 'A' ? f.a : f.b, &order);
+            } else {
+                buf_put(&order, c, 1);
+            }
+        }
+        AT(d, 0, "%.*s", SLICE_ARG(buf_slice(&order)));
+        buf_fini(&order);
+    }
+    if ((f.kind->traits & SYNCED) != 0) {
+        sim_scenario_set(d->s, "brokers", "log.flush.interval.messages=1");
+    }
+    if ((f.kind->traits & NEW_TOPIC) != 0 && !draw_has_topic(d, "new")) {
+        AT(d, NEW_TOPIC_AFTER_MS, "load client-1 topic topic=new partitions=%d", d->s->brokers);
+        AT(d, NEW_TOPIC_AFTER_MS, "load client-2 probe topic=new");
+    }
+}
+
+/* Every broker leads a partition of each topic. */
+static void begin(struct draw *d, int64_t within_ms)
+{
+    d->end_ms = INT32_MAX;
+    sim_scenario_set(d->s, "controllers", "leader.imbalance.check.interval.seconds=5");
+    sim_scenario_set(d->s, "brokers", "offsets.topic.num.partitions=3");
+    AT(d, 500, "load client-1 topic topic=idle partitions=%d", d->s->brokers);
+    AT(d, CHECKS_FROM_MS, "progress-within %" PRId64 "ms", within_ms);
+}
+
+/* The names of the groups give each another partition, and so another coordinator. */
+static void add_traffic(struct draw *d)
+{
+    AT(d, 500, "load client-1 topic topic=a partitions=%d", d->s->brokers);
+    AT(d, 1000, "load client-2 probe topic=a");
+    AT(d, 1000, "load client-1 produce topic=a every=%dms batch=1", 1000 / d->s->brokers);
+    for (int i = 1; i <= 3; i++) {
+        AT(d, 3000, "load client-1 %s topic=a group=g%d every=500ms..1s",
+           chance(d, 50) ? "group" : "cgroup", i);
+    }
+}
+
+static void end(struct draw *d, int64_t within_ms)
+{
+    AT(d, within_ms, "load client-2 probe topic=idle");
+    AT(d, within_ms + WATCHED_MS, "heal");
+}
+
+/* Those of separate nodes come first. Returns their number. */
+static size_t list_single_faults(struct faults *out)
+{
+    list_faults(&(struct sim_scenario){.controllers = 3, .brokers = 3}, out);
+    size_t separate = out->count;
+    list_faults(&(struct sim_scenario){.controllers = 3, .brokers = 3, .combined = true}, out);
+    return separate;
+}
+
+uint64_t sim_single_fault_count(void)
+{
+    struct faults all = {0};
+    list_single_faults(&all);
+    return all.count;
+}
+
+void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed)
+{
+    struct draw d = {.s = s};
+    struct faults all = {0};
+    size_t separate = list_single_faults(&all);
+    size_t number = (seed - 1) % all.count;
+    sim_scenario_init(s, seed);
+    prng_init(&d.p, seed);
+    s->combined = number >= separate;
+    s->voters = chance(&d, 50) ? s->controllers : 0;
+    begin(&d, SINGLE_MS);
+    add_traffic(&d);
+    d.now_ms = FAULT_AT_MS + between(&d, 0, PHASE_MS);
+    inject(&d, all.at[number]);
+    end(&d, SINGLE_MS);
+}
+
+static void draw_layout(struct draw *d)
+{
+    struct sim_scenario *s = d->s;
+    s->brokers = chance(d, 50) ? 5 : 3;
+    s->controllers = chance(d, 20) ? 5 : 3;
+    s->combined = s->controllers <= s->brokers && chance(d, 30);
+    s->voters = chance(d, 50) ? s->controllers : 0;
+    if (chance(d, 30)) {
+        sim_scenario_set(s, "all", "default.replication.factor=2");
+        sim_scenario_set(s, "all", "min.insync.replicas=%d", chance(d, 70) ? 1 : 2);
+    }
+}
+
+void draw_lasting(struct draw *d)
+{
+    struct faults all = {0};
+    draw_layout(d);
+    list_faults(d->s, &all);
+    int64_t count = between(d, 1, 3);
+    bool fails_over = chance(d, 30);
+    bool is_idle = chance(d, 20);
+    int64_t within_ms = count > 1 || fails_over ? SEVERAL_MS : SINGLE_MS;
+    begin(d, within_ms);
+    if (!is_idle) {
+        add_traffic(d);
+    }
+    d->now_ms = FAULT_AT_MS;
+    while (count > 0) {
+        struct fault f = all.at[prng_below(&d->p, all.count)];
+        if (!is_idle || (f.kind->traits & SYNCED) == 0) { /* an idle broker has no sync to hang */
+            d->now_ms += between(d, 0, chance(d, 50) ? PHASE_MS : SINGLE_MS);
+            inject(d, f);
+            count--;
+        }
+    }
+    if (fails_over) {
+        d->now_ms += between(d, 0, SEVERAL_MS);
+        AT(d, 0, "%s", chance(d, 50) ? "crash active kill" : "pause active");
+    }
+    end(d, within_ms);
+}
