@@ -58,6 +58,8 @@ STEPS = [
     # A run is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
     Step("clusters", ["build/opt/tests/sim/sim_cluster", *SEEDS, *JOBS], 3000),
     Step("clusters-asan", [ASAN + "sim/sim_cluster", *SEEDS, *JOBS], 200),
+    Step("single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults", *SEEDS, *JOBS],
+         1000),
     Step("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
          20000),
     Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),

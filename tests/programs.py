@@ -166,5 +166,7 @@ def quick_tests() -> list[Test]:
     jepsen.command += ["--out", jepsen.dir]
     if not (shutil.which("nft") and shutil.which("ip")):
         jepsen.command.append("--proxy")
-    return [jepsen, *quick_e2e_tests(), *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
+    progress = Test("sim/single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults"],
+                    SIM_TIMEOUT_S)
+    return [jepsen, *quick_e2e_tests(), progress, *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
             *(test for test in unit_tests("opt") if test.name not in SLOW_UNITS)]

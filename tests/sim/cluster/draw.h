@@ -12,7 +12,8 @@ enum { SIM_AIMED_EVERY = 5 };
 void sim_draw(struct sim_scenario *s, uint64_t seed);
 
 /* One lasting fault of a link or node, with the checks of progress. Consecutive seeds take all such
- * faults in turn, and then again with other timing. */
+ * faults in turn, and then again with other timing. The first round ends soon after the deadline.
+ */
 void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed);
 uint64_t sim_single_fault_count(void);
 

@@ -10,6 +10,7 @@ enum {
     PHASE_MS = 2000,    /* a heartbeat interval */
     WATCHED_MS = 35000, /* after the deadline: beyond replica.lag.time.max.ms and its check */
     NEW_TOPIC_AFTER_MS = 4000,
+    BRIEFLY_MS = 2000,
     FAULTS_MAX = 512,
     FAULT_ORDERS_MAX = 4,
 };
@@ -147,10 +148,10 @@ static void add_traffic(struct draw *d)
     }
 }
 
-static void end(struct draw *d, int64_t within_ms)
+static void end(struct draw *d, int64_t within_ms, int64_t watched_ms)
 {
     AT(d, within_ms, "load client-2 probe topic=idle");
-    AT(d, within_ms + WATCHED_MS, "heal");
+    AT(d, within_ms + watched_ms, "heal");
 }
 
 /* Those of separate nodes come first. Returns their number. */
@@ -183,7 +184,8 @@ void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed)
     add_traffic(&d);
     d.now_ms = FAULT_AT_MS + between(&d, 0, PHASE_MS);
     inject(&d, all.at[number]);
-    end(&d, SINGLE_MS);
+    int64_t briefly_ms = BRIEFLY_MS + (draw_has_topic(&d, "new") ? NEW_TOPIC_AFTER_MS : 0);
+    end(&d, SINGLE_MS, seed <= all.count ? briefly_ms : WATCHED_MS);
 }
 
 static void draw_layout(struct draw *d)
@@ -225,5 +227,5 @@ void draw_lasting(struct draw *d)
         d->now_ms += between(d, 0, SEVERAL_MS);
         AT(d, 0, "%s", chance(d, 50) ? "crash active kill" : "pause active");
     }
-    end(d, within_ms);
+    end(d, within_ms, WATCHED_MS);
 }
