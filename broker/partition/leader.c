@@ -150,7 +150,8 @@ void partition_forget_fetch(struct partition *p, int32_t replica_id)
 void partition_stayed(struct partition *p, int32_t replica_id, int64_t until_ms)
 {
     struct partition_remote *remote = partition_remote_find(p, replica_id);
-    if (remote != NULL && remote->log_end_offset >= 0) {
+    /* One that the controller has removed must fetch again before anything waits for it. */
+    if (remote != NULL && remote->log_end_offset >= 0 && partition_in_maximal_isr(p, replica_id)) {
         remote->last_fetch_ms = max_i64(remote->last_fetch_ms, until_ms);
         remote->last_caught_up_ms = max_i64(remote->last_caught_up_ms, until_ms);
     }
