@@ -276,8 +276,10 @@ static void make_controller(struct controller_server *s)
         .arg = s,
     };
     controller_heartbeats_init(&s->heartbeats);
-    s->standbys = (struct standbys){
-        .heartbeats = &s->heartbeats, .settings = s->options.settings, .controller = s->controller};
+    s->standbys = (struct standbys){.heartbeats = &s->heartbeats,
+                                    .settings = s->options.settings,
+                                    .controller = s->controller,
+                                    .links = &s->links};
     s->clocks = (struct controller_clocks){.loop = s->options.loop,
                                            .node_id = s->config.node_id,
                                            .session_timeout_ms = s->heartbeats.session_timeout_ms};

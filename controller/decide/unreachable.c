@@ -151,14 +151,32 @@ static bool has_leader_within(const struct metadata_partition *p, struct metadat
     return count_within(metadata_isr(p), set) + count_within(metadata_elr(p), set) > 0;
 }
 
+/* The largest ISR that one of the replicas among `brokers` could lead. */
+static size_t largest_isr(const struct decide_input *in, const struct metadata_partition *p,
+                          struct metadata_ids brokers)
+{
+    struct metadata_ids replicas = metadata_replicas(p);
+    size_t largest = 0;
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t leader = replicas.items[i];
+        size_t size = 0;
+        for (size_t k = 0; k < replicas.count && metadata_ids_contain(brokers, leader); k++) {
+            size += metadata_ids_contain(brokers, replicas.items[k]) &&
+                    !wire_link_fails(decide_link(in, replicas.items[k], leader));
+        }
+        largest = max_size(largest, size);
+    }
+    return largest;
+}
+
 /* Could it take writes with the brokers that are cut off, but not without them? */
-static bool needs(const struct metadata_partition *p, size_t needed,
+static bool needs(const struct decide_input *in, const struct metadata_partition *p, size_t needed,
                   const struct decide_standby *standby)
 {
     if (!has_leader_within(p, standby->heard)) {
         return has_leader_within(p, standby->cut_off);
     }
-    size_t heard = count_within(metadata_replicas(p), standby->heard);
+    size_t heard = largest_isr(in, p, standby->heard);
     return heard < needed && heard + count_within(metadata_replicas(p), standby->cut_off) >= needed;
 }
 
@@ -171,7 +189,7 @@ bool decide_standby_should_lead(const struct decide_input *in, const struct deci
         struct metadata_partition_iter it =
             metadata_partition_set(in->image, METADATA_SET_BROKER(standby->cut_off.items[i]));
         for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-            if (needs(p, needed_replicas(in, it.topic, p), standby)) {
+            if (needs(in, p, needed_replicas(in, it.topic, p), standby)) {
                 return true;
             }
         }

@@ -57,8 +57,10 @@ static void check(struct standbys *s, struct node *node, struct standby *standby
                   struct metadata_ids seekers)
 {
     struct arena arena = {0};
-    struct decide_input in = {
-        .image = controller_latest(s->controller), .settings = s->settings, .arena = &arena};
+    struct decide_input in = {.image = controller_latest(s->controller),
+                              .settings = s->settings,
+                              .links = s->links,
+                              .arena = &arena};
     struct decide_standby evidence = sort_brokers(s, &in, seekers);
     evidence.was_tried = standby->was_tried;
     if (decide_standby_should_lead(&in, &evidence)) {

@@ -16,6 +16,7 @@ struct standbys {
     const struct heartbeats *heartbeats;
     const struct settings *settings;
     const struct controller *controller;
+    const struct decide_links *links;
 
     /* Private. It outlasts a term, so that two voters do not hand over to each other for ever. */
     struct standby known[NODE_VOTERS_MAX];
