@@ -17,6 +17,7 @@ struct partition {
     const char *name;
     uint32_t core;       /* the nodes that fulfil the premise; 0: it does not hold */
     int64_t deadline_us; /* INT64_MAX: nothing is promised */
+    uint32_t successor;  /* the last one elected */
     uint32_t elected;    /* since the last change */
     int64_t deposed_us[SIM_MACHINES_MAX]; /* when a successor was elected; 0: none was */
 };
@@ -37,6 +38,7 @@ struct sim_progress {
     bool brokers_were_split;  /* ever */
     int32_t quorum_epoch;     /* of the last active controller */
     int64_t quorum_change_us; /* when that one was first seen */
+    int64_t unfenced_us[SIM_MACHINES_MAX]; /* when it was last seen so */
     struct partition *partitions;
     int partition_count;
     struct activity *activities;
@@ -192,11 +194,12 @@ void sim_progress_note_partition(struct sim_world *world, const struct metadata_
     }
     if (to != NULL) {
         p->deposed_us[to->index] = 0;
+        p->successor = sim_set_of(to);
         p->elected |= sim_set_of(to);
     }
 }
 
-/* X-ISOLATED-LEADER: does it reach the active controller, or a healthy broker that does? */
+/* Does it reach the active controller, or a healthy broker that does? */
 static bool can_learn(const struct sim_progress *s, const struct sim_machine *m)
 {
     const struct sim_machine *active = sim_active_controller(s->world);
@@ -215,8 +218,24 @@ bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, 
     if (p == NULL || p->deposed_us[m->index] == 0 || !can_learn(s, m)) {
         return false;
     }
+    /* X-ISOLATED-LEADER: other brokers than its successor can only tell it that it is fenced. */
+    const struct sim_machine *active = sim_active_controller(m->world);
+    uint32_t witnesses = sim_set_of(active) | (p->successor & s->reach.peers[active->index]);
     int64_t since_us = max_i64(p->deposed_us[m->index], s->quorum_change_us);
+    if ((s->reach.dials[m->index] & witnesses) == 0) {
+        since_us = max_i64(since_us, s->unfenced_us[m->index]);
+    }
     return sim_now_us(m->world) >= since_us + DEPOSED_MS * SIM_MS;
+}
+
+static void note_unfenced(struct sim_progress *s)
+{
+    struct metadata_iter it = metadata_brokers(sim_checks_image(s->world->checks));
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        if (!broker->fenced) {
+            s->unfenced_us[sim_machine_of_node(s->world, broker->id)->index] = sim_now_us(s->world);
+        }
+    }
 }
 
 static void check_quorum(struct sim_progress *s)
@@ -313,6 +332,7 @@ void sim_progress_check(struct sim_world *world)
     struct sim_progress *s = progress_of(world);
     if (s != NULL) {
         note_faults(s);
+        note_unfenced(s);
         check_quorum(s);
         check_clients(s);
     }
