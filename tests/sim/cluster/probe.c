@@ -50,6 +50,8 @@ struct probe {
     struct sim_worker worker;
     struct partition partitions[PARTITIONS_MAX];
     int32_t count;
+    struct net_client *idle[SIM_MACHINES_MAX]; /* by broker id; connected only once */
+    int64_t idle_since_us;
 };
 
 /* NULL closes it. */
@@ -272,6 +274,31 @@ static void add_partitions(struct probe *probe, const char *name,
     }
 }
 
+static void ignore_response(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)arg;
+    (void)e;
+    (void)response;
+    (void)raw;
+}
+
+static void watch_idle_connections(struct probe *probe)
+{
+    struct sim_client *client = probe->worker.client;
+    for (int32_t id = 1; id <= client->world->scenario->brokers; id++) {
+        if (probe->idle[id] == NULL) {
+            probe->idle[id] = sim_client_dial(client, id);
+            probe->idle_since_us = sim_now_us(client->world);
+            struct wire_api_versions_request request = {0}; /* as every client begins */
+            sim_client_ask(probe->idle[id], &(struct sim_ask){WIRE_API_API_VERSIONS, 0, &request,
+                                                              ignore_response, NULL});
+        } else if (net_client_is_open(probe->idle[id])) {
+            sim_progress_check_connection(sim_machine_of_node(client->world, id), client->machine,
+                                          probe->idle_since_us);
+        }
+    }
+}
+
 static void tick(void *arg)
 {
     struct probe *probe = arg;
@@ -282,6 +309,7 @@ static void tick(void *arg)
         return;
     }
     add_partitions(probe, name, topic);
+    watch_idle_connections(probe);
     for (int32_t i = 0; i < probe->count; i++) {
         probe_leader(&probe->partitions[i], metadata_partition(topic, i)->leader);
         probe_deposed(&probe->partitions[i]);
@@ -312,6 +340,9 @@ static void fini(struct sim_worker *w)
         connect_to(p, &p->leader, NULL);
         connect_to(p, &p->deposed, NULL);
         buf_fini(&p->batch);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(probe->idle); i++) {
+        net_client_free(probe->idle[i]);
     }
 }
 

@@ -36,9 +36,12 @@ struct sim_progress {
     int64_t changed_us;
     uint32_t impaired;        /* brokers that a fault has ever given a reason to depose */
     bool brokers_were_split;  /* ever */
+    uint32_t common_voters;   /* in the core of every partition that has one */
+    int quorum_changes;       /* since `changed_us` */
     int32_t quorum_epoch;     /* of the last active controller */
     int64_t quorum_change_us; /* when that one was first seen */
     int64_t unfenced_us[SIM_MACHINES_MAX]; /* when it was last seen so */
+    int64_t isolated_us[SIM_MACHINES_MAX]; /* when the only fault cut it from all nodes, or 0 */
     struct partition *partitions;
     int partition_count;
     struct activity *activities;
@@ -92,6 +95,24 @@ static void set_deadline(struct sim_progress *s, const struct metadata_topic *to
     }
 }
 
+static void excuse(struct sim_progress *s, struct partition *p)
+{
+    sim_tally(s->world->report, "progress partitions excused", p->core != 0);
+    p->core = 0;
+    p->deadline_us = INT64_MAX;
+}
+
+/* Only one controller is active, so one voter must do for all partitions. */
+static void require_common_voter(struct sim_progress *s)
+{
+    for (int i = 0; i < s->partition_count; i++) {
+        s->common_voters &= s->partitions[i].core != 0 ? s->partitions[i].core : UINT32_MAX;
+    }
+    for (int i = 0; i < s->partition_count && s->common_voters == 0; i++) {
+        excuse(s, &s->partitions[i]);
+    }
+}
+
 /* It is faulty, or cut from a voter that could be active, or from more than one broker. */
 static bool is_impaired(const struct sim_reach *reach, const struct sim_machine *m)
 {
@@ -112,12 +133,17 @@ static void note_faults(struct sim_progress *s)
     if (memcmp(&reach, &s->reach, sizeof reach) == 0) {
         return;
     }
+    bool is_first = s->impaired == 0;
     s->reach = reach;
     s->changed_us = sim_now_us(world);
     s->brokers_were_split |= !sim_reach_is_connected(&reach, reach.brokers);
     for (int i = 0; i < world->count; i++) {
         const struct sim_machine *m = &world->machines[i];
         s->impaired |= m->kind == SIM_BROKER && is_impaired(&reach, m) ? sim_set_of(m) : 0;
+        bool is_alone =
+            reach.dials[i] == sim_set_of(m) &&
+            sim_reach_is_connected(&reach, (reach.brokers | reach.voters) & ~sim_set_of(m));
+        s->isolated_us[i] = is_alone && is_first ? s->changed_us : 0;
     }
     struct metadata_iter it = metadata_topics(sim_checks_image(world->checks));
     const struct metadata_topic *topic;
@@ -126,6 +152,9 @@ static void note_faults(struct sim_progress *s)
             set_deadline(s, topic, i);
         }
     }
+    s->common_voters = reach.voters;
+    s->quorum_changes = 0;
+    require_common_voter(s);
 }
 
 void sim_order_progress(struct sim_world *world, const struct sim_order *order)
@@ -139,7 +168,7 @@ void sim_order_progress(struct sim_world *world, const struct sim_order *order)
 
 /* ---- leaders ---- */
 
-/* The invariant that a change of the leader breaks, or NULL. A machine is NULL for no leader. */
+/* The invariant that a change of the leader breaks, or NULL. */
 static const char *judge_election(const struct sim_progress *s, const struct partition *p,
                                   const struct metadata_partition_diff *d)
 {
@@ -169,18 +198,10 @@ static const char *judge_election(const struct sim_progress *s, const struct par
     return (p->elected & sim_set_of(to)) != 0 ? "NoFlapping: a broker is elected again" : NULL;
 }
 
-void sim_progress_note_partition(struct sim_world *world, const struct metadata_partition_diff *d)
+static void note_election(struct sim_progress *s, struct partition *p,
+                          const struct metadata_partition_diff *d)
 {
-    struct sim_progress *s = progress_of(world);
-    if (s == NULL || (d->before != NULL && d->before->leader == d->after->leader)) {
-        return;
-    }
-    note_faults(s);
-    if (d->before == NULL) {
-        set_deadline(s, d->topic, d->index);
-        return;
-    }
-    struct partition *p = find(s, d->topic->id, d->index);
+    struct sim_world *world = s->world;
     const char *broken = p->core == 0 ? NULL : judge_election(s, p, d);
     sim_net_trace(world->net, "progress: %s goes from leader %d to %d", p->name, d->before->leader,
                   d->after->leader);
@@ -196,6 +217,52 @@ void sim_progress_note_partition(struct sim_world *world, const struct metadata_
         p->deposed_us[to->index] = 0;
         p->successor = sim_set_of(to);
         p->elected |= sim_set_of(to);
+    }
+}
+
+static uint32_t fenced_brokers(struct sim_world *world)
+{
+    uint32_t set = 0;
+    struct metadata_iter it = metadata_brokers(sim_checks_image(world->checks));
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        set |= broker->fenced ? sim_set_of(sim_machine_of_node(world, broker->id)) : 0;
+    }
+    return set;
+}
+
+static void note_isr(struct sim_progress *s, struct partition *p,
+                     const struct metadata_partition_diff *d)
+{
+    struct sim_world *world = s->world;
+    const struct sim_machine *leader = sim_machine_of_node(world, d->before->leader);
+    uint32_t isr = sim_set_of_ids(world, metadata_isr(d->after));
+    uint32_t removed = sim_set_of_ids(world, metadata_isr(d->before)) & ~isr & p->core;
+    if (leader != NULL && d->after->leader == leader->node_id &&
+        (removed & s->reach.peers[leader->index] & ~s->impaired) != 0) {
+        sim_fail(world, "HealthyFollowerStays: it is removed from the ISR", "%s", p->name);
+    }
+    uint32_t eligible = isr | sim_set_of_ids(world, metadata_elr(d->after));
+    if ((eligible & p->core) == 0 && (removed & s->impaired & fenced_brokers(world)) != 0) {
+        excuse(s, p); /* X-FENCED-FIRST */
+    }
+}
+
+void sim_progress_note_partition(struct sim_world *world, const struct metadata_partition_diff *d)
+{
+    struct sim_progress *s = progress_of(world);
+    if (s == NULL) {
+        return;
+    }
+    note_faults(s);
+    if (d->before == NULL) {
+        set_deadline(s, d->topic, d->index);
+        require_common_voter(s);
+        return;
+    }
+    struct partition *p = find(s, d->topic->id, d->index);
+    note_isr(s, p, d);
+    if (d->before->leader != d->after->leader) {
+        note_election(s, p, d);
     }
 }
 
@@ -230,10 +297,10 @@ bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, 
 
 static void note_unfenced(struct sim_progress *s)
 {
-    struct metadata_iter it = metadata_brokers(sim_checks_image(s->world->checks));
-    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
-        if (!broker->fenced) {
-            s->unfenced_us[sim_machine_of_node(s->world, broker->id)->index] = sim_now_us(s->world);
+    uint32_t fenced = fenced_brokers(s->world);
+    for (int i = 0; i < s->world->count; i++) {
+        if ((fenced >> i & 1) == 0) {
+            s->unfenced_us[i] = sim_now_us(s->world);
         }
     }
 }
@@ -242,7 +309,7 @@ static void check_quorum(struct sim_progress *s)
 {
     struct sim_world *world = s->world;
     const struct sim_machine *active = sim_active_controller(world);
-    bool is_due = sim_now_us(world) > s->changed_us + s->within_us &&
+    bool is_due = sim_now_us(world) > s->changed_us + s->within_us && s->common_voters != 0 &&
                   sim_reach_core(&s->reach, s->reach.brokers, 1) != 0;
     if (is_due && (active == NULL || (s->reach.dials[active->index] & s->reach.brokers) == 0)) {
         sim_fail(world, "ControllerIsReached: no broker reaches an active controller", "%s",
@@ -259,9 +326,9 @@ static void check_quorum(struct sim_progress *s)
     s->quorum_epoch = glance.epoch;
     s->quorum_change_us = sim_now_us(world);
     sim_net_trace(world->net, "progress: %s is the active controller", active->name);
-    if (is_due) {
-        sim_fail(world, "NoFlapping: the active controller changes after the deadline", "%s",
-                 active->name);
+    int voters = sim_set_size(s->reach.voters);
+    if (is_due || ++s->quorum_changes > voters * voters) {
+        sim_fail(world, "NoFlapping: the active controller keeps changing", "%s", active->name);
     }
 }
 
@@ -318,6 +385,19 @@ static void check_clients(const struct sim_progress *s)
                      "%s: %s, partition %d, last at %" PRId64 " ms", a->action, a->name, a->index,
                      a->last_us / SIM_MS);
         }
+    }
+}
+
+void sim_progress_check_connection(const struct sim_machine *m, const struct sim_machine *client,
+                                   int64_t since_us)
+{
+    const struct sim_progress *s = progress_of(m->world);
+    if (s == NULL || since_us > s->isolated_us[m->index] ||
+        sim_net_link(m->world->net, m->host, client->host)->cut) {
+        return;
+    }
+    if (sim_now_us(m->world) > s->isolated_us[m->index] + s->within_us) {
+        sim_fail(m->world, "IsolatedBrokerDisconnects: it keeps its clients", "%s", m->name);
     }
 }
 

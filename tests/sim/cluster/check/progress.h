@@ -6,12 +6,12 @@
  *     ClientsGoOn          ordinary producers, consumers and groups follow, after their timeouts
  *     ControllerIsReached  from the deadline on, some broker reaches the active controller
  * G-NO-QUORUM: Progress without a deadline.
- * G-STABLE: ElectionIsClean, HealthyLeaderStays, LeaderIsReached, NoFlapping.
- * G-DEPOSED: DeposedLeaderRefuses, in ../probe.c.
+ * G-STABLE: ElectionIsClean, HealthyLeaderStays, HealthyFollowerStays, LeaderIsReached, NoFlapping.
+ * G-DEPOSED: DeposedLeaderRefuses, in ../probe.c; IsolatedBrokerDisconnects.
  *
  * The premise knows of cut and refusing links between nodes, nodes that are down or paused, hung
- * syncs and wrong addresses. A scenario must have no other faults meanwhile, and all controllers
- * must be voters. Private to tests/sim/cluster/. */
+ * syncs and wrong addresses. A scenario must have no other faults that stall a probe, and all
+ * controllers must be voters. Private to tests/sim/cluster/. */
 #ifndef TESTS_SIM_CLUSTER_CHECK_PROGRESS_H
 #define TESTS_SIM_CLUSTER_CHECK_PROGRESS_H
 
@@ -28,6 +28,10 @@ void sim_progress_note_partition(struct sim_world *world, const struct metadata_
 /* A probe has been trying to write and read a record since then. */
 void sim_progress_check_probe(struct sim_world *world, struct uuid topic_id, int32_t index,
                               int64_t since_us);
+
+/* The client's idle connection to that broker has been open since then. */
+void sim_progress_check_connection(const struct sim_machine *m, const struct sim_machine *client,
+                                   int64_t since_us);
 
 /* A client has succeeded in that, for a partition, and must do so again and again. Both strings
  * live as long as the world. */
