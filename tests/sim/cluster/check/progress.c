@@ -2,8 +2,8 @@
 #include "tests/sim/cluster/check/progress.h"
 
 #include "base/grow.h"
-#include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/check/reach.h"
+#include "tests/sim/cluster/check/state.h"
 
 enum {
     PROBE_MS = 1500, /* for a write and a read, with a retry if a preferred election intervenes */
@@ -11,7 +11,7 @@ enum {
     CLIENT_WAIT_MS = 20000, /* X-CLIENT-WAIT: a JoinGroup's timeout and a member's session */
 };
 
-struct partition {
+struct promise {
     struct uuid topic_id;
     int32_t index;
     const char *name;
@@ -42,7 +42,7 @@ struct sim_progress {
     int64_t quorum_change_us; /* when that one was first seen */
     int64_t unfenced_us[SIM_MACHINES_MAX]; /* when it was last seen so */
     int64_t isolated_us[SIM_MACHINES_MAX]; /* when the only fault cut it from all nodes, or 0 */
-    struct partition *partitions;
+    struct promise *partitions;
     int partition_count;
     struct activity *activities;
     int activity_count;
@@ -54,7 +54,7 @@ static struct sim_progress *progress_of(const struct sim_world *world)
     return world->quiet ? NULL : world->progress;
 }
 
-static struct partition *find(const struct sim_progress *s, struct uuid topic_id, int32_t index)
+static struct promise *find(const struct sim_progress *s, struct uuid topic_id, int32_t index)
 {
     for (int i = 0; s != NULL && i < s->partition_count; i++) {
         if (s->partitions[i].index == index && uuid_eq(s->partitions[i].topic_id, topic_id)) {
@@ -69,8 +69,8 @@ static struct partition *find(const struct sim_progress *s, struct uuid topic_id
 static int min_isr_of(struct sim_world *world, const struct metadata_topic *topic)
 {
     static const char name[] = "min.insync.replicas";
-    struct slice own = metadata_config_get(sim_checks_image(world->checks), METADATA_CONFIG_TOPIC,
-                                           topic->name, slice_str(name));
+    struct slice own = metadata_config_get(world->checks->image, METADATA_CONFIG_TOPIC, topic->name,
+                                           slice_str(name));
     ASSERT(own.len <= 1);
     return own.len == 1 ? own.data[0] - '0' : settings_int(world->machines[0].settings, name);
 }
@@ -78,11 +78,11 @@ static int min_isr_of(struct sim_world *world, const struct metadata_topic *topi
 static void set_deadline(struct sim_progress *s, const struct metadata_topic *topic, int32_t index)
 {
     struct sim_world *world = s->world;
-    struct partition *p = find(s, topic->id, index);
+    struct promise *p = find(s, topic->id, index);
     if (p == NULL) {
         s->partitions = GROW(&world->arena, s->partitions, s->partition_count);
         p = &s->partitions[s->partition_count++];
-        *p = (struct partition){.topic_id = topic->id, .index = index};
+        *p = (struct promise){.topic_id = topic->id, .index = index};
         p->name = arena_printf(&world->arena, "%.*s-%d", SLICE_ARG(topic->name), index);
     }
     uint32_t isr = sim_set_of_ids(world, metadata_isr(metadata_partition(topic, index)));
@@ -95,7 +95,7 @@ static void set_deadline(struct sim_progress *s, const struct metadata_topic *to
     }
 }
 
-static void excuse(struct sim_progress *s, struct partition *p)
+static void excuse(struct sim_progress *s, struct promise *p)
 {
     sim_tally(s->world->report, "progress partitions excused", p->core != 0);
     p->core = 0;
@@ -145,7 +145,7 @@ static void note_faults(struct sim_progress *s)
             sim_reach_is_connected(&reach, (reach.brokers | reach.voters) & ~sim_set_of(m));
         s->isolated_us[i] = is_alone && is_first ? s->changed_us : 0;
     }
-    struct metadata_iter it = metadata_topics(sim_checks_image(world->checks));
+    struct metadata_iter it = metadata_topics(world->checks->image);
     const struct metadata_topic *topic;
     while ((topic = metadata_topic_next(&it)) != NULL) {
         for (int32_t i = 0; i < topic->partition_count; i++) {
@@ -169,7 +169,7 @@ void sim_order_progress(struct sim_world *world, const struct sim_order *order)
 /* ---- leaders ---- */
 
 /* The invariant that a change of the leader breaks, or NULL. */
-static const char *judge_election(const struct sim_progress *s, const struct partition *p,
+static const char *judge_election(const struct sim_progress *s, const struct promise *p,
                                   const struct metadata_partition_diff *d)
 {
     const struct sim_machine *from = sim_machine_of_node(s->world, d->before->leader);
@@ -198,7 +198,7 @@ static const char *judge_election(const struct sim_progress *s, const struct par
     return (p->elected & sim_set_of(to)) != 0 ? "NoFlapping: a broker is elected again" : NULL;
 }
 
-static void note_election(struct sim_progress *s, struct partition *p,
+static void note_election(struct sim_progress *s, struct promise *p,
                           const struct metadata_partition_diff *d)
 {
     struct sim_world *world = s->world;
@@ -223,14 +223,14 @@ static void note_election(struct sim_progress *s, struct partition *p,
 static uint32_t fenced_brokers(struct sim_world *world)
 {
     uint32_t set = 0;
-    struct metadata_iter it = metadata_brokers(sim_checks_image(world->checks));
+    struct metadata_iter it = metadata_brokers(world->checks->image);
     for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
         set |= broker->fenced ? sim_set_of(sim_machine_of_node(world, broker->id)) : 0;
     }
     return set;
 }
 
-static void note_isr(struct sim_progress *s, struct partition *p,
+static void note_isr(struct sim_progress *s, struct promise *p,
                      const struct metadata_partition_diff *d)
 {
     struct sim_world *world = s->world;
@@ -259,7 +259,7 @@ void sim_progress_note_partition(struct sim_world *world, const struct metadata_
         require_common_voter(s);
         return;
     }
-    struct partition *p = find(s, d->topic->id, d->index);
+    struct promise *p = find(s, d->topic->id, d->index);
     note_isr(s, p, d);
     if (d->before->leader != d->after->leader) {
         note_election(s, p, d);
@@ -281,7 +281,7 @@ static bool can_learn(const struct sim_progress *s, const struct sim_machine *m)
 bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, int32_t index)
 {
     const struct sim_progress *s = progress_of(m->world);
-    const struct partition *p = find(s, topic_id, index);
+    const struct promise *p = find(s, topic_id, index);
     if (p == NULL || p->deposed_us[m->index] == 0 || !can_learn(s, m)) {
         return false;
     }
@@ -337,15 +337,15 @@ static void check_quorum(struct sim_progress *s)
 void sim_progress_check_probe(struct sim_world *world, struct uuid topic_id, int32_t index,
                               int64_t since_us)
 {
-    const struct partition *p = find(progress_of(world), topic_id, index);
+    const struct promise *p = find(progress_of(world), topic_id, index);
     int64_t now_us = sim_now_us(world);
     if (p == NULL || now_us <= p->deadline_us) {
         return;
     }
     sim_tally(world->report, "progress probes after the deadline", 1);
     if (now_us - since_us > PROBE_MS * SIM_MS) {
-        const struct metadata_partition *now = metadata_partition(
-            metadata_topic_by_id(sim_checks_image(world->checks), topic_id), index);
+        const struct metadata_partition *now =
+            metadata_partition(metadata_topic_by_id(world->checks->image, topic_id), index);
         sim_fail(world, "Progress: a partition takes no write or serves no read",
                  "%s for %" PRId64 " ms, with leader %d and %zu in sync", p->name,
                  (now_us - since_us) / SIM_MS, now->leader, metadata_isr(now).count);
