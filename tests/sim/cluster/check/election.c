@@ -82,6 +82,10 @@ static void note_joiners(const struct sim_checks *checks, struct check_partition
         if (joins && broker != NULL && broker->epoch > m->replaced_at_offset) {
             p->replicas[m->index].joined_on_disk = m->disks_replaced;
         }
+        /* X-ALL-LOSSY: it lost its power while the proposal was on its way, and has not registered
+         * again, so the controller cannot know. */
+        bool has_died = m->broker == NULL || broker_server_epoch(m->broker) < 0;
+        p->blacked_out |= joins && has_died && check_is_lossy(p, m);
     }
 }
 
