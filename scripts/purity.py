@@ -51,6 +51,7 @@ IMPURE_BASE = {"uuid_random", "log_to_stderr",
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
+    ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     # These programs never share a process with a node.
     ("cli/commands/migrate/run.o", "is_interrupted"): "a signal handler has no argument",
     ("jepsen/client/admin.o", "replication_factor"): "an option, set once before any thread",
