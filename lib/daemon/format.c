@@ -168,7 +168,8 @@ static enum err read_identity(struct plan *plan)
 
 static enum err check_owner(struct plan *plan, const char *dir, const struct store_meta *meta)
 {
-    if (strcmp(meta->cluster_id, plan->cluster_id) != 0) {
+    bool predates_cluster_id = meta->version == 0 && meta->cluster_id[0] == '\0'; /* Kafka 2.3 */
+    if (!predates_cluster_id && strcmp(meta->cluster_id, plan->cluster_id) != 0) {
         return REFUSE(plan, ERR_EXISTS,
                       "%s/" STORE_META_FILE " is of cluster %s, not of %s. To keep the data, "
                       "format with --cluster-id %s; to give it up, remove the directory first",

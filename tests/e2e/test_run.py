@@ -64,6 +64,42 @@ def mistakes_name_their_variable_and_format_nothing() -> None:
         assert "hunter2" not in run.stderr and not os.path.exists(node.dir), run
 
 
+def with_old_volume(node: Container, meta: str) -> Container:
+    os.makedirs(f"{node.dir}/orders-0")
+    with open(f"{node.dir}/meta.properties", "w", encoding="utf-8") as file:
+        file.write(f"version=0\nbroker.id=1\n{meta}")
+    return node
+
+
+@case
+def no_empty_cluster_begins_on_a_volume_of_zookeeper_mode() -> None:
+    node = with_old_volume(Container(NODE_ID="1"), f"cluster.id={ID}\n")
+    run = node.craft_run()
+    assert run.returncode == 2 and "craft migrate" in run.stderr, run
+    assert sorted(os.listdir(node.dir)) == ["meta.properties", "orders-0"]
+    run = node.craft_run(f"CLUSTER_ID={ID}", f"KAFKA_METADATA_LOG_DIR={node.dir}-metadata")
+    assert run.returncode != 0 and "did not come from a migration" in run.stderr, run
+    assert os.path.isdir(f"{node.dir}/orders-0")
+
+
+@case
+def the_nodes_of_a_migration_are_not_formatted() -> None:
+    controller = Container(NODE_ID="9", CRAFT_MIGRATION_CLUSTER_ID=ID)
+    assert "needs process.roles=controller" in controller.craft_run().stderr
+    quorum = (f"CLUSTER_ID={ID}", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+              f"KAFKA_CONTROLLER_QUORUM_VOTERS=9@{controller.bootstrap}")
+    with controller.running(*quorum, "KAFKA_PROCESS_ROLES=controller",
+                            f"KAFKA_LISTENERS=CONTROLLER://{controller.bootstrap}",
+                            until="waiting for the copy"):
+        assert os.listdir(controller.dir) == [".lock"]
+        broker = with_old_volume(Container(NODE_ID="1"), "")  # of Apache Kafka 2.3
+        broker.launch(*quorum, "KAFKA_PROCESS_ROLES=broker",
+                      f"KAFKA_LISTENERS=PLAINTEXT://{broker.bootstrap}")
+        wait_for(lambda: os.path.exists(f"{broker.dir}/__cluster_metadata-0"), DEADLINE_S,
+                 "the broker to start")
+        broker.kill()
+
+
 @case
 def data_survives_a_restart_and_keeps_its_cluster_id() -> None:
     node = Container(PORT="tcp://10.0.0.1:9092", HEAP_OPTS="-Xmx1g")

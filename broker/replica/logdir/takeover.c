@@ -14,6 +14,7 @@ struct takeover {
     size_t user_logs_known; /* of these, replicas of this broker in the metadata */
     size_t missing;         /* replicas in an ISR that were not served yet and have no directory */
     struct buf missing_names;
+    bool is_foreign; /* see meets_foreign_metadata() */
 };
 
 /* Every cluster has the same internal topics. */
@@ -89,6 +90,15 @@ static enum err check(struct takeover *t, struct buf *why)
                    broker->dirs->cluster_id);
         return ERR_CONFIG;
     }
+    if (t->is_foreign && t->user_logs > 0 && t->user_logs_known == 0) {
+        buf_printf(why,
+                   "log.dirs has %zu partitions of a cluster on ZooKeeper, but the controllers' "
+                   "metadata did not come from a migration and have none of them. No partition was "
+                   "changed. To keep them, remove %s/__cluster_metadata-0 and see `craft migrate "
+                   "--help`; to give them up, empty log.dirs",
+                   t->user_logs, broker->metadata_dir);
+        return ERR_CONFIG;
+    }
     return ERR_NONE;
 }
 
@@ -152,15 +162,36 @@ bool broker_dirs_are_migrating(const struct broker *broker, const struct metadat
     return false;
 }
 
+/* Whether directories that have only served with ZooKeeper meet metadata that bear no sign of a
+ * copy. `craft migrate copy` records no stage, but leaves the features off. */
+static bool meets_foreign_metadata(const struct broker *broker, const struct metadata_image *image)
+{
+    const struct broker_dirs *dirs = broker->dirs;
+    struct arena arena = {0};
+    bool is_copy = metadata_migration_stage(image) != METADATA_STAGE_NONE ||
+                   (metadata_way_back_is_open(image) && metadata_topic_count(image) > 0);
+    bool is_foreign = dirs->from_zookeeper && !is_copy;
+    for (size_t i = 0; i < dirs->count && is_foreign; i++) {
+        is_foreign =
+            !dirs->items[i]->online ||
+            !store_fs_exists(broker->fs, arena_printf(&arena, "%s/" STORE_METADATA_MARK_FILE,
+                                                      dirs->items[i]->path));
+    }
+    arena_fini(&arena);
+    return is_foreign;
+}
+
 enum err broker_dirs_take_over(struct broker *broker, const struct metadata_image *image,
                                struct buf *why)
 {
-    if (!broker->dirs->lacks_cluster_id && !broker_dirs_are_migrating(broker, image)) {
-        return ERR_NONE;
-    }
-    struct takeover t = {.broker = broker, .image = image};
     broker->waits = "the first start after a migration: the broker serves nobody yet";
-    enum err e = check(&t, why);
+    struct takeover t = {
+        .broker = broker, .image = image, .is_foreign = meets_foreign_metadata(broker, image)};
+    bool is_first =
+        t.is_foreign || broker->dirs->lacks_cluster_id || broker_dirs_are_migrating(broker, image);
+    /* A disk that was formatted since the cutover may go back to Apache Kafka as well. */
+    broker->dirs->from_zookeeper |= metadata_migration_stage(image) == METADATA_STAGE_COPIED;
+    enum err e = is_first ? check(&t, why) : ERR_NONE;
     if (e == ERR_NONE && broker->dirs->lacks_cluster_id) {
         e = write_cluster_ids(broker, why);
     }

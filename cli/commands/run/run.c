@@ -12,6 +12,7 @@
 #include "cli/commands/run/plan.h"
 #include "cli/frame/programs.h"
 #include "daemon/daemon.h"
+#include "daemon/format_state.h"
 #include "daemon/jvm_options.h"
 #include "daemon/settings_load.h"
 #include "metadata/settings/addresses.h"
@@ -201,6 +202,42 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
     }
 }
 
+/* Whether the node gets its metadata from a migration off ZooKeeper, and must not be formatted.
+ * One that would begin an empty cluster instead is refused. */
+static bool is_migrating(struct cli *cli, const struct settings *settings)
+{
+    const struct store_fs *fs = store_fs_posix();
+    const char *dir = daemon_metadata_dir(settings, &cli->arena);
+    const char *awaited = settings_str(settings, "craft.migration.cluster.id");
+    char **roles = settings_list(settings, "process.roles", &cli->arena);
+    bool is_controller = metadata_names_contain(roles, "controller");
+    struct store_meta meta;
+    if (dir == NULL) {
+        return false;
+    }
+    if (is_controller && awaited != NULL && awaited[0] != '\0' && format_state_is_unused(fs, dir)) {
+        if (metadata_names_contain(roles, "broker")) {
+            buf_put_str(&cli->why, "craft.migration.cluster.id needs process.roles=controller");
+            refuse(cli);
+        }
+        return true;
+    }
+    if (store_meta_read(fs, dir, &meta, NULL) != ERR_NONE) {
+        return false;
+    }
+    store_meta_fini(&meta);
+    if (meta.version == 0 && is_controller &&
+        !store_fs_exists(fs, arena_printf(&cli->arena, "%s/__cluster_metadata-0", dir))) {
+        buf_printf(&cli->why,
+                   "%s has the data of a broker on ZooKeeper, and this node would begin an empty "
+                   "cluster there. Nothing was changed. To keep the data, see `craft migrate "
+                   "--help`; to give them up, remove the volume",
+                   dir);
+        refuse(cli);
+    }
+    return meta.version == 0 && meta.cluster_id[0] == '\0'; /* the controllers supply it */
+}
+
 /* ---- starting ---- */
 
 static void write_settings(struct cli *cli, const struct run_plan *plan, int fd, const char *path)
@@ -274,7 +311,7 @@ static void run(struct cli *cli)
                        path);
         return;
     }
-    if (!plan.skips_format) {
+    if (!is_migrating(cli, settings) && !plan.skips_format) {
         format(cli, &plan, settings);
     }
     start(cli, &plan, settings);
