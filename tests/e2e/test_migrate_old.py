@@ -218,7 +218,9 @@ def a_log_may_begin_inside_of_a_compressed_message() -> None:
     newest = {row[3]: row for row in rows}
     assert {row[3]: row for row in old.read("v1")} == newest
     at(cluster, "config", "set", "topic", "v0", "retention.ms=1")
-    wait_for(lambda: not old.read("v0"), 30, "retention of messages without timestamps")
+    wait_for(lambda: offset_at(cluster, "v0", -2) == offset_at(cluster, "v0", -1), 30,
+             "retention of messages without timestamps")
+    assert not old.read("v0")
 
 
 # ---- the first start ----
