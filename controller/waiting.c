@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "controller/api/api.h"
 #include "controller/config.h"
+#include "controller/peer_probe.h"
 #include "controller/stored_copy.h"
 #include "daemon/daemon.h"
 #include "daemon/format_state.h"
@@ -13,7 +14,11 @@
 
 #define CLUSTER_SETTING "craft.migration.cluster.id"
 
-enum { CHECK_MS = 1000 }; /* `craft migrate copy` formats the directory from outside */
+enum {
+    CHECK_MS = 1000,         /* `craft migrate copy` formats the directory from outside */
+    CHECKS_PER_PROBE = 60,   /* for a quorum that runs without this controller */
+    PROBE_REQUESTS_MAX = 64, /* that wait for one probe; further ones are retried */
+};
 
 struct controller_waiting {
     struct controller_server_options options;
@@ -24,6 +29,11 @@ struct controller_waiting {
     struct daemon_front front;
     struct daemon_pages *pages;
     struct net_timer check;
+    int64_t checks;
+    const struct net_security *security;
+    struct peer_probe *probe;
+    struct net_request *probe_requests[PROBE_REQUESTS_MAX];
+    size_t probe_request_count;
 };
 
 static bool is_formatted(const struct controller_waiting *w)
@@ -35,14 +45,67 @@ static bool is_formatted(const struct controller_waiting *w)
     return is_found;
 }
 
+static void respond(const struct controller_waiting *w, struct net_request *req, enum err e,
+                    struct slice text)
+{
+    struct wire_migrate_response response;
+    wire_init(&wire_msg_migrate_response, &response);
+    response.error_code = err_wire(e);
+    response.error_message = text.len > 0 ? text : SLICE_NULL;
+    response.node_id = w->config.node_id;
+    response.stage = METADATA_STAGE_WAITING;
+    net_reply(req, &response);
+}
+
+/* ---- the other voters ---- */
+
+static void end_probe(struct controller_waiting *w, const struct peer_probe_result *result)
+{
+    enum err e = result->is_refused ? ERR_INVALID_REQUEST : ERR_NETWORK_EXCEPTION;
+    while (w->probe_request_count > 0) {
+        respond(w, w->probe_requests[--w->probe_request_count],
+                result->problem.len > 0 ? e : ERR_NONE, result->problem);
+    }
+    peer_probe_free(w->probe);
+    w->probe = NULL;
+}
+
+static void on_probed(void *arg, const struct peer_probe_result *result)
+{
+    struct controller_waiting *w = arg;
+    if (result->running_id >= 0) {
+        log_warn(w->options.log, "controller", "the quorum runs without this controller",
+                 "voter=%" PRId32
+                 " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
+                 "If it has lost its disk, no copy will come: see docs/troubleshooting.md\"",
+                 result->running_id);
+    }
+    end_probe(w, result);
+}
+
+static void maybe_probe(struct controller_waiting *w)
+{
+    if (w->probe == NULL) {
+        w->probe = peer_probe_new(&(struct peer_probe_options){.loop = w->options.loop,
+                                                               .config = &w->config,
+                                                               .security = w->security,
+                                                               .cluster_id = w->copy.cluster_id,
+                                                               .done = on_probed,
+                                                               .arg = w});
+    }
+}
+
 static void on_check(void *arg)
 {
     struct controller_waiting *w = arg;
     if (is_formatted(w)) {
         w->formatted(w->options.arg);
-    } else {
-        net_timer_set(&w->check, CHECK_MS);
+        return;
     }
+    if (w->checks++ % CHECKS_PER_PROBE == 0) {
+        maybe_probe(w);
+    }
+    net_timer_set(&w->check, CHECK_MS);
 }
 
 /* ---- requests ---- */
@@ -59,6 +122,12 @@ static enum err act(struct controller_waiting *w, const struct wire_migrate_requ
     case DAEMON_MIGRATE_DESCRIBE:
     case DAEMON_MIGRATE_RESET:
         return ERR_NONE;
+    case DAEMON_MIGRATE_PROBE:
+        if (request->size != w->config.voter_count) {
+            buf_put_str(why, "it has other controller.quorum.voters");
+            return ERR_INVALID_REQUEST;
+        }
+        return w->probe_request_count < PROBE_REQUESTS_MAX ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
     case DAEMON_MIGRATE_STORE:
         return controller_copy_store(&w->copy, request, why);
     case DAEMON_MIGRATE_START:
@@ -88,7 +157,6 @@ static enum err authorize(const struct controller_waiting *w, const struct net_r
 static void serve_migrate(struct controller_waiting *w, struct net_request *req)
 {
     const struct wire_migrate_request *request = req->body;
-    struct wire_migrate_response response;
     struct buf why = {0};
     enum err e = authorize(w, req, &why);
     e = e == ERR_NONE ? act(w, request, &why) : e;
@@ -96,12 +164,12 @@ static void serve_migrate(struct controller_waiting *w, struct net_request *req)
         log_warn(w->options.log, "controller", "migration request refused",
                  "action=%d reason=\"%.*s\"", request->action, SLICE_ARG(buf_slice(&why)));
     }
-    wire_init(&wire_msg_migrate_response, &response);
-    response.error_code = err_wire(e);
-    response.error_message = why.len > 0 ? buf_slice(&why) : SLICE_NULL;
-    response.node_id = w->config.node_id;
-    response.stage = METADATA_STAGE_WAITING;
-    net_reply(req, &response);
+    if (e == ERR_NONE && request->action == DAEMON_MIGRATE_PROBE) {
+        w->probe_requests[w->probe_request_count++] = req;
+        maybe_probe(w);
+    } else {
+        respond(w, req, e, buf_slice(&why));
+    }
     buf_fini(&why);
 }
 
@@ -190,6 +258,7 @@ static enum err open_all(struct controller_waiting *w, struct buf *why)
     buf_put_str(why, problem.text);
     TRY(e);
     TRY(open_listeners(w, why));
+    TRY(daemon_secure_client(w->front.secure, w->config.listeners[0].name, &w->security, why));
     return open_pages(w, why);
 }
 
@@ -231,6 +300,7 @@ void controller_waiting_free(struct controller_waiting *waiting)
         return;
     }
     net_timer_stop(&waiting->check);
+    end_probe(waiting, &(struct peer_probe_result){.problem = slice_str("it has stopped waiting")});
     daemon_pages_free(waiting->pages);
     daemon_front_fini(&waiting->front);
     if (waiting->lock >= 0) {

@@ -2,6 +2,7 @@
 #include "metadata/way_back.h"
 
 #include "metadata/metadata.h"
+#include "metadata/settings/rows.h"
 
 bool metadata_way_back_is_open(const struct metadata_image *image)
 {
@@ -87,4 +88,16 @@ struct metadata_record metadata_stage_record(enum metadata_stage stage)
 struct metadata_record metadata_attempt_record(struct slice attempt)
 {
     return record_of("attempt", attempt);
+}
+
+int64_t metadata_migration_token(const struct metadata_image *image)
+{
+    struct slice text = value_of(image, "token");
+    int64_t token;
+    return text.len > 0 && settings_parse_long(text, &token) ? token : 0;
+}
+
+struct metadata_record metadata_migration_token_record(int64_t token, struct arena *arena)
+{
+    return record_of("token", slice_str(arena_printf(arena, "%" PRId64, token)));
 }

@@ -2,6 +2,7 @@
 #ifndef METADATA_WAY_BACK_H
 #define METADATA_WAY_BACK_H
 
+#include "base/arena.h"
 #include "metadata/image/image.h"
 
 /* Are the features still off that no release on ZooKeeper can read? A copy begins so, and raising
@@ -37,5 +38,9 @@ struct slice metadata_migration_attempt(const struct metadata_image *image);   /
 /* Both are stored as settings of the resource type METADATA_CONFIG_MIGRATION. */
 struct metadata_record metadata_stage_record(enum metadata_stage stage);
 struct metadata_record metadata_attempt_record(struct slice attempt);
+
+/* The highest fencing token of a rollback or its cancellation (daemon/migration.h), or 0. */
+int64_t metadata_migration_token(const struct metadata_image *image);
+struct metadata_record metadata_migration_token_record(int64_t token, struct arena *arena);
 
 #endif

@@ -119,8 +119,10 @@ static enum err read_bad(void *arg, int line)
 }
 
 /* A generated id stands in the directories alone. */
-static void read_id(const struct store_fs *fs, struct migrate_broker *broker)
+void migrate_broker_locate(const struct store_fs *fs, struct migrate_broker *broker)
 {
+    const char *name = settings_is_set(broker->settings, "log.dirs") ? "log.dirs" : "log.dir";
+    broker->log_dirs = settings_list(broker->settings, name, &broker->arena);
     broker->id = settings_int(broker->settings, "node.id");
     for (char **dir = broker->log_dirs; *dir != NULL && broker->id < 0; dir++) {
         struct store_meta meta;
@@ -173,9 +175,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
     struct settings_file_sink sink = {.arg = &r, .pair = read_pair, .bad = read_bad};
     if (settings_file_read(buf_slice(&text), &sink) == ERR_NONE &&
         (e = apply_lines(&r, why)) == ERR_NONE) {
-        const char *name = settings_is_set(out->settings, "log.dirs") ? "log.dirs" : "log.dir";
-        out->log_dirs = settings_list(out->settings, name, &out->arena);
-        read_id(fs, out);
+        migrate_broker_locate(fs, out);
         find_missing(&r);
         if (r.idle.len > 0) {
             migrate_find(findings, MIGRATE_NOTE, slice_str(file),
@@ -188,6 +188,39 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
     buf_fini(&r.idle);
     buf_fini(&text);
     return e;
+}
+
+void migrate_broker_set(struct migrate_broker *broker, const char *name, const char *value,
+                        struct migrate_findings *findings)
+{
+    struct settings_lines kept = {.arena = &broker->arena};
+    struct buf problem = {0};
+    for (size_t i = 0; i < broker->lines.count; i++) {
+        const struct settings_line *line = &broker->lines.items[i];
+        if (strcmp(line->name, name) != 0) {
+            *settings_lines_add(&kept, slice_str(line->name), slice_str(line->value)) = *line;
+        }
+    }
+    if (settings_find_prefixed(SETTINGS_SERVER, slice_str(name)) != NULL) {
+        struct settings *none = settings_new();
+        settings_copy_value(broker->settings, none, name);
+        settings_free(none);
+    }
+    if (value != NULL &&
+        settings_set_line(broker->settings,
+                          settings_lines_add(&kept, slice_str(name), slice_str(value)),
+                          &problem) != ERR_NONE) {
+        migrate_find(findings, MIGRATE_CHANGE, slice_str(broker->file), "%.*s",
+                     SLICE_ARG(buf_slice(&problem)));
+    }
+    broker->lines = kept;
+    buf_fini(&problem);
+}
+
+const char *migrate_inter_broker_listener(const struct settings *settings)
+{
+    const char *name = settings_str(settings, "inter.broker.listener.name");
+    return name != NULL ? name : settings_str(settings, "security.inter.broker.protocol");
 }
 
 void migrate_broker_fini(struct migrate_broker *broker)

@@ -27,6 +27,16 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
                              struct buf *why) MUST_USE;
 void migrate_broker_fini(struct migrate_broker *broker);
 
+/* Replaces the lines of that name; NULL removes them. A value that craft refuses is a finding. */
+void migrate_broker_set(struct migrate_broker *broker, const char *name, const char *value,
+                        struct migrate_findings *findings);
+
+/* Sets `log_dirs` and `id` from the settings. */
+void migrate_broker_locate(const struct store_fs *fs, struct migrate_broker *broker);
+
+/* The name of the listener at which brokers with these settings connect to each other. */
+const char *migrate_inter_broker_listener(const struct settings *settings);
+
 /* Whether that class is one of Apache Kafka's own, whose rules are the ACLs. */
 bool migrate_is_kafka_authorizer(const char *class_name);
 

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "metadata/metadata.h"
 #include "metadata/record/redact.h"
+#include "migrate/tree/back.h"
 
 struct comparing {
     const struct metadata_image *zookeeper;
@@ -174,7 +175,8 @@ static void on_acl(void *arg, const struct metadata_stored_acl *before,
     const struct comparing *c = arg;
     const struct metadata_acl *acl = before == NULL ? &after->acl : &before->acl;
     struct buf name = {0};
-    if (metadata_acl_find(before == NULL ? c->zookeeper : c->quorum, acl) != NULL) {
+    if (metadata_acl_find(before == NULL ? c->zookeeper : c->quorum, acl) != NULL ||
+        (c->is_back && !migrate_acl_can_go_back(acl))) {
         return;
     }
     buf_printf(&name, "%.*s %s %s on %s %.*s", SLICE_ARG(acl->principal),

@@ -232,6 +232,7 @@ struct settings_lines migrate_convert_broker(const struct migrate_conversion *co
                      conversion->jaas);
     }
     name_defaults(&c);
+    convert_check_scram(&c);
     if (conversion->controller_count > 0) {
         convert_add_quorum(&c);
     }

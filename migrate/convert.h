@@ -16,7 +16,8 @@ struct migrate_conversion {
     size_t controller_count;
     const char *jaas;    /* the brokers' JAAS file, or NULL */
     const char *ignored; /* names of settings to do without, separated by commas; or NULL */
-    struct arena *arena; /* of all results */
+    const char *controller_password; /* for PLAIN in place of SCRAM, or NULL */
+    struct arena *arena;             /* of all results */
     struct migrate_findings *findings;
 };
 

@@ -78,20 +78,23 @@ static void put_quoted(struct buf *out, const char *opening, struct slice text)
 }
 
 /* Controllers cannot authenticate each other by SCRAM, whose users are in the log that they have
- * yet to agree on. Inside TLS the brokers' own user and password serve for PLAIN. */
+ * yet to agree on. So they get PLAIN with the brokers' user. Its own password is sent only inside
+ * TLS. */
 static void use_plain(struct converting *c, const struct sasl_login *login, const char *prefix)
 {
+    const char *given = c->options->controller_password;
+    struct slice password = slice_str(given != NULL ? given : login->password);
     struct buf text = {0};
     buf_put_str(&text, "org.apache.kafka.common.security.plain.PlainLoginModule required");
     put_quoted(&text, " username=\"", slice_str(login->user));
-    put_quoted(&text, " password=\"", slice_str(login->password));
+    put_quoted(&text, " password=\"", password);
     put_quoted(&text, " \"user_", slice_str(login->user));
-    put_quoted(&text, "=\"", slice_str(login->password));
+    put_quoted(&text, "=\"", password);
     convert_set(&c->lines, arena_printf(c->arena, "%splain.sasl.jaas.config", prefix),
                 arena_printf(c->arena, "%.*s;", SLICE_ARG(buf_slice(&text))));
     migrate_find(c->options->findings, MIGRATE_NOTE, convert_about(c, MECHANISM),
-                 "controllers cannot use SCRAM among themselves, so their listener uses PLAIN "
-                 "inside TLS. The new files hold the password of %s; if other brokers have "
+                 "controllers cannot use SCRAM among themselves, so their listener uses PLAIN. "
+                 "The new files hold a password of %s; if other brokers have "
                  "other users, add those to the controllers' files",
                  login->user);
     secret_buf_fini(&text);
@@ -104,9 +107,10 @@ static void add_sasl(struct converting *c, const char *between_brokers, const ch
     const char *name = settings_str(c->broker->settings, "sasl.mechanism.inter.broker.protocol");
     struct sasl_login *login;
     struct buf why = {0};
-    if (daemon_node_login(c->broker->settings, between_brokers, &login, &why) == ERR_NONE &&
-        login != NULL && sasl_mechanism_is_scram(login->mechanism) &&
-        c->options->controller_count > 1 && has_tls) {
+    bool is_scram =
+        daemon_node_login(c->broker->settings, between_brokers, &login, &why) == ERR_NONE &&
+        login != NULL && sasl_mechanism_is_scram(login->mechanism);
+    if (is_scram && (has_tls || c->options->controller_password != NULL)) {
         use_plain(c, login, prefix);
         name = "PLAIN";
     }
@@ -116,17 +120,40 @@ static void add_sasl(struct converting *c, const char *between_brokers, const ch
     convert_set(&c->lines, arena_printf(c->arena, "%ssasl.enabled.mechanisms", prefix), name);
 }
 
+void convert_check_scram(struct converting *c)
+{
+    const struct settings *old = c->broker->settings;
+    enum metadata_security_protocol protocol;
+    struct buf why = {0};
+    bool is_scram = metadata_listener_protocol(old, migrate_inter_broker_listener(old), &protocol,
+                                               &why) == ERR_NONE &&
+                    metadata_protocol_has_sasl(protocol) &&
+                    starts_with(settings_str(old, "sasl.mechanism.inter.broker.protocol"), "SCRAM");
+    if (c->options->controller_password != NULL && !is_scram) {
+        migrate_find(c->options->findings, MIGRATE_STOP, convert_about(c, MECHANISM),
+                     "--controller-password is only for brokers that use SCRAM among themselves");
+    } else if (c->options->controller_password == NULL && is_scram &&
+               !metadata_protocol_has_tls(protocol)) {
+        migrate_find(c->options->findings,
+                     c->options->controller_count > 1 ? MIGRATE_STOP : MIGRATE_NOTE,
+                     convert_about(c, MECHANISM),
+                     "waiting controllers cannot use SCRAM, and PLAIN without TLS sends its "
+                     "password in clear text. Put a new password into a file, the same on all "
+                     "machines, and give it to --write with --controller-password FILE");
+    }
+    buf_fini(&why);
+}
+
 void convert_add_quorum(struct converting *c)
 {
     const struct settings *old = c->broker->settings;
-    const char *between = settings_str(old, "inter.broker.listener.name");
+    const char *between = migrate_inter_broker_listener(old);
     const char *map =
         settings_is_set(old, PROTOCOL_MAP) ? settings_str(old, PROTOCOL_MAP) : USUAL_PROTOCOLS;
     const char *name = choose_name(c, map);
     const char *voters = "";
     enum metadata_security_protocol protocol;
     struct buf why = {0};
-    between = between == NULL ? settings_str(old, "security.inter.broker.protocol") : between;
     for (size_t i = 0; i < c->options->controller_count; i++) {
         const struct metadata_quorum_address *voter = &c->options->controllers[i];
         voters = arena_printf(c->arena, "%s%s%" PRId32 "@%s", voters, i == 0 ? "" : ",", voter->id,

@@ -24,10 +24,9 @@ const char *migrate_phase_name(enum migrate_phase phase)
     return names[phase];
 }
 
-bool migrate_phase_is_guarded(enum migrate_phase phase)
+const struct migrate_znode *migrate_cutover_znode(const struct migrate_cutover *cutover)
 {
-    return phase == MIGRATE_PHASE_STOPPING || phase == MIGRATE_PHASE_COMMITTED ||
-           phase == MIGRATE_PHASE_RETURNING || phase == MIGRATE_PHASE_LEAVING;
+    return migrate_tree_at(&cutover->tree, CUTOVER);
 }
 
 bool migrate_cutover_has_guard(const struct migrate_cutover *cutover)
@@ -39,7 +38,7 @@ bool migrate_cutover_has_guard(const struct migrate_cutover *cutover)
 void migrate_cutover_fini(struct migrate_cutover *cutover)
 {
     migrate_tree_fini(&cutover->tree);
-    *cutover = (struct migrate_cutover){.phase = MIGRATE_PHASE_NONE};
+    *cutover = (struct migrate_cutover){.agreed.phase = MIGRATE_PHASE_NONE};
 }
 
 /* ---- reading ---- */
@@ -55,19 +54,19 @@ static bool decode(struct slice data, struct migrate_cutover *c)
     json_t *root = data.len == 0 ? NULL : json_loadb((const char *)data.data, data.len, 0, NULL);
     struct slice phase = text_of(root, "phase", arena);
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        c->phase = slice_eq_str(phase, names[i]) ? (enum migrate_phase)i : c->phase;
+        c->agreed.phase = slice_eq_str(phase, names[i]) ? (enum migrate_phase)i : c->agreed.phase;
     }
     c->attempt = text_of(root, "attempt", arena);
     c->quorum = text_of(root, "quorum", arena);
     c->reason = text_of(root, "reason", arena);
-    c->ready = guard_read_ids(json_object_get(root, "ready"), arena);
-    c->members = guard_read_ids(json_object_get(root, "members"), arena);
-    c->stopped = guard_read_ids(json_object_get(root, "stopped"), arena);
-    c->prepared = guard_read_ids(json_object_get(root, "prepared"), arena);
-    c->stale = guard_read_ids(json_object_get(root, "stale"), arena);
+    c->agreed.ready = guard_read_ids(json_object_get(root, "ready"), arena);
+    c->agreed.members = guard_read_ids(json_object_get(root, "members"), arena);
+    c->agreed.stopped = guard_read_ids(json_object_get(root, "stopped"), arena);
+    c->agreed.prepared = guard_read_ids(json_object_get(root, "prepared"), arena);
+    c->agreed.stale = guard_read_ids(json_object_get(root, "stale"), arena);
     bool is_known = json_integer_value(json_object_get(root, "version")) == VERSION;
     json_decref(root);
-    return is_known && c->phase != MIGRATE_PHASE_NONE;
+    return is_known && c->agreed.phase != MIGRATE_PHASE_NONE;
 }
 
 /* `*version` is -1 without the znode. */
@@ -94,7 +93,7 @@ enum err migrate_cutover_read(struct migrate_zookeeper *zookeeper, struct migrat
     int32_t version = INT32_MIN;
     for (;;) {
         int32_t before = version;
-        struct migrate_cutover next = {.phase = MIGRATE_PHASE_NONE};
+        struct migrate_cutover next = {.agreed.phase = MIGRATE_PHASE_NONE};
         enum err e = read_once(zookeeper, &next, &version, why);
         if (e != ERR_NONE || version == before) {
             migrate_cutover_fini(&next);
@@ -102,8 +101,8 @@ enum err migrate_cutover_read(struct migrate_zookeeper *zookeeper, struct migrat
         }
         migrate_cutover_fini(cutover);
         *cutover = next;
-        if (migrate_phase_is_guarded(next.phase) ? migrate_cutover_has_guard(&next)
-                                                 : slice_is_null(next.guard.attempt)) {
+        if (migrate_phase_is_guarded(next.agreed.phase) ? migrate_cutover_has_guard(&next)
+                                                        : slice_is_null(next.guard.attempt)) {
             return ERR_NONE;
         }
     }
@@ -134,13 +133,13 @@ static struct slice take_text(char *take, struct arena *arena)
 
 static struct slice encode(struct migrate_cutover *c)
 {
-    json_t *root =
-        json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "version", VERSION, "phase",
-                  names[c->phase], "attempt", guard_text_json(c->attempt), "quorum",
-                  guard_text_json(c->quorum), "reason", guard_text_json(c->reason), "ready",
-                  guard_ids_json(&c->ready), "members", guard_ids_json(&c->members), "stopped",
-                  guard_ids_json(&c->stopped), "prepared", guard_ids_json(&c->prepared));
-    json_object_set_new(root, "stale", guard_ids_json(&c->stale));
+    json_t *root = json_pack(
+        "{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "version", VERSION, "phase",
+        names[c->agreed.phase], "attempt", guard_text_json(c->attempt), "quorum",
+        guard_text_json(c->quorum), "reason", guard_text_json(c->reason), "ready",
+        guard_ids_json(&c->agreed.ready), "members", guard_ids_json(&c->agreed.members), "stopped",
+        guard_ids_json(&c->agreed.stopped), "prepared", guard_ids_json(&c->agreed.prepared));
+    json_object_set_new(root, "stale", guard_ids_json(&c->agreed.stale));
     char *text = json_dumps(root, JSON_COMPACT);
     json_decref(root);
     return take_text(text, &c->tree.arena);
@@ -171,7 +170,7 @@ static enum err put_guard(struct transaction *t, struct buf *why)
     struct migrate_cutover *c = t->cutover;
     struct slice holder = migrate_guard(&c->tree, &c->tree.arena);
     bool is_there = !slice_is_null(holder) && slice_eq(holder, c->attempt);
-    if (!migrate_phase_is_guarded(c->phase)) {
+    if (!migrate_phase_is_guarded(c->agreed.phase)) {
         if (is_there) {
             put(t, CONTROLLER, SLICE_NULL);
         }

@@ -1,46 +1,19 @@
-/* The znode /craft_migration, by which the machines of `craft migrate run` and of its rollback
- * agree.
- *
- *     GATHERING --> STOPPING --> COMMITTED --> LEAVING --> ROLLED_BACK
- *                      |
- *                      +--> RETURNING --> ABORTED
- *
- * Where unclean elections are enabled, LEAVING reaches ROLLED_BACK by way of RETURNING.
- *
- * Each write is a compare and set, so STOPPING ends in one way for all machines: the controllers
- * are started only after COMMITTED, and Apache Kafka only after RETURNING or ROLLED_BACK. The guard
- * (guard.h) exists from STOPPING until ABORTED or ROLLED_BACK, and changes with the phase in one
- * transaction. The znode is never deleted, so its version never repeats. */
+/* The znode /craft_migration, which stores what the machines of `craft migrate run` and of its
+ * rollback agree on (protocol/agreement.h). It is written in one transaction with the guard
+ * (guard.h). It is never deleted, so its version never repeats and serves as a fencing token. */
 #ifndef MIGRATE_CUTOVER_H
 #define MIGRATE_CUTOVER_H
 
 #include "migrate/guard.h"
 
-enum migrate_phase {
-    MIGRATE_PHASE_NONE, /* there is no znode */
-    MIGRATE_PHASE_GATHERING,
-    MIGRATE_PHASE_STOPPING,
-    MIGRATE_PHASE_COMMITTED, /* the machines of a rollback gather in this phase */
-    MIGRATE_PHASE_RETURNING,
-    MIGRATE_PHASE_ABORTED,
-    MIGRATE_PHASE_LEAVING,
-    MIGRATE_PHASE_ROLLED_BACK,
-};
-
 const char *migrate_phase_name(enum migrate_phase phase);
-bool migrate_phase_is_guarded(enum migrate_phase phase);
 
 /* Zeroed before the first reading. Everything is in tree.arena, until the next one. */
 struct migrate_cutover {
-    enum migrate_phase phase;
-    struct slice attempt;        /* the last one that reached STOPPING, or null */
-    struct slice quorum;         /* controller.quorum.voters of the machine that joined last */
-    struct slice reason;         /* of the last abort, or null */
-    struct migrate_ids ready;    /* brokers whose machines wait for the others */
-    struct migrate_ids members;  /* those that take part in STOPPING or LEAVING */
-    struct migrate_ids stopped;  /* of these, those whose old process has exited */
-    struct migrate_ids prepared; /* and whose craft-broker runs and only lacks the controllers */
-    struct migrate_ids stale; /* brokers that missed a rollback, and still have its metadata log */
+    struct migrate_agreement agreed;
+    struct slice attempt;       /* the last one that reached STOPPING, or null */
+    struct slice quorum;        /* controller.quorum.voters of the machine that joined last */
+    struct slice reason;        /* of the last abort or cancelled rollback, or null */
     struct migrate_guard guard; /* of any migration */
     struct migrate_tree tree;
 };
@@ -48,6 +21,9 @@ struct migrate_cutover {
 /* Errors: those of zookeeper.h; CORRUPT (the znode is of no release that is known). */
 enum err migrate_cutover_read(struct migrate_zookeeper *zookeeper, struct migrate_cutover *cutover,
                               struct buf *why) MUST_USE;
+
+/* As it was read; NULL in the phase NONE. */
+const struct migrate_znode *migrate_cutover_znode(const struct migrate_cutover *cutover);
 
 /* Whether the guard is that of `attempt`. */
 bool migrate_cutover_has_guard(const struct migrate_cutover *cutover);

@@ -12,52 +12,6 @@
 
 /* ---- the value ---- */
 
-bool migrate_ids_have(const struct migrate_ids *ids, int32_t id)
-{
-    for (size_t i = 0; i < ids->count; i++) {
-        if (ids->items[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena)
-{
-    if (migrate_ids_have(ids, id)) {
-        return;
-    }
-    int32_t *items = ARENA_ARRAY(arena, ids->count + 1, int32_t);
-    size_t place = 0;
-    for (size_t i = 0; i < ids->count; i++) {
-        place += ids->items[i] < id;
-        items[i + (ids->items[i] > id)] = ids->items[i];
-    }
-    items[place] = id;
-    *ids = (struct migrate_ids){items, ids->count + 1};
-}
-
-void migrate_ids_remove(struct migrate_ids *ids, int32_t id)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < ids->count; i++) {
-        if (ids->items[i] != id) {
-            ids->items[kept++] = ids->items[i];
-        }
-    }
-    ids->count = kept;
-}
-
-const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena)
-{
-    const char *text = "";
-    for (size_t i = 0; i < ids->count; i++) {
-        const char *between = i == 0 ? "" : i + 1 == ids->count ? " and " : ", ";
-        text = arena_printf(arena, "%s%s%" PRId32, text, between, ids->items[i]);
-    }
-    return text;
-}
-
 void migrate_guard_reinstate(struct migrate_guard *guard, int32_t id)
 {
     size_t kept = 0;
@@ -141,6 +95,7 @@ struct migrate_guard migrate_guard_read(const struct migrate_tree *tree, struct 
     guard.copied = guard_read_ids(json_object_get(root, "craftCopied"), arena);
     guard.checked = guard_read_ids(json_object_get(root, "craftChecked"), arena);
     guard.is_run = json_is_true(json_object_get(root, "craftRun"));
+    guard.keeps_time_difference = !json_is_true(json_object_get(root, "craftTimeBounds"));
     read_retired(json_object_get(root, "craftRetired"), &guard, arena);
     json_decref(root);
     return guard;
@@ -182,6 +137,7 @@ char *guard_encode(const struct migrate_guard *guard)
     json_object_set_new(root, "craftCopied", guard_ids_json(&guard->copied));
     json_object_set_new(root, "craftChecked", guard_ids_json(&guard->checked));
     json_object_set_new(root, "craftRetired", retired);
+    json_object_set_new(root, "craftTimeBounds", json_boolean(!guard->keeps_time_difference));
     if (guard->is_run) {
         json_object_set_new(root, "craftRun", json_true());
     }

@@ -9,19 +9,9 @@
 #define MIGRATE_GUARD_H
 
 #include "base/uuid.h"
+#include "migrate/protocol/agreement.h"
 #include "migrate/state.h"
 #include "migrate/zookeeper.h"
-
-/* A set of node ids. */
-struct migrate_ids {
-    int32_t *items; /* ascending */
-    size_t count;
-};
-
-bool migrate_ids_have(const struct migrate_ids *ids, int32_t id);
-void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena);
-void migrate_ids_remove(struct migrate_ids *ids, int32_t id);
-const char *migrate_ids_text(const struct migrate_ids *ids, struct arena *arena); /* "1, 2 and 3" */
 
 /* Where the metadata log of a controller ends. */
 struct migrate_log_end {
@@ -43,7 +33,8 @@ struct migrate_guard {
     struct migrate_ids checked;      /* brokers whose log directories were compared */
     struct migrate_log_end *retired; /* controllers that cannot be started */
     size_t retired_count;
-    bool is_run; /* it was put by `craft migrate run`, and belongs to cutover.h */
+    bool is_run;                /* it was put by `craft migrate run`, and belongs to cutover.h */
+    bool keeps_time_difference; /* as in tree/image.h: an older release has put it */
 };
 
 /* The guard of that tree, in the arena. A stage of a later release reads as FINALIZED. */

@@ -11,10 +11,10 @@
  * stands in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine
  * remembers the options (state.h). The way back takes the log that would win an election
  * (retire.h), once no node listens any more (dial.h). With `craft migrate run` the machines do all
- * of this together, and agree on each step by cutover.h.
+ * of this together (protocol/member.h), and agree on each step by cutover.h.
  *
- * tree/ is pure. `craft migrate` (cli/commands/migrate/) is what people see of all this,
- * docs/migrate.md the way from beginning to end. */
+ * tree/ and protocol/ are pure. `craft migrate` (cli/commands/migrate/) is what people see of all
+ * this, docs/migrate.md the way from beginning to end. */
 #ifndef MIGRATE_MIGRATE_H
 #define MIGRATE_MIGRATE_H
 
@@ -25,15 +25,21 @@
 #include "migrate/cutover.h"
 #include "migrate/dial.h"
 #include "migrate/guard.h"
+#include "migrate/heartbeat.h"
 #include "migrate/mixed.h"
 #include "migrate/online.h"
+#include "migrate/protocol/member.h"
+#include "migrate/retention.h"
 #include "migrate/retire.h"
+#include "migrate/running.h"
 #include "migrate/start_check.h"
 #include "migrate/state.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/check.h"
+#include "migrate/tree/drift.h"
 #include "migrate/tree/findings.h"
 #include "migrate/tree/image.h"
+#include "migrate/tree/limits.h"
 #include "migrate/tree/support.h"
 #include "migrate/tree/tree.h"
 #include "migrate/tree/tree_text.h"

@@ -319,6 +319,12 @@ enum err migrate_zookeeper_open(const struct migrate_zookeeper_options *options,
     return e;
 }
 
+enum err migrate_zookeeper_open_another(const struct migrate_zookeeper *z,
+                                        struct migrate_zookeeper **out, struct buf *why)
+{
+    return migrate_zookeeper_open(&z->options, out, why);
+}
+
 void migrate_zookeeper_close(struct migrate_zookeeper *z)
 {
     if (z == NULL) {

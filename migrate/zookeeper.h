@@ -37,6 +37,10 @@ enum err migrate_zookeeper_open(const struct migrate_zookeeper_options *options,
                                 struct migrate_zookeeper **out, struct buf *why) MUST_USE;
 void migrate_zookeeper_close(struct migrate_zookeeper *z); /* NULL is allowed */
 
+/* A second client with the same options. Any thread may call this. */
+enum err migrate_zookeeper_open_another(const struct migrate_zookeeper *z,
+                                        struct migrate_zookeeper **out, struct buf *why) MUST_USE;
+
 /* Whether two connect strings have a server in common. */
 bool migrate_zookeeper_shares_server(const char *connect, const char *other);
 
@@ -57,6 +61,14 @@ enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tr
 enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                         struct buf *why) MUST_USE;
 
+/* Only its children (heartbeat.h). */
+enum err migrate_zookeeper_read_heartbeats(struct migrate_zookeeper *z, struct migrate_tree *tree,
+                                           struct buf *why) MUST_USE;
+
+/* Only the notifications of changed settings, users and ACLs (tree/drift.h). */
+enum err migrate_zookeeper_read_notifications(struct migrate_zookeeper *z,
+                                              struct migrate_tree *tree, struct buf *why) MUST_USE;
+
 /* ---- writing ---- */
 
 /* Makes the changes: first the removals and the updates, then the creations, each in their order.
@@ -69,6 +81,13 @@ enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migr
  * Further errors: EXISTS (of MIGRATE_MAKE). Some changes may have been made. */
 enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migrate_change *changes,
                                  size_t count, struct buf *why) MUST_USE;
+
+/* The same without MIGRATE_MAKE, but each change is made only while `fence` has the version that
+ * was read. Further errors: BUSY, without a sentence. */
+enum err migrate_zookeeper_write_fenced(struct migrate_zookeeper *z,
+                                        const struct migrate_znode *fence,
+                                        const struct migrate_changes *changes,
+                                        struct buf *why) MUST_USE;
 
 /* Sets the data of a znode that was read. Further errors: BUSY, without a sentence: it is gone, or
  * was set since; by this very call, if the connection was lost. */

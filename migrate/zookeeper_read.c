@@ -302,3 +302,21 @@ enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migr
                                            {0}};
     return read_shape(z, cutover, tree, why);
 }
+
+enum err migrate_zookeeper_read_heartbeats(struct migrate_zookeeper *z, struct migrate_tree *tree,
+                                           struct buf *why)
+{
+    static const struct shape heartbeats[] = {{MIGRATE_CUTOVER_ZNODE, false, data}, {0}};
+    return read_shape(z, heartbeats, tree, why);
+}
+
+enum err migrate_zookeeper_read_notifications(struct migrate_zookeeper *z,
+                                              struct migrate_tree *tree, struct buf *why)
+{
+    static const struct shape changes[] = {{"changes", false, data}, {0}};
+    static const struct shape all[] = {{"config", false, changes},
+                                       {"kafka-acl-changes", false, data},
+                                       {"kafka-acl-extended-changes", false, data},
+                                       {0}};
+    return read_shape(z, all, tree, why);
+}

@@ -25,6 +25,8 @@ struct writer {
     size_t count;
     struct source **sources;
     size_t source_count;
+    const struct migrate_znode *fence; /* or NULL */
+    struct zookeeper_batch fenced;     /* the requests that are sent behind its check */
 };
 
 /* ---- removals and updates ---- */
@@ -173,12 +175,44 @@ static enum err take_create(void *arg, size_t at, int32_t code, struct reader *b
                : zookeeper_refuse(w->z, step->change->path, code, w->why);
 }
 
+/* ---- fencing ---- */
+
+static enum zookeeper_op put_fenced(void *arg, size_t at, struct buf *out)
+{
+    const struct writer *w = arg;
+    zookeeper_put_multi_op(out, ZOOKEEPER_CHECK);
+    zookeeper_put_path(w->z, w->fence->path, out);
+    buf_put_i32(out, w->fence->version);
+    size_t op_at = out->len;
+    zookeeper_put_multi_op(out, ZOOKEEPER_CHECK); /* replaced, once the operation is known */
+    buf_patch_i32(out, op_at, w->fenced.put(arg, at, out));
+    zookeeper_put_multi_end(out);
+    return ZOOKEEPER_MULTI;
+}
+
+static enum err take_fenced(void *arg, size_t at, int32_t code, struct reader *body)
+{
+    enum { ERROR_RESULT_BYTES = 13 };
+    const struct writer *w = arg;
+    size_t before = reader_left(body);
+    code = code == ZOOKEEPER_OK ? zookeeper_read_multi_code(body) : code;
+    bool is_of_check = before - reader_left(body) == ERROR_RESULT_BYTES;
+    if (is_of_check && (code == ZOOKEEPER_BAD_VERSION || code == ZOOKEEPER_NO_NODE)) {
+        return ERR_BUSY;
+    }
+    return body->bad ? ERR_MALFORMED : w->fenced.take(arg, at, code, body);
+}
+
 /* ---- the whole ---- */
 
 /* Runs the batch over the steps, and drops those that are done then. */
 static enum err run_steps(struct writer *w, struct zookeeper_batch batch)
 {
     size_t kept = 0;
+    if (w->fence != NULL) {
+        w->fenced = batch;
+        batch = (struct zookeeper_batch){.put = put_fenced, .take = take_fenced};
+    }
     batch.count = w->count;
     batch.arg = w;
     TRY(zookeeper_run(w->z, &batch, w->why));
@@ -206,10 +240,9 @@ static enum err write_all(struct writer *w)
                : zookeeper_refuse(w->z, w->steps[0].change->path, ZOOKEEPER_NO_NODE, w->why);
 }
 
-enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migrate_change *changes,
-                                 size_t count, struct buf *why)
+static enum err write_changes(struct writer w, const struct migrate_change *changes, size_t count)
 {
-    struct writer w = {.z = z, .why = why, .count = count};
+    w.count = count;
     w.steps = ARENA_ARRAY(&w.arena, count + 1, struct step);
     for (size_t i = 0; i < count; i++) {
         w.steps[i].change = &changes[i];
@@ -217,6 +250,20 @@ enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migra
     enum err e = write_all(&w);
     arena_fini(&w.arena);
     return e;
+}
+
+enum err migrate_zookeeper_write(struct migrate_zookeeper *z, const struct migrate_change *changes,
+                                 size_t count, struct buf *why)
+{
+    return write_changes((struct writer){.z = z, .why = why}, changes, count);
+}
+
+enum err migrate_zookeeper_write_fenced(struct migrate_zookeeper *z,
+                                        const struct migrate_znode *fence,
+                                        const struct migrate_changes *changes, struct buf *why)
+{
+    return write_changes((struct writer){.z = z, .why = why, .fence = fence}, changes->items,
+                         changes->count);
 }
 
 /* ---- compare and set ---- */

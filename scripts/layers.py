@@ -38,7 +38,7 @@ PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean", "lib/plan
         "broker/partition", "broker/group", "broker/txn",
         "broker/share_state",
         "broker/share",
-        "migrate/tree"]
+        "migrate/tree", "migrate/protocol"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
 GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"},
@@ -94,6 +94,7 @@ PUBLIC = {
                   "node_login.h providers.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
+    "migrate/protocol": "agreement.h member.h",
     "tests/sim/net": "sim_net.h",
     "tests/sim/fs": ["sim_fs.h"],
     "tests/sim/cluster": "cluster.h",

@@ -53,7 +53,7 @@ GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
     ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     # These programs never share a process with a node.
-    ("cli/commands/migrate/run.o", "is_interrupted"): "a signal handler has no argument",
+    ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",
     ("jepsen/client/admin.o", "replication_factor"): "an option, set once before any thread",
     ("jepsen/client/command_config.o", "config"): "the same",
     ("jepsen/client/names.o", "prefix"): "the same",

@@ -192,6 +192,32 @@ void client_open(struct cli *cli, const struct client_options *options)
     client_restart_clock(cli);
 }
 
+static void close_peers(struct list *peers)
+{
+    LIST_EACH(at, peers)
+    {
+        struct peer *peer = LIST_ENTRY(at, struct peer, link);
+        net_client_free(peer->net);
+        mem_free(peer->reason);
+    }
+}
+
+void client_close(struct cli *cli)
+{
+    struct client *client = cli->client;
+    while (client->kept.next != &client->kept) {
+        struct kept *kept = LIST_ENTRY(client->kept.next, struct kept, link);
+        list_remove(&kept->link);
+        net_kept_free(kept->response);
+        mem_free(kept);
+    }
+    close_peers(&client->servers);
+    close_peers(&client->nodes);
+    net_loop_free(client->loop);
+    buf_fini(&client->why);
+    cli->client = NULL;
+}
+
 /* Completes the arguments of a command that has no address; returns where that came from. */
 static const char *choose_cluster(struct cli *cli)
 {

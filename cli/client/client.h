@@ -26,6 +26,9 @@ struct client_options {
 /* Sets cli->client. */
 void client_open(struct cli *cli, const struct client_options *options);
 
+/* Ends its connections, threads and responses, for a command that goes on without it. */
+void client_close(struct cli *cli);
+
 /* The same with --bootstrap-server, --bootstrap-controller (if the command has it) and --timeout.
  * Without an address it uses cli/frame/profiles.h. */
 void client_open_usual(struct cli *cli);

@@ -44,6 +44,21 @@ static const char *objection(const struct rpc *rpc, const struct metadata_image 
     }
 }
 
+/* The stage that the active controller commits for that action; NONE: it is of another kind. */
+static enum metadata_stage stage_of(int8_t action)
+{
+    switch (action) {
+    case DAEMON_MIGRATE_FINALIZE:
+        return METADATA_STAGE_FINALIZED;
+    case DAEMON_MIGRATE_ROLL_BACK:
+        return METADATA_STAGE_ROLLING_BACK;
+    case DAEMON_MIGRATE_RESUME:
+        return METADATA_STAGE_COPIED;
+    default:
+        return METADATA_STAGE_NONE;
+    }
+}
+
 void controller_before_migrate(struct rpc *rpc)
 {
     const struct wire_migrate_request *request = rpc->body;
@@ -54,7 +69,7 @@ void controller_before_migrate(struct rpc *rpc)
             rpc, respond(rpc, image, ERR_INCONSISTENT_CLUSTER_ID, "it is of another cluster"));
         return;
     }
-    if (request->action == DAEMON_MIGRATE_FINALIZE || request->action == DAEMON_MIGRATE_ROLL_BACK) {
+    if (stage_of(request->action) != METADATA_STAGE_NONE) {
         controller_decide(rpc);
         return;
     }
@@ -66,23 +81,36 @@ void controller_before_migrate(struct rpc *rpc)
                          respond(rpc, image, text == NULL ? ERR_NONE : ERR_INVALID_REQUEST, text));
 }
 
-/* Both stages are final, so the first one that commits excludes the other. */
+/* Why the stage cannot change from `now` to another one; NULL: it can. */
+static const char *objection_to_change(const struct wire_migrate_request *request,
+                                       const struct metadata_image *image, enum metadata_stage now)
+{
+    if (now == METADATA_STAGE_FINALIZED) {
+        return "the migration is finalized";
+    }
+    if (request->action == DAEMON_MIGRATE_FINALIZE) {
+        return now == METADATA_STAGE_COPIED ? NULL : "the migration is being rolled back";
+    }
+    if (request->position < metadata_migration_token(image)) {
+        return "a rollback was begun or cancelled since";
+    }
+    return metadata_way_back_is_open(image) ? NULL : "the level of a feature was raised";
+}
+
 void controller_decide_migrate(struct rpc *rpc, const struct decide_input *in, struct decision *out)
 {
     const struct wire_migrate_request *request = rpc->body;
     enum metadata_stage now = metadata_migration_stage(in->image);
-    enum metadata_stage wanted = request->action == DAEMON_MIGRATE_FINALIZE
-                                     ? METADATA_STAGE_FINALIZED
-                                     : METADATA_STAGE_ROLLING_BACK;
-    const char *text = NULL;
+    enum metadata_stage wanted = stage_of(request->action);
+    const char *text = now == wanted ? NULL : objection_to_change(request, in->image, now);
     if (!is_of_attempt(rpc, in->image)) {
         text = "the metadata log is not of that migration";
-    } else if (now != wanted && now != METADATA_STAGE_COPIED) {
-        text = now == METADATA_STAGE_FINALIZED ? "the migration is finalized"
-                                               : "the migration is being rolled back";
-    } else if (wanted == METADATA_STAGE_ROLLING_BACK && !metadata_way_back_is_open(in->image)) {
-        text = "the level of a feature was raised";
-    } else if (now != wanted) {
+    }
+    if (text == NULL && request->position > metadata_migration_token(in->image)) {
+        *decision_add(out, METADATA_RECORD_CONFIG) =
+            metadata_migration_token_record(request->position, controller_rpc_arena(rpc));
+    }
+    if (text == NULL && now != wanted) {
         *decision_add(out, METADATA_RECORD_CONFIG) = metadata_stage_record(wanted);
     }
     struct wire_migrate_response *response =

@@ -1,12 +1,16 @@
 /* What `craft migrate` and a controller share: the request Migrate, and the format of the copy.
  *
  *     WAITING --STORE, START--> COPIED --FINALIZE--> FINALIZED
- *        ^                        |
- *        +--RESET-- ROLLING_BACK <+ ROLL_BACK
+ *        ^                       |  ^
+ *        |             ROLL_BACK v  | RESUME
+ *        +--------RESET------ ROLLING_BACK
  *
  * A waiting controller has no log and takes no part in the quorum. The other stages are records of
- * the log (metadata/way_back.h). FINALIZE and ROLL_BACK go to the active controller; every other
- * action concerns only the controller that receives it. All can be repeated. */
+ * the log (metadata/way_back.h). FINALIZE, ROLL_BACK and RESUME go to the active controller; every
+ * other action concerns only the controller that receives it. All can be repeated.
+ *
+ * ROLL_BACK and RESUME have a fencing token in Position. One with a lower token than an earlier
+ * request cannot change the stage. */
 #ifndef DAEMON_MIGRATION_H
 #define DAEMON_MIGRATION_H
 
@@ -20,8 +24,12 @@ enum daemon_migrate_action {
     DAEMON_MIGRATE_FINALIZE = 3,
     DAEMON_MIGRATE_ROLL_BACK = 4,
     DAEMON_MIGRATE_RESET = 5, /* moves the log into retired.ATTEMPT, and waits again */
+    DAEMON_MIGRATE_PROBE =
+        6, /* checks that the other voters accept it; Size is the number of all */
+    DAEMON_MIGRATE_RESUME = 7,
 };
 
+enum { DAEMON_PROBE_MS = 5000 };          /* for the responses of the other voters */
 enum { DAEMON_COPY_BYTES_MAX = 1 << 30 }; /* ten million partitions */
 
 /* Appends the image: its place in the log, then each record with its length. */

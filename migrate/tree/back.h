@@ -14,9 +14,12 @@
  * get the epoch of the last controller that ZooKeeper knows: the next one refuses states of a
  * higher one. A topic that has another id in `before` is removed and created again. That includes
  * one which an interrupted call wrote without an id. Findings name what Apache Kafka must be told
- * again. */
+ * again; a MIGRATE_STOP is a loss that needs the operator's consent. */
 void migrate_back(const struct migrate_tree *tree, const struct metadata_image *before,
                   const struct metadata_image *after, struct migrate_changes *changes,
                   struct migrate_findings *findings);
+
+/* False: migrate_back() reports it instead. */
+bool migrate_acl_can_go_back(const struct metadata_acl *acl);
 
 #endif

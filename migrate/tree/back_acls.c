@@ -8,9 +8,9 @@
 enum { PRODUCER_IDS_BLOCK = 1000 };
 
 /* "DESCRIBE_CONFIGS" is "DescribeConfigs" there. */
-static const char *camel(struct writing *w, const char *name)
+static const char *camel(struct arena *arena, const char *name)
 {
-    char *out = arena_alloc(&w->arena, strlen(name) + 1);
+    char *out = arena_alloc(arena, strlen(name) + 1);
     size_t len = 0;
     for (bool first = true; *name != '\0'; name++) {
         if (*name == '_') {
@@ -33,12 +33,35 @@ static json_t *acl_json(struct writing *w, const struct metadata_acl *acl)
 {
     json_t *entry = json_object();
     json_object_set_new(entry, "principal", writing_text(acl->principal));
-    json_object_set_new(entry, "permissionType",
-                        json_string(camel(w, metadata_acl_permission_name(acl->permission))));
+    json_object_set_new(
+        entry, "permissionType",
+        json_string(camel(&w->arena, metadata_acl_permission_name(acl->permission))));
     json_object_set_new(entry, "operation",
-                        json_string(camel(w, metadata_acl_operation_name(acl->operation))));
+                        json_string(camel(&w->arena, metadata_acl_operation_name(acl->operation))));
     json_object_set_new(entry, "host", writing_text(acl->host));
     return entry;
+}
+
+const char *writing_acl_path(const struct metadata_acl *acl, struct arena *arena)
+{
+    bool is_prefix = acl->pattern_type == METADATA_PATTERN_PREFIXED;
+    return arena_printf(arena, "%s/%s/%.*s",
+                        is_prefix ? "/kafka-acl-extended/prefixed" : "/kafka-acl",
+                        camel(arena, metadata_acl_resource_name(acl->resource_type)),
+                        SLICE_ARG(acl->resource_name));
+}
+
+/* Apache Kafka does not escape the names of resources. */
+static bool is_one_component(struct slice name)
+{
+    return name.len > 0 && memchr(name.data, '/', name.len) == NULL &&
+           memchr(name.data, '\0', name.len) == NULL;
+}
+
+bool migrate_acl_can_go_back(const struct metadata_acl *acl)
+{
+    return is_one_component(acl->resource_name) &&
+           acl->operation != METADATA_OPERATION_TWO_PHASE_COMMIT;
 }
 
 /* A znode has all ACLs of its resource. */
@@ -47,15 +70,18 @@ void writing_acl(void *arg, const struct metadata_stored_acl *before,
 {
     struct writing *w = arg;
     const struct metadata_acl *any = after == NULL ? &before->acl : &after->acl;
-    bool is_prefix = any->pattern_type == METADATA_PATTERN_PREFIXED;
-    const char *path = arena_printf(
-        &w->arena, "%s/%s/%.*s", is_prefix ? "/kafka-acl-extended/prefixed" : "/kafka-acl",
-        camel(w, metadata_acl_resource_name(any->resource_type)), SLICE_ARG(any->resource_name));
+    const char *path = writing_acl_path(any, &w->arena);
     struct metadata_iter it = metadata_acls_by_resource(w->after);
     const struct metadata_stored_acl *stored;
     bool is_same = metadata_acl_find(after == NULL ? w->after : w->before, any) != NULL;
     if (is_same || map_get(&w->made, slice_str(path)) != NULL) {
         return; /* only its id is another, or it has been written */
+    }
+    if (!is_one_component(any->resource_name)) {
+        (void)map_put(&w->made, slice_str(path), w);
+        migrate_find(w->findings, MIGRATE_STOP, slice_str(path),
+                     "ZooKeeper cannot hold the ACLs of a resource with a slash in its name");
+        return;
     }
     json_t *acls = json_array();
     while ((stored = metadata_acl_next(&it)) != NULL) {

@@ -5,6 +5,8 @@
 
 #include "base/text.h"
 #include "metadata/record/redact.h"
+#include "metadata/settings/rows.h"
+#include "migrate/tree/image.h"
 
 static json_t *with_config(json_t *take_config)
 {
@@ -19,6 +21,48 @@ static struct slice value_of(const struct metadata_config_resource *resource, st
         }
     }
     return SLICE_NULL;
+}
+
+/* ZooKeeper does not say which release will run, so all that 2.1 lacks are named. */
+static void name_newer_settings(struct writing *w, const char *path, json_t *config)
+{
+    static const char of_2_1[] =
+        "cleanup.policy,compression.type,delete.retention.ms,file.delete.delay.ms,flush.messages,"
+        "flush.ms,follower.replication.throttled.replicas,index.interval.bytes,max.message.bytes,"
+        "leader.replication.throttled.replicas,message.timestamp.type,min.cleanable.dirty.ratio,"
+        "min.compaction.lag.ms,min.insync.replicas,preallocate,retention.bytes,retention.ms,"
+        "segment.bytes,segment.index.bytes,segment.jitter.ms,segment.ms,"
+        "unclean.leader.election.enable";
+    json_t *old = writing_config(w, path);
+    for (void *at = json_object_iter(config); at != NULL; at = json_object_iter_next(config, at)) {
+        const char *name = json_object_iter_key(at);
+        if (json_object_get(old, name) == NULL && !settings_list_has(slice_str(of_2_1), name)) {
+            migrate_find(w->findings, MIGRATE_LOSS, slice_str(path),
+                         "%s is written, but not every release knows it. One that does not ignores "
+                         "it, and refuses to change the topic's other settings until it is deleted",
+                         name);
+        }
+    }
+    json_decref(old);
+}
+
+/* The old limit has become two. It goes when one of them is deleted, or it would bring that back.
+ */
+static void split_time_difference(json_t *config, const struct metadata_config_resource *after,
+                                  const struct migrate_time_limits *names)
+{
+    struct slice values[] = {value_of(after, slice_str(names->bounds[0])),
+                             value_of(after, slice_str(names->bounds[1]))};
+    if ((!slice_is_null(values[0]) && !slice_is_null(values[1])) ||
+        !slice_is_null(value_of(after, slice_str(names->difference))) ||
+        json_object_del(config, names->difference) != 0) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+        if (!slice_is_null(values[i])) {
+            json_object_set_new(config, names->bounds[i], writing_text(values[i]));
+        }
+    }
 }
 
 /* What did not change keeps its old text, which may be an encrypted password. */
@@ -55,6 +99,7 @@ void writing_new_settings(struct writing *w, struct slice topic)
     const char *path = arena_printf(&w->arena, "/config/topics/%.*s", SLICE_ARG(topic));
     json_t *config = json_object();
     change_settings(w, path, config, sides);
+    name_newer_settings(w, path, config);
     writing_put(w, path, with_config(config));
 }
 
@@ -89,6 +134,10 @@ void writing_settings(void *arg, const struct metadata_config_resource *before,
                      any->key.name.len == 0 ? "<default>" : (const char *)any->key.name.data);
     json_t *config = writing_config(w, path);
     change_settings(w, path, config, sides);
+    split_time_difference(config, after, migrate_time_limits(of_topic));
+    if (of_topic) {
+        name_newer_settings(w, path, config);
+    }
     writing_put(w, path, with_config(config));
 }
 

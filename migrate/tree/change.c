@@ -43,8 +43,10 @@ void migrate_tree_change(const struct migrate_tree *tree, const struct migrate_c
         }
     }
     for (size_t i = 0; i < changes->count; i++) {
-        if (changes->items[i].kind != MIGRATE_REMOVE) {
-            struct migrate_znode *put = migrate_tree_put(out, changes->items[i].path);
+        struct migrate_znode *put = changes->items[i].kind == MIGRATE_REMOVE
+                                        ? NULL
+                                        : migrate_tree_put(out, changes->items[i].path);
+        if (put != NULL) {
             put->data = changes->items[i].data;
             put->version += put->is_seen;
             put->is_seen = true;

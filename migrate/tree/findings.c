@@ -34,3 +34,14 @@ void migrate_find(struct migrate_findings *findings, enum migrate_severity sever
                                  .text = slice_of(text, (size_t)len)};
     findings->stops += severity == MIGRATE_STOP;
 }
+
+void migrate_findings_add_stops(struct migrate_findings *findings,
+                                const struct migrate_findings *from)
+{
+    for (size_t i = 0; i < from->count; i++) {
+        const struct migrate_finding *f = &from->items[i];
+        if (f->severity == MIGRATE_STOP) {
+            migrate_find(findings, MIGRATE_STOP, f->about, "%.*s", SLICE_ARG(f->text));
+        }
+    }
+}

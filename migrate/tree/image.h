@@ -25,6 +25,8 @@ struct migrate_image_options {
     /* Replicas are not marked as migrating (metadata/way_back.h). All controllers must begin with
      * the same records, and release cf807b4 wrote no marks. */
     bool is_unmarked;
+    /* For the same reason: releases up to aac41f76 did not convert migrate_time_limits. */
+    bool keeps_time_difference;
     /* Of `craft migrate run`, or null. The image then has the stage and names the old leaders. */
     struct slice attempt;
 };
@@ -34,6 +36,13 @@ struct migrate_image_options {
 struct metadata_image *migrate_image(const struct migrate_tree *tree,
                                      const struct migrate_image_options *options,
                                      struct migrate_findings *findings);
+
+/* The image has the two bounds of KIP-937 in place of the limit that Apache Kafka 4 has removed. */
+struct migrate_time_limits {
+    const char *difference;
+    const char *bounds[2];
+};
+const struct migrate_time_limits *migrate_time_limits(bool of_topic);
 
 /* The cluster's id, or null and a finding. */
 struct slice migrate_cluster_id(const struct migrate_tree *tree, struct arena *arena,

@@ -72,12 +72,36 @@ static bool is_good(struct reading *r, const struct source *from, const char *na
     return e == ERR_NONE;
 }
 
+const struct migrate_time_limits *migrate_time_limits(bool of_topic)
+{
+    static const struct migrate_time_limits names[] = {
+        {"log.message.timestamp.difference.max.ms",
+         {"log.message.timestamp.before.max.ms", "log.message.timestamp.after.max.ms"}},
+        {"message.timestamp.difference.max.ms",
+         {"message.timestamp.before.max.ms", "message.timestamp.after.max.ms"}}};
+    return &names[of_topic];
+}
+
+static void convert_time_difference(json_t *config, const struct migrate_time_limits *names)
+{
+    json_t *difference = json_object_get(config, names->difference);
+    for (size_t i = 0; difference != NULL && i < ARRAY_LEN(names->bounds); i++) {
+        if (json_object_get(config, names->bounds[i]) == NULL) {
+            json_object_set(config, names->bounds[i], difference);
+        }
+    }
+    json_object_del(config, names->difference);
+}
+
 static void read_settings(struct reading *r, const struct source *from)
 {
     struct doc doc;
     json_t *config = reading_config(r, &doc, from->znode);
     const char *name;
     json_t *text;
+    if (!r->options->keeps_time_difference) {
+        convert_time_difference(config, migrate_time_limits(from->type == METADATA_CONFIG_TOPIC));
+    }
     struct metadata_record *records =
         ARENA_ARRAY(&r->arena, json_object_size(config) + 1, struct metadata_record);
     size_t count = 0;

@@ -5,6 +5,7 @@
 
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
+#include "migrate/tree/image.h"
 
 enum { NAMES_SHOWN = 10 };
 
@@ -181,7 +182,12 @@ static void check_setting(struct survey *s, const struct dynamic_setting *settin
     if (migrate_is_tiered(setting->name, setting->value)) {
         return;
     }
-    if (reason != NULL) {
+    const struct migrate_time_limits *limits =
+        migrate_time_limits(setting->scope == SETTINGS_TOPIC);
+    if (slice_eq_str(name, limits->difference)) {
+        migrate_find(s->findings, MIGRATE_NOTE, setting->znode->path, "%s becomes %s and %s",
+                     setting->name, limits->bounds[0], limits->bounds[1]);
+    } else if (reason != NULL) {
         migrate_find_unsupported(s->findings, setting->znode->path, setting->name, reason,
                                  s->ignored);
     } else if (ending != NULL) {

@@ -56,7 +56,7 @@ json_t *writing_config(const struct writing *w, const char *path)
 
 const char *writing_escape(struct writing *w, struct slice name)
 {
-    static const char plain[] = "-._~";
+    static const char plain[] = "-._";
     struct buf text = {0};
     if (slice_is_null(name)) {
         return "<default>";

@@ -38,6 +38,9 @@ static inline json_t *writing_text(struct slice text)
     return json_stringn_nocheck((const char *)text.data, text.len);
 }
 
+/* The znode with the ACLs of that one's resource. */
+const char *writing_acl_path(const struct metadata_acl *acl, struct arena *arena);
+
 /* The znode with the settings of a topic that is new to ZooKeeper. */
 void writing_new_settings(struct writing *w, struct slice topic);
 

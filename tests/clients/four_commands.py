@@ -10,7 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
 from typing import TypeVar
 
-from kafka_site import Site
+from kafka_site import OVERRIDE, Site
 
 from lib import ROOT  # isort: skip (kafka_site.py finds it)
 from namespaces import Machine  # isort: skip
@@ -78,6 +78,7 @@ def prepare(site: Site) -> None:
     """The days before."""
     for machine in site.machines:
         machine.shell(line("craft migrate plan"))
+        machine.shell(f"grep -x {OVERRIDE} /etc/craft/broker-{machine.number}.properties")
         machine.shell(line("systemctl enable --now craft-controller@")
                       .replace("3001", str(3000 + machine.number)))
 

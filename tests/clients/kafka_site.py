@@ -24,6 +24,7 @@ from zookeeper import JAR_DIR, JARS  # isort: skip
 SERVER = "/etc/kafka/server.properties"
 JAAS = "/etc/kafka/jaas.conf"
 STORES = "/etc/kafka/tls"
+OVERRIDE = "log.retention.hours=8760"  # only the running broker knows it
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 ADMIN = 'username="admin" password="of-the-admin"'
 LEAN_JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
@@ -140,7 +141,7 @@ class Site:
             machine, "kafka",
             ["env", f"KAFKA_RELEASE={release}",
              f"KAFKA_JVM_PERFORMANCE_OPTS=-Xmx{heap} {' '.join(LEAN_JVM)}",
-             TOOL, "--class", "kafka.Kafka", SERVER],
+             TOOL, "--class", "kafka.Kafka", SERVER, "--override", OVERRIDE],
             may_restart=lambda: not self.is_registered(machine))
 
     def install_craft(self, machine: Machine) -> None:

@@ -2,8 +2,8 @@
 Apache Kafka.
 
 `systemctl` is a script that sends its arguments to this process, which starts and stops craft's
-nodes. Apache Kafka is what the command can see of it: the lock on its log directories, and its
-ephemeral znodes.
+nodes. Apache Kafka is what the command can see of it: the lock on its log directories, its
+ephemeral znodes, and its response to DescribeConfigs.
 """
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ import shutil
 import signal
 import socket
 import socketserver
+import struct
 import subprocess
 import threading
 from collections.abc import Iterator, Sequence
@@ -25,7 +26,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 
 from lib import BIN, DIR, REFUSALS, Node, end_nodes, wait_for
-from old_site import write
+from old_site import properties, write
+from wire import APIS, encode_struct
 from zookeeper import ZooKeeper, load, unpack
 
 KILLER = os.path.join(os.path.dirname(BIN), "tests/e2e/killer.so")
@@ -36,6 +38,8 @@ read -r status <&3
 exit "$status"
 """
 NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
+STATIC_SOURCE = 4
+HIDDEN = ("super.users", "allow.everyone.if.no.acl.found")
 
 
 class Command:
@@ -61,6 +65,9 @@ class Command:
         assert self.process.wait(120) == status, f"exit {self.process.returncode}: {self.text()}"
         return self.text()
 
+    def is_stopped(self) -> bool:
+        return os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG) is not None
+
     def kill(self) -> None:
         self.process.kill()
         self.process.wait(60)
@@ -81,6 +88,7 @@ class Machines:
         self.dir = os.path.join(DIR, f"site-{network}")
         self.root, self.host, self.owner = f"/site-{network}", f"127.0.{network}.1", owner
         self.settings_dir = f"{self.dir}/new"
+        self.bin = BIN  # of commands, and of units that start for the first time
         self.nodes: dict[str, Unit] = {}
         self.commands: list[Command] = []
         self.locks: dict[int, list[IO[bytes]]] = {}
@@ -88,6 +96,10 @@ class Machines:
         self.failing: set[tuple[int, str, str]] = set()  # machine, verb, unit
         self.held: dict[tuple[int, str, str], threading.Event] = {}  # they wait for the event
         self.faults: list[str] = []
+        self.changes = 0  # of units
+        self.overrides: dict[str, str] = {}  # of the next start of Apache Kafka
+        self.running: dict[int, dict[str, str]] = {}  # its settings
+        self.describe_error = 0
         self.mutex = threading.Lock()
         self.stack = contextlib.ExitStack()
         shutil.rmtree(self.dir, ignore_errors=True)
@@ -95,6 +107,7 @@ class Machines:
         unpack(self.dir, *(f"broker-{n}" for n in self.brokers if stored == NEW), stored=stored)
         self.client: KazooClient = self.stack.enter_context(server.client())
         self.load_tree(load("tree.json") if stored == NEW else self.json("tree.json"))
+        self.kafka_ports = {n: self.serve_kafka(n) for n in self.brokers}
         for n in self.brokers:
             write(self.server(n), f"broker.id={n}\nlog.dirs={','.join(self.log_dirs(n))}\n"
                   f"zookeeper.connect={server.address}{self.root}\nlog.retention.ms=-1\n"
@@ -165,7 +178,12 @@ class Machines:
                          for path in self.log_dirs(n)]
         for file in self.locks[n]:
             fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        self.client.create(f"{self.root}/brokers/ids/{n}", b"{}", ephemeral=True)
+        if any(properties(f"{path}/meta.properties")["version"] != "0"
+               for path in self.log_dirs(n)):
+            self.faults.append(f"Apache Kafka on {n} rejects meta.properties")
+        self.running[n] = properties(self.server(n)) | self.overrides
+        self.client.create(f"{self.root}/brokers/ids/{n}", ephemeral=True, value=json.dumps(
+            {"endpoints": [f"PLAINTEXT://{self.host}:{self.kafka_ports[n]}"]}).encode())
         with contextlib.suppress(NodeExistsError):
             self.client.create(f"{self.root}/controller", b'{"version":1,"brokerid":%d}' % n,
                                ephemeral=True)
@@ -175,6 +193,31 @@ class Machines:
             self.client.delete(f"{self.root}/brokers/ids/{n}")
             for file in self.locks.pop(n):
                 file.close()
+
+    def respond(self, n: int, key: int, version: int) -> bytes:
+        describe = APIS["DescribeConfigs"]
+        if key != describe.key:
+            return bytes(encode_struct(APIS["ApiVersions"].response, version, {
+                "ApiKeys": [{"ApiKey": describe.key, "MaxVersion": 2}]}))
+        shown = [{"Name": name, "Value": None if name in HIDDEN else value}
+                 for name, value in self.running[n].items()]
+        return bytes(encode_struct(describe.response, version, {"Results": [{
+            "ErrorCode": self.describe_error,
+            "Configs": [{**entry, "IsSensitive": entry["Value"] is None,
+                         "Synonyms": [{**entry, "Source": STATIC_SOURCE}]} for entry in shown]}]}))
+
+    def serve_kafka(self, n: int) -> int:
+        machines = self
+
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self) -> None:
+                while frame := self.rfile.read(int.from_bytes(self.rfile.read(4), "big")):
+                    response = frame[4:8] + machines.respond(n, *struct.unpack(">hh", frame[:4]))
+                    self.wfile.write(struct.pack(">i", len(response)) + response)
+        kafka = self.stack.enter_context(socketserver.TCPServer((self.host, 0), Handler))
+        threading.Thread(target=kafka.serve_forever, args=(0.1,), daemon=True).start()
+        self.stack.callback(kafka.shutdown)
+        return kafka.server_address[1]
 
     # ---- craft ----
     def runs(self, unit: str) -> bool:
@@ -196,7 +239,7 @@ class Machines:
         settings = f"{self.settings_dir}/{program.removeprefix('craft-')}-{node}.properties"
         if unit not in self.nodes:
             self.nodes[unit] = Unit(f"{self.dir}/{unit}", user=self.owner, group=self.owner,
-                                    command=[f"{BIN}/{program}", "--config"])
+                                    command=[f"{self.bin}/{program}", "--config"])
         self.nodes[unit].launch(settings)
 
     def stop(self, unit: str) -> None:
@@ -213,6 +256,7 @@ class Machines:
         if (n, verb, unit) in self.failing or unit not in ("kafka", f"craft-broker@{n}"):
             return 1
         with self.mutex:
+            self.changes += verb != "cat"
             if verb == "enable":
                 self.enabled.add((n, unit))
             elif verb == "disable":
@@ -243,17 +287,20 @@ class Machines:
     # ---- commands ----
     def shell(self, n: int, line: str) -> Command:
         """On the machine of that broker, where SERVER names its old settings."""
-        environment = {**os.environ, "PATH": f"{self.dir}/bin:{BIN}:{os.environ['PATH']}",
+        environment = {**os.environ, "PATH": f"{self.dir}/bin:{self.bin}:{os.environ['PATH']}",
                        "SERVER": self.server(n), "MACHINE": str(n),
                        "UNITS_PORT": str(self.units.server_address[1])}
         log = f"{self.dir}/command-{len(self.commands)}-on-{n}.txt"
         self.commands.append(Command(line, self.dir, environment, log))
         return self.commands[-1]
 
-    def migrate(self, n: int, verb: str, words: str = "", kill_at: int = 0) -> Command:
+    def migrate(self, n: int, verb: str, words: str = "", kill_at: int = 0,
+                stop_at: str = "") -> Command:
         """For a cluster that `prepare` has set up."""
         killer = (f"LD_PRELOAD={KILLER} KILL_AT={kill_at} "
-                  "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0") if kill_at else ""
+                  "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0") if kill_at or stop_at \
+            else ""
+        killer += f" STOP_AT={stop_at}" if stop_at else ""
         user = "--user $(id -un)" if verb in ("run", "rollback") else ""
         return self.shell(n, f"{killer} craft migrate {verb} --broker $SERVER {user} "
                              f"--config {self.settings_dir}/broker-{n}.properties {words}")
@@ -263,15 +310,22 @@ class Machines:
         return [command.end(status) for command in commands]
 
     def prepare(self, controllers: int = 1) -> None:
-        """Writes the settings, and starts the controllers."""
+        self.write_settings(controllers)
+        self.start_controllers(range(3001, 3001 + controllers))
+
+    def write_settings(self, controllers: int = 1, words: str = "") -> None:
         addresses = ",".join(f"{self.host}:{9300 + i}" for i in range(controllers))
         for command in [self.shell(n, f"craft migrate plan --broker $SERVER --write {self.dir}/{n} "
-                                      f"--controllers {addresses} --controller-dir {self.dir}")
+                                      f"--controllers {addresses} --controller-dir {self.dir} "
+                                      f"{words}")
                         for n in self.brokers]:
             command.end()
         for n in self.brokers:
             shutil.copytree(f"{self.dir}/{n}", self.settings_dir, dirs_exist_ok=True)
-        self.start_controllers(range(3001, 3001 + controllers))
+
+    def add_line(self, node: str, line: str) -> None:
+        with open(f"{self.settings_dir}/{node}.properties", "a", encoding="utf-8") as file:
+            file.write(line + "\n")
 
     def start_controllers(self, nodes: Sequence[int]) -> None:
         for node in nodes:

@@ -49,6 +49,11 @@ def write(path: str, text: str) -> str:
     return path
 
 
+def properties(path: str) -> dict[str, str]:
+    with open(path, encoding="utf-8") as file:
+        return dict(line.rstrip("\n").split("=", 1) for line in file if line[0] not in "#\n")
+
+
 def make_stores(directory: str, addresses: Iterable[str] = ("127.0.0.1",)) -> None:
     """node.p12 has a key for these, ca.pem its issuer, other.pem an unrelated certificate."""
     names = ",".join(f"IP:{address}" for address in addresses)

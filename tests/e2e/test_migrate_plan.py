@@ -13,7 +13,7 @@ from typing import Any
 
 from cli_lib import FAILED, OK, USAGE, craft
 from lib import case, enter_own_network, main
-from old_site import BROKERS, CONTROLLERS, STORE_PASSWORD, Site, make_stores, write
+from old_site import BROKERS, CONTROLLERS, STORE_PASSWORD, Site, make_stores, properties, write
 
 Findings = list[tuple[str, str]]  # severity; what it is about, and the text
 SASL = "listeners=SASL_PLAINTEXT://127.0.0.1:9092\nsasl.enabled.mechanisms=PLAIN\n" \
@@ -36,11 +36,6 @@ def plan(site: Site, lines: str, *words: str, status: int = OK) -> Findings:
 def says(findings: Findings, severity: str, *texts: str) -> None:
     assert any(found == severity and all(text in line for text in texts)
                for found, line in findings), (severity, texts, findings)
-
-
-def properties(path: str) -> dict[str, str]:
-    with open(path, encoding="utf-8") as file:
-        return dict(line.rstrip("\n").split("=", 1) for line in file if line[0] != "#")
 
 
 @case
@@ -105,13 +100,16 @@ def what_zookeeper_holds_is_checked() -> None:
     for path, name, value in (("/config/topics/old", "remote.storage.enable", "true"),
                               ("/config/topics/old", "confluent.tier.enable", "true"),
                               ("/config/brokers/1", "confluent.tier.enable", "true"),
-                              ("/config/topics/old", "message.timestamp.difference.max.ms", "9")):
+                              ("/config/brokers/1", "principal.builder.class", "com.example.Own")):
         site = Site("tiered", None, {path: config(**{name: value})})
         says(plan(site, "", status=FAILED), "stop", path, name)
         plan(site, "", "--ignore", name)
-        if value == "true":
-            assert "remote storage" in site.copy(CONTROLLERS[0], "--tree", site.tree, status=FAILED)
-            site.copy(CONTROLLERS[0], "--tree", site.tree, "--ignore", name)
+        said = site.copy(CONTROLLERS[0], "--tree", site.tree, status=FAILED)
+        assert ("remote storage" if value == "true" else name) in said, said
+        site.copy(CONTROLLERS[0], "--tree", site.tree, "--ignore", name)
+    says(plan(Site("difference", None, {
+        "/config/topics/old": config(message_timestamp_difference_max_ms="9")}), ""),
+        "note", "becomes message.timestamp.before.max.ms")
     found = plan(Site("confluent", None, {
         "/config/topics/old": config(confluent_value_schema_validation="true",
                                      confluent_placement_constraints="{}",
@@ -162,6 +160,32 @@ def written_files_keep_what_restricts_and_overwrite_nothing_foreign() -> None:
     for controllers in ("2@a", "a,a", "a:port", "5@a,5@b", ",", "@a", "5@"):
         craft(*source, "--write", out, "--controllers", controllers, status=USAGE)
     craft(*source, "--write", out, status=USAGE)
+
+
+@case
+def no_line_is_left_to_be_edited() -> None:
+    site = Site("complete", None, {"/config/brokers/1": config(
+        listener_name_ssl_ssl_keystore_password=STORE_PASSWORD)})
+    out = f"{site.dir}/new"
+    words = "--write", out, "--controllers", "a,b,c"
+    make_stores(f"{site.dir}/stores")
+    found = plan(site, f"{TLS}ssl.keystore.location={site.dir}/stores/node.p12", *words)
+    assert STORE_PASSWORD in properties(f"{out}/broker-1.properties").values()
+    assert STORE_PASSWORD not in str(found)
+    says(found, "note", "JMX", "--http")
+    says(found, "note", "kafka-configs --zookeeper")
+
+    lines = SASL.replace("=PLAIN\n", "=SCRAM-SHA-256\n")
+    jaas = write(site.jaas, "KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule "
+                            'required username="a" password="hunter2"; };')
+    says(plan(site, lines, "--jaas", jaas), "note", "--controller-password")
+    password = "--controller-password", write(f"{site.dir}/password", "new one\n")
+    plan(site, "", *words, *password, status=FAILED)
+    plan(site, lines, *words, *password, "--jaas", jaas, "--http", "127.0.0.1:9404")
+    for node, port in ("broker-1", 9404), ("controller-3003", 9407):
+        file = properties(f"{out}/{node}.properties")
+        assert '"user_a"="new one"' in file["listener.name.controller.plain.sasl.jaas.config"]
+        assert file["craft.http.listener"] == f"127.0.0.1:{port}" and "hunter2" not in str(file)
 
 
 def scram(password: str) -> str:

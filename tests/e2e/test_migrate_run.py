@@ -107,8 +107,11 @@ def old_leaders_lead_again(site: Machines) -> None:
 def rollback_follows_no_link_as_root(site: Machines) -> None:
     """craft's user may have put links in place of the files that a rollback changes."""
     directory, secret = site.log_dirs(2)[0], write(f"{site.dir}/of-root/file", "root's")
-    release = hold(site, "disable", "craft-broker@2")
+    writer = site.held[1, "stop", "craft-broker@1"] = threading.Event()
     commands = [site.shell(n, line_of("rollback")) for n in site.brokers]
+    commands[1].wait_for("write: waiting")
+    release = hold(site, "disable", "craft-broker@2")
+    writer.set()
     commands[1].wait_for("back: stopping craft")
     for name, target in ((".lock", secret), ("__cluster_metadata-0", os.path.dirname(secret))):
         os.rename(f"{directory}/{name}", f"{site.dir}/aside")
@@ -180,24 +183,19 @@ def waiting_is_harmless(site: Machines) -> None:
     assert os.listdir(f"{site.dir}/controller-3001") == [".lock"]
 
 
-def add_line(site: Machines, node: str, line: str) -> None:
-    with open(f"{site.settings_dir}/{node}.properties", "a", encoding="utf-8") as file:
-        file.write(line + "\n")
-
-
 @case
 def only_a_super_user_may_send_the_copy() -> None:
     lines = f"authorizer.class.name={AUTHORIZER}\nallow.everyone.if.no.acl.found=true\n"
     with Machines(server(), 2, lines=lines) as site:
         site.prepare()
-        for action in range(6):
+        for action in range(8):
             assert migrate_request(site, site.host, 9300,
                                    action)[0] == Error.CLUSTER_AUTHORIZATION_FAILED
         said = site.migrate(1, "run").end(FAILED)
         assert "nothing was changed" in said and "super.users" in said, said
         site.assert_kafka()
         site.stop("craft-controller@3001")
-        add_line(site, "controller-3001", "super.users=User:ANONYMOUS")
+        site.add_line("controller-3001", "super.users=User:ANONYMOUS")
         site.start_controllers([3001])
         waiting_is_harmless(site)
 
@@ -297,7 +295,7 @@ def a_machine_is_cut_off(site: Machines) -> None:
 
 
 def a_machine_dies(site: Machines) -> None:
-    release = hold(site)
+    release = site.held[1, "stop", "kafka"] = hold(site)
     first, second = site.migrate(1, "run", "--give-up-after 1"), site.migrate(2, "run")
     # Without the marker it has nothing to undo, and the next `run` begins another attempt.
     wait_for(lambda: os.path.exists(f"{site.log_dirs(2)[0]}/.craft-migration"), 120, "the marker")
@@ -322,9 +320,10 @@ def a_controller_misses_the_decision(site: Machines) -> None:
     release = hold(site, "start", "craft-broker@2")
     commands = [site.migrate(n, "run") for n in site.brokers]
     commands[0].wait_for("this machine is prepared")
+    assert (1, "craft-broker@1") in site.enabled
     site.nodes["craft-controller@3001"].kill()
     release.set()
-    commands[0].wait_for("0 of 1 controllers")
+    commands[0].wait_for("0 of 1 controllers are started; waiting for controller 3001")
     site.start_controllers([3001])
     for command in commands:
         command.end()
@@ -401,7 +400,7 @@ def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
 def after_the_decision_the_cluster_is_crafts() -> None:
     with Machines(server(), 6) as site:
         site.prepare()
-        add_line(site, "broker-1", f"craft.http.listener={site.host}:{CONSOLE_PORT}")
+        site.add_line("broker-1", f"craft.http.listener={site.host}:{CONSOLE_PORT}")
         for check in (a_controller_misses_the_decision, the_console_shows_the_stage,
                       the_log_is_closed_for_the_rollback, no_unclean_election_while_kafka_starts,
                       a_feature_is_raised_during_the_rollback):

@@ -215,7 +215,7 @@ static void run_copy(struct cli *cli)
         check_controller(&m, files[i]);
     }
     if (slice_is_null(m.guard.attempt)) { /* else the first copy has decided */
-        migrate_check_tiers(&m.tree, migration_ignored(&m), &m.findings);
+        migration_check_support(&m);
     }
     migration_need_clear(&m);
     need_same_metadata(&m, &local);

@@ -3,9 +3,26 @@
 
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/controllers.h"
+#include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/remote.h"
+
+/* Access that an operator believes to be revoked must not stay open unnoticed. */
+static void need_no_drift(struct migration *m, const struct metadata_image *quorum)
+{
+    struct migrate_findings drift = {.items = NULL};
+    struct buf out = {0};
+    give_back_find_drift(m, quorum, &drift);
+    if (drift.stops > 0 && !cli_has(m->cli, "discard-zookeeper-changes")) {
+        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+        cli_fail(
+            m->cli,
+            "nothing was changed. If craft has what you want, say --discard-zookeeper-changes%.*s",
+            SLICE_ARG(buf_slice(&out)));
+    }
+    migrate_findings_fini(&drift);
+}
 
 /* Returns the controllers, if this machine can reach them. */
 static struct remote *need_moved(struct migration *m)
@@ -19,6 +36,7 @@ static struct remote *need_moved(struct migration *m)
                          "this machine's settings of craft with --config");
     }
     moved_take(m, controllers_newest(m, &local)->image, &moved);
+    need_no_drift(m, local.items[0].image);
     controllers_fini(&local);
     if (moved.serving < moved.count) {
         moved_print(&moved, &out);
@@ -83,12 +101,17 @@ static void run_finalize(struct cli *cli)
     migration_enter(&m, MIGRATE_FINALIZED);
     puts("There is no way back any more. Next:\n"
          "  raise the features that were kept back: craft feature upgrade --latest\n"
+         "    (with --bootstrap-server, and --command-config if the cluster is secured)\n"
+         "  make static voters dynamic, so that a controller's disk can be replaced:\n"
+         "    craft feature upgrade kraft.version=1\n"
+         "  take craft.migration.cluster.id out of the controllers' settings\n"
          "  take zookeeper.* out of the brokers' settings, and switch ZooKeeper off");
     migration_end(&m);
 }
 
 static const struct args_option options[] = {
     ARGS_FLAG("yes", "do not ask, where --bootstrap-server is given"),
+    ARGS_FLAG("discard-zookeeper-changes", "those that tools have made there since the cutover"),
     MIGRATION_CONTROLLER_OPTION,
     REMOTE_CONFIG_OPTION,
     MIGRATION_SOURCE_OPTIONS,

@@ -2,37 +2,189 @@
 #include "cli/commands/migrate/give_back.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "daemon/jvm_options.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata-0"
 
 /* ---- ZooKeeper ---- */
 
-void give_back_metadata(struct migration *m, const struct metadata_image *quorum)
+struct write_back {
+    struct migration *m;
+    const struct metadata_image *quorum;
+    struct migrate_changes written;
+    struct migrate_changes skipped;
+    struct migrate_findings findings;
+};
+
+/* A znode is skipped with all below it. */
+static bool is_skipped(const struct migration *m, struct slice path)
 {
-    struct cli *cli = m->cli;
-    struct migrate_changes changes = {.items = NULL};
-    struct migrate_findings lost = {.items = NULL};
+    for (const char **at = m->skipped; at != NULL && *at != NULL; at++) {
+        size_t len = strlen(*at);
+        if (path.len >= len && memcmp(path.data, *at, len) == 0 &&
+            (path.len == len || path.data[len] == '/')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static size_t jute_maxbuffer(struct arena *arena)
+{
+    const char *text =
+        jvm_property(jvm_options_of_environment(JVM_OF_NODE, arena), "jute.maxbuffer", arena);
+    long bytes = text == NULL ? 0 : strtol(text, NULL, 0);
+    return bytes > 0 ? (size_t)bytes : MIGRATE_JUTE_MAXBUFFER;
+}
+
+/* Compares the quorum with the tree as it would be after those changes. */
+static void compare_after(struct write_back *w, const struct migrate_changes *changes)
+{
+    struct migrate_tree changed = {.znodes = {0}};
+    struct migrate_findings read = {.items = NULL};
+    migrate_tree_change(&w->m->tree, changes, &changed);
+    struct metadata_image *image = migration_image(w->m, &changed, &read);
+    migrate_findings_add_stops(&w->findings, &read);
+    if (image != NULL) {
+        migrate_compare_back(image, w->quorum, &w->findings);
+    }
+    metadata_image_unref(image);
+    migrate_findings_fini(&read);
+    migrate_tree_fini(&changed);
+}
+
+static void write_back_init(struct write_back *w, struct migration *m,
+                            const struct metadata_image *quorum)
+{
+    struct migrate_changes all = {.items = NULL};
+    *w = (struct write_back){.m = m, .quorum = quorum};
+    migrate_back(&m->tree, m->image, quorum, &all, &w->findings);
+    migrate_check_limits(&all, jute_maxbuffer(&all.arena), &w->findings);
+    compare_after(w, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct migrate_change *c = &all.items[i];
+        migrate_changes_add(is_skipped(m, c->path) ? &w->skipped : &w->written, c->kind, c->path,
+                            c->data);
+    }
+    migrate_changes_fini(&all);
+}
+
+static void write_back_fini(struct write_back *w)
+{
+    migrate_changes_fini(&w->written);
+    migrate_changes_fini(&w->skipped);
+    migrate_findings_fini(&w->findings);
+}
+
+static enum err check_findings(struct write_back *w)
+{
+    struct buf *why = &w->m->cli->why;
+    for (size_t i = 0; i < w->findings.count; i++) {
+        struct migrate_finding *f = &w->findings.items[i];
+        if (f->severity == MIGRATE_STOP && is_skipped(w->m, f->about)) {
+            f->severity = MIGRATE_LOSS;
+            w->findings.stops--;
+        }
+    }
+    if (w->findings.stops == 0) {
+        return ERR_NONE;
+    }
+    buf_put_str(why, "ZooKeeper cannot take the metadata");
+    (void)migration_print(&w->findings, MIGRATE_STOP, "Differences", why);
+    buf_put_str(why, "Change that with craft, or leave a znode as it is with --skip ZNODE. An ACL "
+                     "that is left out no longer denies");
+    return ERR_INVALID_REQUEST;
+}
+
+static void print_losses(const struct write_back *w)
+{
     struct buf out = {0};
-    migrate_back(&m->tree, m->image, quorum, &changes, &lost);
-    if (migrate_zookeeper_write(m->zookeeper, changes.items, changes.count, &cli->why) !=
+    (void)migration_print(&w->findings, MIGRATE_LOSS, "To be told to Apache Kafka again", &out);
+    cli_print(w->m->cli, &out);
+}
+
+size_t give_back_rehearse(struct migration *m, const struct metadata_image *quorum,
+                          struct migrate_findings *findings)
+{
+    struct write_back w;
+    write_back_init(&w, m, quorum);
+    migrate_findings_add_stops(findings, &w.findings);
+    size_t count = w.written.count;
+    write_back_fini(&w);
+    return count;
+}
+
+enum err give_back_try(struct migration *m, const struct metadata_image *quorum)
+{
+    struct write_back w;
+    TRY(migration_check_clear(m));
+    write_back_init(&w, m, quorum);
+    enum err e = check_findings(&w);
+    print_losses(&w);
+    write_back_fini(&w);
+    return e;
+}
+
+/* ZooKeeper closes the connection on a request above its limit, which no client can query. */
+static void name_largest(const struct migrate_changes *changes, struct buf *why)
+{
+    const struct migrate_change *largest = &changes->items[0];
+    for (size_t i = 1; i < changes->count; i++) {
+        largest = changes->items[i].data.len > largest->data.len ? &changes->items[i] : largest;
+    }
+    buf_printf(why, ". If it runs, its jute.maxbuffer may be below the %zu bytes of %.*s",
+               largest->data.len, SLICE_ARG(largest->path));
+}
+
+static enum err write_and_compare(struct write_back *w, const struct migrate_znode *fence)
+{
+    struct migration *m = w->m;
+    TRY(check_findings(w));
+    enum err e = migrate_zookeeper_write_fenced(m->zookeeper, fence, &w->written, &m->cli->why);
+    if (e == ERR_TIMED_OUT) {
+        name_largest(&w->written, &m->cli->why);
+    }
+    TRY(e);
+    printf("wrote %zu znodes\n", w->written.count);
+    print_losses(w);
+    TRY(migration_try_read(m));
+    compare_after(w, &w->skipped);
+    return check_findings(w);
+}
+
+enum err give_back_metadata(struct migration *m, const struct metadata_image *quorum,
+                            const struct migrate_znode *fence)
+{
+    struct write_back w;
+    TRY(migration_check_clear(m));
+    write_back_init(&w, m, quorum);
+    enum err e = write_and_compare(&w, fence);
+    write_back_fini(&w);
+    return e;
+}
+
+void give_back_find_drift(struct migration *m, const struct metadata_image *quorum,
+                          struct migrate_findings *findings)
+{
+    struct migrate_tree notifications = {.znodes = {0}};
+    struct migrate_changes back = {.items = NULL};
+    struct migrate_findings lost = {.items = NULL};
+    if (m->zookeeper == NULL || m->image == NULL || slice_is_null(m->guard.attempt)) {
+        return;
+    }
+    if (migrate_zookeeper_read_notifications(m->zookeeper, &notifications, &m->cli->why) !=
         ERR_NONE) {
-        cli_fail(cli, "%.*s. ZooKeeper is partly written: run this again",
-                 SLICE_ARG(buf_slice(&cli->why)));
+        cli_fail_why(m->cli);
     }
-    buf_printf(&out, "wrote %zu znodes\n", changes.count);
-    (void)migration_print(&lost, MIGRATE_LOSS, "To be told to Apache Kafka again", &out);
-    cli_print(cli, &out);
-    migrate_changes_fini(&changes);
+    migrate_back(&m->tree, m->image, metadata_image_stable(quorum), &back, &lost);
+    migrate_find_drift(&notifications, migrate_tree_at(&m->tree, "/controller")->czxid, &back,
+                       findings);
     migrate_findings_fini(&lost);
-    migration_read(m);
-    if (m->image != NULL) {
-        migrate_compare_back(m->image, quorum, &m->findings);
-    }
-    if (migration_print(&m->findings, MIGRATE_STOP, "Differences", &out) > 0) {
-        cli_fail(cli, "ZooKeeper is written, but stays guarded%.*s", SLICE_ARG(buf_slice(&out)));
-    }
+    migrate_changes_fini(&back);
+    migrate_tree_fini(&notifications);
 }
 
 /* ---- the brokers' directories ---- */
@@ -57,13 +209,30 @@ static void forget_id(void *arg, const char *path, const struct store_dir_name *
     }
 }
 
+/* A disk that was formatted since the cutover has version 1, which ZooKeeper mode rejects. */
+static enum err write_old_meta(const char *dir, struct store_error *problem)
+{
+    struct store_meta meta;
+    enum err e = store_meta_read(store_fs_posix(), dir, &meta, problem);
+    if (e != ERR_NONE) {
+        return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    }
+    if (meta.version != 0) {
+        meta.version = 0;
+        e = store_meta_write(store_fs_posix(), dir, &meta, problem);
+    }
+    store_meta_fini(&meta);
+    return e;
+}
+
 void give_back_dir(struct migration *m, const char *dir)
 {
     const struct store_fs *fs = store_fs_posix();
     struct cleaning c = {m, 0, ERR_NONE};
     struct store_replay replay = {.skip_damage = false};
     struct store_error problem = {""};
-    if (store_journal_replay(fs, dir, &replay, &problem) != ERR_NONE) {
+    if (store_journal_replay(fs, dir, &replay, &problem) != ERR_NONE ||
+        write_old_meta(dir, &problem) != ERR_NONE) {
         cli_complain(m->cli, "%s", problem.text);
         return;
     }

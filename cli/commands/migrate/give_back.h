@@ -8,9 +8,22 @@
     "the level of a feature was raised, and Apache Kafka on ZooKeeper cannot read what is " \
     "written since; there is no way back"
 
-/* Writes what differs from the tree that was read, reads it again and compares; or the command
- * ends. The guard must be there, and stays. */
-void give_back_metadata(struct migration *m, const struct metadata_image *quorum);
+/* Writes what differs from the tree that was read to a copy of it, and compares. Adds what would
+ * fail to `findings`, and returns the number of changes. */
+size_t give_back_rehearse(struct migration *m, const struct metadata_image *quorum,
+                          struct migrate_findings *findings);
+
+/* The same as an error, with the list in cli->why. Prints what would be lost. */
+enum err give_back_try(struct migration *m, const struct metadata_image *quorum) MUST_USE;
+
+/* Tries it, writes ZooKeeper while `fence` keeps its version, reads it again and compares. Errors:
+ * BUSY (the fence has changed); others with a sentence in cli->why. */
+enum err give_back_metadata(struct migration *m, const struct metadata_image *quorum,
+                            const struct migrate_znode *fence) MUST_USE;
+
+/* Adds the findings of migrate/tree/drift.h, if ZooKeeper is connected and guarded. */
+void give_back_find_drift(struct migration *m, const struct metadata_image *quorum,
+                          struct migrate_findings *findings);
 
 /* Removes what Apache Kafka must not find in the directories of this machine's brokers, and
  * replays the journal of one that crashed. The caller has locked them. A failure is reported by

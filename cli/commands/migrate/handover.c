@@ -89,8 +89,8 @@ static enum err sync_dir(struct cli *cli, const char *dir)
     return store_fs_sync_dir(store_fs_posix(), dir) == ERR_NONE ? ERR_NONE : fail(cli, "sync", dir);
 }
 
-/* It gets the owner of meta.properties, which Apache Kafka has written, before it gets its name. */
-static enum err mark(struct cli *cli, const char *dir)
+/* It gets its owner before it gets its name. */
+static enum err mark(struct cli *cli, const char *dir, const struct passwd *user)
 {
     char path[PATH_MAX];
     char temporary[PATH_MAX];
@@ -99,7 +99,11 @@ static enum err mark(struct cli *cli, const char *dir)
         return ERR_NONE;
     }
     if (lstat(path_in(dir, STORE_META_FILE, temporary), &meta) != 0) {
-        return fail(cli, "read", temporary);
+        return errno == ENOENT ? ERR_NONE : fail(cli, "read", temporary);
+    }
+    if (user != NULL) {
+        meta.st_uid = user->pw_uid;
+        meta.st_gid = user->pw_gid;
     }
     (void)unlink(path_in(dir, MARKER ".tmp", temporary));
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
@@ -112,10 +116,19 @@ static enum err mark(struct cli *cli, const char *dir)
     return e;
 }
 
-enum err handover_mark(struct cli *cli, char *const *dirs)
+enum err handover_mark(struct cli *cli, char *const *dirs, const struct passwd *user)
 {
+    struct passwd of_marker;
+    for (char *const *dir = dirs; *dir != NULL && user == NULL; dir++) {
+        char path[PATH_MAX];
+        struct stat marker;
+        if (lstat(path_in(*dir, MARKER, path), &marker) == 0) {
+            of_marker = (struct passwd){.pw_uid = marker.st_uid, .pw_gid = marker.st_gid};
+            user = &of_marker;
+        }
+    }
     for (; *dirs != NULL; dirs++) {
-        TRY(mark(cli, *dirs));
+        TRY(mark(cli, *dirs, user));
     }
     return ERR_NONE;
 }

@@ -21,7 +21,10 @@ enum handover_holder handover_holder(char *const *dirs);
 enum err handover_lock(struct cli *cli, char *const *dirs) MUST_USE;
 
 bool handover_is_marked(char *const *dirs);
-enum err handover_mark(struct cli *cli, char *const *dirs) MUST_USE;
+
+/* A new marker belongs to `user`. With NULL it gets the owner of another directory's marker, or
+ * else that of meta.properties. A directory without meta.properties is skipped. */
+enum err handover_mark(struct cli *cli, char *const *dirs, const struct passwd *user) MUST_USE;
 enum err handover_unmark(struct cli *cli, char *const *dirs) MUST_USE;
 
 /* Refuses directories with a symbolic link to something that `user` does not own, because links

@@ -15,7 +15,6 @@
 enum {
     POLL_MS = 50,
     GIVE_UP_S = 60,
-    RETURN_MS = 15000, /* for the other brokers, of which one may be dead */
     MS_PER_S = 1000,
     LINE_BYTES = 1024,
 };
@@ -81,10 +80,6 @@ static void need_own_guard(struct machine *machine)
         cli_fail(machine->cli, "`craft migrate copy` has begun a migration of this cluster: see "
                                "`craft migrate status`");
     }
-    if (machine_is_for_craft(machine) && !migrate_cutover_has_guard(c)) {
-        cli_fail(machine->cli, "/controller in ZooKeeper was removed by hand, so Apache Kafka may "
-                               "have run beside craft. Nothing was changed");
-    }
 }
 
 void machine_ignore_signal(int number)
@@ -106,6 +101,7 @@ void machine_open(struct migration *m, struct machine *out)
                             .id = m->brokers[0].id,
                             .dirs = m->brokers[0].log_dirs,
                             .began_ms = system_now_ms(),
+                            .step = "check",
                             .said = ""};
     if (out->id < 0 || out->dirs[0] == NULL) {
         cli_fail(cli, "the id or the log directories of %s are not known", m->brokers[0].file);
@@ -121,8 +117,7 @@ void machine_open(struct migration *m, struct machine *out)
         cli_fail(cli, "%s has no controller.quorum.voters: use `craft migrate plan --write`",
                  out->remote.file);
     }
-    machine_read_cutover(out, "check");
-    need_own_guard(out);
+    machine_read_cutover(out);
 }
 
 void machine_close(struct machine *machine)
@@ -147,19 +142,11 @@ void machine_say(struct machine *machine, const char *step, const char *fmt, ...
     }
 }
 
-const char *machine_missing(struct machine *machine, const struct migrate_ids *all,
-                            const struct migrate_ids *done)
+const char *machine_brokers_text(struct machine *machine, const struct migrate_ids *ids)
 {
     struct arena *arena = &machine->cutover.tree.arena;
-    struct migrate_ids missing = {NULL, 0};
-    for (size_t i = 0; i < all->count; i++) {
-        if (!migrate_ids_have(done, all->items[i])) {
-            migrate_ids_add(&missing, all->items[i], arena);
-        }
-    }
-    return missing.count == 0 ? NULL
-                              : arena_printf(arena, "broker%s %s", missing.count == 1 ? "" : "s",
-                                             migrate_ids_text(&missing, arena));
+    return arena_printf(arena, "broker%s %s", ids->count == 1 ? "" : "s",
+                        migrate_ids_text(ids, arena));
 }
 
 void machine_pause(void)
@@ -170,11 +157,12 @@ void machine_pause(void)
 /* ---- ZooKeeper ---- */
 
 /* Whether the call is to be made again. Errors that will not pass end the command. */
-static bool is_unreachable(struct machine *machine, const char *step, enum err e)
+static bool is_unreachable(struct machine *machine, enum err e)
 {
     struct cli *cli = machine->cli;
     if (e == ERR_TIMED_OUT) {
-        machine_say(machine, step, "waiting for ZooKeeper: %.*s", SLICE_ARG(buf_slice(&cli->why)));
+        machine_say(machine, machine->step, "waiting for ZooKeeper: %.*s",
+                    SLICE_ARG(buf_slice(&cli->why)));
     } else if (e != ERR_NONE && e != ERR_BUSY) {
         cli_fail(cli, "%.*s. Run this again to continue", SLICE_ARG(buf_slice(&cli->why)));
     }
@@ -182,41 +170,32 @@ static bool is_unreachable(struct machine *machine, const char *step, enum err e
     return e == ERR_TIMED_OUT;
 }
 
-void machine_read_cutover(struct machine *machine, const char *step)
+void machine_read_cutover(struct machine *machine)
 {
     struct migrate_cutover *c = &machine->cutover;
     struct cli *cli = machine->cli;
-    while (
-        is_unreachable(machine, step, migrate_cutover_read(machine->m->zookeeper, c, &cli->why))) {
+    while (is_unreachable(machine, migrate_cutover_read(machine->m->zookeeper, c, &cli->why))) {
     }
+    need_own_guard(machine);
     if (slice_cmp(machine->remote.attempt, c->attempt) != 0) {
         machine->remote.attempt = arena_dup(&cli->arena, c->attempt);
     }
 }
 
-void machine_wait(struct machine *machine, const char *step)
-{
-    machine_pause();
-    machine_read_cutover(machine, step);
-}
-
-bool machine_write_cutover(struct machine *machine, const char *step)
+bool machine_write_cutover(struct machine *machine)
 {
     enum err e =
         migrate_cutover_write(machine->m->zookeeper, &machine->cutover, &machine->cli->why);
-    (void)is_unreachable(machine, step, e);
-    machine_read_cutover(machine, step);
+    (void)is_unreachable(machine, e);
     return e == ERR_NONE;
 }
 
-void machine_read_tree(struct machine *machine, const char *step)
+void machine_read_tree(struct machine *machine)
 {
     do {
         migrate_findings_fini(&machine->m->findings);
-    } while (is_unreachable(machine, step, migration_try_read(machine->m)));
+    } while (is_unreachable(machine, migration_try_read(machine->m)));
 }
-
-/* ---- the barrier ---- */
 
 struct migrate_ids machine_wanted(struct machine *machine, const struct metadata_image *image,
                                   const struct migrate_ids *running)
@@ -238,44 +217,10 @@ struct migrate_ids machine_wanted(struct machine *machine, const struct metadata
     return wanted;
 }
 
-void machine_gather(struct machine *machine, const struct migrate_ids *wanted,
-                    void (*begin)(struct machine *machine))
-{
-    struct migrate_cutover *c = &machine->cutover;
-    enum migrate_phase phase =
-        migrate_phase_is_guarded(c->phase) ? c->phase : MIGRATE_PHASE_GATHERING;
-    bool has_joined = false;
-    while (c->phase == phase || (!has_joined && !migrate_phase_is_guarded(c->phase) &&
-                                 phase == MIGRATE_PHASE_GATHERING)) {
-        need_own_guard(machine);
-        if (!has_joined) {
-            c->phase = phase;
-            c->ready = (struct migrate_ids){NULL, 0};
-            c->quorum = machine->remote.voters;
-        } else if (slice_cmp(c->quorum, machine->remote.voters) != 0) {
-            cli_fail(machine->cli, "another machine has other controllers than %s: %.*s",
-                     machine->remote.file, SLICE_ARG(c->quorum));
-        }
-        bool was_ready = migrate_ids_have(&c->ready, machine->id);
-        migrate_ids_add(&c->ready, machine->id, &c->tree.arena);
-        const char *missing = machine_missing(machine, wanted, &c->ready);
-        if (missing == NULL) {
-            machine_say(machine, "ready", "all machines are ready");
-            c->members = c->ready;
-            c->ready = c->stopped = c->prepared = (struct migrate_ids){NULL, 0};
-            begin(machine);
-        } else if (was_ready) {
-            machine_say(machine, "ready", "waiting for the same command on %s", missing);
-            machine_wait(machine, "ready");
-            continue;
-        }
-        has_joined |= machine_write_cutover(machine, "ready");
-    }
-}
-
 /* ---- the broker ---- */
 
-enum err machine_stop(struct machine *machine, enum handover_holder whom)
+/* A failure of the stop command counts only while that broker holds the directories. */
+static enum err stop(struct machine *machine, enum handover_holder whom)
 {
     const struct service *service = whom == HANDOVER_KAFKA ? &machine->kafka : &machine->craft;
     enum err e = service_do(machine->cli, service, SERVICE_STOP);
@@ -286,29 +231,78 @@ enum err machine_stop(struct machine *machine, enum handover_holder whom)
     return ERR_NONE;
 }
 
-static void need(struct machine *machine, enum err e)
+/* Files that craft has written do not show who Apache Kafka's user is. */
+enum err machine_mark(struct machine *machine)
 {
-    if (e != ERR_NONE) {
-        cli_fail(machine->cli, "%.*s. Run this again to continue",
-                 SLICE_ARG(buf_slice(&machine->cli->why)));
+    struct cli *cli = machine->cli;
+    const char *name = cli_text(cli, "kafka-user");
+    const struct passwd *user = name == NULL ? NULL : getpwnam(name);
+    if (name != NULL && user == NULL) {
+        buf_printf(&cli->why, "--kafka-user: there is no user %s", name);
+        return ERR_CONFIG;
     }
+    if (user == NULL && geteuid() == 0 && machine->user != NULL &&
+        !handover_is_marked(machine->dirs) &&
+        migrate_broker_has_metadata_log(store_fs_posix(), &machine->m->brokers[0])) {
+        buf_put_str(&cli->why, "the log directories are new since the cutover. Name the user that "
+                               "Apache Kafka runs as with --kafka-user");
+        return ERR_CONFIG;
+    }
+    return handover_mark(cli, machine->dirs, user);
 }
 
-void machine_stop_craft(struct machine *machine, const char *step)
+enum err machine_unmark(struct machine *machine)
 {
-    machine_say(machine, step, "stopping craft");
-    need(machine, machine_stop(machine, HANDOVER_CRAFT));
+    return handover_unmark(machine->cli, machine->dirs);
+}
+
+enum err machine_enable_kafka(struct machine *machine)
+{
+    return service_do(machine->cli, &machine->kafka, SERVICE_ENABLE);
+}
+
+enum err machine_disable_kafka(struct machine *machine)
+{
+    return service_do(machine->cli, &machine->kafka, SERVICE_DISABLE);
+}
+
+enum err machine_enable_craft(struct machine *machine)
+{
+    return service_do(machine->cli, &machine->craft, SERVICE_ENABLE);
+}
+
+enum err machine_disable_craft(struct machine *machine)
+{
+    return service_do(machine->cli, &machine->craft, SERVICE_DISABLE);
+}
+
+enum err machine_stop_kafka(struct machine *machine)
+{
+    return stop(machine, HANDOVER_KAFKA);
+}
+
+enum err machine_start_craft(struct machine *machine)
+{
+    TRY(machine->user == NULL ? ERR_NONE
+                              : handover_chown(machine->cli, machine->dirs, machine->user));
+    return service_do(machine->cli, &machine->craft, SERVICE_START);
+}
+
+enum err machine_stop_craft(struct machine *machine)
+{
+    TRY(stop(machine, HANDOVER_CRAFT));
     while (handover_holder(machine->dirs) == HANDOVER_CRAFT) {
+        machine_say(machine, machine->step, "waiting for craft-broker to exit");
         machine_pause();
     }
+    return ERR_NONE;
 }
 
 static bool is_registered(struct machine *machine)
 {
     struct migrate_tree tree = {.znodes = {0}};
     while (is_unreachable(
-        machine, "back",
-        migrate_zookeeper_glance(machine->m->zookeeper, &tree, &machine->cli->why))) {
+        machine, migrate_zookeeper_glance(machine->m->zookeeper, &tree, &machine->cli->why))) {
     }
     const char *path = arena_printf(&tree.arena, "/brokers/ids/%" PRId32, machine->id);
     bool is_found = migrate_tree_at(&tree, path) != NULL;
@@ -316,21 +310,17 @@ static bool is_registered(struct machine *machine)
     return is_found;
 }
 
-/* A stop may be under way, so it is completed. False: it cannot be stopped, and keeps running. */
-static bool finish_stop_of_kafka(struct machine *machine)
+enum err machine_finish_stop(struct machine *machine)
 {
     if (handover_holder(machine->dirs) != HANDOVER_KAFKA) {
-        return true;
+        return ERR_NONE;
     }
-    machine_say(machine, "back", "waiting for Apache Kafka to exit, to start it again");
-    if (machine_stop(machine, HANDOVER_KAFKA) != ERR_NONE) {
-        buf_reset(&machine->cli->why);
-        return false;
-    }
-    while (handover_holder(machine->dirs) != HANDOVER_NOBODY) {
+    machine_say(machine, machine->step, "waiting for Apache Kafka to exit, to start it again");
+    bool is_stopping = machine_stop_kafka(machine) == ERR_NONE;
+    while (is_stopping && handover_holder(machine->dirs) != HANDOVER_NOBODY) {
         machine_pause();
     }
-    return true;
+    return ERR_NONE;
 }
 
 static void clean_dir(void *arg, const char *dir)
@@ -347,117 +337,48 @@ static void clean_dir(void *arg, const char *dir)
 }
 
 /* A change of the owner may have been interrupted, so the files first get one owner again. */
-static void clean_dirs(struct machine *machine)
+enum err machine_restore_dirs(struct machine *machine)
 {
     struct cli *cli = machine->cli;
+    machine_read_tree(machine);
     for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
         char *const one[] = {*dir, NULL};
         if (handover_is_marked(one)) {
-            need(machine, handover_chown(cli, one, machine->user));
-            need(machine, handover_as_owner(cli, *dir, clean_dir, machine->m));
+            TRY(handover_chown(cli, one, machine->user));
+            TRY(handover_as_owner(cli, *dir, clean_dir, machine->m));
         }
     }
     if (cli->has_failed) {
-        cli_fail(cli, "Apache Kafka was not started. Fix that, and run this again");
+        buf_put_str(&cli->why, "Apache Kafka was not started. Fix that");
+        return ERR_IO;
     }
+    return handover_chown(cli, machine->dirs, NULL);
 }
 
-static void restart_kafka(struct machine *machine)
+enum err machine_start_kafka(struct machine *machine)
 {
-    struct cli *cli = machine->cli;
-    machine_read_tree(machine, "back");
-    clean_dirs(machine);
-    need(machine, handover_chown(cli, machine->dirs, NULL));
-    while (is_registered(machine)) { /* it would exit at once */
-        machine_say(machine, "back", "waiting for the session of the old process to expire");
+    /* A new process would exit at once. */
+    while (is_registered(machine) && handover_holder(machine->dirs) != HANDOVER_KAFKA) {
+        machine_say(machine, machine->step, "waiting for the session of the old process to expire");
         machine_pause();
     }
-    machine_say(machine, "back", "starting Apache Kafka");
-    need(machine, service_do(cli, &machine->kafka, SERVICE_START));
+    machine_say(machine, machine->step, "starting Apache Kafka");
+    return service_do(machine->cli, &machine->kafka, SERVICE_START);
 }
 
 /* It may load its logs for minutes, so the time counts only while it does not hold them. */
-static bool wait_for_registration(struct machine *machine)
+enum err machine_await_kafka(struct machine *machine)
 {
     int64_t seen_ms = system_now_ms();
     while (!is_registered(machine)) {
+        machine_say(machine, machine->step, "waiting for Apache Kafka to register");
         if (handover_holder(machine->dirs) == HANDOVER_KAFKA) {
             seen_ms = system_now_ms();
         } else if (system_now_ms() > seen_ms + machine->timeout_ms) {
-            return false;
+            buf_put_str(&machine->cli->why, "Apache Kafka is not running: see its log");
+            return ERR_TIMED_OUT;
         }
         machine_pause();
     }
-    return true;
-}
-
-static bool is_returning(const struct machine *machine)
-{
-    return machine->cutover.phase == MIGRATE_PHASE_RETURNING;
-}
-
-/* The guard stays until the brokers are back. Apache Kafka's next controller then finds the old
- * leaders alive and keeps them; another replica could lack records that were written with acks=1.
- */
-static void release_guard(struct machine *machine)
-{
-    struct migrate_cutover *c = &machine->cutover;
-    int64_t until_ms = system_now_ms() + min_i64(RETURN_MS, machine->timeout_ms);
-    while (is_returning(machine)) {
-        bool was_ready = migrate_ids_have(&c->ready, machine->id);
-        migrate_ids_add(&c->ready, machine->id, &c->tree.arena);
-        const char *missing = machine_missing(machine, &c->members, &c->ready);
-        if (missing == NULL || system_now_ms() > until_ms || !migrate_cutover_has_guard(c)) {
-            c->phase = c->guard.stage == MIGRATE_ROLLING_BACK ? MIGRATE_PHASE_ROLLED_BACK
-                                                              : MIGRATE_PHASE_ABORTED;
-            c->ready = (struct migrate_ids){NULL, 0};
-        } else if (was_ready) {
-            machine_say(machine, "back", "waiting for Apache Kafka on %s", missing);
-            machine_wait(machine, "back");
-            continue;
-        }
-        (void)machine_write_cutover(machine, "back");
-    }
-}
-
-void machine_abort(struct machine *machine, const char *step, const char *reason)
-{
-    struct migrate_cutover *c = &machine->cutover;
-    while (c->phase == MIGRATE_PHASE_STOPPING) {
-        c->phase = migrate_cutover_has_guard(c) ? MIGRATE_PHASE_RETURNING : MIGRATE_PHASE_ABORTED;
-        c->reason = slice_str(reason);
-        (void)machine_write_cutover(machine, step);
-    }
-}
-
-bool machine_is_for_craft(const struct machine *machine)
-{
-    return machine->cutover.phase == MIGRATE_PHASE_COMMITTED ||
-           machine->cutover.phase == MIGRATE_PHASE_LEAVING;
-}
-
-void machine_return_to_kafka(struct machine *machine)
-{
-    struct cli *cli = machine->cli;
-    bool has_registered = true;
-    ASSERT(!machine_is_for_craft(machine));
-    if (handover_is_marked(machine->dirs)) {
-        machine_stop_craft(machine, "back");
-        need(machine, service_do(cli, &machine->craft, SERVICE_DISABLE));
-        if (finish_stop_of_kafka(machine)) {
-            restart_kafka(machine);
-        }
-        need(machine, service_do(cli, &machine->kafka, SERVICE_ENABLE));
-        has_registered = wait_for_registration(machine);
-        need(machine, handover_unmark(cli, machine->dirs));
-    }
-    machine_read_cutover(machine, "back");
-    while (migrate_ids_have(&machine->cutover.stale, machine->id)) {
-        migrate_ids_remove(&machine->cutover.stale, machine->id);
-        (void)machine_write_cutover(machine, "back");
-    }
-    release_guard(machine);
-    if (!has_registered) {
-        cli_fail(cli, "went back to Apache Kafka, but it is not running: see its log");
-    }
+    return ERR_NONE;
 }

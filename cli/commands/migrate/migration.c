@@ -32,6 +32,12 @@ const char *migration_ignored(struct migration *m)
     return list;
 }
 
+void migration_check_support(struct migration *m)
+{
+    migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
+    migrate_check_support(&m->tree, migration_ignored(m), &m->findings);
+}
+
 void migration_begin(struct cli *cli, struct migration *m)
 {
     *m = (struct migration){.cli = cli, .dir = cli_text(cli, "state")};
@@ -149,6 +155,14 @@ static void read_source(struct migration *m, const char *file, struct migrate_br
 {
     if (migrate_broker_read(store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
         cli_fail_why(m->cli);
+    }
+    for (const char **pair = cli_texts(m->cli, "override"); *pair != NULL; pair++) {
+        struct slice name;
+        struct slice value;
+        cli_require(m->cli, args_pair(*pair, &name, &value), "--override takes NAME=VALUE");
+        migrate_broker_set(out, arena_str(&out->arena, name), arena_str(&out->arena, value),
+                           findings);
+        migrate_broker_locate(store_fs_posix(), out);
     }
     m->sources[m->source_count++] = out;
 }
@@ -326,6 +340,7 @@ struct metadata_image *migration_image(struct migration *m, const struct migrate
         .decrypt = decrypt,
         .arg = m,
         .is_unmarked = !slice_is_null(m->guard.attempt) && slice_is_null(m->guard.quorum),
+        .keeps_time_difference = m->guard.keeps_time_difference,
         .attempt = m->guard.is_run ? m->guard.attempt : SLICE_NULL};
     return migrate_image(tree, &options, findings);
 }
@@ -397,6 +412,25 @@ void migration_need_clear(struct migration *m)
     struct buf out = {0};
     (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", &out);
     cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
+}
+
+enum err migration_check_clear(struct migration *m)
+{
+    struct buf *why = &m->cli->why;
+    if (m->findings.stops == 0) {
+        return ERR_NONE;
+    }
+    buf_put_str(why, "a check has failed");
+    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", why);
+    why->len--; /* the last newline */
+    return ERR_INVALID_REQUEST;
+}
+
+void migration_find_why(struct migration *m, const char *about)
+{
+    migrate_find(&m->findings, MIGRATE_STOP, slice_str(about), "%.*s",
+                 SLICE_ARG(buf_slice(&m->cli->why)));
+    buf_reset(&m->cli->why);
 }
 
 const char *migration_ids(struct migration *m, const int32_t *ids, size_t count)

@@ -27,6 +27,7 @@ struct migration {
     struct migrate_guard guard;
     struct migrate_tree guard_tree; /* that it was read from, if not `tree` */
     struct migrate_findings findings;
+    const char **skipped; /* of `rollback --skip`, with NULL at the end; or NULL */
 };
 
 #define MIGRATION_USER "craft" /* that the units of the packages run as */
@@ -39,6 +40,7 @@ struct migration {
     ARGS_TEXT("broker", "FILE", \
               "the server.properties of a broker whose log directories are on this\n" \
               "machine; may be repeated"), \
+        ARGS_TEXT("override", "NAME=VALUE", "as Apache Kafka is started with; may be repeated"), \
         ARGS_TEXT("zookeeper", "HOST:PORT,…/PATH", "default: zookeeper.connect of the brokers"), \
         ARGS_TEXT("zookeeper-config", "FILE", \
                   "the server.properties of a broker on another machine, for\n" \
@@ -63,6 +65,9 @@ bool migration_names_zookeeper(const struct cli *cli);
 
 /* The names of --ignore, separated by commas. */
 const char *migration_ignored(struct migration *m);
+
+/* Adds the findings of migrate/tree/support.h. */
+void migration_check_support(struct migration *m);
 
 /* Reads the state. */
 void migration_begin(struct cli *cli, struct migration *m);
@@ -136,6 +141,12 @@ json_t *migration_findings_json(const struct migrate_findings *findings);
 
 /* The command ends if something stands in the way. */
 void migration_need_clear(struct migration *m);
+
+/* The same as ERR_INVALID_REQUEST, with the list in cli->why. */
+enum err migration_check_clear(struct migration *m) MUST_USE;
+
+/* Turns the sentence in cli->why into a MIGRATE_STOP. */
+void migration_find_why(struct migration *m, const char *about);
 
 /* Ids as "1, 2 and 3". */
 const char *migration_ids(struct migration *m, const int32_t *ids, size_t count);

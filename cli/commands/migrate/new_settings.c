@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/client/client.h"
 #include "cli/commands/migrate/access.h"
 #include "daemon/jvm_options.h"
 #include "daemon/settings_load.h"
@@ -15,6 +16,7 @@
 
 enum { FIRST_CONTROLLER_ID = 3001, CONTROLLER_PORT = 9093, FILE_BYTES_MAX = 1 << 20 };
 
+#define HTTP_LISTENER "craft.http.listener"
 #define HEADER \
     "# Written by `craft migrate plan --write`, which overwrites a file with this line.\n"
 
@@ -30,8 +32,11 @@ void new_settings_check_options(struct cli *cli)
                 "--write and --controllers belong together");
     cli_require(cli, !cli_has(cli, "write") || cli_has(cli, "broker"),
                 "--write needs --broker with the server.properties of a broker");
-    cli_require(cli, cli_has(cli, "write") || !cli_has(cli, "controller-dir"),
-                "--controller-dir is for --write");
+    static const char *const of_write[] = {"controller-dir", "controller-password", "http"};
+    for (size_t i = 0; i < ARRAY_LEN(of_write); i++) {
+        cli_require(cli, cli_has(cli, "write") || !cli_has(cli, of_write[i]), "--%s is for --write",
+                    of_write[i]);
+    }
 }
 
 /* ---- the controllers ---- */
@@ -95,6 +100,19 @@ static void read_controllers(struct migration *m, struct migrate_conversion *con
     conversion->controller_count = count;
 }
 
+static const char *read_password(struct cli *cli)
+{
+    const char *file = cli_text(cli, "controller-password");
+    struct slice text;
+    if (file == NULL) {
+        return NULL;
+    }
+    if (cli_read_file(cli, file, &text) != ERR_NONE || settings_trim(text).len == 0) {
+        cli_fail(cli, "--controller-password: %s cannot be read, or is empty", file);
+    }
+    return arena_str(&cli->arena, settings_trim(text));
+}
+
 /* Brokers often have TLS on 9093. */
 static void check_ports(struct migration *m, const struct migrate_broker *broker,
                         const struct migrate_conversion *conversion)
@@ -118,6 +136,38 @@ static void check_ports(struct migration *m, const struct migrate_broker *broker
             }
         }
     }
+}
+
+/* ---- monitoring ---- */
+
+/* Each file gets another port, because the nodes may share a machine. */
+static void add_http(struct cli *cli, struct node_file *files, size_t count)
+{
+    struct metadata_address address;
+    cli_require(cli,
+                metadata_address_parse(&cli->arena, slice_str(cli_text(cli, "http")), &address) &&
+                    address.port > 0 && (size_t)address.port + count - 1 <= UINT16_MAX,
+                "--http takes [HOST]:PORT");
+    for (size_t i = 0; i < count; i++) {
+        (void)settings_lines_add(&files[i].lines, slice_str(HTTP_LISTENER),
+                                 slice_str(client_address(&cli->arena, slice_str(address.host),
+                                                          address.port + (int32_t)i)));
+    }
+}
+
+static void note_monitoring(struct migration *m, const struct node_file *broker)
+{
+    const char *options = jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena);
+    const char *listener = settings_lines_get(&broker->lines, HTTP_LISTENER);
+    bool has_jmx =
+        getenv("JMX_PORT") != NULL || (options != NULL && (strstr(options, "-javaagent") != NULL ||
+                                                           strstr(options, "jmxremote") != NULL));
+    migrate_find(&m->findings, has_jmx ? MIGRATE_LOSS : MIGRATE_NOTE, slice_str("monitoring"),
+                 "JMX_PORT and Java agents such as the JMX exporter end with Apache Kafka. craft "
+                 "serves metrics for Prometheus (docs/monitoring.md) %s%s",
+                 listener == NULL ? "only with " HTTP_LISTENER ": add --http :9404 to --write"
+                                  : "at ",
+                 listener == NULL ? "" : listener);
 }
 
 /* ---- files ---- */
@@ -245,6 +295,7 @@ static struct new_settings make(struct migration *m, bool writes)
         .findings = &m->findings};
     if (writes) {
         read_controllers(m, &conversion);
+        conversion.controller_password = read_password(cli);
     }
     struct node_file *files = ARENA_ARRAY(
         &cli->arena, m->broker_count + conversion.controller_count + 1, struct node_file);
@@ -266,10 +317,12 @@ static struct new_settings make(struct migration *m, bool writes)
         do_brokers_start &= stops == m->findings.stops;
         check_ports(m, broker, &conversion);
     }
-    if (!writes) {
-        return (struct new_settings){NULL, 0};
+    size_t count = writes ? add_controllers(m, &conversion, do_brokers_start, files) : 0;
+    if (writes && cli_has(cli, "http")) {
+        add_http(cli, files, count);
     }
-    return write_files(cli, files, add_controllers(m, &conversion, do_brokers_start, files));
+    note_monitoring(m, &files[0]);
+    return writes ? write_files(cli, files, count) : (struct new_settings){NULL, 0};
 }
 
 struct new_settings new_settings_make(struct migration *m)

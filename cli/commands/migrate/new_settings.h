@@ -11,7 +11,12 @@
                   "where the controllers will run, each as [ID@]HOST[:PORT];\n" \
                   "default: ids from 3001, port 9093"), \
         ARGS_TEXT("controller-dir", "DIR", \
-                  "where the controllers' log directories will be; default: /var/lib/craft")
+                  "where the controllers' log directories will be; default: /var/lib/craft"), \
+        ARGS_TEXT("controller-password", "FILE", \
+                  "has a new password for the controllers' listener, if brokers use SCRAM"), \
+        ARGS_TEXT("http", "[HOST]:PORT", \
+                  "where brokers serve metrics, health checks and the console;\n" \
+                  "controllers get the ports after it")
 
 struct new_settings {
     const char **files; /* that were written */

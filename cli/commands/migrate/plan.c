@@ -5,6 +5,7 @@
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/new_settings.h"
+#include "cli/commands/migrate/running.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
 
@@ -176,9 +177,13 @@ static void check_stopped(struct plan *plan)
         (void)migrate_broker_check(store_fs_posix(), &m->brokers[i], m->image, MIGRATE_BEFORE,
                                    &m->findings);
     }
-    migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
-    migrate_check_support(&m->tree, migration_ignored(m), &m->findings);
+    migration_check_support(m);
+    running_adopt(m);
     plan->written = new_settings_make(m);
+    migrate_find(
+        &m->findings, MIGRATE_NOTE, slice_str("tools that connect to ZooKeeper"),
+        "after the cutover, kafka-configs --zookeeper and kafka-acls --authorizer-properties "
+        "report success but have no effect. Use --bootstrap-server");
 }
 
 static void run_plan(struct cli *cli)

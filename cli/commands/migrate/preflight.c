@@ -104,10 +104,11 @@ void preflight_cluster(struct machine *machine)
     int64_t until_ms = system_now_ms() + CONTROLLERS_MS;
     (void)migrate_broker_check(store_fs_posix(), &m->brokers[0], m->image, MIGRATE_BEFORE,
                                &m->findings);
-    migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
+    migration_check_support(m);
     migration_need_clear(m);
     enum err e;
-    while ((e = remote_check_waiting(&machine->remote)) != ERR_NONE) {
+    while ((e = remote_check_waiting(&machine->remote)) != ERR_NONE ||
+           (e = remote_probe(&machine->remote)) != ERR_NONE) {
         if (err_class(e) != ERR_CLASS_RETRY || system_now_ms() > until_ms) {
             cli_fail(m->cli, "nothing was changed. All controllers must be running: %.*s",
                      SLICE_ARG(buf_slice(&m->cli->why)));

@@ -8,7 +8,8 @@
 /* The new settings are those of this broker, and craft's user could start with them. */
 void preflight_settings(struct machine *machine);
 
-/* The tree can be copied, the log directories agree with it, and all controllers wait. */
+/* The tree can be copied, the log directories agree with it, and all controllers wait and accept
+ * each other. */
 void preflight_cluster(struct machine *machine);
 
 #endif

@@ -28,21 +28,33 @@ static void discard_line(void *arg, enum log_level level, const char *line)
     (void)line;
 }
 
-static const struct net_security *read_security(struct remote *remote)
+enum err remote_security_init(struct remote_security *out, const struct settings *settings,
+                              const char *listener, struct buf *why)
 {
     static const struct log log = {.level = LOG_ERROR, .write = discard_line};
+    *out = (struct remote_security){.loop = net_loop_new(NULL)};
+    out->secure = daemon_secure_new(out->loop, &log, settings);
+    return daemon_secure_client(out->secure, listener, &out->net, why);
+}
+
+void remote_security_fini(struct remote_security *security)
+{
+    daemon_secure_free(security->secure);
+    net_loop_free(security->loop);
+}
+
+static const struct net_security *read_security(struct remote *remote)
+{
     struct cli *cli = remote->m->cli;
-    const struct net_security *security = NULL;
     char **names = settings_list(remote->settings, "controller.listener.names", &cli->arena);
     if (names[0] == NULL) {
         cli_fail(cli, "%s has no controller.listener.names", remote->file);
     }
-    remote->loop = net_loop_new(NULL);
-    remote->secure = daemon_secure_new(remote->loop, &log, remote->settings);
-    if (daemon_secure_client(remote->secure, names[0], &security, &cli->why) != ERR_NONE) {
+    if (remote_security_init(&remote->security, remote->settings, names[0], &cli->why) !=
+        ERR_NONE) {
         cli_fail(cli, "%s: %.*s", remote->file, SLICE_ARG(buf_slice(&cli->why)));
     }
-    return security;
+    return remote->security.net;
 }
 
 void remote_open(struct migration *m, const char *file, struct remote *out)
@@ -79,6 +91,13 @@ void remote_open(struct migration *m, const char *file, struct remote *out)
         const struct metadata_quorum_address *c = &out->controllers[i];
         client_set_node(cli, c->id, slice_str(c->address.host), c->address.port);
     }
+}
+
+void remote_close(struct remote *remote)
+{
+    client_close(remote->m->cli);
+    remote_security_fini(&remote->security);
+    settings_free(remote->settings);
 }
 
 /* ---- calls ---- */
@@ -118,6 +137,7 @@ static enum err call(struct remote *remote, int32_t id, struct wire_migrate_requ
     struct client_call args = {id, WIRE_API_MIGRATE, 0, &request,
                                request.action == DAEMON_MIGRATE_STORE ? STORE_MS : 0};
     const void *response;
+    args.wait_ms += request.action == DAEMON_MIGRATE_PROBE ? DAEMON_PROBE_MS : 0;
     request.cluster_id = remote->cluster_id;
     request.attempt = slice_is_null(remote->attempt) ? slice_str("") : remote->attempt;
     begin_call(cli);
@@ -170,6 +190,27 @@ enum err remote_check_waiting(struct remote *remote)
     return ERR_NONE;
 }
 
+enum err remote_probe(struct remote *remote)
+{
+    struct cli *cli = remote->m->cli;
+    struct wire_migrate_request request = request_for(DAEMON_MIGRATE_PROBE);
+    request.size = remote->count;
+    for (int i = 0; i < remote->count; i++) {
+        const struct wire_migrate_response *response;
+        enum err e = call(remote, remote->controllers[i].id, request, &response);
+        if (e == ERR_NOT_CONTROLLER) { /* as release aac41f76 refuses an unknown action */
+            cli_say(cli,
+                    "controller %" PRId32
+                    " is of an older release, so it is not known whether the others accept it",
+                    remote->controllers[i].id);
+            buf_reset(&cli->why);
+        } else if (e != ERR_NONE) {
+            return e;
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err store_on(struct remote *remote, int32_t id, struct slice copy)
 {
     struct wire_migrate_request request = request_for(DAEMON_MIGRATE_STORE);
@@ -197,15 +238,22 @@ enum err remote_store(struct remote *remote, const struct metadata_image *image)
 
 void remote_start(struct remote *remote, size_t first, struct migrate_ids *started)
 {
+    struct cli *cli = remote->m->cli;
+    struct buf problem = {0};
     for (size_t i = 0; i < (size_t)remote->count; i++) {
         int32_t id = remote->controllers[(first + i) % (size_t)remote->count].id;
         const struct wire_migrate_response *response;
-        if (!migrate_ids_have(started, id) &&
-            call(remote, id, request_for(DAEMON_MIGRATE_START), &response) == ERR_NONE) {
-            migrate_ids_add(started, id, &remote->m->cli->arena);
+        if (migrate_ids_have(started, id)) {
+            continue;
+        }
+        if (call(remote, id, request_for(DAEMON_MIGRATE_START), &response) == ERR_NONE) {
+            migrate_ids_add(started, id, &cli->arena);
+        } else if (problem.len == 0) {
+            buf_put_slice(&problem, buf_slice(&cli->why));
         }
     }
-    buf_reset(&remote->m->cli->why);
+    buf_fini(&cli->why);
+    cli->why = problem;
 }
 
 void remote_reset(struct remote *remote)
@@ -222,12 +270,17 @@ void remote_reset(struct remote *remote)
 
 enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
 {
+    struct wire_migrate_request request = request_for(action);
+    const struct wire_migrate_response *response = NULL;
     enum err e = ERR_NOT_CONTROLLER;
+    request.position = remote->token;
     for (int i = 0; i < remote->count && e != ERR_NONE && e != ERR_INVALID_REQUEST; i++) {
-        const struct wire_migrate_response *response;
-        e = call(remote, remote->controllers[i].id, request_for(action), &response);
+        e = call(remote, remote->controllers[i].id, request, &response);
     }
-    return e;
+    /* A log that is finalized, or that release aac41f76 has never closed, is open. */
+    bool is_open = e == ERR_INVALID_REQUEST && response != NULL &&
+                   response->stage != METADATA_STAGE_ROLLING_BACK;
+    return action == DAEMON_MIGRATE_RESUME && is_open ? ERR_NONE : e;
 }
 
 bool remote_serves(struct remote *remote, int32_t broker_id)
@@ -238,16 +291,21 @@ bool remote_serves(struct remote *remote, int32_t broker_id)
     wire_init(&wire_msg_describe_brokers_request, &request);
     request.broker_ids = &broker_id;
     request.broker_ids_count = 1;
-    begin_call(cli);
-    if (client_call_once(cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_BROKERS, 0, &request), &body) !=
-        ERR_NONE) {
-        return false;
-    }
-    const struct wire_describe_brokers_response *response = body;
-    if (response->error_code != 0) {
+    for (int i = 0; i < remote->count; i++) {
+        begin_call(cli);
+        if (client_call_once(cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_BROKERS, 0, &request), &body) !=
+            ERR_NONE) {
+            continue;
+        }
+        const struct wire_describe_brokers_response *response = body;
+        if (response->error_code == 0) {
+            buf_put_str(&cli->why, "craft-broker to register and load its logs");
+            return response->brokers_count == 1 && response->brokers[0].state == BROKER_SERVING;
+        }
         client_turn(cli);
     }
-    return response->brokers_count == 1 && response->brokers[0].state == BROKER_SERVING;
+    buf_put_str(&cli->why, "them to elect a leader; if this lasts, see their logs");
+    return false;
 }
 
 enum err remote_fetch(struct remote *remote, struct local_controller *out)

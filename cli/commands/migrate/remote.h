@@ -13,6 +13,18 @@
               "this machine's settings of craft, for the controllers' addresses and\n" \
               "credentials; default: /etc/craft/broker-ID.properties")
 
+/* How a node with certain settings connects to a listener. */
+struct remote_security {
+    const struct net_security *net;
+    struct net_loop *loop;
+    struct daemon_secure *secure;
+};
+
+/* The settings are borrowed. Errors: CONFIG, with a sentence in `why`; the fini is still due. */
+enum err remote_security_init(struct remote_security *out, const struct settings *settings,
+                              const char *listener, struct buf *why) MUST_USE;
+void remote_security_fini(struct remote_security *security);
+
 struct remote {
     struct migration *m;
     const char *file;
@@ -22,16 +34,17 @@ struct remote {
     struct slice voters;     /* controller.quorum.voters; empty: there are no static voters */
     struct slice cluster_id; /* by ZooKeeper */
     struct slice attempt;    /* set by the caller */
-    struct net_loop *loop;
-    struct daemon_secure *secure;
+    int64_t token;           /* the same; of ROLL_BACK and RESUME */
+    struct remote_security security;
 };
 
 /* The file of --config, or the default for the first --broker; NULL: neither is given. */
 const char *remote_config_file(struct migration *m);
 
 /* After migration_read(). Settings that cannot be used end the command. Sets cli->client, which
- * uses `out` until the process exits. */
+ * uses `out` until it is closed or the process exits. */
 void remote_open(struct migration *m, const char *file, struct remote *out);
+void remote_close(struct remote *remote);
 
 /* ---- each controller ---- */
 
@@ -39,10 +52,13 @@ void remote_open(struct migration *m, const char *file, struct remote *out);
  * rolled back is reset, so no guard may exist. */
 enum err remote_check_waiting(struct remote *remote) MUST_USE;
 
+/* That every controller is accepted by all others, so that they will form a quorum. */
+enum err remote_probe(struct remote *remote) MUST_USE;
+
 enum err remote_store(struct remote *remote, const struct metadata_image *image) MUST_USE;
 
 /* Starts the controllers that are not in `started`, beginning with the one at `first`, and adds
- * those that have left the waiting stage. */
+ * those that have left the waiting stage. cli->why says why one has not. */
 void remote_start(struct remote *remote, size_t first, struct migrate_ids *started);
 
 /* Lets the controllers wait again after a rollback, as far as they can be reached. */
@@ -50,9 +66,10 @@ void remote_reset(struct remote *remote);
 
 /* ---- the active controller ---- */
 
-/* FINALIZE or ROLL_BACK. ERR_INVALID_REQUEST: refused for good. */
+/* FINALIZE, ROLL_BACK or RESUME. ERR_INVALID_REQUEST: refused for good. */
 enum err remote_decide(struct remote *remote, enum daemon_migrate_action action) MUST_USE;
 
+/* If not, cli->why says what is missing. */
 bool remote_serves(struct remote *remote, int32_t broker_id);
 
 /* Fetches the committed log. The caller owns one reference of out->image. */

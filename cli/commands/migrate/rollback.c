@@ -3,9 +3,11 @@
  * The order is: retire the controllers, mark the guard, write the znodes, compare, clean the
  * brokers' directories, remove the guard. Each step can be repeated. Without the guard ZooKeeper
  * belongs to Apache Kafka, and is not written to. */
+#include <fnmatch.h>
 #include <stdio.h>
 
 #include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/drive.h"
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/leave.h"
 #include "cli/commands/migrate/machine.h"
@@ -222,7 +224,9 @@ static const struct metadata_image *choose_log(struct rollback *r,
     }
     const struct metadata_image *quorum = metadata_image_stable(r->local.items[0].image);
     need_brokers_stopped(&r->m, quorum);
-    migration_need_clear(&r->m);
+    if (give_back_try(&r->m, quorum) != ERR_NONE) {
+        cli_fail(r->m.cli, "nothing was changed: %.*s", SLICE_ARG(buf_slice(&r->m.cli->why)));
+    }
     return quorum;
 }
 
@@ -238,7 +242,13 @@ static void take_back(struct rollback *r)
     } while (!migration_update_guard(m));
     if (quorum != NULL) {
         migration_enter(m, MIGRATE_ROLLING_BACK);
-        give_back_metadata(m, quorum);
+        enum err e = give_back_metadata(m, quorum, migrate_tree_at(&m->guard_tree, "/controller"));
+        if (e != ERR_NONE) {
+            buf_put_str(&m->cli->why,
+                        e == ERR_BUSY ? "another command has changed /controller" : "");
+            cli_fail(m->cli, "%.*s. ZooKeeper is partly written: run this again",
+                     SLICE_ARG(buf_slice(&m->cli->why)));
+        }
     }
 }
 
@@ -295,12 +305,12 @@ static void need_own_dirs(struct migration *m)
 /* The machines of `craft migrate run` go by the cutover, which must end with its guard. */
 static void remove_guard(struct migration *m)
 {
-    struct migrate_cutover cutover = {.phase = MIGRATE_PHASE_NONE};
+    struct migrate_cutover cutover = {.agreed.phase = MIGRATE_PHASE_NONE};
     struct buf *why = &m->cli->why;
     enum err e = m->guard.is_run ? ERR_BUSY : migrate_guard_remove(m->zookeeper, why);
     while (e == ERR_BUSY && (e = migrate_cutover_read(m->zookeeper, &cutover, why)) == ERR_NONE &&
            slice_eq(cutover.guard.attempt, m->guard.attempt)) {
-        cutover.phase = MIGRATE_PHASE_ROLLED_BACK;
+        cutover.agreed.phase = MIGRATE_PHASE_ROLLED_BACK;
         cutover.attempt = m->guard.attempt;
         e = migrate_cutover_write(m->zookeeper, &cutover, why);
     }
@@ -330,12 +340,26 @@ static void give_back(struct rollback *r)
          "craft's controllers\nare not needed any more.");
 }
 
+/* Apache Kafka would lose records by stale topics, partition states or producer ids. */
+static const char **read_skipped(struct cli *cli)
+{
+    const char **all = cli_texts(cli, "skip");
+    for (const char **at = all; *at != NULL; at++) {
+        cli_require(cli,
+                    fnmatch("/kafka-acl*/*/*", *at, 0) == 0 ||
+                        fnmatch("/config/*/*", *at, 0) == 0 || fnmatch("quotas of *", *at, 0) == 0,
+                    "--skip %s: only ACLs, users, quotas and settings can be skipped", *at);
+    }
+    return all;
+}
+
 static void run_rollback(struct cli *cli)
 {
     struct rollback r = {.was_never_guarded = false};
     struct migration *m = &r.m;
     cli_allow_one(cli, (const char *const[]){"retire", "cancel", NULL});
     migration_begin(cli, m);
+    m->skipped = read_skipped(cli);
     if (m->state.stage != MIGRATE_COPYING && m->state.stage != MIGRATE_ROLLING_BACK) {
         migration_need_stage(m, MIGRATE_COPIED);
     }
@@ -347,7 +371,8 @@ static void run_rollback(struct cli *cli)
     migration_need_own(m);
     need_own_dirs(m);
     if (leave_applies(m)) {
-        leave_run(m);
+        drive_machine(m,
+                      cli_has(cli, "cancel") ? MIGRATE_COMMAND_CANCEL : MIGRATE_COMMAND_ROLLBACK);
         migration_end(m);
         return;
     }
@@ -374,7 +399,9 @@ static const struct args_option options[] = {
     ARGS_FLAG("brokers-are-stopped", "though the log of the controllers does not say so"),
     ARGS_FLAG("retire", "only keep the controllers of this machine from starting, and note in\n"
                         "ZooKeeper where their logs end"),
-    ARGS_FLAG("cancel", "undo --retire on this machine"),
+    ARGS_FLAG("cancel", "undo --retire on this machine; after `run`, give up a rollback\n"
+                        "that has not ended, and start craft again"),
+    ARGS_TEXT("skip", "ZNODE", "leave it as it is in ZooKeeper; may be repeated"),
     MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MACHINE_OPTIONS,

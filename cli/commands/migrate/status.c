@@ -3,12 +3,17 @@
 
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/controllers.h"
+#include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/remote.h"
 
-static const char *next_step(struct migration *m, const struct moved *moved)
+static const char *next_step(struct migration *m, const struct moved *moved, bool lacks_quorum)
 {
+    if (lacks_quorum && m->guard.is_run && m->guard.retired_count == 0) {
+        return "no controller is active: see their logs. If they wait for the copy, run `craft "
+               "migrate run` again";
+    }
     if (m->guard.is_run && m->state.stage == MIGRATE_COPYING) {
         return "wait for `craft migrate run`, or run it again where it was interrupted";
     }
@@ -55,11 +60,12 @@ static void ask_zookeeper(struct migration *m)
     }
 }
 
-static void print_brokers(struct migration *m, struct moved *moved, struct buf *out)
+/* Returns whether the controllers were asked in vain. */
+static bool print_brokers(struct migration *m, struct moved *moved, struct buf *out)
 {
     struct local_controllers local = controllers_read(m);
     size_t local_count = local.count;
-    (void)remote_add_log(m, &local);
+    bool lacks_quorum = remote_add_log(m, &local) != NULL && local.count == local_count;
     if (local.count > local_count) {
         moved_take(m, local.items[0].image, moved);
         buf_put_str(out, "By the active controller:\n");
@@ -71,7 +77,14 @@ static void print_brokers(struct migration *m, struct moved *moved, struct buf *
                    local.items[0].end.id);
         moved_print(moved, out);
     }
+    if (local.count > 0) {
+        struct migrate_findings drift = {.items = NULL};
+        give_back_find_drift(m, local.items[0].image, &drift);
+        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", out);
+        migrate_findings_fini(&drift);
+    }
     controllers_fini(&local);
+    return lacks_quorum;
 }
 
 static void print_set(const char *name, const struct migrate_ids *ids, struct arena *arena,
@@ -84,19 +97,20 @@ static void print_set(const char *name, const struct migrate_ids *ids, struct ar
 
 static void print_cutover(struct migration *m, struct buf *out)
 {
-    struct migrate_cutover c = {.phase = MIGRATE_PHASE_NONE};
+    struct migrate_cutover c = {.agreed.phase = MIGRATE_PHASE_NONE};
     if (migrate_cutover_read(m->zookeeper, &c, &m->cli->why) != ERR_NONE) {
         cli_fail_why(m->cli);
     }
-    if (c.phase != MIGRATE_PHASE_NONE) {
-        buf_printf(out, "Cutover: %s%s%.*s\n", migrate_phase_name(c.phase),
-                   c.reason.len > 0 ? "; it last failed because " : "", SLICE_ARG(c.reason));
-        print_set("ready", &c.ready, &c.tree.arena, out);
+    if (c.agreed.phase != MIGRATE_PHASE_NONE) {
+        buf_printf(out, "Cutover: %s%s%.*s\n", migrate_phase_name(c.agreed.phase),
+                   c.reason.len > 0 ? "; it last failed because " : "",
+                   SLICE_ARG(c.reason.len > 0 ? c.reason : slice_str("")));
+        print_set("ready", &c.agreed.ready, &c.tree.arena, out);
     }
-    if (c.phase == MIGRATE_PHASE_STOPPING || c.phase == MIGRATE_PHASE_LEAVING) {
-        print_set("brokers", &c.members, &c.tree.arena, out);
-        print_set("stopped", &c.stopped, &c.tree.arena, out);
-        print_set("prepared", &c.prepared, &c.tree.arena, out);
+    if (c.agreed.phase == MIGRATE_PHASE_STOPPING || c.agreed.phase == MIGRATE_PHASE_LEAVING) {
+        print_set("brokers", &c.agreed.members, &c.tree.arena, out);
+        print_set("stopped", &c.agreed.stopped, &c.tree.arena, out);
+        print_set("prepared", &c.agreed.prepared, &c.tree.arena, out);
     }
     migrate_cutover_fini(&c);
 }
@@ -105,6 +119,7 @@ static void run_status(struct cli *cli)
 {
     struct migration m;
     struct moved moved = {.count = 0};
+    bool lacks_quorum = false;
     struct buf out = {0};
     if (mixed_is_asked(cli)) {
         mixed_status(cli);
@@ -125,9 +140,9 @@ static void run_status(struct cli *cli)
         print_cutover(&m, &out);
     }
     if (m.state.stage == MIGRATE_COPIED || m.state.stage == MIGRATE_FINALIZED) {
-        print_brokers(&m, &moved, &out);
+        lacks_quorum = print_brokers(&m, &moved, &out);
     }
-    buf_printf(&out, "\nNext: %s\n", next_step(&m, &moved));
+    buf_printf(&out, "\nNext: %s\n", next_step(&m, &moved, lacks_quorum));
     cli_print(cli, &out);
     migration_end(&m);
 }

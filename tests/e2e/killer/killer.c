@@ -1,6 +1,7 @@
 /* Loaded before a process (LD_PRELOAD), it kills it in front of the KILL_AT-th change that the
  * process would make: to a file, a directory, or a ZooKeeper. So a test can interrupt a command at
- * every step, one after the other, until there are no more. */
+ * every step, one after the other, until there are no more. With STOP_AT it gets SIGSTOP in
+ * front of its first change to a ZooKeeper that has that text. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -16,12 +17,14 @@
 #include <unistd.h>
 
 static long kill_at;
+static const char *stop_at;
 
 /* The programs that the process starts are left alone. */
 __attribute__((constructor)) static void begin(void)
 {
     const char *at = getenv("KILL_AT");
     kill_at = at == NULL ? 0 : strtol(at, NULL, 10);
+    stop_at = getenv("STOP_AT");
     unsetenv("KILL_AT");
     unsetenv("LD_PRELOAD");
 }
@@ -122,6 +125,10 @@ ssize_t send(int file, const void *data, size_t size, int flags)
         memcpy(head, data, sizeof head);
         uint32_t kind = ntohl(head[2]);
         if (kind == CREATE || kind == DELETE || kind == SET_DATA || kind == MULTI) {
+            if (stop_at != NULL && memmem(data, size, stop_at, strlen(stop_at)) != NULL) {
+                stop_at = NULL;
+                raise(SIGSTOP);
+            }
             step();
         }
     }

@@ -1,6 +1,7 @@
 /* craft migrate rehearse: a migration and its rollback on a sample, while Apache Kafka serves. */
 #include <jansson.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/system.h"
 #include "cli/commands/migrate/access.h"
@@ -9,6 +10,8 @@
 #include "cli/commands/migrate/rehearse/sample.h"
 #include "cli/commands/migrate/rehearse/sandbox.h"
 #include "cli/commands/migrate/rehearse/steps.h"
+#include "cli/commands/migrate/remote.h"
+#include "cli/commands/migrate/running.h"
 #include "daemon/settings_load.h"
 #include "store/store.h"
 
@@ -38,6 +41,30 @@ static const char *scratch_parent(struct migration *m)
     return arena_str(&cli->arena, migration_path(cli, given));
 }
 
+/* The checks of `craft migrate run` that need the file of `plan --write`. */
+static void check_written(struct rehearsal *r)
+{
+    struct migration *m = &r->m;
+    const char *file = remote_config_file(m);
+    struct remote remote;
+    if (m->findings.stops > 0) {
+        return;
+    }
+    if (!cli_has(m->cli, "config") && access(file, F_OK) != 0) {
+        migrate_find(&r->findings, MIGRATE_NOTE, slice_str(file),
+                     "it does not exist, so craft's settings and the controllers were not checked. "
+                     "Name the file with --config");
+        running_compare(m, NULL, &r->retention_bytes);
+        return;
+    }
+    running_compare(m, file, &r->retention_bytes);
+    remote_open(m, file, &remote);
+    if (remote.voters.len > 0 && remote_probe(&remote) != ERR_NONE) {
+        migration_find_why(m, "the controllers");
+    }
+    remote_close(&remote);
+}
+
 /* Those of `craft migrate plan`. Only what it stops on is repeated. */
 static void check_plan(struct rehearsal *r)
 {
@@ -46,16 +73,12 @@ static void check_plan(struct rehearsal *r)
         controllers_need_unserved(m, &(struct local_controllers){NULL, 0});
         (void)migrate_broker_check(store_fs_posix(), &m->brokers[0], m->image, MIGRATE_BEFORE,
                                    &m->findings);
-        migrate_check_tiers(&m->tree, migration_ignored(m), &m->findings);
-        migrate_check_support(&m->tree, migration_ignored(m), &m->findings);
+        migration_check_support(m);
+        running_adopt(m);
         new_settings_check(m);
+        check_written(r);
     }
-    for (size_t i = 0; i < m->findings.count; i++) {
-        const struct migrate_finding *f = &m->findings.items[i];
-        if (f->severity == MIGRATE_STOP) {
-            migrate_find(&r->findings, MIGRATE_STOP, f->about, "%.*s", SLICE_ARG(f->text));
-        }
-    }
+    migrate_findings_add_stops(&r->findings, &m->findings);
 }
 
 /* The disk may be one that Apache Kafka writes to, so half of its free space is left alone. */
@@ -144,6 +167,8 @@ static void print_results(const struct rehearsal *r, struct buf *out)
                "  %10" PRId32 "  groups\n  %10" PRId32 "  transactional ids\n"
                "  %10zu  znodes written back\n",
                r->partitions.count, r->sample_bytes, r->groups, r->transactions, r->znodes);
+    buf_printf(out, "\nThe first retention pass would delete %" PRIu64 " bytes on this broker\n",
+               r->retention_bytes);
     buf_printf(out,
                "\nExpected pause: %.1f s, plus the time that Apache Kafka takes to shut down\n"
                "  %8.1f s  to read ZooKeeper and write the metadata log\n"
@@ -178,11 +203,12 @@ static void print_json(const struct rehearsal *r, const enum outcome *outcomes, 
     }
     json_t *pause =
         outcomes[REHEARSAL_STEPS - 1] == PASSED ? json_integer(pause_ms(r)) : json_null();
-    table_put_json(json_pack("{s:i, s:o, s:i, s:I, s:i, s:i, s:I, s:o, s:o}", "broker",
+    table_put_json(json_pack("{s:i, s:o, s:i, s:I, s:i, s:i, s:I, s:I, s:o, s:o}", "broker",
                              r->m.brokers[0].id, "steps", steps, "replicas", r->partitions.count,
                              "sampleBytes", (json_int_t)r->sample_bytes, "groups", r->groups,
                              "transactionalIds", r->transactions, "znodes", (json_int_t)r->znodes,
-                             "pauseMs", pause, "findings", migration_findings_json(&r->findings)),
+                             "retentionBytes", (json_int_t)r->retention_bytes, "pauseMs", pause,
+                             "findings", migration_findings_json(&r->findings)),
                    out);
 }
 
@@ -239,6 +265,7 @@ static const struct args_option options[] = {
                 "how long to wait for the scratch cluster at each step; default: 600"),
     ARGS_FLAG("keep", "keep the scratch directory, with the logs of its nodes"),
     ARGS_FLAG("host-network", "use this machine's 127.0.0.1, not a network namespace"),
+    REMOTE_CONFIG_OPTION,
     MIGRATION_IGNORE_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_TIMEOUT_OPTION,

@@ -2,6 +2,7 @@
 #include "cli/commands/migrate/rehearse/steps.h"
 
 #include "base/system.h"
+#include "cli/commands/migrate/give_back.h"
 #include "cli/logfiles/history.h"
 #include "cli/client/admin/topics.h"
 
@@ -200,29 +201,6 @@ static bool topic_is_created(struct rehearsal *r)
     return e == ERR_NONE || e == ERR_TOPIC_ALREADY_EXISTS;
 }
 
-/* What `rollback` does, on a copy of the tree in memory. */
-static void write_back(struct rehearsal *r, const struct metadata_image *quorum)
-{
-    struct migration *m = &r->m;
-    struct migrate_changes changes = {.items = NULL};
-    struct migrate_findings expected = {.items = NULL}; /* from what the scratch cluster lacks */
-    struct migrate_tree written = {.znodes = {0}};
-    migrate_back(&m->tree, m->image, quorum, &changes, &expected);
-    migrate_tree_change(&m->tree, &changes, &written);
-    struct metadata_image *image = migration_image(m, &written, &expected);
-    if (image == NULL || expected.stops > 0) {
-        migrate_find(&r->findings, MIGRATE_STOP, slice_str("the rollback"),
-                     "it would write znodes that cannot be read");
-    } else {
-        migrate_compare_back(image, quorum, &r->findings);
-    }
-    r->znodes = changes.count;
-    metadata_image_unref(image);
-    migrate_tree_fini(&written);
-    migrate_findings_fini(&expected);
-    migrate_changes_fini(&changes);
-}
-
 static bool roll_back(struct rehearsal *r)
 {
     if (!wait_until(r, topic_is_created, "a topic to be created") || !stop(r, SCRATCH_BROKER) ||
@@ -232,7 +210,7 @@ static bool roll_back(struct rehearsal *r)
     struct history *history = history_open(r->m.cli, r->scratch.nodes[SCRATCH_CONTROLLER].log_dirs);
     history->cluster_id = metadata_image_cluster_id(r->m.image);
     struct metadata_image *quorum = history_image(history, HISTORY_END);
-    write_back(r, quorum);
+    r->znodes = give_back_rehearse(&r->m, quorum, &r->findings);
     metadata_image_unref(quorum);
     return true;
 }

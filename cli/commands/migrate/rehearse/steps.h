@@ -12,6 +12,7 @@ struct rehearsal {
     struct parts partitions; /* of the sample, each with its end offset */
     /* The results. */
     uint64_t sample_bytes;
+    uint64_t retention_bytes; /* that the first pass would delete from the real logs */
     int32_t groups;
     int32_t transactions;
     size_t znodes;    /* that the rollback has changed, in memory */

@@ -1,0 +1,169 @@
+/* See running.h. */
+#include "cli/commands/migrate/running.h"
+
+#include "base/system.h"
+#include "cli/client/client.h"
+#include "cli/commands/migrate/access.h"
+#include "cli/commands/migrate/handover.h"
+#include "cli/commands/migrate/remote.h"
+#include "daemon/jvm_options.h"
+#include "store/store.h"
+
+enum { DESCRIBE_CONFIGS_VERSION = 2, CALL_MS = 10000 }; /* Apache Kafka 2.0 has that version */
+
+/* ---- asking ---- */
+
+static enum err describe(struct migration *m, struct migrate_broker *broker)
+{
+    struct cli *cli = m->cli;
+    struct wire_describe_configs_request request;
+    struct wire_describe_configs_request_resources resource;
+    const void *body;
+    wire_init(&wire_msg_describe_configs_request, &request);
+    wire_init(&wire_msg_describe_configs_request_resources, &resource);
+    resource.resource_type = METADATA_CONFIG_BROKER;
+    resource.resource_name = slice_str(arena_printf(&cli->arena, "%" PRId32, broker->id));
+    resource.configuration_keys_count = -1;
+    request.resources = &resource;
+    request.resources_count = 1;
+    request.include_synonyms = true;
+    enum err e = client_call(
+        cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_CONFIGS, DESCRIBE_CONFIGS_VERSION, &request), &body);
+    if (e != ERR_NONE) {
+        buf_put_str(&cli->why, client_why(cli));
+        return e;
+    }
+    const struct wire_describe_configs_response *response = body;
+    e = response->results_count == 1 ? (enum err)response->results[0].error_code : ERR_MALFORMED;
+    if (e == ERR_NONE) {
+        migrate_adopt_running(broker, &response->results[0], migration_ignored(m), &m->findings);
+    } else {
+        buf_put_str(&cli->why, e == ERR_CLUSTER_AUTHORIZATION_FAILED
+                                   ? "the brokers' principal lacks DescribeConfigs on the cluster"
+                                   : err_text(e));
+    }
+    return e;
+}
+
+static enum err connect_and_describe(struct migration *m, struct migrate_broker *broker,
+                                     const struct settings *settings,
+                                     const struct migrate_znode *registration)
+{
+    struct cli *cli = m->cli;
+    const char *listener = migrate_inter_broker_listener(settings);
+    struct metadata_address address;
+    struct remote_security security;
+    if (!migrate_registered_address(registration, listener, &cli->arena, &address)) {
+        buf_printf(&cli->why, "it has registered no listener %s", listener);
+        return ERR_NOT_FOUND;
+    }
+    enum err e = remote_security_init(&security, settings, listener, &cli->why);
+    if (e == ERR_NONE) {
+        struct client *other = cli->client;
+        client_open(
+            cli, &(struct client_options){
+                     .servers = client_address(&cli->arena, slice_str(address.host), address.port),
+                     .name = "broker",
+                     .timeout_ms = CALL_MS,
+                     .security = security.net});
+        e = describe(m, broker);
+        client_close(cli);
+        cli->client = other;
+    }
+    remote_security_fini(&security);
+    return e;
+}
+
+static enum err ask(struct migration *m, struct migrate_broker *broker,
+                    const struct migrate_znode *registration)
+{
+    struct cli *cli = m->cli;
+    const char *jaas = migration_jaas_path(m);
+    struct settings *settings = settings_in_effect(broker->settings, m->image, broker->id);
+    const char *options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena);
+    enum err e = jaas == NULL ? ERR_NONE
+                              : settings_set(settings, slice_str("craft.jaas.file"),
+                                             slice_str(jaas), "--jaas", &cli->why);
+    if (e == ERR_NONE && options != NULL) {
+        e = settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options), "KAFKA_OPTS",
+                         &cli->why);
+    }
+    e = e == ERR_NONE ? connect_and_describe(m, broker, settings, registration) : e;
+    settings_free(settings);
+    return e;
+}
+
+void running_adopt(struct migration *m)
+{
+    struct cli *cli = m->cli;
+    for (size_t i = 0; i < m->broker_count; i++) {
+        struct migrate_broker *broker = &m->brokers[i];
+        const struct migrate_znode *registration = migrate_tree_at(
+            &m->tree, arena_printf(&cli->arena, "/brokers/ids/%" PRId32, broker->id));
+        if (m->zookeeper == NULL || registration == NULL ||
+            handover_holder(broker->log_dirs) != HANDOVER_KAFKA) {
+            migrate_find(&m->findings, MIGRATE_NOTE, slice_str(broker->file),
+                         "no running broker was found for it, so only the file was read. If Apache "
+                         "Kafka is started with --override, give the same here");
+        } else if (ask(m, broker, registration) != ERR_NONE) {
+            migrate_find_unsupported(&m->findings, slice_str(broker->file), "running-settings",
+                                     arena_printf(&cli->arena,
+                                                  "the running broker cannot be asked whether it "
+                                                  "has the settings of this file: %.*s",
+                                                  SLICE_ARG(buf_slice(&cli->why))),
+                                     migration_ignored(m));
+            buf_reset(&cli->why);
+        }
+        migrate_adopt_passwords(broker, m->image, &m->findings);
+    }
+}
+
+/* ---- comparing ---- */
+
+static void check_retention(struct migration *m, const struct settings *of_craft,
+                            uint64_t *deleted_bytes)
+{
+    struct migrate_retention r = {.fs = store_fs_posix(),
+                                  .broker = &m->brokers[0],
+                                  .of_craft = of_craft,
+                                  .tree = &m->tree,
+                                  .image = m->image,
+                                  .now_ms = system_wall_ms(),
+                                  .skips_equal = deleted_bytes == NULL,
+                                  .arena = &m->cli->arena};
+    migrate_retention_predict(&r);
+    if (r.excess_bytes > 0) {
+        migrate_find_unsupported(
+            &m->findings, slice_str(r.example), "retention",
+            arena_printf(r.arena,
+                         "craft's first pass would delete %" PRIu64
+                         " bytes that Apache Kafka keeps, in this and %zu more partitions. Compare "
+                         "retention and cleanup policy",
+                         r.excess_bytes, r.excess_partitions - 1),
+            migration_ignored(m));
+    }
+    if (deleted_bytes != NULL) {
+        *deleted_bytes = r.bytes;
+    }
+}
+
+void running_compare(struct migration *m, const char *file, uint64_t *deleted_bytes)
+{
+    struct cli *cli = m->cli;
+    struct migrate_conversion conversion = {
+        .ignored = migration_ignored(m), .arena = &cli->arena, .findings = &m->findings};
+    struct migrate_broker of_craft;
+    if (file == NULL) {
+        check_retention(m, m->brokers[0].settings, deleted_bytes);
+        return;
+    }
+    if (migrate_broker_read(store_fs_posix(), file, &of_craft, &m->findings, &cli->why) ==
+        ERR_NONE) {
+        struct settings_lines expected = migrate_convert_broker(&conversion, &m->brokers[0]);
+        migrate_compare_settings(&expected, &of_craft, conversion.ignored, &m->findings);
+        check_retention(m, of_craft.settings, deleted_bytes);
+    } else {
+        migration_find_why(m, file);
+    }
+    migrate_broker_fini(&of_craft);
+}

@@ -1,0 +1,16 @@
+/* Asks the brokers of Apache Kafka on this machine for their settings (migrate/running.h), and
+ * checks craft's file against them. Both add to m->findings, and need the option --ignore. */
+#ifndef CLI_COMMANDS_MIGRATE_RUNNING_H
+#define CLI_COMMANDS_MIGRATE_RUNNING_H
+
+#include "cli/commands/migrate/migration.h"
+
+/* After migration_read(). Changes m->brokers. It connects as another broker would. */
+void running_adopt(struct migration *m);
+
+/* After that: compares the first broker with craft's settings in `file`, or with NULL those that
+ * `plan --write` would write. Unless `deleted_bytes` is NULL, it gets what the first retention pass
+ * would delete. */
+void running_compare(struct migration *m, const char *file, uint64_t *deleted_bytes);
+
+#endif

@@ -1,0 +1,210 @@
+/* See running.h. */
+#include "migrate/running.h"
+
+#include <fnmatch.h>
+#include <jansson.h>
+
+#include "metadata/metadata.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
+
+bool migrate_registered_address(const struct migrate_znode *registration, const char *listener,
+                                struct arena *arena, struct metadata_address *out)
+{
+    json_t *root =
+        json_loadb((const char *)registration->data.data, registration->data.len, 0, NULL);
+    const json_t *endpoints = json_object_get(root, "endpoints");
+    const char *prefix = arena_printf(arena, "%s://", listener);
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(endpoints) && !is_found; i++) {
+        const char *text = json_string_value(json_array_get(endpoints, i));
+        is_found = text != NULL && strncasecmp(text, prefix, strlen(prefix)) == 0 &&
+                   metadata_address_parse(arena, slice_str(text + strlen(prefix)), out) &&
+                   out->host[0] != '\0' && out->port > 0;
+    }
+    json_decref(root);
+    return is_found;
+}
+
+static const struct setting *row_of(const char *name)
+{
+    return settings_find_prefixed(SETTINGS_SERVER, slice_str(name));
+}
+
+static struct slice about(const struct migrate_broker *broker, const char *name,
+                          struct migrate_findings *findings)
+{
+    return slice_str(arena_printf(&findings->arena, "%s: %s", broker->file, name));
+}
+
+static bool is_same(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static const char *shown(const char *value)
+{
+    return value == NULL ? "no value" : value;
+}
+
+/* ---- from the running broker ---- */
+
+/* The entry itself has the value in effect, which may be a dynamic one or that of a synonym. */
+static bool find_static(const struct wire_describe_configs_response_results_configs *entry,
+                        struct slice *value)
+{
+    for (int32_t i = 0; i < entry->synonyms_count; i++) {
+        if (entry->synonyms[i].source == SETTINGS_SOURCE_STATIC &&
+            slice_eq(entry->synonyms[i].name, entry->name)) {
+            *value = entry->synonyms[i].value;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool file_has(const struct migrate_broker *broker, const char *name, const char *value)
+{
+    const struct setting *row = settings_find(SETTINGS_SERVER, slice_str(name));
+    return is_same(settings_lines_get(&broker->lines, name), value) ||
+           (row != NULL && value != NULL && is_same(settings_given(broker->settings, row), value));
+}
+
+static void adopt(struct migrate_broker *broker,
+                  const struct wire_describe_configs_response_results_configs *entry,
+                  struct migrate_findings *findings)
+{
+    const char *name = arena_str(&broker->arena, entry->name);
+    const char *written = settings_lines_get(&broker->lines, name);
+    const struct setting *row = row_of(name);
+    struct slice text = SLICE_NULL;
+    if (find_static(entry, &text) && slice_is_null(text)) {
+        if (written == NULL && row != NULL && row->has_effect) {
+            migrate_find(
+                findings, MIGRATE_STOP, about(broker, name, findings),
+                "the running broker has it, but does not show its value. Give --override %s=VALUE",
+                name);
+        }
+        return;
+    }
+    const char *value = slice_is_null(text) ? NULL : arena_str(&broker->arena, settings_trim(text));
+    if (file_has(broker, name, value)) {
+        return;
+    }
+    if (strcmp(name, "log.dirs") == 0 || strcmp(name, "log.dir") == 0) {
+        migrate_find(findings, MIGRATE_STOP, about(broker, name, findings),
+                     "the running broker has %s. Give that with --override, to each command",
+                     shown(value));
+        return;
+    }
+    migrate_find(findings, MIGRATE_CHANGE, about(broker, name, findings),
+                 "the running broker has %s, unlike the file, and craft must have the same",
+                 shown(value));
+    migrate_broker_set(broker, name, value, findings);
+}
+
+void migrate_adopt_running(struct migrate_broker *broker,
+                           const struct wire_describe_configs_response_results *described,
+                           const char *ignored, struct migrate_findings *findings)
+{
+    for (int32_t i = 0; i < described->configs_count; i++) {
+        struct slice name = described->configs[i].name;
+        bool is_id = slice_eq_str(name, "broker.id") || slice_eq_str(name, "node.id");
+        bool is_waived = described->configs[i].is_sensitive && settings_is_ignored(ignored, name);
+        if (!is_id && !is_waived && !migrate_setting_has_ended(arena_str(&broker->arena, name))) {
+            adopt(broker, &described->configs[i], findings);
+        }
+    }
+}
+
+/* ---- from ZooKeeper ---- */
+
+static bool is_of_security(const struct setting *row)
+{
+    return row != NULL &&
+           (fnmatch("ssl.*", row->name, 0) == 0 || fnmatch("sasl.*", row->name, 0) == 0);
+}
+
+void migrate_adopt_passwords(struct migrate_broker *broker, const struct metadata_image *image,
+                             struct migrate_findings *findings)
+{
+    struct arena *arena = &broker->arena;
+    const struct metadata_config_resource *own = metadata_config_resource(
+        image, METADATA_CONFIG_BROKER, slice_str(arena_printf(arena, "%" PRId32, broker->id)));
+    bool is_needed = false;
+    for (size_t i = 0; own != NULL && i < own->count; i++) {
+        const char *name = arena_str(arena, own->entries[i].name);
+        const struct setting *row = row_of(name);
+        is_needed |= is_of_security(row) && row->type == SETTINGS_PASSWORD &&
+                     settings_lines_get(&broker->lines, name) == NULL &&
+                     settings_lines_get(&broker->lines, row->name) == NULL;
+    }
+    for (size_t i = 0; is_needed && i < own->count; i++) {
+        const char *name = arena_str(arena, own->entries[i].name);
+        if (is_of_security(row_of(name))) {
+            migrate_broker_set(broker, name, arena_str(arena, own->entries[i].value), findings);
+            migrate_find(findings, MIGRATE_CHANGE, about(broker, name, findings),
+                         "craft needs it to start, so its file must have the value from ZooKeeper");
+        }
+    }
+}
+
+/* ---- beside craft's file ---- */
+
+static bool may_differ(const struct migrate_broker *of_craft, const char *name, struct arena *arena)
+{
+    static const char *const patterns[] = {"craft.*",         "controller.*",
+                                           "metadata.*",      "*.controller.*",
+                                           "broker.*.ms",     "broker.id",
+                                           "node.id",         "process.roles",
+                                           "log.dir*",        "listener.security.protocol.map",
+                                           "*.threads*",      "num.replica.fetchers",
+                                           "socket.*",        "ssl.*store.*",
+                                           "config.providers"};
+    const struct setting *row = row_of(name);
+    if (row == NULL || !row->has_effect || row->type == SETTINGS_PASSWORD ||
+        migrate_setting_has_ended(name)) {
+        return true;
+    }
+    bool may = false;
+    for (size_t i = 0; i < ARRAY_LEN(patterns); i++) {
+        may |= fnmatch(patterns[i], row->name, 0) == 0;
+    }
+    for (char **at = settings_list(of_craft->settings, "controller.listener.names", arena);
+         *at != NULL; at++) {
+        may |= fnmatch(arena_printf(arena, "listener.name.%s.*", *at), name, FNM_CASEFOLD) == 0;
+    }
+    return may;
+}
+
+/* A listener's setting has no default of its own. */
+static const char *value_in(const struct settings_lines *lines, const char *name)
+{
+    const char *value = settings_lines_get(lines, name);
+    const struct setting *row = settings_find(SETTINGS_SERVER, slice_str(name));
+    return value != NULL || row == NULL ? value : row->default_text;
+}
+
+void migrate_compare_settings(const struct settings_lines *expected,
+                              const struct migrate_broker *of_craft, const char *ignored,
+                              struct migrate_findings *findings)
+{
+    const struct settings_lines *given = &of_craft->lines;
+    struct map seen = {0};
+    for (size_t i = 0; i < expected->count + given->count; i++) {
+        const char *name =
+            i < expected->count ? expected->items[i].name : given->items[i - expected->count].name;
+        if (map_put(&seen, slice_str(name), &seen) == NULL &&
+            !is_same(value_in(expected, name), value_in(given, name)) &&
+            !settings_is_ignored(ignored, slice_str(name)) &&
+            !may_differ(of_craft, name, &findings->arena)) {
+            migrate_find(
+                findings, MIGRATE_STOP, about(of_craft, name, findings),
+                "craft would have %s, but Apache Kafka's settings call for %s. If Apache Kafka is "
+                "down, repeat its --override here. Otherwise run `craft migrate plan --write` "
+                "again and restart the controllers. If it is intended, say --ignore %s",
+                shown(value_in(given, name)), shown(value_in(expected, name)), name);
+        }
+    }
+    map_fini(&seen);
+}

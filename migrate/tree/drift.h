@@ -1,0 +1,15 @@
+/* Settings, users and ACLs that were changed in ZooKeeper after the copy, where craft does not see
+ * them. Apache Kafka's tools leave a notification for the brokers with each change, also with a
+ * deletion, and no broker is there to remove it. */
+#ifndef MIGRATE_TREE_DRIFT_H
+#define MIGRATE_TREE_DRIFT_H
+
+#include "migrate/tree/change.h"
+#include "migrate/tree/findings.h"
+
+/* A MIGRATE_STOP, about its path, for each znode that a notification after the transaction
+ * `since_zxid` names, and in which the quorum differs. `back` are the changes of migrate_back(). */
+void migrate_find_drift(const struct migrate_tree *notifications, int64_t since_zxid,
+                        const struct migrate_changes *back, struct migrate_findings *findings);
+
+#endif

@@ -1,0 +1,285 @@
+#!/usr/bin/python3
+"""What craft migrate proves before it stops anything, and the ways out of a rollback."""
+from __future__ import annotations
+
+import atexit
+import functools
+import glob
+import json
+import os
+import shutil
+import signal
+import threading
+
+from cli_lib import FAILED, USAGE, craft
+from lib import BIN, DIR, Error, Skip, case, enter_own_network, main, wait_for
+from machines import Machines
+from migration import AUTHORIZER
+from released.builds import bin_of
+from wire import Connection
+from zookeeper import ZooKeeper
+
+SECURED = f"authorizer.class.name={AUTHORIZER}\nsuper.users=User:ANONYMOUS\n"
+JUTE_MAXBUFFER = 100000
+ROLL_BACK = 4
+TOPIC, GROUP = 2, 3
+CENTURY_MS = str(100 * 365 * 86400 * 1000)
+
+
+@functools.cache
+def server() -> ZooKeeper:
+    started = ZooKeeper(os.path.join(DIR, "zookeeper"), data=False,
+                        java_options=[f"-Djute.maxbuffer={JUTE_MAXBUFFER}"])
+    atexit.register(started.stop)
+    return started
+
+
+def refused(site: Machines, verb: str, *texts: str, words: str = "", n: int = 1) -> None:
+    """Before any unit is touched."""
+    calls = site.changes
+    said = site.migrate(n, verb, words).end(FAILED)
+    assert all(text in said for text in texts) and site.changes == calls, said
+
+
+def restart_kafka(site: Machines, overrides: dict[str, str]) -> None:
+    site.overrides = overrides
+    for n in site.brokers:
+        site.stop_kafka(n)
+        site.start_kafka(n)
+
+
+def set_config(site: Machines, topic: str, config: dict[str, str]) -> None:
+    site.client.set(f"{site.root}/config/topics/{topic}",
+                    json.dumps({"version": 1, "config": config}).encode())
+
+
+# ---- run ----
+@case
+def settings_come_from_the_running_broker() -> None:
+    with Machines(server(), 1, lines="log.retention.ms=1\nmin.insync.replicas=1\n") as site:
+        set_config(site, "payments", {})
+        site.prepare()
+        restart_kafka(site, {"log.retention.ms": CENTURY_MS, "min.insync.replicas": "2"})
+        refused(site, "run", "--ignore log.retention.ms", "--ignore min.insync.replicas")
+        waived = "--ignore log.retention.ms --ignore min.insync.replicas"
+        refused(site, "run", "bytes that Apache Kafka keeps", words=waived)
+        found = json.loads(site.migrate(1, "rehearse", f"{waived} --format json").end(FAILED))
+        payments = glob.glob(f"{site.dir}/broker-1*/payments-*/*.log")
+        assert found["retentionBytes"] >= sum(map(os.path.getsize, payments)) > 0, found
+
+        site.write_settings()
+        site.describe_error = Error.CLUSTER_AUTHORIZATION_FAILED
+        refused(site, "run", "lacks DescribeConfigs", "--ignore running-settings")
+        site.describe_error = 0
+        site.client.create(f"{site.root}/config/brokers/2", makepath=True, value=json.dumps(
+            {"version": 1, "config": {"principal.builder.class": "com.example.Own"}}).encode())
+        refused(site, "run", "--ignore principal.builder.class")
+        site.client.delete(f"{site.root}/config/brokers/2")
+
+        first = site.migrate(1, "run")  # the settings change while it waits
+        first.wait_for("waiting for the same command")
+        restart_kafka(site, {**site.overrides, "super.users": "User:a"})
+        site.migrate(2, "run", "--ignore super.users").end(FAILED)
+        assert "--override super.users=VALUE" in first.end(FAILED)
+        site.assert_kafka()
+
+        site.write_settings(words="--override super.users=User:a")
+        site.everywhere("run", "--override super.users=User:a")
+        with Connection(site.host, 9191) as connection:
+            result, = connection.call("DescribeConfigs", 2, Resources=[{
+                "ResourceType": TOPIC, "ResourceName": "payments",
+                "ConfigurationKeys": ["retention.ms"]}])["Results"]
+        assert result["Configs"][0]["Value"] == CENTURY_MS, result
+
+
+def use_sasl(site: Machines, node: str, user: str) -> None:
+    site.add_line(node, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,"
+                  "CONTROLLER:SASL_PLAINTEXT\nsasl.mechanism.controller.protocol=PLAIN\n"
+                  "listener.name.controller.sasl.enabled.mechanisms=PLAIN\n"
+                  "listener.name.controller.plain.sasl.jaas.config="
+                  "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                  f'username="{user}" password="p" user_broker="p" user_voter="p";')
+
+
+@case
+def controllers_prove_that_they_can_form_a_quorum() -> None:
+    with Machines(server(), 2, lines=f"{SECURED}super.users=User:ANONYMOUS;User:broker\n") as site:
+        site.write_settings(controllers=2)
+        for node in "broker-1", "broker-2", "controller-3001":
+            use_sasl(site, node, "broker")
+        use_sasl(site, "controller-3002", "voter")
+        site.start_controllers([3001, 3002])
+        for verb in "rehearse", "run":
+            refused(site, verb, "quorum with controller 3001", "User:voter is not in super.users")
+        site.stop("craft-controller@3001")
+        site.add_line("controller-3001", "super.users=User:ANONYMOUS;User:broker;User:voter")
+        site.start_controllers([3001])
+        site.everywhere("run")
+
+        site.nodes["craft-controller@3002"].kill()
+        shutil.rmtree(f"{site.dir}/controller-3002")
+        site.start_controllers([3002])
+        site.nodes["craft-controller@3002"].wait_for_line("the quorum runs without this controller")
+
+
+@case
+def a_dead_command_is_noticed() -> None:
+    with Machines(server(), 3) as site:
+        site.prepare()
+        release = site.held[2, "stop", "kafka"] = threading.Event()
+        first, second = (site.migrate(n, "run", "--give-up-after 3600") for n in site.brokers)
+        wait_for(lambda: site.client.exists(f"{site.root}/craft_migration/2").version > 0, 60,
+                 "a heartbeat while the command waits for systemd")
+        second.kill()
+        release.set()
+        said = first.end(FAILED)
+        assert "no heartbeat of the command on broker 2" in said, said
+        assert "waiting for Apache Kafka on" not in said and not site.is_guarded(), said
+
+
+# ---- rollback ----
+def allow(site: Machines, kind: int, name: str, *users: str) -> None:
+    with Connection(site.host, 9300) as connection:
+        results = connection.call("CreateAcls", 2, Creations=[{
+            "ResourceType": kind, "ResourceName": name, "ResourcePatternType": 3, "Host": "*",
+            "Principal": f"User:{user}", "Operation": 3, "PermissionType": 3}
+            for user in users])["Results"]
+    assert not any(result["ErrorCode"] for result in results), results
+
+
+def a_failed_write_starts_craft_again(site: Machines) -> None:
+    """The server's limit is lower than the command knows."""
+    allow(site, TOPIC, "wide", *(f"{i:01000}" for i in range(JUTE_MAXBUFFER // 1000)))
+    for said in site.everywhere("rollback", "--timeout 2", FAILED):
+        assert "craft was started again" in said and "/kafka-acl/Topic/wide" in said, said
+    site.assert_craft()
+    with Connection(site.host, 9300) as connection:  # a late request of that rollback
+        late = connection.call("Migrate", 0, Action=ROLL_BACK, Position=1,
+                               ClusterId=site.znode("/cluster/id")["id"],
+                               Attempt=site.znode("/controller")["craftMigration"])
+    assert "cancelled since" in late["ErrorMessage"], late
+
+
+@case
+def a_rollback_is_tried_while_craft_serves() -> None:
+    with Machines(server(), 4, lines=SECURED) as site:
+        site.prepare()
+        site.everywhere("run")
+        election = site.client.create(f"{site.root}/admin/preferred_replica_election")
+        refused(site, "rollback", "/admin/preferred_replica_election")
+        site.client.delete(election)
+        a_failed_write_starts_craft_again(site)
+
+        allow(site, TOPIC, "wide", *(f"{i:010000}" for i in range(100)))
+        for name in "billing/eu", "..", "fine":
+            allow(site, GROUP, name, "app")
+        paths = "/kafka-acl/Topic/wide", "/kafka-acl/Group/billing/eu", "/kafka-acl/Group/.."
+        refused(site, "rollback", "jute.maxbuffer is 1048575", *paths)
+        site.migrate(1, "rollback", "--skip /brokers/topics/history").end(USAGE)
+        site.everywhere("rollback", " ".join(f"--skip {path}" for path in paths))
+        site.assert_kafka()
+        assert site.znode("/kafka-acl/Group/fine") and not site.znode(paths[0])
+
+
+def a_rollback_is_cancelled(site: Machines) -> None:
+    site.failing = {(2, "stop", "craft-broker@2")}
+    release = site.held[2, "stop", "craft-broker@2"] = threading.Event()
+    first, second = (site.migrate(n, "rollback") for n in site.brokers)
+    first.wait_for("waiting for broker 2 to stop")
+    second.kill()
+    release.set()
+    site.migrate(2, "rollback", "--cancel").end()
+    assert "--cancel` was run" in first.end(FAILED)
+    site.failing = set()
+    site.assert_craft()
+
+
+def a_replaced_writer_is_fenced(site: Machines) -> None:
+    """It stalls before its first write of a partition's state."""
+    first = site.migrate(1, "rollback", stop_at="/state")
+    second = site.migrate(2, "rollback")
+    wait_for(first.is_stopped, 120, "the writer to stall")
+    second.kill()
+    site.migrate(2, "rollback", "--absent 1 --give-up-after 1").end()
+    state = f"{site.root}/brokers/topics/history/partitions/0/state"
+    before = site.client.get(state)
+    first.process.send_signal(signal.SIGCONT)
+    first.end()
+    assert site.client.get(state) == before
+    site.assert_kafka()
+
+
+@case
+def a_rollback_can_be_cancelled_or_taken_over() -> None:
+    with Machines(server(), 5) as site:
+        site.prepare()
+        site.everywhere("run")
+        a_rollback_is_cancelled(site)
+        a_replaced_writer_is_fenced(site)
+        refused(site, "rollback", "no rollback that can still be cancelled", words="--cancel")
+
+
+@case
+def a_broker_with_new_disks_goes_back() -> None:
+    with Machines(server(), 6) as site:
+        site.prepare()
+        site.everywhere("run")
+        craft("ready", "--brokers", "2", "--in-sync", "-b", site.address(1), "--timeout", "50")
+        site.stop("craft-broker@2")
+        for directory in site.log_dirs(2):
+            shutil.rmtree(directory)
+        craft("format", "--config", f"{site.settings_dir}/broker-2.properties",
+              f"--cluster-id={site.znode('/cluster/id')['id']}")
+        site.start("craft-broker@2")
+        site.nodes["craft-broker@2"].wait_for_line("lifecycle: unfenced")
+        if os.geteuid() == 0:
+            refused(site, "rollback", "--kafka-user", n=2)
+        site.everywhere("rollback", "--kafka-user $(id -un)")
+        site.assert_kafka()
+
+
+@case
+def a_migration_of_the_last_release_goes_on() -> None:
+    """Its controller and brokers keep running, and one machine keeps its command."""
+    old = bin_of("aac41f76")
+    if not os.path.isdir(old):
+        raise Skip("tests/e2e/released/builds.py has not built aac41f76")
+    with Machines(server(), 8) as site:
+        site.bin = old
+        site.prepare()
+        config = {"message.timestamp.difference.max.ms": CENTURY_MS}
+        set_config(site, "payments", config)
+        site.everywhere("run")
+        second = site.migrate(2, "rollback")
+        site.bin = BIN
+        site.migrate(1, "verify").end()
+        site.migrate(1, "rollback").end()
+        second.end()
+        site.assert_kafka()
+        assert site.znode("/config/topics/payments")["config"] == config
+        assert "older release" in site.everywhere("run")[0]
+        site.migrate(1, "finalize").end()
+
+
+# ---- status and finalize ----
+@case
+def access_that_is_revoked_in_zookeeper_is_reported() -> None:
+    with Machines(server(), 7, lines=SECURED) as site:
+        acl = site.client.create(f"{site.root}/kafka-acl/Topic/secret", json.dumps({
+            "version": 1, "acls": [{"principal": "User:eve", "permissionType": "Allow",
+                                    "operation": "Read", "host": "*"}]}).encode(), makepath=True)
+        site.prepare()
+        site.everywhere("run")
+        said = site.migrate(1, "status").end()
+        assert "Cutover: committed\n" in said and "ZooKeeper only" not in said, said
+        site.client.delete(acl)  # as kafka-acls does
+        site.client.create(f"{site.root}/kafka-acl-changes/acl_changes_", b"Topic:secret",
+                           sequence=True, makepath=True)
+        assert "ZooKeeper only\n  /kafka-acl/Topic/secret" in site.migrate(1, "status").end()
+        refused(site, "finalize", "/kafka-acl/Topic/secret")
+        said = site.migrate(1, "finalize", "--discard-zookeeper-changes").end()
+        assert "kraft.version=1" in said and "craft.migration.cluster.id" in said, said
+
+
+enter_own_network()
+main(own_clusters=True)
