@@ -5,7 +5,13 @@
 #include "broker/link/peers.h"
 #include "proto/kafka/link_state.h"
 
-enum { TICKS_PER_SESSION = 9, TICK_MIN_MS = 250, TICKS_PER_PROBE = 2, RECOVERY_SESSIONS = 3 };
+enum {
+    TICKS_PER_SESSION = 9,
+    TICK_MIN_MS = 250,
+    TICKS_PER_PROBE = 2,
+    TICKS_PER_KEEPALIVE = 30, /* of the probes' connection, while fetches are the evidence */
+    RECOVERY_SESSIONS = 3,
+};
 
 struct peer_link {
     struct broker_reachability *owner;
@@ -34,15 +40,19 @@ struct broker_reachability {
 
 /* ---- the state of a link ---- */
 
+static enum broker_fetch_progress fetches_of(const struct peer_link *link)
+{
+    const struct broker_reachability *reach = link->owner;
+    return reach->options.fetch_progress(reach->broker, link->id, reach->last_tick_ms);
+}
+
 /* NULL: the peer responds. */
 static const char *failure_of(const struct peer_link *link)
 {
-    const struct broker_reachability *reach = link->owner;
     if (link->is_other_node) {
         return "another node responds at its address";
     }
-    enum broker_fetch_progress fetches =
-        reach->options.fetch_progress(reach->broker, link->id, reach->last_tick_ms);
+    enum broker_fetch_progress fetches = fetches_of(link);
     if (fetches == BROKER_FETCH_RESPONDS || (fetches == BROKER_FETCH_IDLE && !link->awaits_probe)) {
         return NULL;
     }
@@ -111,11 +121,13 @@ static void probe(struct peer_link *link)
 static void on_tick(void *arg)
 {
     struct broker_reachability *reach = arg;
-    bool probes_all = ++reach->ticks % TICKS_PER_PROBE == 0;
+    reach->ticks++;
     size_t at = 0;
     for (struct peer_link *link; (link = map_next(&reach->links, &at)) != NULL;) {
         update(link, reach->tick_ms);
-        if (probes_all || link->awaits_probe) {
+        uint64_t period =
+            fetches_of(link) == BROKER_FETCH_RESPONDS ? TICKS_PER_KEEPALIVE : TICKS_PER_PROBE;
+        if (reach->ticks % period == 0 || link->awaits_probe) {
             probe(link);
         }
     }
@@ -163,6 +175,8 @@ void broker_reachability_brokers_changed(struct broker *broker)
         const struct metadata_broker *peer = metadata_broker(broker->image, link->id);
         if (!is_watched(broker, peer) || peer->epoch != link->epoch) {
             remove_link(link);
+        } else {
+            probe(link); /* its address may have changed */
         }
     }
     struct metadata_iter it = metadata_brokers(broker->image);
