@@ -38,7 +38,7 @@ UNTYPED = """
 UNLINTED = """
     broker/console/page/access.js broker/console/page/api.js broker/console/page/brokers.js
     broker/console/page/charts.js broker/console/page/console.js broker/console/page/dom.js
-    broker/console/page/findings.js broker/console/page/groups.js broker/console/page/history.js
+    broker/console/page/groups.js broker/console/page/history.js
     broker/console/page/messages.js broker/console/page/operations.js
     broker/console/page/overview.js broker/console/page/queues.js broker/console/page/settings.js
     broker/console/page/table.js broker/console/page/topics.js tests/clients/kafkajs/main.js

@@ -4,6 +4,15 @@
 
 enum { START_CHECK_MS = 100, REPLICAS_PER_CHECK_MS = 100 };
 
+static void add_broker(const struct broker *broker, int32_t id, struct health_survey *survey)
+{
+    const struct metadata_endpoint *at =
+        broker_endpoint(broker, id, slice_str(broker->inter_broker_listener));
+    if (at != NULL) {
+        health_survey_add(survey, id, at->host, at->port);
+    }
+}
+
 static void start_survey(void *arg, struct health_survey *survey)
 {
     const struct broker_health *health = arg;
@@ -12,13 +21,10 @@ static void start_survey(void *arg, struct health_survey *survey)
     if (!health->is_listening) {
         return;
     }
+    add_broker(broker, broker->id, survey); /* of equally good sources the first is used */
     struct metadata_iter it = metadata_brokers(broker->image);
     for (const struct metadata_broker *b; (b = metadata_broker_next(&it)) != NULL;) {
-        const struct metadata_endpoint *at =
-            metadata_endpoint_find(b->endpoints, slice_str(broker->inter_broker_listener));
-        if (at != NULL) {
-            health_survey_add(survey, b->id, at->host, at->port);
-        }
+        add_broker(broker, b->id, survey);
     }
 }
 

@@ -16,6 +16,7 @@ enum {
     /* The fastest one counts, so neither a handshake nor a busy moment makes a link slow. */
     ATTEMPTS = 3,
     FAST_MS = 50, /* no further attempt is needed */
+    LAG_CONFIRM_MS = 500,
     IDLE_MS = 2 * 60 * 1000,
 };
 
@@ -33,6 +34,10 @@ struct link_probe {
     int64_t sent_ms;
     int64_t round_trip_ms; /* −1: no response */
     int64_t follower_lag_ms;
+    /* Where it lags most, and the end of that log when the lag was measured. */
+    struct uuid lag_topic_id;
+    int32_t lag_index;
+    int64_t lag_end_offset;
 };
 
 struct waiting_request {
@@ -55,7 +60,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     }
     if ((e != ERR_NONE || took_ms > FAST_MS) && probe->attempts < ATTEMPTS) {
         send_probe(probe);
-    } else if (--probe->health->probes.pending == 0) {
+    } else if (--probe->health->probes.pending == 0 && !probe->health->probes.is_confirming) {
         net_timer_set(&probe->health->probes.deadline, 0);
     }
 }
@@ -126,9 +131,11 @@ static void start_round(struct broker_health *health)
                   health->probes.pending == 0 ? 0 : HEALTH_PROBE_TIMEOUT_MS);
 }
 
-/* A follower of an idle partition was last seen caught up when its fetch began to wait. */
-static void measure_followers(struct broker_health *health)
+/* A follower of an idle partition was last seen caught up when its fetch began to wait. True if
+ * any follower seems to lag. */
+static bool measure_followers(struct broker_health *health)
 {
+    bool has_lag = false;
     const struct broker *broker = health->broker;
     int64_t due_ms =
         net_now_ms(broker->loop) - settings_int(broker->settings, "replica.fetch.wait.max.ms");
@@ -143,10 +150,31 @@ static void measure_followers(struct broker_health *health)
                           partition_in_isr(p, follower->id);
             struct link_probe *probe =
                 delays ? map_get(&health->probes.targets, MAP_KEY(key)) : NULL;
-            if (probe != NULL) {
-                probe->follower_lag_ms =
-                    max_i64(probe->follower_lag_ms, due_ms - follower->last_caught_up_ms);
+            if (probe != NULL && due_ms - follower->last_caught_up_ms > probe->follower_lag_ms) {
+                probe->follower_lag_ms = due_ms - follower->last_caught_up_ms;
+                probe->lag_topic_id = r->topic_id;
+                probe->lag_index = r->index;
+                probe->lag_end_offset = p->log_end_offset;
+                has_lag = true;
             }
+        }
+    }
+    return has_lag;
+}
+
+/* The time since a follower was caught up overstates its lag if the records that it lacks have
+ * just come. So the lag counts only if it still lacks them a little later. */
+static void confirm_followers(struct broker_health *health)
+{
+    size_t at = 0;
+    for (struct link_probe *probe; (probe = map_next(&health->probes.targets, &at)) != NULL;) {
+        const struct replica *r =
+            broker_replica(health->broker, probe->lag_topic_id, probe->lag_index);
+        bool leads = r != NULL && r->part.role == PARTITION_ROLE_LEADER;
+        const struct partition_remote *follower =
+            leads ? partition_follower(&r->part, probe->key.id) : NULL;
+        if (follower == NULL || follower->log_end_offset >= probe->lag_end_offset) {
+            probe->follower_lag_ms = 0;
         }
     }
 }
@@ -183,7 +211,12 @@ static void respond_to_all(struct broker_health *health)
 static void end_round(void *arg)
 {
     struct broker_health *health = arg;
-    measure_followers(health);
+    health->probes.is_confirming = !health->probes.is_confirming && measure_followers(health);
+    if (health->probes.is_confirming) {
+        net_timer_set(&health->probes.deadline, LAG_CONFIRM_MS);
+        return;
+    }
+    confirm_followers(health);
     while (!list_empty(&health->probes.waiting)) { /* a response may let the next request in */
         respond_to_all(health);
     }

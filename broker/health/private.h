@@ -8,6 +8,7 @@ struct link_probes {
     struct map targets;  /* struct link_probe of links.c */
     struct list waiting; /* requests; not empty while the probes run */
     size_t pending;
+    bool is_confirming; /* the lag of followers */
     struct net_timer deadline;
 };
 

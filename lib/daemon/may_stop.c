@@ -12,6 +12,7 @@ enum {
 };
 
 struct question {
+    struct list node;
     struct health_waiter waiter;
     struct daemon_may_stop *route;
     struct net_http_request *req;
@@ -28,6 +29,15 @@ static void respond(struct net_http_request *req, int status, const char *reason
     buf_fini(&text);
 }
 
+static void finish(struct question *q, int status, const char *reason)
+{
+    respond(q->req, status, reason);
+    list_remove(&q->waiter.node);
+    list_remove(&q->node);
+    q->route->waiting--;
+    mem_free(q);
+}
+
 static void on_facts(struct health_waiter *waiter, const struct health_facts *facts)
 {
     struct question *q = container_of(waiter, struct question, waiter);
@@ -41,9 +51,7 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
         health_monitor_wait(q->route->monitor, waiter);
     } else {
         bool may = health_stop_is_allowed(stop, q->accepts_outage);
-        respond(q->req, may ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, stop.reason);
-        q->route->waiting--;
-        mem_free(q);
+        finish(q, may ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, stop.reason);
     }
     arena_fini(&arena);
 }
@@ -69,12 +77,15 @@ void daemon_may_stop_handle(struct daemon_may_stop *route, struct net_http_reque
     struct question asked = {.waiter.done = on_facts, .route = route, .req = req};
     if (!read_parameters(&asked)) {
         respond(req, NET_HTTP_BAD_REQUEST, "expected wait=SECONDS, at most 600, or outage=accept");
-    } else if (route->waiting == WAITING_MAX) {
-        respond(req, NET_HTTP_UNAVAILABLE, "too many requests are waiting");
-    } else {
-        struct question *q = MEM_NEW(struct question);
-        *q = asked;
-        route->waiting++;
-        health_monitor_wait(route->monitor, &q->waiter);
+        return;
     }
+    if (route->waiting == WAITING_MAX) { /* the client of the oldest has most likely left */
+        finish(LIST_ENTRY(route->questions.next, struct question, node), NET_HTTP_UNAVAILABLE,
+               "too many requests are waiting");
+    }
+    struct question *q = MEM_NEW(struct question);
+    *q = asked;
+    route->waiting++;
+    list_add_tail(&route->questions, &q->node);
+    health_monitor_wait(route->monitor, &q->waiter);
 }

@@ -11,6 +11,7 @@ struct daemon_may_stop {
     struct net_loop *loop;
     struct health_monitor *monitor; /* freeing it responds to the requests that wait */
     int32_t node_id;
+    struct list questions; /* oldest first; the owner initializes it */
     int waiting;
 };
 

@@ -231,6 +231,7 @@ enum err daemon_pages_new(const struct daemon_pages_options *options, struct dae
     pages->options = *options;
     pages->may_stop = (struct daemon_may_stop){
         .loop = options->loop, .monitor = options->monitor, .node_id = options->node_id};
+    list_init(&pages->may_stop.questions);
     enum err e = find_place(options, &arena, &place, why);
     e = e != ERR_NONE ? e : read_token(pages, why);
     e = e != ERR_NONE ? e : listen_at(pages, &place, why);

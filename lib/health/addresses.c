@@ -34,7 +34,7 @@ void health_check_bootstrap(const struct evaluation *e)
         struct health_finding *f =
             health_add(e->report, HEALTH_CONNECT, target, "cluster %.*s with %" PRId32 " brokers",
                        SLICE_ARG(server->cluster_id), server->broker_count);
-        if (!slice_eq(server->cluster_id, e->facts->cluster_id)) {
+        if (slice_cmp(server->cluster_id, e->facts->cluster_id) != 0) {
             health_fail(f, HEALTH_NOBODY,
                         "the addresses lead to different clusters: name those of one only");
         }
@@ -97,7 +97,7 @@ static const char *address_problem(const struct evaluation *e, const struct heal
     if (broker->error != ERR_NONE) {
         return broker->failure;
     }
-    if (!slice_eq(broker->cluster_id, e->facts->cluster_id)) {
+    if (slice_cmp(broker->cluster_id, e->facts->cluster_id) != 0) {
         return arena_printf(e->arena, "a broker of another cluster answers, %.*s",
                             SLICE_ARG(broker->cluster_id));
     }

@@ -95,10 +95,7 @@ static void check_unfenced(const struct evaluation *e, const struct health_broke
         health_fail(
             health_add(e->report, HEALTH_BROKER, target, "it is not fenced, but does not respond"),
             is_witnessed(e->facts) ? broker->id : HEALTH_NOBODY,
-            arena_printf(e->arena,
-                         "check that it runs, its network and its advertised.listeners. If it is "
-                         "gone for good: craft broker unregister %" PRId32,
-                         broker->id));
+            "check that it runs, its network and its advertised.listeners");
     } else if (absence.partitions > 0) {
         int32_t blamed = absence.own > 0 ? unless_victim(e, broker->id) : HEALTH_NOBODY;
         health_warn(

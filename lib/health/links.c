@@ -31,7 +31,7 @@ static void check_link(const struct evaluation *e, const struct health_link *lin
             health_add(e->report, HEALTH_LINK, to,
                        "it is in the ISR, but %" PRId64 " ms behind its leader, %s", link->delay_ms,
                        from),
-            link->to->id,
+            e->blame.has_fault ? HEALTH_NOBODY : link->to->id,
             "writes with acks=all wait for it: check its disks, and the bandwidth between the two");
         return;
     }

@@ -1,6 +1,14 @@
 /* Findings about partitions that lack replicas, now or by design. They blame no node. */
 #include "health/private.h"
 
+const char *health_hidden_partitions(const struct health_facts *facts)
+{
+    const struct wire_describe_broker_stats_response *stats = facts->source->stats;
+    return stats != NULL && stats->partition_count > (int64_t)facts->partition_count
+               ? "some partitions are not visible; this needs DESCRIBE on all topics"
+               : NULL;
+}
+
 void health_check_partitions(const struct evaluation *e)
 {
     if (e->facts->source == NULL) {
@@ -8,6 +16,10 @@ void health_check_partitions(const struct evaluation *e)
             health_add(e->report, HEALTH_PARTITIONS, "all topics", "no broker has described them"),
             HEALTH_NOBODY, "see the other findings");
         return;
+    }
+    const char *hidden = health_hidden_partitions(e->facts);
+    if (hidden != NULL) {
+        health_add_unchecked(e->report, HEALTH_PARTITIONS, "all topics", hidden);
     }
     size_t offline = 0;
     size_t under_replicated = 0;

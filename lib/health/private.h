@@ -68,6 +68,9 @@ const char *health_node_name(const struct evaluation *e, int32_t id);
 void health_note_missing(const struct evaluation *e, enum health_check check,
                          const struct health_broker *broker, enum err error);
 
+/* Why the facts lack partitions that their source has, or NULL. */
+const char *health_hidden_partitions(const struct health_facts *facts);
+
 void health_check_bootstrap(const struct evaluation *e);
 void health_check_addresses(const struct evaluation *e);
 void health_check_quorum(const struct evaluation *e);

@@ -79,7 +79,15 @@ static size_t count_survivors(const struct health_facts *facts, const struct hea
 }
 
 /* The worst comes last. */
-enum risk { RISK_NONE, RISK_UNKNOWN_MIN_ISR, RISK_NEEDS_ALL, RISK_SOLE, RISK_TOO_FEW, RISKS };
+enum risk {
+    RISK_NONE,
+    RISK_UNKNOWN_MIN_ISR,
+    RISK_NEEDS_ALL,
+    RISK_SOLE,
+    RISK_TOO_FEW,
+    RISK_OFFLINE,
+    RISKS
+};
 
 static enum risk risk_of(const struct health_partition *p, size_t survivors)
 {
@@ -101,30 +109,35 @@ static struct health_stop judge_broker(const struct health_facts *facts,
         [RISK_NEEDS_ALL] = "need all their replicas for min.insync.replicas",
         [RISK_SOLE] = "have no other replica",
         [RISK_TOO_FEW] = "would have fewer healthy in-sync replicas than min.insync.replicas",
+        [RISK_OFFLINE] = "have no leader, and their recovery may need this replica",
     };
-    const struct wire_describe_broker_stats_response *stats = facts->source->stats;
-    if (stats != NULL && stats->partition_count > (int64_t)facts->partition_count) {
-        return not_now("some partitions are not visible; this needs DESCRIBE on all topics");
+    const char *hidden = health_hidden_partitions(facts);
+    if (hidden != NULL) {
+        return not_now(hidden);
     }
     size_t counts[RISKS] = {0};
     enum risk worst = RISK_NONE;
     const struct health_partition *example = NULL;
     for (size_t i = 0; i < facts->partition_count; i++) {
         const struct health_partition *p = &facts->partitions[i];
+        enum risk risk = RISK_NONE;
         if (p->leader >= 0 && metadata_ids_contain(p->isr, node)) {
-            enum risk risk = risk_of(p, count_survivors(facts, blame, p, node));
-            counts[risk]++;
-            if (risk > worst) {
-                worst = risk;
-                example = p;
-            }
+            risk = risk_of(p, count_survivors(facts, blame, p, node));
+        } else if (p->leader < 0 && metadata_ids_contain(p->replicas, node) &&
+                   works(facts, blame, node)) {
+            risk = RISK_OFFLINE;
+        }
+        counts[risk]++;
+        if (risk > worst) {
+            worst = risk;
+            example = p;
         }
     }
     if (example == NULL) {
         return (struct health_stop){.verdict = HEALTH_STOP_SAFE};
     }
     return (struct health_stop){
-        .verdict = worst == RISK_TOO_FEW ? HEALTH_STOP_NOT_NOW : HEALTH_STOP_OUTAGE,
+        .verdict = worst >= RISK_TOO_FEW ? HEALTH_STOP_NOT_NOW : HEALTH_STOP_OUTAGE,
         .reason = arena_printf(arena, "%zu partitions %s", counts[worst], texts[worst]),
         .partition =
             arena_printf(arena, "%.*s-%" PRId32, SLICE_ARG(example->topic), example->index)};

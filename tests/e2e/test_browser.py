@@ -112,7 +112,7 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
     [found] = [t["partitions"] for t in topics if t["name"] == topic]
     assert [sorted(isr) for _, _, isr in found] == [[1, 2], [1, 2]], found
     with Browser(place(cluster, "broker-1")) as browser:
-        browser.open("/", "Broker 3 is fenced")
+        browser.open("/", "broker 3: it does not serve")
         browser.open("/topics", "2 under-replicated")
         browser.open("/brokers/3", "The broker is fenced.")
     cluster.start("broker-3")
@@ -290,7 +290,7 @@ def a_queue_shows_what_waits_and_is_reset(cluster: Cluster) -> None:
             assert row[:4] + row[5:7] == [queue.group, "Empty", topic, "4", "1", "0"], row
             assert int(row[4].removesuffix(" s")) >= 600, row
             assert not browser.overflows()
-            browser.open("/", "cannot write its dead letters: topic missing")
+            browser.open("/", "cannot write its dead letters: topic_missing")
         browser.open(f"/groups/{queue.group}", f"{topic}-0")
         browser.press("Reset offsets")
         browser.keys("TAB", "END", "TAB", "5", "TAB", "TAB", "ENTER")

@@ -5,12 +5,14 @@ import json
 import socket
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
 from lib import Cluster, case, main, produce_all, unique, wait_for
 from recorded import serve, take_frame
 
 TIMEOUT_S = 60
+PRODUCE_INTERVAL_S = 0.3
 
 
 def findings(cluster: Cluster) -> list[tuple[str, list[int]]]:
@@ -59,8 +61,11 @@ def slow_nodes_are_named_and_no_others(cluster: Cluster) -> None:
 
     def finds_under_load(expected: list[tuple[str, list[int]]]) -> None:
         def matches() -> bool:
-            produce_all(cluster, topic, [{"value": b"x"}], acks=1)
-            return findings(cluster) == expected
+            with ThreadPoolExecutor() as pool:
+                found = pool.submit(findings, cluster)
+                while wait([found], PRODUCE_INTERVAL_S).not_done:
+                    produce_all(cluster, topic, [{"value": b"x"}], acks=1)
+            return found.result() == expected
         wait_for(matches, TIMEOUT_S, f"the findings {expected}")
     with relay.delaying(b"broker-3-fetcher", 3.5):
         finds_under_load([("link", [3])])

@@ -477,7 +477,7 @@ def the_balancer_relieves_a_disk_before_it_is_full() -> None:
                  PATIENCE_S, "the large partition leaves")
         wait_for(lambda: metric(controller, "craft_balancer_state", state="balanced") == 1,
                  PATIENCE_S, "the disk has space, and the brokers are even")
-        assert controller.log().count("partition=big-0") == 1
+        assert controller.log().count("move begun partition=big-0") == 1
         large.produce_megabytes("big", 1)
         assert "disk is full" not in small.log()
 

@@ -117,7 +117,8 @@ def the_doctor_finds_what_is_wrong_and_what_mends_it(cluster):
 
     def missed():
         found = doctor(cluster)
-        return found if ("broker", "broker 3") in found else None
+        row = found.get(("broker", "broker 3"))
+        return found if row and "does not serve" in row["finding"] else None
     found = wait_for(missed, 30, "broker 3 is missed")
     assert "craft broker unregister 3" in found["broker", "broker 3"]["advice"], found
     assert f"craft group delete {group}" in found["group", group]["advice"], found

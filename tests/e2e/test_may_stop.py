@@ -4,13 +4,17 @@ agree on how a cluster is."""
 import json
 import os
 import socket
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, unique, wait_for
+from lib import (Cluster, case, http_get, http_port, main, new_topic, produce_all, scrape, unique,
+                 wait_for)
+from relay import relay
+from wire import APIS
 
 TIMEOUT_S = 60
+THROTTLE = "follower.replication.throttled.rate"
 
 
 def craft(cluster: Cluster, *words: str) -> tuple[int, str, str]:
@@ -51,14 +55,16 @@ def receive_until(manager: socket.socket, words: bytes) -> None:
 def a_broker_with_a_backlog_holds_a_rolling_restart_up(cluster: Cluster) -> None:
     topic = new_topic(cluster, "backlog", min_insync_replicas=2,
                       follower_replication_throttled_replicas="*")
-    throttle = "follower.replication.throttled.rate"
-    assert craft(cluster, "config", "set", "broker", "3", f"{throttle}=1")[0] == 0
+    assert craft(cluster, "config", "set", "broker", "3", f"{THROTTLE}=1")[0] == 0
     cluster.stop("broker-3")
     produce_all(cluster, topic, ({"value": bytes(500_000)} for _ in range(40)))
     first = cluster.node("broker-1")
     with supervised(cluster, "broker-3") as manager, ThreadPoolExecutor() as pool:
         receive_until(manager, b"followers here are catching up")
         assert http_get(cluster.node("broker-3"), "/health/serving") == (200, "serving\n")
+        for _ in range(70):  # more than may wait, from clients that have left
+            with socket.create_connection(("127.0.0.1", http_port(first))) as gone:
+                gone.sendall(b"GET /health/may-stop?wait=600 HTTP/1.0\r\n\r\n")
         by_route = pool.submit(http_get, first, f"/health/may-stop?wait={TIMEOUT_S}")
         by_command = pool.submit(craft, cluster, "may-stop", "1", "--wait", str(TIMEOUT_S))
         status, _, err = craft(cluster, "may-stop", "1", "--accept-outage")
@@ -66,10 +72,52 @@ def a_broker_with_a_backlog_holds_a_rolling_restart_up(cluster: Cluster) -> None
         status, text = http_get(first, "/health/may-stop")
         assert status == 503 and "min.insync.replicas" in text and topic not in text, text
         assert not by_route.done() and not by_command.done()
-        assert craft(cluster, "config", "unset", "broker", "3", throttle)[0] == 0
+        assert craft(cluster, "config", "unset", "broker", "3", THROTTLE)[0] == 0
         receive_until(manager, b"READY=1")
         assert by_route.result() == (200, "may stop\n")
         assert by_command.result() == (0, "node 1 may stop\n", "")
+
+
+@case
+def a_reassignment_is_no_finding(cluster: Cluster) -> None:
+    topic = unique("growing")
+    assert craft(cluster, "topic", "create", topic, "--assignment", "1:2", "--config",
+                 "follower.replication.throttled.replicas=*", "--config",
+                 "min.insync.replicas=1")[0] == 0
+    cluster.wait_until_whole()
+    assert craft(cluster, "config", "set", "broker", "3", f"{THROTTLE}=1")[0] == 0
+    produce_all(cluster, topic, ({"value": bytes(500_000)} for _ in range(40)))
+    with cluster.connect(cluster.port("broker-1")) as connection:
+        connection.call("AlterPartitionReassignments", 0, TimeoutMs=10000, Topics=[
+            {"Name": topic, "Partitions": [{"PartitionIndex": 0, "Replicas": [1, 2, 3]}]}])
+    cluster.settle()
+    out = craft(cluster, "doctor")[1]
+    assert " 0 under-replicated" in out and "not in sync" not in out, out
+    partition = cluster.metadata(topic).partitions[0]
+    assert (len(partition.replicas), len(partition.isrs)) == (3, 2)
+    assert craft(cluster, "config", "unset", "broker", "3", THROTTLE)[0] == 0
+
+
+@case
+def a_broker_that_freezes_during_the_check_does_not_count(cluster: Cluster) -> None:
+    new_topic(cluster, "late", min_insync_replicas=2)
+    cluster.wait_until_whole()
+    third = cluster.node("broker-3")
+
+    def quorum_requests() -> float:
+        return scrape(third).value("kafka_network_requestmetrics_requests_total",
+                                   request="DescribeQuorum") or 0
+    before = quorum_requests()
+
+    def freeze(api: int, forward: Callable[[], bytes]) -> bytes:
+        if api == APIS["DescribeQuorum"].key and "broker-3" not in cluster.paused:
+            wait_for(lambda: quorum_requests() > before + 1, TIMEOUT_S, "broker 3 was queried")
+            cluster.pause("broker-3")
+        return forward()
+    with relay(cluster.port("broker-1"), freeze) as address:
+        status, _, err = cluster.craft("may-stop", "1", "-b", address, timeout=TIMEOUT_S)
+    cluster.resume("broker-3")
+    assert status == 1 and "min.insync.replicas" in err, err
 
 
 @case

@@ -20,14 +20,16 @@ static struct health_report evaluate(struct cli *cli, const struct health_facts 
     return report;
 }
 
-/* A node that fails in the middle of a survey looks like a single bad link. */
+/* A node that fails in the middle of a survey looks like a single bad link, and one lost packet
+ * like a slow node. */
 static const struct health_facts *survey(struct cli *cli)
 {
     struct observer *observer = observer_new(cli);
     const struct health_facts *facts = observer_survey(observer);
     struct health_report report = evaluate(cli, facts);
     for (size_t i = 0; i < report.count; i++) {
-        if (report.items[i].node_count > 1) {
+        const struct health_finding *f = &report.items[i];
+        if (f->node_count > 1 || (f->check == HEALTH_LINK && f->severity == HEALTH_WARNING)) {
             return observer_survey(observer);
         }
     }

@@ -100,8 +100,9 @@ void doctor_groups(struct doctor *d)
         add_group(d, list.items[done++].name);
     }
     if (done < list.count) {
-        health_add(&d->report, HEALTH_GROUP, "all groups", "%" PRId32 " more were not looked at",
-                   list.count - done);
+        health_add_unchecked(
+            &d->report, HEALTH_GROUP, "all groups",
+            arena_printf(&d->cli->arena, "%" PRId32 " more were not looked at", list.count - done));
     }
 }
 
@@ -111,10 +112,12 @@ void doctor_transactions(struct doctor *d)
         .topic = SLICE_NULL, .partition = -1, .broker = -1, .older_than_ms = HANGING_MS};
     struct open_txns hanging = {0};
     if (d->facts.partition_count > PARTITIONS_MAX) {
-        health_add(
+        health_add_unchecked(
             &d->report, HEALTH_TRANSACTIONS, "all topics",
-            "%zu partitions are too many to ask each: see craft txn abort --hanging --dry-run",
-            d->facts.partition_count);
+            arena_printf(
+                &d->cli->arena,
+                "%zu partitions are too many to ask each: see craft txn abort --hanging --dry-run",
+                d->facts.partition_count));
         return;
     }
     client_restart_clock(d->cli);

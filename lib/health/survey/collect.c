@@ -69,9 +69,36 @@ static int32_t min_isr_of(const struct wire_describe_configs_response_results *r
     return is_known && value > 0 && value <= INT32_MAX ? (int32_t)value : 0;
 }
 
+/* Leaves out the replicas that a reassignment is still copying. */
+static void omit_adding(struct health_partition *p,
+                        const struct wire_list_partition_reassignments_response_topics *moves,
+                        struct arena *arena)
+{
+    struct metadata_ids adding = {0};
+    for (int32_t i = 0; i < moves->partitions_count; i++) {
+        if (moves->partitions[i].partition_index == p->index) {
+            adding = (struct metadata_ids){moves->partitions[i].adding_replicas,
+                                           (size_t)moves->partitions[i].adding_replicas_count};
+        }
+    }
+    int32_t *kept = ARENA_ARRAY(arena, p->replicas.count, int32_t);
+    size_t count = 0;
+    for (size_t i = 0; i < p->replicas.count; i++) {
+        int32_t id = p->replicas.items[i];
+        if (!metadata_ids_contain(adding, id) || metadata_ids_contain(p->isr, id)) {
+            kept[count++] = id;
+        }
+    }
+    p->replicas = (struct metadata_ids){kept, count};
+}
+
 static void add_partitions(struct survey_run *run)
 {
     struct health_facts *facts = &run->facts;
+    struct map moves = {0};
+    for (int32_t i = 0; run->reassignments != NULL && i < run->reassignments->topics_count; i++) {
+        map_put(&moves, run->reassignments->topics[i].name, &run->reassignments->topics[i]);
+    }
     struct map settings = {0};
     for (int32_t i = 0; run->topic_settings != NULL && i < run->topic_settings->results_count;
          i++) {
@@ -91,12 +118,16 @@ static void add_partitions(struct survey_run *run)
                 .replicas = {p->replica_nodes, (size_t)p->replica_nodes_count},
                 .isr = {p->isr_nodes, (size_t)p->isr_nodes_count},
                 .min_isr = min_isr};
+            if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
+                omit_adding(&partition, map_get(&moves, name), &run->arena);
+            }
             facts->partitions = GROW(&run->arena, facts->partitions, facts->partition_count);
             facts->partitions[facts->partition_count++] = partition;
             add_unlisted(run, partition.replicas);
         }
     }
     map_fini(&settings);
+    map_fini(&moves);
 }
 
 void survey_collect(struct survey_run *run)

@@ -49,6 +49,8 @@ struct survey_run {
     const struct visit *source;                    /* of `metadata` */
     const struct wire_metadata_response *metadata; /* of all topics */
     const struct wire_describe_configs_response *topic_settings;
+    const struct wire_list_partition_reassignments_response *reassignments;
+    bool has_rechecked;
 };
 
 struct health_survey {
@@ -61,6 +63,10 @@ struct health_survey {
 /* steps.c: what every server is asked, and then what the best informed one is asked. */
 const struct survey_step *survey_first_steps(const struct health_survey *survey);
 const struct survey_step *survey_source_steps(const struct health_survey *survey);
+
+/* At last every broker is asked again, as one may have failed while the survey waited for others.
+ */
+const struct survey_step *survey_last_steps(void);
 
 /* collect.c: adds a visit that has not begun, unless that broker has one. */
 void survey_add_visit(struct health_survey *survey, int32_t id, struct slice host, int32_t port);

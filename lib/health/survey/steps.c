@@ -177,6 +177,29 @@ static enum survey_next take_stats(struct visit *visit, enum err e, const void *
     return next_unless_silent(visit, e);
 }
 
+static bool fill_stats_again(struct visit *visit, void *request)
+{
+    (void)request;
+    return visit->seen.stats != NULL;
+}
+
+/* The lower count of partitions is kept, so that neither a creation nor a deletion in between looks
+ * like a hidden topic. */
+static enum survey_next take_stats_again(struct visit *visit, enum err e, const void *body)
+{
+    const struct wire_describe_broker_stats_response *response = body;
+    if (e != ERR_NONE) {
+        return fail(visit, e);
+    }
+    struct wire_describe_broker_stats_response *stats = arena_alloc(arena_of(visit), sizeof *stats);
+    *stats = *response;
+    stats->links = visit->seen.stats->links;
+    stats->links_count = visit->seen.stats->links_count;
+    stats->partition_count = min_i64(stats->partition_count, visit->seen.stats->partition_count);
+    visit->seen.stats = stats;
+    return SURVEY_NEXT;
+}
+
 /* ---- the quorum ---- */
 
 static bool fill_quorum(struct visit *visit, void *body)
@@ -235,9 +258,6 @@ static enum survey_next take_quorum(struct visit *visit, enum err e, const void 
     visit->quorum = e == ERR_NONE ? read_quorum(visit, response->topics->partitions)
                                   : (struct health_quorum){.error = e};
     visit->seen.quorum_error = e;
-    if (e == ERR_TIMED_OUT) { /* later responses would queue behind this one */
-        net_client_disconnect(visit->client);
-    }
     return SURVEY_NEXT;
 }
 
@@ -318,6 +338,30 @@ static enum survey_next take_min_isr(struct visit *visit, enum err e, const void
     return e == ERR_NONE ? SURVEY_NEXT : SURVEY_END;
 }
 
+/* Replicas that are being added make a partition look under-replicated. */
+static bool fill_reassignments(struct visit *visit, void *request)
+{
+    (void)request;
+    const struct wire_metadata_response *metadata = visit->survey->run.metadata;
+    for (int32_t i = 0; i < metadata->topics_count && visit->quorum.error == ERR_NONE; i++) {
+        for (int32_t k = 0; k < metadata->topics[i].partitions_count; k++) {
+            const struct wire_metadata_response_topics_partitions *p =
+                &metadata->topics[i].partitions[k];
+            if (p->isr_nodes_count < p->replica_nodes_count) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static enum survey_next take_reassignments(struct visit *visit, enum err e, const void *response)
+{
+    (void)e;
+    visit->survey->run.reassignments = response;
+    return SURVEY_NEXT;
+}
+
 static bool fill_archive(struct visit *visit, void *request)
 {
     (void)request;
@@ -336,6 +380,8 @@ static enum survey_next take_archive(struct visit *visit, enum err e, const void
     visit->survey->run.facts.archive_error = e;
     return SURVEY_NEXT;
 }
+
+/* ---- the lists ---- */
 
 const struct survey_step *survey_first_steps(const struct health_survey *survey)
 {
@@ -362,9 +408,19 @@ const struct survey_step *survey_source_steps(const struct health_survey *survey
         {WIRE_API_API_VERSIONS, 0, false, NULL, take_versions}, /* reconnects after a timeout */
         {WIRE_API_METADATA, 12, true, fill_topics, take_topics},
         {WIRE_API_DESCRIBE_CONFIGS, 4, true, fill_min_isr, take_min_isr},
+        {WIRE_API_LIST_PARTITION_REASSIGNMENTS, 0, false, fill_reassignments, take_reassignments},
         {WIRE_API_DESCRIBE_ARCHIVES, 0, false, fill_archive, take_archive},
         {0}};
     static const struct survey_step of_controller[] = {
         {WIRE_API_DESCRIBE_QUORUM, 1, false, fill_watch, take_watch}, {0}};
     return survey->options.of_controllers ? of_controller : of_broker;
+}
+
+const struct survey_step *survey_last_steps(void)
+{
+    static const struct survey_step steps[] = {
+        {WIRE_API_API_VERSIONS, 0, false, NULL, take_versions},
+        {WIRE_API_DESCRIBE_BROKER_STATS, 0, false, fill_stats_again, take_stats_again},
+        {0}};
+    return steps;
 }

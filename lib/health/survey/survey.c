@@ -83,6 +83,8 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
         run->kept = GROW(&run->arena, run->kept, run->kept_count);
         run->kept[run->kept_count++] = net_response_take(raw);
         e = wire_error(wire_response(visit->step->api), response, false, &message);
+    } else if (e == ERR_TIMED_OUT && net_client_is_open(visit->client)) {
+        net_client_disconnect(visit->client); /* later responses would queue behind this one */
     }
     go_on(visit, visit->step->take(visit, e, e == ERR_NONE ? response : NULL));
 }
@@ -168,6 +170,19 @@ static struct visit *next_source(const struct survey_run *run)
     return best;
 }
 
+static void recheck(struct survey_run *run)
+{
+    run->has_rechecked = true;
+    for (size_t i = 0; i < run->visit_count; i++) {
+        struct visit *visit = run->visits[i];
+        bool counts =
+            visit->seen.id != HEALTH_BOOTSTRAP || (visit == run->source && run->metadata != NULL);
+        if (counts && health_broker_responds(&run->facts, &visit->seen)) {
+            begin_visit(visit, survey_last_steps());
+        }
+    }
+}
+
 static void advance(void *arg)
 {
     struct health_survey *s = arg;
@@ -184,6 +199,11 @@ static void advance(void *arg)
     if (source != NULL) {
         source->was_source = true;
         begin_visit(source, survey_source_steps(s));
+        return;
+    }
+    if (!run->has_rechecked) {
+        recheck(run);
+        net_timer_set(&s->timer, 0);
         return;
     }
     survey_collect(run);

@@ -96,8 +96,10 @@ START_TEST(slowness_is_blamed_on_the_common_end)
     expect("", NULL);
     s.links[0][1].follower_lag_ms = 7600;
     expect("3", "7600 ms behind its leader, broker 1");
+    site_kill(&s, 9);
+    expect("9", "7600 ms behind");
     s.links[0][0].follower_lag_ms = 1500;
-    expect("1", "are slow");
+    expect("19", "are slow");
     site_init(&s, SEPARATE);
     site_delay(&s, 2, 3, 400);
     expect("23", "400 ms");
@@ -167,6 +169,8 @@ START_TEST(what_was_not_observed_is_not_called_well)
     expect("", "could not run");
     s.partition.min_isr = 0;
     expect("", "min.insync.replicas of some topics");
+    s.stats[1].partition_count = 2;
+    expect("", "not visible");
     s.facts.source = NULL;
     expect("", "no broker has described them");
 }

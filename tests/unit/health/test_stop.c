@@ -107,6 +107,17 @@ START_TEST(any_node_of_a_healthy_kafka_cluster_may_stop)
 }
 END_TEST
 
-UNIT_MAIN("stop", what_is_not_known_is_a_no, a_voter_that_has_just_stopped_does_not_count,
-          only_replicas_that_are_seen_to_work_count, a_combined_node_must_pass_in_both_roles,
-          an_outage_by_design_hides_no_reason_to_wait, any_node_of_a_healthy_kafka_cluster_may_stop)
+START_TEST(the_live_replica_of_an_offline_partition_stays)
+{
+    site_init(&s, SEPARATE);
+    s.partition.leader = -1;
+    site_kill(&s, 3);
+    expect(1, HEALTH_STOP_NOT_NOW, "have no leader");
+    expect(3, HEALTH_STOP_SAFE, "");
+}
+END_TEST
+
+UNIT_MAIN("stop", the_live_replica_of_an_offline_partition_stays, what_is_not_known_is_a_no,
+          a_voter_that_has_just_stopped_does_not_count, only_replicas_that_are_seen_to_work_count,
+          a_combined_node_must_pass_in_both_roles, an_outage_by_design_hides_no_reason_to_wait,
+          any_node_of_a_healthy_kafka_cluster_may_stop)
