@@ -251,11 +251,13 @@ static void maybe_disconnect_clients(struct broker_successors *s)
 static void on_timer(void *arg)
 {
     struct broker_successors *s = arg;
-    net_timer_set(&s->timer, POLL_MS);
-    if (!has_lost_controller(s->broker)) {
+    int64_t silence_ms = node_leader_silence_ms(s->broker->node);
+    if (silence_ms <= SILENCE_MS) {
         reset(s);
+        net_timer_set(&s->timer, max_i64(SILENCE_MS + 1 - silence_ms, POLL_MS));
         return;
     }
+    net_timer_set(&s->timer, POLL_MS);
     /* Fenced ones too: they may have returned since. */
     struct metadata_iter it = metadata_brokers(s->broker->image);
     for (const struct metadata_broker *peer; (peer = metadata_broker_next(&it)) != NULL;) {
