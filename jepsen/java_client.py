@@ -30,5 +30,5 @@ def class_path() -> str:
         return file.read()
 
 
-def command() -> list[str]:
-    return ["java", "-Xmx512m", *JVM, "-cp", class_path(), "JepsenClient"]
+def command(main_class: str = "JepsenClient") -> list[str]:
+    return ["java", "-Xmx512m", *JVM, "-cp", class_path(), main_class]

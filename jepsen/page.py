@@ -21,7 +21,8 @@ FAULT_COLORS = {"partition": "#f6c9a0", "kill": "#f2a5a5", "term": "#f7d0d0", "p
                 "power": "#d7b5e8", "clock": "#f3eaa2", "disk": "#c9dcb2", "membership": "#bde3e6",
                 "loss": "#f3dfc6", "delay": "#e6e0d0", "restart": "#f0b8d0", "damage": "#b8c0a0",
                 "away": "#e0b0a0", "freeze": "#c0d8f8", "log-dirs": "#d0e8d0", "rot": "#a0a888",
-                "store": "#b0d0c8", "unclean": "#e8a0c8", "power-roll": "#c8a0e0"}
+                "store": "#b0d0c8", "unclean": "#e8a0c8", "power-roll": "#c8a0e0",
+                "partial": "#f8d878"}
 END_COLORS = {"ok": "#178a3a", "info": "#e08a00", "fail": "#c01818"}
 NODE_COLORS = ["#3b6fb6", "#e08a00", "#178a3a", "#a03fa0", "#c01818", "#5a5a5a", "#19a0a8"]
 

@@ -27,6 +27,7 @@ from workloads import GROUP, NOT_IDEMPOTENT, WORKLOADS
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
 SETTLE_S = 10
+NEED_SHIM = {"clock", "disk", "power-roll", "partial", "slow-disks"}  # families and features
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
 
 
@@ -77,7 +78,7 @@ def make_node(options: Options, network: Network, name: str, number: int,
         node.quorum_address = f"{host}:{network.port(CONTROLLER_PORT)}"
     if node.is_broker and "log-dirs" in options.nemesis:
         node.dir_count = 2
-    if {"clock", "disk", "power-roll", "slow-disks"} & {*options.nemesis, *options.features}:
+    if NEED_SHIM & {*options.nemesis, *options.features}:
         preload.load_into(node)
     if "slow-disks" in options.features:
         preload.tell(node, **SLOW_DISK)

@@ -47,6 +47,7 @@ class Node:
     started_s: float = 0  # of `process`, by time.monotonic()
     logged_before: int = 0  # the size of `log` then
     ending: bool = False  # Driver.end() is waiting for `process`
+    settings: dict[str, str] = field(default_factory=dict)  # of this node alone
 
     @property
     def is_controller(self) -> bool:
@@ -218,6 +219,7 @@ class Driver(ABC):
             "group.initial.rebalance.delay.ms": "0",
             "auto.create.topics.enable": "false",
             **self.settings,
+            **node.settings,
         }
         text = "".join(f"{name}={value}\n" for name, value in lines.items())
         return text.replace("{id}", str(node.id))

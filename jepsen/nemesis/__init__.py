@@ -6,6 +6,7 @@ from nemesis.fault import Family
 from nemesis.link import DELAYS, LOSS
 from nemesis.log_dirs import LOG_DIRS
 from nemesis.membership import MEMBERSHIP
+from nemesis.partial import PARTIAL
 from nemesis.partition import PARTITION
 from nemesis.power import POWER
 from nemesis.power_roll import POWER_ROLL
@@ -17,9 +18,9 @@ from nemesis.store import STORE, UNCLEAN
 
 FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
-    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT, STORE, UNCLEAN, POWER_ROLL)}
+    DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT, STORE, UNCLEAN, POWER_ROLL, PARTIAL)}
 # During these the leaders may stay.
 MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot",
-        "store"}
+        "store", "partial"}
 OF_TIERS = {"store", "unclean"}  # they need the feature `tiered`
 OF_RECORDS = {*OF_TIERS, "power-roll"}  # they need a workload that writes records

@@ -10,9 +10,9 @@ LIBRARY = os.path.join(PROGRAMS, "faults.so")
 # The fields of struct faults in jepsen/shim/faults.h.
 FIELDS = {"clock_offset_ns": (0, "q"), "sync_delay_ms": (8, "i"), "sync_failures": (12, "i"),
           "torn_writes": (16, "i"), "read_delay_ms": (20, "i"), "write_kb_per_s": (24, "i"),
-          "longest_stall_ms": (28, "i"), "all_stalls_ms": (32, "i"), "syncs_retried": (36, "i"),
-          "syncs_failed": (40, "i"), "main_syncs": (44, "i")}
-FAILED_SYNC_AT = 48
+          "syncs_hang": (28, "i"), "longest_stall_ms": (32, "i"), "all_stalls_ms": (36, "i"),
+          "syncs_retried": (40, "i"), "syncs_failed": (44, "i"), "main_syncs": (48, "i")}
+FAILED_SYNC_AT = 52
 SIZE = 512
 
 

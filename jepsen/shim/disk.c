@@ -1,4 +1,4 @@
-/* A disk that is slow, fails to sync, or loses its power in the middle of a write. */
+/* A disk that is slow, hangs, fails to sync, or loses its power in the middle of a write. */
 #include "jepsen/shim/faults.h"
 
 #include <errno.h>
@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 enum { SMALL_WRITE_BYTES = 64 << 10, READAHEAD_BYTES = 128 << 10, PREFETCHES_KEPT = 256 };
+enum { HANG_STEP_US = 50000 };
 
 /* Takes one from a counter; false when it is at zero. */
 static int take_one(int32_t *counter)
@@ -63,6 +64,9 @@ static int sync_by(long call, int file)
         faults->main_syncs++;
     }
     faults_delay_us(__atomic_load_n(&faults->sync_delay_ms, __ATOMIC_RELAXED) * 1000L);
+    while (__atomic_load_n(&faults->syncs_hang, __ATOMIC_RELAXED) != 0) {
+        faults_delay_us(HANG_STEP_US);
+    }
     if (take_one(&faults->sync_failures)) {
         __atomic_store_n(&has_failed, segment_path(file, failed_path), __ATOMIC_RELEASE);
         path_of(file, path);

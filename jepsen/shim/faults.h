@@ -14,13 +14,14 @@ struct faults {
     int32_t torn_writes;     /* 1: the process is killed in the middle of its next write */
     int32_t read_delay_ms;   /* of each read of a file that may wait: a disk that seeks */
     int32_t write_kb_per_s;  /* shared by all large writes to files; 0: no limit */
+    int32_t syncs_hang;      /* no sync returns while this is set */
     /* What the process reports: */
     int32_t longest_stall_ms; /* the most delay that one iteration of its main loop was given */
     int32_t all_stalls_ms;
     int32_t syncs_retried; /* of a segment whose sync had failed */
     int32_t syncs_failed;
     int32_t main_syncs;    /* by its main thread */
-    char failed_sync[464]; /* the path of the file whose sync failed last, or its beginning */
+    char failed_sync[460]; /* the path of the file whose sync failed last, or its beginning */
 };
 
 /* Sleeps, and counts that for `longest_stall_ms` in the main thread. The count is of injected

@@ -8,8 +8,8 @@ static const int64_t slow_ns = 1000000000;
 static const int64_t catch_up_ns = 15000000000;
 
 /* These can keep a running broker from the metadata. */
-static const char *const isolating[] = {"partition", "loss", "delay",  "pause",
-                                        "starve",    "disk", "unclean"};
+static const char *const isolating[] = {"partition", "loss", "delay",   "pause",
+                                        "starve",    "disk", "unclean", "partial"};
 
 static bool is_isolating(struct slice f, const char *prefix)
 {
