@@ -16,6 +16,7 @@ from clients import CLIENT, Load
 from drivers import load
 from drivers.driver import CRAFT, Driver
 from features import FEATURES
+from lasting import kinds
 from nemesis import FAMILIES, MILD, OF_RECORDS, OF_TIERS, preload, rot
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, INSTALLED, RESULTS, ROOT
@@ -62,7 +63,11 @@ def parse() -> tuple[argparse.Namespace, Site]:
         help="one test for each: " + ", ".join(WORKLOADS) + " (append)")
     add("--nemesis", type=names_of(FAMILIES), default=["partition", "kill"], metavar="NAME,…",
         help="faults: " + ", ".join(FAMILIES) + ' (partition,kill); "": none')
-    add("--profile", choices=PROFILES, default="jepsen", help="how often they come (jepsen)")
+    add("--profile", choices=[*PROFILES, kinds.PROFILE], default="jepsen",
+        help="how often they come (jepsen); lasting: each kind once, with checks of progress and "
+        "of craft doctor")
+    add("--kinds", default=[], metavar="NAME,…", help="with --profile lasting: only these kinds",
+        type=names_of(dict.fromkeys(kind for _, kind in kinds.select(list(FAMILIES), []))))
     add("--time-limit", type=at_least(1), default=60, metavar="S",
         help="of each test, with faults (60)")
     add("--final-time-limit", type=at_least(1), default=200, metavar="S",
@@ -109,7 +114,28 @@ def parse() -> tuple[argparse.Namespace, Site]:
     if "xfs" in arguments.file_system and arguments.disk_mb < disk.XFS_MIN_MB:
         parser.error(f"--file-system xfs needs a --disk-mb of at least {disk.XFS_MIN_MB}")
     check_programs()
+    if arguments.profile == kinds.PROFILE:
+        plan_lasting(parser, arguments)
+    elif arguments.kinds:
+        parser.error("--kinds needs --profile lasting")
     return arguments, sites.choose(parser, arguments)
+
+
+def plan_lasting(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
+    """Sets the families and the time limit, which follow from the kinds."""
+    if arguments.nemesis is parser.get_default("nemesis") and not arguments.replay:
+        arguments.nemesis = list(FAMILIES)
+    selected = kinds.select(arguments.nemesis, arguments.kinds)
+    named = {*arguments.kinds, *([] if arguments.nemesis == list(FAMILIES) else arguments.nemesis)}
+    if (unused := named.difference(*selected)) or not selected:
+        parser.error(f"--profile lasting: --nemesis and --kinds select no lasting fault "
+                     f"({', '.join(sorted(unused)) or 'none named'})")
+    if arguments.time_limit != parser.get_default("time_limit"):
+        parser.error(f"--profile lasting has no --time-limit: each fault takes {kinds.LASTS_S} s")
+    if sites.kind_of(arguments) is not Site:
+        parser.error("--profile lasting needs root and local namespaces")
+    arguments.nemesis = list(dict(selected))
+    arguments.time_limit = len(selected) * kinds.TURN_S
 
 
 def floors(arguments: argparse.Namespace) -> Floors:
@@ -118,7 +144,7 @@ def floors(arguments: argparse.Namespace) -> Floors:
     or, where they come in turn, each of them."""
     seconds = arguments.time_limit
     faults = max(1, seconds // 60) if arguments.nemesis else 0
-    if PROFILES[arguments.profile].in_turn:
+    if arguments.profile == kinds.PROFILE or PROFILES[arguments.profile].in_turn:
         faults = len(arguments.nemesis)
     changes = 0 if MILD.issuperset(arguments.nemesis) else (faults + 1) // 2
     polls = seconds * min(arguments.rate or 200, 200) // 200
@@ -140,6 +166,8 @@ def impossible_faults(names: list[str], workload: str) -> set[str]:
 def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> list[str]:
     """Those that are named, that the named faults need, and that are drawn to go with both."""
     def conflict(names: list[str]) -> str | None:
+        if arguments.profile == kinds.PROFILE and "secure" in names:
+            return "secure: the canary of --profile lasting does not authenticate"
         return features.conflict(names, workload, site.control, arguments.driver)
     named = features.complete(arguments.features)
     if reason := conflict(named):
@@ -205,7 +233,8 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
     return Options(directory, driver_of(arguments), bins, arguments.controllers, arguments.brokers,
                    arguments.disk_mb, settings, load, arguments.nemesis, arguments.profile,
                    arguments.seed, replay, arguments.durable, floors(arguments),
-                   arguments.features, arguments.if_possible, arguments.file_system)
+                   arguments.features, arguments.if_possible, arguments.file_system,
+                   arguments.kinds)
 
 
 def test(site: Site, chosen: Options) -> int:

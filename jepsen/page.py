@@ -14,7 +14,8 @@ STYLE = """
 body { font: 14px sans-serif; margin: 2em; max-width: 1150px; color: #222 }
 h2 { font-size: 1.1em; margin: 1.8em 0 .3em } pre { white-space: pre-wrap; margin: .2em 0 }
 .valid { color: #178a3a } .INVALID { color: #c01818; font-weight: bold } .unknown { color: #b36b00 }
-td:nth-child(2) { white-space: nowrap }
+td:nth-child(2) { white-space: nowrap } .faults td:nth-child(2) { white-space: normal }
+th { padding-right: 1em; text-align: left }
 td { padding: .15em 1em .15em 0; vertical-align: top } svg text { font: 11px sans-serif }
 """
 FAULT_COLORS = {"partition": "#f6c9a0", "kill": "#f2a5a5", "term": "#f7d0d0", "pause": "#cfd6f2",
@@ -129,6 +130,17 @@ def anomalies(verdict: Verdict, history: str) -> str:
     return "".join(parts) or "<p>None.</p>"
 
 
+def tables(verdict: Verdict) -> str:
+    """Of the checks that have a row for each fault."""
+    parts = []
+    for detail in (one.detail for one in verdict.findings if "heading" in (one.detail or {})):
+        rows = ["".join(f"<{tag}>{escape(cell)}</{tag}>" for cell in row)
+                for i, row in enumerate(detail["rows"]) for tag in ["td" if i else "th"]]
+        parts.append(f"<h2>{escape(detail['heading'])}</h2><p>{escape(detail['note'])}</p>"
+                     f"<table class=faults><tr>{'</tr><tr>'.join(rows)}</tr></table>")
+    return "".join(parts)
+
+
 def legend(colors: dict[str, str]) -> str:
     return " ".join(f'<span style="background:{color}">&nbsp;&nbsp;&nbsp;</span> {name}'
                     for name, color in colors.items())
@@ -150,7 +162,7 @@ def write(path: str, title: str, verdict: Verdict, history: str, faults: list[Fa
         file.write(
             f"<!doctype html><meta charset=utf-8><title>{word}: {escape(title)}</title>"
             f'<style>{STYLE}</style><h1 class="{word}">{word}</h1><p>{escape(title)}</p>'
-            f"<table>{rows}</table>"
+            f"<table>{rows}</table>{tables(verdict)}"
             f"<h2>Operations per second</h2><p>{legend(END_COLORS)}; faults: "
             f"{legend(fault_colors)}</p>{rates(found, faults)}"
             "<h2>Latency: median and 99th percentile</h2>" + latencies(found, faults) +

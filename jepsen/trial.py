@@ -52,6 +52,7 @@ class Options:
     features: list[str] = field(default_factory=list)
     if_possible: bool = False  # a family that this machine cannot have is left out
     file_systems: list[str] = field(default_factory=list)  # none: ext4, if that is possible
+    kinds: list[str] = field(default_factory=list)  # of the profile `lasting`; none: all
 
 
 def machines(options: Options) -> list[tuple[str, int, bool]]:
@@ -176,15 +177,11 @@ class Trial:
         scene = Scene(self.driver, self.network, watcher, history, self.clients.names,
                       options.durable)
         nemesis = Nemesis(scene, self.possible)
-        plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
-            Swizzled(options.seed) if options.profile == "swizzle" else \
-            Drawn(PROFILES[options.profile], self.families, options.seed,
-                  lambda: watcher.changes() < options.floors.given(nemesis.struck()).leader_changes)
         self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:
             watcher.wait_for_partitions()
-        trouble(nemesis, plan, options.load.time_limit_s)
+        self.inject(nemesis)
         membership.settle()
         membership.finish_replacements(scene)
         nemesis.look_for_deaths()
@@ -198,6 +195,15 @@ class Trial:
         failure.check_threads()
         self.judge(nemesis, watcher)
         return self.verdict
+
+    def inject(self, nemesis: Nemesis) -> None:
+        """Returns when all faults are over."""
+        options, watcher = self.options, nemesis.scene.watcher
+        plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
+            Swizzled(options.seed) if options.profile == "swizzle" else \
+            Drawn(PROFILES[options.profile], self.families, options.seed,
+                  lambda: watcher.changes() < options.floors.given(nemesis.struck()).leader_changes)
+        trouble(nemesis, plan, options.load.time_limit_s)
 
     def start_members(self) -> None:
         for node in self.driver.nodes:

@@ -82,6 +82,7 @@ STEPS = [
     target("test-debian13", "root"),
     target("test-arm64"),
     target("jepsen-power", "root"),
+    target("jepsen-lasting", "root"),
     Step("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Step("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Step("planted-cluster", ["make", "sim-mutants"]),

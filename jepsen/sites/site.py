@@ -4,6 +4,8 @@ from collections.abc import Callable
 
 import isolate
 from features import Control
+from lasting import kinds
+from lasting.trial import LastingTrial
 from nemesis import FAMILIES
 from trial import Options, Trial
 
@@ -25,4 +27,4 @@ class Site:
 
     def trial(self, options: Options) -> Trial:
         """Called within run()."""
-        return Trial(options)
+        return LastingTrial(options) if options.profile == kinds.PROFILE else Trial(options)

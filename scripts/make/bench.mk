@@ -116,10 +116,11 @@ bench-burn: ## a cluster beside busy cores for ten minutes: no elections, no cha
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@CRAFT_BURN_S=$${CRAFT_BURN_S:-600} $(PYTHON) tests/e2e/test_burn.py
-bench-peer: ## the same loads beside Apache Kafka, in turn (needs Java and Maven Central)
+bench-peer: ## the same loads and partial failures beside Apache Kafka, in turn (needs Java and Maven Central)
 	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump jepsen-programs
 	@$(PYTHON) scripts/bench/peer.py
+	@$(PYTHON) scripts/bench/partial_failures.py
 bench-etcd: ## the metadata quorum beside etcd, in turn (needs etcd, or Debian's archive)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all

@@ -15,7 +15,7 @@ SHIM_SOURCES := $(sort $(wildcard jepsen/shim/*.c))
 $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
-.PHONY: jepsen jepsen-smoke jepsen-soak jepsen-power jepsen-mutants jepsen-ready
+.PHONY: jepsen jepsen-smoke jepsen-soak jepsen-power jepsen-lasting jepsen-mutants jepsen-ready
 JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
 jepsen: jepsen-ready ## run partition tests for an hour (docs/jepsen.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
@@ -31,6 +31,8 @@ POWER_CUTS = jepsen/run --workload append,compact --nemesis power-roll,power --f
 jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 5 min)
 	@$(POWER_CUTS) $(JEPSEN_POWER)
 	@$(POWER_CUTS) --durable $(JEPSEN_POWER)
+jepsen-lasting: jepsen-ready ## progress and craft doctor under each lasting fault (needs root; 1 hour)
+	@jepsen/run --profile lasting --rate 40 $(JEPSEN_LASTING)
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
 	@$(PYTHON) -B jepsen/soak.py $(SOAK)
 # What the daemons are linked of, for programs with planted mistakes.

@@ -1,0 +1,112 @@
+"""Checks `craft doctor`: it names the faulty nodes in time, never blames a healthy one, and is
+silent after the healing."""
+from dataclasses import dataclass, field
+from itertools import combinations
+from typing import NamedTuple
+
+from lasting.kinds import cut_links, required, title
+from nemesis.fault import Fault
+from verdict import INVALID, VALID, Verdict
+
+NAMING_S = 30
+SILENCE_S = 60  # the cluster has this long to recover
+LINK = "link"  # this check names both ends, and blames neither
+Link = frozenset[str]
+
+
+class Problem(NamedTuple):
+    """A row of a report that is not ok."""
+
+    check: str
+    nodes: list[str]
+    text: str
+
+
+@dataclass
+class Report:
+    ended_s: float
+    problems: list[Problem]
+    active: str = ""  # the active controller then
+
+
+@dataclass
+class Case:
+    """A fault, with the reports while it lasted and those until the first silent one after it."""
+
+    fault: Fault
+    during: list[Report] = field(default_factory=list)
+    after: list[Report] = field(default_factory=list)
+
+
+@dataclass
+class Truth:
+    faulty: set[str]  # must be named
+    suspects: set[str]  # may be named
+    cuts: set[Link]  # between nodes
+    brokers: set[str]
+    is_blind: bool = False  # the doctor reaches no broker, and so learns no node's id
+
+    def is_unjust(self, problem: Problem) -> bool:
+        named = set(problem.nodes)
+        if problem.check == LINK and len(named) == 2:
+            return named not in self.cuts and not named & self.faulty
+        return not named <= self.suspects
+
+    def is_told_by(self, report: Report) -> bool:
+        """A standby controller talks only to the active one, so no other cut of it is felt."""
+        if self.is_blind:
+            return bool(report.problems)
+        blamed = {name for one in report.problems if one.check != LINK for name in one.nodes}
+        links = {frozenset(one.nodes) for one in report.problems if one.check == LINK}
+        used = [link for link in self.cuts if link <= self.brokers or report.active in link]
+        return self.faulty <= blamed and all(link & blamed or link in links for link in used)
+
+
+def smallest_covers(links: set[Link]) -> list[set[str]]:
+    """The smallest sets of nodes whose failure explains all of these cuts."""
+    ends = sorted({name for link in links for name in link})
+    covers = [set(some) for size in range(len(ends) + 1) for some in combinations(ends, size)
+              if all(link.intersection(some) for link in links)]
+    return [cover for cover in covers if len(cover) == len(covers[0])]
+
+
+def truth_of(fault: Fault, brokers: set[str], voters: set[str]) -> Truth:
+    """A node that every smallest explanation of the cuts needs is faulty. So is a broker that is
+    cut from clients, since the doctor then runs on one of their machines."""
+    links = cut_links(fault)
+    cuts = {link for link in links if link <= brokers | voters}
+    hit = {*fault.value.get("nodes", []), *(one for link in links - cuts for one in link & brokers)}
+    covers = smallest_covers(cuts)
+    return Truth(hit | set.intersection(*covers), hit.union(*covers), cuts, brokers, brokers <= hit)
+
+
+def examine(case: Case, truth: Truth) -> tuple[list[str], list[str]]:
+    """What is wrong, and the case's row on the page."""
+    fault, wanted = case.fault, required(case.fault.family, case.fault.kind)
+    named_s = next((one.ended_s - fault.from_s for one in case.during if truth.is_told_by(one)),
+                   None)
+    silent_s = next((one.ended_s - fault.to_s for one in case.after if not one.problems), None)
+    whom = ", ".join(sorted(truth.faulty)) or \
+        ", ".join(sorted(" to ".join(sorted(link)) for link in truth.cuts))
+    wrong = [f"blamed {', '.join(problem.nodes)} at {report.ended_s:.0f} s ({problem.text})"
+             for report in case.during + case.after for problem in report.problems
+             if truth.is_unjust(problem)][:1]
+    if wanted and wanted.naming and (named_s is None or named_s > NAMING_S):
+        wrong.append(f"did not name {whom} within {NAMING_S} s")
+    if silent_s is None or silent_s > SILENCE_S:
+        said = [problem.text for report in case.after for problem in report.problems]
+        wrong.append(f"not silent within {SILENCE_S} s of the healing ({''.join(said[-1:])})")
+    return ([f"{title(fault)}: {text}" for text in wrong],
+            [title(fault), whom,
+             *("never" if one is None else f"{one:.1f}" for one in (named_s, silent_s))])
+
+
+def check(verdict: Verdict, cases: list[Case], brokers: set[str], voters: set[str]) -> None:
+    found = [examine(case, truth_of(case.fault, brokers, voters)) for case in cases]
+    wrong = [text for texts, _ in found for text in texts]
+    reports = sum(len(case.during + case.after) for case in cases)
+    verdict.add("diagnosis", INVALID if wrong else VALID, "; ".join(wrong) or
+                f"{reports} reports of craft doctor on {len(cases)} faults were right", {
+                    "heading": "Diagnosis", "note": "doctor.jsonl has every report.",
+                    "rows": [["fault", "faulty", "named after, s", "silent after the healing, s"],
+                             *(row for _, row in found)]})

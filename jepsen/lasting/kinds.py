@@ -1,0 +1,59 @@
+"""The kinds of faults that last, and what is required under each."""
+from dataclasses import dataclass
+
+from nemesis import FAMILIES
+from nemesis.fault import Fault, Value
+
+PROFILE = "lasting"
+LASTS_S = 40  # beyond the deadlines of both checks
+TURN_S = 50  # with the recovery, roughly; the workload runs so long for each fault
+CLOCK_OFFSET_MS = 240000
+
+
+@dataclass(frozen=True)
+class Required:
+    """Under every fault, no healthy node may be blamed."""
+
+    progress: bool = True
+    naming: bool = True
+
+
+SLOW = Required(progress=False, naming=False)  # the node still does its work
+# By family, or by "FAMILY KIND". The other families are events, hit no node, or repeat one of
+# these.
+REQUIRED: dict[str, Required] = {
+    **dict.fromkeys(("partial", "partition", "kill", "term", "pause", "power", "disk", "clock"),
+                    Required()),
+    **dict.fromkeys(("loss", "delay", "starve", "disk slow"), SLOW),
+    "clock strobe": Required(naming=False),  # right half of the time
+    "restart loop": Required(progress=False, naming=False),  # likewise
+    "rot voter": Required(),
+    "rot closed-segment": Required(naming=False),  # unknown until somebody reads it
+    "store": Required(naming=False),  # the store is at fault
+}
+
+
+def required(family: str, kind: str) -> Required | None:
+    return REQUIRED.get(f"{family} {kind}", REQUIRED.get(family))
+
+
+def select(families: list[str], only: list[str]) -> list[tuple[str, str]]:
+    """The lasting kinds of these families. only: names of kinds; empty for all."""
+    return [(family, kind) for family in families for kind in FAMILIES[family].draws
+            if required(family, kind) and (not only or kind in only)]
+
+
+def sharpen(family: str, value: Value) -> Value:
+    """A drawn fault may be too small to matter, or leave no healthy node to tell it from."""
+    if family == "clock":
+        return {**value, "offset_ms": CLOCK_OFFSET_MS * (1 if value["offset_ms"] > 0 else -1)}
+    return {**value, "nodes": value["nodes"][:1]} if family in ("loss", "delay") else value
+
+
+def cut_links(fault: Fault) -> set[frozenset[str]]:
+    """TCP needs both directions."""
+    return set(map(frozenset, fault.value.get("pairs", [])))
+
+
+def title(fault: Fault) -> str:
+    return f"{fault.family} {fault.kind} at {fault.from_s:.0f} s"
