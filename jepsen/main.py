@@ -166,8 +166,9 @@ def impossible_faults(names: list[str], workload: str) -> set[str]:
 def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int) -> list[str]:
     """Those that are named, that the named faults need, and that are drawn to go with both."""
     def conflict(names: list[str]) -> str | None:
-        if arguments.profile == kinds.PROFILE and "secure" in names:
-            return "secure: the canary of --profile lasting does not authenticate"
+        for name in names if arguments.profile == kinds.PROFILE else []:
+            if name in kinds.REFUSED_FEATURES:
+                return f"{name}: not with --profile lasting: {kinds.REFUSED_FEATURES[name]}"
         return features.conflict(names, workload, site.control, arguments.driver)
     named = features.complete(arguments.features)
     if reason := conflict(named):
@@ -218,6 +219,8 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
     settings = dict(WORKLOADS[workload].settings)
     if {"rot", "power-roll"} & set(arguments.nemesis):
         settings |= rot.SETTINGS
+    if arguments.profile == kinds.PROFILE:
+        settings |= kinds.SETTINGS
     if "rot" in arguments.nemesis:
         flags += ["--expect-damage"] * ("java" not in arguments.features)  # Java's always does
     for name in arguments.features:

@@ -8,6 +8,10 @@ PROFILE = "lasting"
 LASTS_S = 40  # beyond the deadlines of both checks
 TURN_S = 50  # with the recovery, roughly; the workload runs so long for each fault
 CLOCK_OFFSET_MS = 240000
+# Preferred elections keep trying to give the leadership back to a faulty broker.
+SETTINGS = {"leader.imbalance.check.interval.seconds": "5"}
+REFUSED_FEATURES = {"secure": "the canary does not authenticate",
+                    "tiered": "craft doctor reports that each node has its own path to the store"}
 
 
 @dataclass(frozen=True)
@@ -29,7 +33,6 @@ REQUIRED: dict[str, Required] = {
     "restart loop": Required(progress=False, naming=False),  # likewise
     "rot voter": Required(),
     "rot closed-segment": Required(naming=False),  # unknown until somebody reads it
-    "store": Required(naming=False),  # the store is at fault
 }
 
 

@@ -28,7 +28,7 @@ def is_promised(fault: Fault, layout: Layout, partition: int) -> bool:
     wanted, cuts = required(fault.family, fault.kind), cut_links(fault)
     if not wanted or not wanted.progress or any(layout.client in link for link in cuts):
         return False
-    faulty = set() if fault.family in ("clock", "store") else set(fault.value.get("nodes", []))
+    faulty = set() if fault.family == "clock" else set(fault.value.get("nodes", []))
     groups = ({*voters, *replicas}
               for voters in combinations(layout.voters, len(layout.voters) // 2 + 1)
               for replicas in combinations(layout.replicas[partition], layout.min_isr))
