@@ -94,9 +94,11 @@ class Measurement:
         create_topic(self.driver, self.kind, [self.leader], syncs=self.kind == "hung-syncs")
         canaries = [self.start_canary(name, *how) for name, how in CLIENTS.items()]
         value = AIMS[self.kind](self.leader, self.active, self.followers)
+        PARTIAL.begin(self.scene, value)
+        if self.kind == "wrong-address":  # it harms nobody until the broker can be elected
+            wait_until_healthy(self.driver)
         self.scene.history.nemesis("start-partial", [self.kind, value])
         from_s = self.scene.history.now_s()
-        PARTIAL.begin(self.scene, value)
         elected_s = self.watch(from_s + lasts_s)
         for canary in canaries:
             canary.stop()
@@ -112,9 +114,10 @@ class Measurement:
 
 def figures(events: list[Event], stored: set[str], from_s: float, to_s: float,
             elected_s: float | None) -> tuple[Gap, Gap, int, int]:
-    lost = [event for event in events if event.value not in stored]
-    if wrong := [event for event in lost if event.what != WEAK_WRITE]:
+    absent = [event for event in events if event.value not in stored]
+    if wrong := [event for event in absent if event.what != WEAK_WRITE]:
         raise Unusable(f"a committed record is lost: {wrong[0]}")
+    lost = [event for event in absent if event.time_s >= from_s]
     return (longest_gap(times_of(events, WRITE, 0), from_s, to_s),
             longest_gap(times_of(events, READ, 0), from_s, to_s), len(lost),
             sum(elected_s is not None and event.time_s > elected_s for event in lost))
