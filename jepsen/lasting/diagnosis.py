@@ -1,17 +1,15 @@
 """Checks `craft doctor`: it names the faulty nodes in time, never blames a healthy one, and is
 silent after the healing."""
 from dataclasses import dataclass, field
-from itertools import combinations
 from typing import NamedTuple
 
-from lasting.kinds import cut_links, required, title
+from lasting.kinds import Link, cut_links, required, smallest_covers, title
 from nemesis.fault import Fault
 from verdict import INVALID, VALID, Verdict
 
 NAMING_S = 30
 SILENCE_S = 60  # the cluster has this long to recover
 LINK = "link"  # this check names both ends, and blames neither
-Link = frozenset[str]
 
 
 class Problem(NamedTuple):
@@ -60,14 +58,6 @@ class Truth:
         links = {frozenset(one.nodes) for one in report.problems if one.check == LINK}
         used = [link for link in self.cuts if link <= self.brokers or report.active in link]
         return self.faulty <= blamed and all(link & blamed or link in links for link in used)
-
-
-def smallest_covers(links: set[Link]) -> list[set[str]]:
-    """The smallest sets of nodes whose failure explains all of these cuts."""
-    ends = sorted({name for link in links for name in link})
-    covers = [set(some) for size in range(len(ends) + 1) for some in combinations(ends, size)
-              if all(link.intersection(some) for link in links)]
-    return [cover for cover in covers if len(cover) == len(covers[0])]
 
 
 def truth_of(fault: Fault, brokers: set[str], voters: set[str]) -> Truth:

@@ -1,5 +1,6 @@
 """The kinds of faults that last, and what is required under each."""
 from dataclasses import dataclass
+from itertools import combinations
 
 from nemesis import FAMILIES
 from nemesis.fault import Fault, Value
@@ -12,6 +13,7 @@ CLOCK_OFFSET_MS = 240000
 SETTINGS = {"leader.imbalance.check.interval.seconds": "5"}
 REFUSED_FEATURES = {"secure": "the canary does not authenticate",
                     "tiered": "craft doctor reports that each node has its own path to the store"}
+Link = frozenset[str]  # two machines
 
 
 @dataclass(frozen=True)
@@ -53,9 +55,17 @@ def sharpen(family: str, value: Value) -> Value:
     return {**value, "nodes": value["nodes"][:1]} if family in ("loss", "delay") else value
 
 
-def cut_links(fault: Fault) -> set[frozenset[str]]:
+def cut_links(fault: Fault) -> set[Link]:
     """TCP needs both directions."""
     return set(map(frozenset, fault.value.get("pairs", [])))
+
+
+def smallest_covers(links: set[Link]) -> list[set[str]]:
+    """The smallest sets of nodes whose failure explains all of these cuts."""
+    ends = sorted({name for link in links for name in link})
+    covers = [set(some) for size in range(len(ends) + 1) for some in combinations(ends, size)
+              if all(link.intersection(some) for link in links)]
+    return [cover for cover in covers if len(cover) == len(covers[0])]
 
 
 def title(fault: Fault) -> str:

@@ -1,15 +1,12 @@
-"""G-PROGRESS with real clients: while a fault lasts, each partition takes writes and serves reads
-again within the guarantee's time plus the clients' own timeouts."""
+"""G-PROGRESS with real clients: from the deadline until the end of a fault, no client of a viable
+partition waits longer than its own timeouts (X-CLIENT-WAIT)."""
 from dataclasses import dataclass
 from itertools import combinations
 
 from canary import CLIENT_TIMEOUTS_S, READ, WRITE, Event, longest_gap, times_of
-from lasting.kinds import cut_links, required, title
+from lasting.kinds import cut_links, required, smallest_covers, title
 from nemesis.fault import Fault
 from verdict import INVALID, VALID, Verdict
-
-FAILOVER_S = 15
-LIMIT_S = FAILOVER_S + CLIENT_TIMEOUTS_S
 
 
 @dataclass
@@ -18,8 +15,19 @@ class Layout:
 
     voters: list[str]
     replicas: list[list[str]]  # by partition
-    min_isr: int
     client: str
+    settings: dict[str, str]  # of the nodes, where they are not the harness's defaults
+
+    @property
+    def min_isr(self) -> int:
+        return int(self.settings.get("min.insync.replicas", min(2, len(self.replicas[0]))))
+
+    def deadline_s(self, fault: Fault) -> float:
+        """From its beginning. What no single node explains counts as several faults."""
+        single_ms = int(self.settings.get("broker.session.timeout.ms", 9000)) + \
+            3 * int(self.settings.get("broker.heartbeat.interval.ms", 2000))
+        count = len(fault.value.get("nodes", [])) + len(smallest_covers(cut_links(fault))[0])
+        return single_ms / 1000 * min(count, 2)
 
 
 def is_promised(fault: Fault, layout: Layout, partition: int) -> bool:
@@ -39,21 +47,24 @@ def check(verdict: Verdict, faults: list[Fault], events: list[Event], layout: La
           is_craft: bool = True) -> None:
     """Other clusters are only measured."""
     partitions = range(len(layout.replicas))
-    rows = [["fault", "no acks=all write, s", "no read, s", "limit, s"]]
-    wrong, checked = [], []
+    times = {noun: [times_of(events, what, one) for one in partitions]
+             for what, noun in ((WRITE, "write"), (READ, "read"))}
+    rows = [["fault", "no acks=all write, s", "no read, s", "deadline, s"]]
+    wrong, checked = [], 0
     for fault in faults:
-        gaps = {what: [longest_gap(times_of(events, what, one), fault.from_s, fault.to_s)
-                       for one in partitions] for what in (WRITE, READ)}
-        promised = [one for one in partitions if is_craft and is_promised(fault, layout, one)]
-        wrong += [f"{title(fault)}: partition {one} had no {noun} for {gaps[what][one]} s"
-                  for what, noun in ((WRITE, "write"), (READ, "read")) for one in promised
-                  if gaps[what][one].length_s > LIMIT_S]
-        if promised:
-            checked.append(max(gaps[what][one] for what in gaps for one in promised))
-        rows.append([title(fault), str(max(gaps[WRITE])), str(max(gaps[READ])),
-                     str(LIMIT_S) if promised else "none"])
-    text = f"promised under {len(checked)} of {len(faults)} faults" + \
-        (f"; the longest wait was {max(checked)} s of {LIMIT_S}" if checked else "")
+        deadline_s = layout.deadline_s(fault)
+        due_s = fault.from_s + deadline_s
+        promised = [one for one in partitions if is_craft and is_promised(fault, layout, one) and
+                    due_s + CLIENT_TIMEOUTS_S < fault.to_s]
+        checked += bool(promised)
+        wrong += [f"{title(fault)}: partition {one} had no {noun} for {gap} s after the deadline"
+                  for noun in times for one in promised
+                  if (gap := longest_gap(times[noun][one], due_s, fault.to_s)).length_s >
+                  CLIENT_TIMEOUTS_S]
+        waits = [max(longest_gap(one, fault.from_s, fault.to_s) for one in by_partition)
+                 for by_partition in times.values()]
+        rows.append([title(fault), *map(str, waits), f"{deadline_s:g}" if promised else "none"])
+    text = f"required and seen under {checked} of {len(faults)} faults"
     verdict.add("progress", INVALID if wrong else VALID, "; ".join(wrong[:10]) or text, {
         "heading": "Time without progress", "rows": rows,
         "note": f"The longest wait of any partition. Up to {CLIENT_TIMEOUTS_S} s of it are the "

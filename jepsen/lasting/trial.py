@@ -28,9 +28,8 @@ class LastingTrial(Trial):
         self.is_craft = all(map(driver.is_craft, driver.nodes))
         # Every broker leads a partition whose acknowledgements wait for its disk.
         replicas = create_topic(driver, TOPIC, driver.brokers, syncs=True)
-        min_isr = int(driver.settings.get("min.insync.replicas", min(2, len(driver.brokers))))
-        layout = progress.Layout(names(driver.controllers), list(map(names, replicas)), min_isr,
-                                 scene.clients[0])
+        layout = progress.Layout(names(driver.controllers), list(map(names, replicas)),
+                                 scene.clients[0], driver.settings)
         canary = Canary(self.path(TOPIC), TOPIC, len(replicas), scene.history.start_ns)
         canary.start(driver, layout.client, self.options.load.java, short_timeouts=True)
         cases = [self.observe(nemesis, fault) for fault in self.faults(scene)]

@@ -19,7 +19,7 @@ from network import both_ways  # noqa: E402
 from verdict import INVALID, VALID, Verdict  # noqa: E402
 
 BROKERS, VOTERS = ["b1", "b2", "b3"], ["c1", "c2", "c3"]
-LAYOUT = progress.Layout(VOTERS, [BROKERS, BROKERS], 2, "client")
+LAYOUT = progress.Layout(VOTERS, [BROKERS, BROKERS], "client", {})
 FROM_S, TO_S = 10, 50
 
 
@@ -45,9 +45,10 @@ def stalled(fault: Fault, what: str, from_s: int, to_s: int) -> Verdict:
 @case
 def a_stall_just_beyond_the_limit_is_invalid() -> None:
     for what, noun in (WRITE, "write"), (READ, "read"):
-        for from_s in FROM_S, FROM_S + 9:
-            assert stalled(hit("b1"), what, from_s, from_s + progress.LIMIT_S).status == VALID
-            found = stalled(hit("b1"), what, from_s, from_s + progress.LIMIT_S + 1)
+        for fault, from_s, to_s in ((hit("b1"), 10, 30), (cut("b1", "b2 b3"), 10, 30),
+                                    (hit("b1"), 35, 40), (hit("b1 c1"), 10, 45)):
+            assert stalled(fault, what, from_s, to_s).status == VALID
+            found = stalled(fault, what, from_s, to_s + 1)
             assert found.status == INVALID and f"partition 1 had no {noun}" in found.text()
 
 
