@@ -27,7 +27,8 @@ def report(what: str, error: Any, message: Any) -> None:
 
 
 def main(bootstrap: str, topic: str, partition_count: str, *pairs: str) -> None:
-    settings = {"bootstrap.servers": bootstrap, **dict(pair.split("=", 1) for pair in pairs)}
+    settings: dict[str, Any] = dict(pair.split("=", 1) for pair in pairs)
+    settings["bootstrap.servers"] = bootstrap
     partitions = range(int(partition_count))
     producers = {"acks=all": Producer({**settings, "enable.idempotence": True}),
                  "acks=1": Producer({**settings, "acks": 1})}
