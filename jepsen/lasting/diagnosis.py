@@ -9,7 +9,6 @@ from verdict import INVALID, VALID, Verdict
 
 NAMING_S = 30
 SILENCE_S = 60  # the cluster has this long to recover
-LINK = "link"  # this check names both ends, and blames neither
 
 
 class Problem(NamedTuple):
@@ -18,6 +17,11 @@ class Problem(NamedTuple):
     check: str
     nodes: list[str]
     text: str
+
+    @property
+    def is_link(self) -> bool:
+        """Then it names both ends, and blames neither."""
+        return self.check == "link" and len(self.nodes) == 2
 
 
 @dataclass
@@ -46,7 +50,7 @@ class Truth:
 
     def is_unjust(self, problem: Problem) -> bool:
         named = set(problem.nodes)
-        if problem.check == LINK and len(named) == 2:
+        if problem.is_link:
             return named not in self.cuts and not named & self.faulty
         return not named <= self.suspects
 
@@ -54,8 +58,8 @@ class Truth:
         """A standby controller talks only to the active one, so no other cut of it is felt."""
         if self.is_blind:
             return bool(report.problems)
-        blamed = {name for one in report.problems if one.check != LINK for name in one.nodes}
-        links = {frozenset(one.nodes) for one in report.problems if one.check == LINK}
+        blamed = {name for one in report.problems if not one.is_link for name in one.nodes}
+        links = {frozenset(one.nodes) for one in report.problems if one.is_link}
         used = [link for link in self.cuts if link <= self.brokers or report.active in link]
         return self.faulty <= blamed and all(link & blamed or link in links for link in used)
 

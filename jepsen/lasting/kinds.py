@@ -1,9 +1,10 @@
 """The kinds of faults that last, and what is required under each."""
 from dataclasses import dataclass
 from itertools import combinations
+from random import Random
 
 from nemesis import FAMILIES
-from nemesis.fault import Fault, Value
+from nemesis.fault import Fault, Scene, Value
 
 PROFILE = "lasting"
 LASTS_S = 40  # beyond the deadlines of both checks
@@ -48,11 +49,16 @@ def select(families: list[str], only: list[str]) -> list[tuple[str, str]]:
             if required(family, kind) and (not only or kind in only)]
 
 
-def sharpen(family: str, value: Value) -> Value:
-    """A drawn fault may be too small to matter, or leave no healthy node to tell it from."""
-    if family == "clock":
-        return {**value, "offset_ms": CLOCK_OFFSET_MS * (1 if value["offset_ms"] > 0 else -1)}
-    return {**value, "nodes": value["nodes"][:1]} if family in ("loss", "delay") else value
+def draw(scene: Scene, rng: Random, family: str, kind: str) -> Value | None:
+    """As the family draws it, but large enough to matter, and with healthy nodes beside it. Nobody
+    sees the clock of a standby controller."""
+    value = FAMILIES[family].draws[kind](scene, rng)
+    if value and family == "clock":
+        value |= {"nodes": [rng.choice(scene.driver.brokers).name],
+                  "offset_ms": rng.choice((-1, 1)) * CLOCK_OFFSET_MS}
+    elif value and family in ("loss", "delay"):
+        del value["nodes"][1:]
+    return value
 
 
 def cut_links(fault: Fault) -> set[Link]:

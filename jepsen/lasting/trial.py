@@ -57,11 +57,11 @@ class LastingTrial(Trial):
             if not self.restore_leaders(scene):
                 return
             deadline = time.monotonic() + PATIENCE_S
-            draw = self.possible[fault.family].draws[fault.kind]
-            while not (value := fault.value or draw(scene, rng)) and time.monotonic() < deadline:
+            while not (value := fault.value or kinds.draw(scene, rng, fault.family, fault.kind)) \
+                    and time.monotonic() < deadline:
                 time.sleep(RETRY_S)
             if value:
-                yield replace(fault, value=kinds.sharpen(fault.family, value))
+                yield replace(fault, value=value)
             else:
                 self.note_untested(fault.family, fault.kind)
 

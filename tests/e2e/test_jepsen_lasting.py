@@ -96,6 +96,8 @@ def blaming_a_healthy_node_once_is_invalid() -> None:
     fault, right = cut("b1", "b2 b3"), report(20, "broker b1")
     assert not complaint(fault, report(15, "link b1 b2"), right)
     assert "blamed b2" in complaint(fault, report(15, "broker b2"), right)
+    assert "blamed b2" in complaint(fault, report(15, "link b2"), right)
+    assert not complaint(fault, report(20, "link b1"))
     assert "blamed b2, b3" in complaint(fault, right, report(45, "link b2 b3"))
     assert "blamed b3" in complaint(fault, right, after=[report(52, "broker b3"), report(54)])
     assert not complaint(hit("b1", "loss", "some"), report(20))
