@@ -8,7 +8,7 @@ import os
 import shutil
 from random import Random
 
-from drivers.driver import Node, Refused
+from drivers.driver import CRAFT, Node, Refused
 from isolate import must
 from nemesis import membership
 from nemesis.damage import METADATA_LOG, flip_in, segments
@@ -66,6 +66,8 @@ def repair(scene: Scene, value: Value, node: Node) -> None:
         membership.NO_VOTERS.add(node.name)
     else:
         for root in node.log_dirs:
+            if os.path.exists(f"{root}/.journal"):  # it would miss the partition at the next start
+                must(CRAFT, "log", "replay", root)
             for path in glob.glob(f"{root}/{value['log']}") + glob.glob(f"{root}/{value['log']}.*"):
                 shutil.rmtree(path)
         must("sync", "--file-system", node.disk.path)
