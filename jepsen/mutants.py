@@ -41,7 +41,6 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 # A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
-LASTING = "--profile lasting --rate 20"
 MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": APPEND,
     "partition_plants/16-cuts-too-little": "quick-elections",
@@ -204,8 +203,7 @@ def plant(name: str) -> str:
 
 def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
     """The exit status of jepsen/run, and what the verdict found."""
-    drawn = [] if test.startswith(LASTING) else DRAWN
-    words = [*drawn, *test.split()] if test.startswith("--") else \
+    words = [*DRAWN, *test.split()] if test.startswith("--") else \
         ["--replay", os.path.join(SCHEDULES, test)]
     run = subprocess.run([os.path.join(HERE, "run"), "--bin", programs, "--seed", str(seed),
                           "--out", out, *words], capture_output=True, text=True)

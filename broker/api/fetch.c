@@ -13,6 +13,7 @@
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
+#include "broker/replica/log/authority.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/gap.h"
@@ -154,6 +155,11 @@ static enum err check_range(const struct fetch *fetch, const struct fetch_result
         partition_forget_fetch(&r->part, fetch->session->replica_id);
         /* The follower would drop what may be the only intact copy of a range. */
         return replica_is_damaged(r) ? ERR_KAFKA_STORAGE_ERROR : ERR_POSITION_OUT_OF_RANGE;
+    }
+    /* The consumer may have read on at a successor, and would reset its position. */
+    if (!fetch_is_follower(fetch) && offset > partition_replication_end(part) &&
+        part->role == PARTITION_ROLE_LEADER && !replica_has_authority(r)) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     return offset < part->log_start_offset || offset > partition_replication_end(part)
                ? ERR_OFFSET_OUT_OF_RANGE

@@ -80,7 +80,7 @@ enum fetch_way fetch_way_to_leader(const struct fetch *fetch, const struct fetch
     /* It would not believe a leader with an epoch that it knows, and ask here for ever. */
     int32_t known = result->entry->current_leader_epoch;
     bool is_news = leader.leader_epoch > known;
-    if (version >= FETCH_VERSION_PREFERRED && (known < 0 || !is_news)) {
+    if (version >= FETCH_VERSION_PREFERRED && !is_news) {
         return FETCH_WAY_PREFERRED;
     }
     if (version >= FETCH_VERSION_ENDPOINTS) {

@@ -14,13 +14,14 @@
  * matters. Newer ones read the leader from the answer (KIP-951) and keep their connection.
  *
  * Its consumers, told by an answer of Fetch that the leader is elsewhere, leave the partition alone
- * for fetch.error.backoff.ms (500 ms), whoever leads it. But they go to a preferred read replica
- * (KIP-392) at once, and look at it before they look at the error: so the new leader is named
- * there. Those that say which leader epoch they know would be fenced by it. From Fetch 16 on they
- * take a new leader and its epoch from an answer without an error, too (KIP-951). Those before
- * wait; only a broker that leaves closes the connection in place of the answer, after which they
- * ask at once: if it is older than 11 s, or of a consumer that came back before it had heard of the
- * new leader. */
+ * for fetch.error.backoff.ms (500 ms), whoever leads it. From Fetch 16 on they take a new leader
+ * and its epoch from an answer without an error, too (KIP-951). Those before wait; only a broker
+ * that leaves closes the connection in place of the answer, after which they ask at once: if it is
+ * older than 11 s, or of a consumer that came back before it had heard of the new leader.
+ *
+ * They also go to a preferred read replica (KIP-392) at once. The leader is named there only to a
+ * consumer that knows its epoch. Any other would still take this broker for the leader. If this
+ * broker then led again, it would see no change, and stay with a failed replica for 5 minutes. */
 #ifndef BROKER_CLIENT_H
 #define BROKER_CLIENT_H
 

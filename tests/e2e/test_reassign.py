@@ -380,14 +380,17 @@ def a_producer_keeps_the_connection_that_other_partitions_need(cluster):
 
 @case
 def consumers_are_sent_to_the_new_leader(cluster):
-    """librdkafka waits 500 ms after an error of Fetch, but goes to a preferred replica at once."""
+    """librdkafka waits 500 ms after an error of Fetch, but goes to a preferred replica at once.
+    One that does not know the leader's epoch would miss the return of the former leader."""
     topic = create_topic(cluster, unique("sent"), 1, 2)
     lead(cluster, topic, 0, [1, 2])
     with client(cluster, "broker-1") as ours, client(cluster, "broker-1", "another") as other:
         lead(cluster, topic, 0, [2, 1])
-        for connection, wanted in (ours, 2), (other, -1):
-            def ask(connection=connection):
-                ask_for_records(connection, topic)
+        topics = ours.call("Metadata", 9, Topics=[{"Name": topic}])["Topics"]
+        known = topics[0]["Partitions"][0]["LeaderEpoch"]
+        for connection, epoch, wanted in (ours, known, 2), (ours, -1, -1), (other, known, -1):
+            def ask(connection=connection, epoch=epoch):
+                ask_for_records(connection, topic, epoch)
                 return connection.answer("Fetch", 11)["Responses"][0]["Partitions"][0]
             wait_for(lambda ask=ask: ask()["ErrorCode"] == Error.NOT_LEADER_OR_FOLLOWER, 10, "told")
             assert ask()["PreferredReadReplica"] == wanted

@@ -1,5 +1,6 @@
 /* Which replica makes the decisions that cannot be undone: what retention and compaction remove
- * (G-FOLLOWER), and which producer gets a fatal error (G-ORDER).
+ * (G-FOLLOWER), which producer gets a fatal error (G-ORDER), and which consumer of a leader is
+ * beyond the log end and must reset its position.
  *
  * Clocks and default settings differ between brokers. What one replica removes is lost for all once
  * it leads. So the leader decides, and the others remove only what it reports as removed. */
