@@ -119,6 +119,7 @@ MISTAKES = {
         "--workload queue --nemesis term,kill --rate 100",
     "jepsen/19-leader-denies-a-committed-offset":
         "--workload append --nemesis= --with groups,crashes --rate 40 --time-limit 30",
+    "jepsen/20-redirected-consumer-stays": "isolated-twice",
 }
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
@@ -135,6 +136,7 @@ ANOMALIES = {
     "jepsen/16-main-loop-reads-a-snapshot": "main loop of controller",
     "jepsen/18-new-leader-forgets-finished-records": "redelivered",
     "jepsen/19-leader-denies-a-committed-offset": "wrong-resume",
+    "jepsen/20-redirected-consumer-stays": "had no read",
 }
 # Schedules that once raised a false alarm. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power"]
