@@ -132,7 +132,8 @@ static void on_tick(void *arg)
         }
     }
     reach->last_tick_ms = net_now_ms(reach->broker->loop);
-    net_timer_set(&reach->timer, reach->tick_ms);
+    /* At a round time, like the disk watchdog, so that an idle broker wakes once for both. */
+    net_timer_set(&reach->timer, reach->tick_ms - reach->last_tick_ms % reach->tick_ms);
 }
 
 /* ---- which brokers ---- */

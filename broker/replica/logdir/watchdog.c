@@ -234,7 +234,7 @@ void disk_watchdog_tick(void *arg)
         judge(w, disk);
         report(w, disk, before.is_hung);
     }
-    net_timer_set(&w->timer, TICK_MS);
+    net_timer_set(&w->timer, TICK_MS - net_now_ms(broker->loop) % TICK_MS);
 }
 
 /* ---- queries, start and end ---- */
