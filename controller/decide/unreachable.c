@@ -151,6 +151,13 @@ static bool has_leader_within(const struct metadata_partition *p, struct metadat
     return count_within(metadata_isr(p), set) + count_within(metadata_elr(p), set) > 0;
 }
 
+/* A broker whose disk hangs is heard, but stays fenced. */
+static bool serves(const struct decide_input *in, struct metadata_ids heard, int32_t id)
+{
+    const struct metadata_broker *broker = metadata_broker(in->image, id);
+    return broker != NULL && !broker->fenced && metadata_ids_contain(heard, id);
+}
+
 /* The largest ISR that one of the replicas among `brokers` could lead. */
 static size_t largest_isr(const struct decide_input *in, const struct metadata_partition *p,
                           struct metadata_ids brokers)
@@ -160,8 +167,8 @@ static size_t largest_isr(const struct decide_input *in, const struct metadata_p
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t leader = replicas.items[i];
         size_t size = 0;
-        for (size_t k = 0; k < replicas.count && metadata_ids_contain(brokers, leader); k++) {
-            size += metadata_ids_contain(brokers, replicas.items[k]) &&
+        for (size_t k = 0; k < replicas.count && serves(in, brokers, leader); k++) {
+            size += serves(in, brokers, replicas.items[k]) &&
                     !wire_link_fails(decide_link(in, replicas.items[k], leader));
         }
         largest = max_size(largest, size);

@@ -30,6 +30,12 @@ enum err codec_vote_request_read(struct node *node, const struct wire_vote_reque
 {
     TRY(codec_check(node, wire->cluster_id, CODEC_IS_METADATA(wire)));
     const struct wire_vote_request_topics_partitions *partition = wire->topics->partitions;
+    int32_t epoch = raft_epoch(node->raft);
+    if (raft_role(node->raft) == RAFT_ROLE_FOLLOWER && partition->pre_vote &&
+        partition->replica_epoch == epoch) {
+        node_seekers_note(&node->seekers, epoch, partition->replica_id,
+                          net_now_ms(node->options.loop));
+    }
     out->rpc = RAFT_RPC_VOTE;
     out->epoch = partition->replica_epoch;
     out->u.vote = (struct raft_vote_request){

@@ -1,5 +1,5 @@
-/* Replicas that keep fetching from this follower although they know its epoch: they are looking for
- * the leader, because they cannot reach it. The follower's own fetches name them to the leader. */
+/* Replicas that keep sending fetches or pre-votes to this follower although they know its epoch:
+ * they cannot reach the leader. The follower's own fetches name them to the leader. */
 #ifndef RAFT_NODE_SEEKERS_H
 #define RAFT_NODE_SEEKERS_H
 
