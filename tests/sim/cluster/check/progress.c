@@ -278,6 +278,13 @@ static bool can_learn(const struct sim_progress *s, const struct sim_machine *m)
            (s->reach.dials[m->index] & informed) != 0;
 }
 
+static int32_t epoch_of(const struct sim_machine *controller)
+{
+    struct node_glance glance;
+    node_glance(sim_machine_quorum_node(controller), &glance);
+    return glance.epoch;
+}
+
 bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, int32_t index)
 {
     const struct sim_progress *s = progress_of(m->world);
@@ -287,6 +294,9 @@ bool sim_progress_is_deposed(const struct sim_machine *m, struct uuid topic_id, 
     }
     /* X-ISOLATED-LEADER: other brokers than its successor can only tell it that it is fenced. */
     const struct sim_machine *active = sim_active_controller(m->world);
+    if (epoch_of(active) > s->quorum_epoch) {
+        return false; /* a failover since the last sweep */
+    }
     uint32_t witnesses = sim_set_of(active) | (p->successor & s->reach.peers[active->index]);
     int64_t since_us = max_i64(p->deposed_us[m->index], s->quorum_change_us);
     if ((s->reach.dials[m->index] & witnesses) == 0) {
@@ -318,12 +328,10 @@ static void check_quorum(struct sim_progress *s)
     if (active == NULL) {
         return;
     }
-    struct node_glance glance;
-    node_glance(sim_machine_quorum_node(active), &glance);
-    if (glance.epoch <= s->quorum_epoch) {
+    if (epoch_of(active) <= s->quorum_epoch) {
         return;
     }
-    s->quorum_epoch = glance.epoch;
+    s->quorum_epoch = epoch_of(active);
     s->quorum_change_us = sim_now_us(world);
     sim_net_trace(world->net, "progress: %s is the active controller", active->name);
     int voters = sim_set_size(s->reach.voters);
