@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+import shutil
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -80,6 +81,21 @@ def no_empty_cluster_begins_on_a_volume_of_zookeeper_mode() -> None:
     run = node.craft_run(f"CLUSTER_ID={ID}", f"KAFKA_METADATA_LOG_DIR={node.dir}-metadata")
     assert run.returncode != 0 and "did not come from a migration" in run.stderr, run
     assert os.path.isdir(f"{node.dir}/orders-0")
+
+    node = Container(NODE_ID="1")  # its cluster has a topic of the same name
+    words = f"CLUSTER_ID={ID}", f"KAFKA_METADATA_LOG_DIR={node.dir}-metadata"
+    with node.running(*words):
+        node.kcat("-P", "-t", "orders", text="one\n")
+    os.rename(node.dir, f"{node.dir}-own")
+    with_old_volume(node, f"cluster.id={ID}\n")
+    os.mkdir(f"{node.dir}/stray-0")
+    assert "did not come from a migration" in node.craft_run(*words).stderr
+    with open(f"{node.dir}/orders-0/partition.metadata", "w", encoding="utf-8") as file:
+        file.write(f"version: 0\ntopic_id: {OTHER_ID}")
+    assert "did not come from a migration" in node.craft_run(*words).stderr
+    shutil.copytree(f"{node.dir}-own/orders-0", f"{node.dir}/orders-0", dirs_exist_ok=True)
+    with node.running(*words):  # the same topic id, as after Apache Kafka's own migration
+        assert node.kcat("-C", "-t", "orders", "-c", "1") == "one\n"
 
 
 @case

@@ -14,7 +14,7 @@ struct takeover {
     size_t user_logs_known; /* of these, replicas of this broker in the metadata */
     size_t missing;         /* replicas in an ISR that were not served yet and have no directory */
     struct buf missing_names;
-    bool is_foreign; /* see meets_foreign_metadata() */
+    bool is_foreign; /* meets_foreign_metadata(), and no directory is_of_this_cluster() */
 };
 
 /* Every cluster has the same internal topics. */
@@ -23,14 +23,34 @@ static bool is_user_topic(struct slice topic)
     return topic.len < 2 || memcmp(topic.data, "__", 2) != 0;
 }
 
+/* A name proves nothing, since a client may have auto-created the topic in another cluster.
+ * A directory without a topic id counts if its replica was copied and has not served since. */
+static bool is_of_this_cluster(const struct takeover *t, const char *path,
+                               const struct store_dir_name *name)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(t->image, slice_str(name->topic));
+    const struct metadata_partition *p =
+        topic == NULL ? NULL : metadata_partition(topic, name->partition);
+    struct uuid id;
+    if (p == NULL) {
+        return false;
+    }
+    return store_partition_meta_read(t->broker->fs, path, &id, NULL) == ERR_NONE
+               ? uuid_eq(id, topic->id)
+               : is_user_topic(topic->name) &&
+                     metadata_ids_contain(metadata_replicas(p), t->broker->id) &&
+                     uuid_eq(metadata_directory_of(t->image, p, t->broker->id),
+                             METADATA_DIR_MIGRATING);
+}
+
 static void note_dir(void *arg, const char *path, const struct store_dir_name *name)
 {
-    (void)path;
     struct takeover *t = arg;
     if (name->kind == STORE_DIR_PARTITION) {
         struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
         map_put(&t->found, arena_dup(&t->arena, slice_str(text.text)), t);
         t->user_logs += is_user_topic(slice_str(name->topic));
+        t->is_foreign = t->is_foreign && !is_of_this_cluster(t, path, name);
     }
 }
 
@@ -90,7 +110,7 @@ static enum err check(struct takeover *t, struct buf *why)
                    broker->dirs->cluster_id);
         return ERR_CONFIG;
     }
-    if (t->is_foreign && t->user_logs > 0 && t->user_logs_known == 0) {
+    if (t->is_foreign && t->user_logs > 0) {
         buf_printf(why,
                    "log.dirs has %zu partitions of a cluster on ZooKeeper, but the controllers' "
                    "metadata did not come from a migration and have none of them. No partition was "
