@@ -55,7 +55,7 @@ static bool find_static(const struct wire_describe_configs_response_results_conf
 {
     for (int32_t i = 0; i < entry->synonyms_count; i++) {
         if (entry->synonyms[i].source == SETTINGS_SOURCE_STATIC &&
-            slice_eq(entry->synonyms[i].name, entry->name)) {
+            slice_cmp(entry->synonyms[i].name, entry->name) == 0) {
             *value = entry->synonyms[i].value;
             return true;
         }
@@ -70,21 +70,30 @@ static bool file_has(const struct migrate_broker *broker, const char *name, cons
            (row != NULL && value != NULL && is_same(settings_given(broker->settings, row), value));
 }
 
+static void adopt_hidden(struct migrate_broker *broker, const char *name, const char *of_craft,
+                         struct migrate_findings *findings)
+{
+    const struct setting *row = row_of(name);
+    if (row == NULL || !row->has_effect || settings_lines_get(&broker->lines, name) != NULL) {
+        return;
+    }
+    if (of_craft != NULL) {
+        migrate_broker_set(broker, name, of_craft, findings);
+    } else {
+        migrate_find(findings, MIGRATE_STOP, about(broker, name, findings),
+                     "the running broker has it, but does not show its value. Add it to this file "
+                     "or to craft's, and run `craft migrate plan --write` again");
+    }
+}
+
 static void adopt(struct migrate_broker *broker,
                   const struct wire_describe_configs_response_results_configs *entry,
-                  struct migrate_findings *findings)
+                  const struct settings_lines *of_craft, struct migrate_findings *findings)
 {
     const char *name = arena_str(&broker->arena, entry->name);
-    const char *written = settings_lines_get(&broker->lines, name);
-    const struct setting *row = row_of(name);
     struct slice text = SLICE_NULL;
     if (find_static(entry, &text) && slice_is_null(text)) {
-        if (written == NULL && row != NULL && row->has_effect) {
-            migrate_find(
-                findings, MIGRATE_STOP, about(broker, name, findings),
-                "the running broker has it, but does not show its value. Give --override %s=VALUE",
-                name);
-        }
+        adopt_hidden(broker, name, settings_lines_get(of_craft, name), findings);
         return;
     }
     const char *value = slice_is_null(text) ? NULL : arena_str(&broker->arena, settings_trim(text));
@@ -105,14 +114,15 @@ static void adopt(struct migrate_broker *broker,
 
 void migrate_adopt_running(struct migrate_broker *broker,
                            const struct wire_describe_configs_response_results *described,
-                           const char *ignored, struct migrate_findings *findings)
+                           const struct settings_lines *of_craft, const char *ignored,
+                           struct migrate_findings *findings)
 {
     for (int32_t i = 0; i < described->configs_count; i++) {
         struct slice name = described->configs[i].name;
         bool is_id = slice_eq_str(name, "broker.id") || slice_eq_str(name, "node.id");
         bool is_waived = described->configs[i].is_sensitive && settings_is_ignored(ignored, name);
         if (!is_id && !is_waived && !migrate_setting_has_ended(arena_str(&broker->arena, name))) {
-            adopt(broker, &described->configs[i], findings);
+            adopt(broker, &described->configs[i], of_craft, findings);
         }
     }
 }

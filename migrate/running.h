@@ -14,10 +14,12 @@ bool migrate_registered_address(const struct migrate_znode *registration, const 
 
 /* Gives `broker` the static settings of a response to DescribeConfigs with synonyms; each change is
  * a finding. The response hides passwords and the settings of plugins, such as super.users. Those
- * keep the value of the file, and are a MIGRATE_STOP if that has none and `ignored` lacks them. */
+ * keep the value of the file, or else get that of `of_craft`. They are a MIGRATE_STOP if neither
+ * has one and `ignored` lacks them. */
 void migrate_adopt_running(struct migrate_broker *broker,
                            const struct wire_describe_configs_response_results *described,
-                           const char *ignored, struct migrate_findings *findings);
+                           const struct settings_lines *of_craft, const char *ignored,
+                           struct migrate_findings *findings);
 
 /* craft needs its key stores and credentials before it has metadata. So if a password is only among
  * the broker's dynamic settings, `broker` gets all of those for TLS and SASL. */

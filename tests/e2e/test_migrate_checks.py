@@ -54,11 +54,24 @@ def set_config(site: Machines, topic: str, config: dict[str, str]) -> None:
 
 
 # ---- run ----
+def the_guard_stays_until_all_are_back(site: Machines) -> None:
+    release = site.held[1, "start", "kafka"] = site.held[2, "start", "kafka"] = threading.Event()
+    commands = [site.migrate(n, "rollback") for n in site.brokers]
+    commands[0].wait_for("starting Apache Kafka")
+    assert site.is_guarded()
+    release.set()
+    for command in commands:
+        command.end()
+    site.assert_kafka()
+
+
 @case
 def settings_come_from_the_running_broker() -> None:
     with Machines(server(), 1, lines="log.retention.ms=1\nmin.insync.replicas=1\n") as site:
         set_config(site, "payments", {})
         site.prepare()
+        site.stop_kafka(1)
+        refused(site, "run", "cannot be asked for its settings", "--ignore retention")
         restart_kafka(site, {"log.retention.ms": CENTURY_MS, "min.insync.replicas": "2"})
         refused(site, "run", "--ignore log.retention.ms", "--ignore min.insync.replicas")
         waived = "--ignore log.retention.ms --ignore min.insync.replicas"
@@ -76,20 +89,26 @@ def settings_come_from_the_running_broker() -> None:
         refused(site, "run", "--ignore principal.builder.class")
         site.client.delete(f"{site.root}/config/brokers/2")
 
-        first = site.migrate(1, "run")  # the settings change while it waits
+        site.stop_kafka(1)  # it starts, with other settings, while the command waits
+        first = site.migrate(1, "run", f"{waived} --ignore retention")
         first.wait_for("waiting for the same command")
         restart_kafka(site, {**site.overrides, "super.users": "User:a"})
         site.migrate(2, "run", "--ignore super.users").end(FAILED)
-        assert "--override super.users=VALUE" in first.end(FAILED)
+        assert "does not show its value" in first.end(FAILED)
         site.assert_kafka()
 
+        restart_kafka(site, {**site.overrides, "unclean.leader.election.enable": "true"})
         site.write_settings(words="--override super.users=User:a")
-        site.everywhere("run", "--override super.users=User:a")
+        site.write_settings()  # from here on the hidden value is that of craft's file
+        site.everywhere("run")
         with Connection(site.host, 9191) as connection:
             result, = connection.call("DescribeConfigs", 2, Resources=[{
                 "ResourceType": TOPIC, "ResourceName": "payments",
                 "ConfigurationKeys": ["retention.ms"]}])["Results"]
         assert result["Configs"][0]["Value"] == CENTURY_MS, result
+        for n in site.brokers:  # only a rollback reads unclean.leader.election.enable there
+            site.nodes[f"craft-broker@{n}"].allows_misplaced_settings = True
+        the_guard_stays_until_all_are_back(site)
 
 
 def use_sasl(site: Machines, node: str, user: str) -> None:
@@ -108,6 +127,7 @@ def controllers_prove_that_they_can_form_a_quorum() -> None:
         for node in "broker-1", "broker-2", "controller-3001":
             use_sasl(site, node, "broker")
         use_sasl(site, "controller-3002", "voter")
+        assert "the quorum was not checked" in site.migrate(1, "rehearse", "--host-network").end()
         site.start_controllers([3001, 3002])
         for verb in "rehearse", "run":
             refused(site, verb, "quorum with controller 3001", "User:voter is not in super.users")
@@ -122,13 +142,36 @@ def controllers_prove_that_they_can_form_a_quorum() -> None:
         site.nodes["craft-controller@3002"].wait_for_line("the quorum runs without this controller")
 
 
+def a_resumed_command_gives_up_for_all(site: Machines) -> None:
+    """The second one is killed at the barrier, and run again with the wrong file."""
+    release = site.held[1, "stop", "kafka"] = threading.Event()
+    first = site.migrate(1, "run")
+    first.wait_for("waiting for the same command")
+    first.process.send_signal(signal.SIGSTOP)
+    second = site.migrate(2, "run")
+    second.wait_for("waiting for the same command")
+    second.kill()
+    first.process.send_signal(signal.SIGCONT)
+    first.wait_for("stopping Apache Kafka")
+    second = site.migrate(2, "run", f"--config {site.settings_dir}/broker-1.properties")
+    second.wait_for("back: ")
+    release.set()
+    for command in first, second:
+        assert "on the machine of broker 2, the check of" in command.end(FAILED)
+    site.assert_kafka()
+
+
 @case
 def a_dead_command_is_noticed() -> None:
     with Machines(server(), 3) as site:
         site.prepare()
+        a_resumed_command_gives_up_for_all(site)
         release = site.held[2, "stop", "kafka"] = threading.Event()
         first, second = (site.migrate(n, "run", "--give-up-after 3600") for n in site.brokers)
-        wait_for(lambda: site.client.exists(f"{site.root}/craft_migration/2").version > 0, 60,
+        second.wait_for("stopping Apache Kafka")
+        heartbeat = functools.partial(site.client.exists, f"{site.root}/craft_migration/2")
+        before = wait_for(heartbeat, 60, "the first heartbeat").version
+        wait_for(lambda: heartbeat().version > before, 60,
                  "a heartbeat while the command waits for systemd")
         second.kill()
         release.set()
@@ -175,7 +218,8 @@ def a_rollback_is_tried_while_craft_serves() -> None:
             allow(site, GROUP, name, "app")
         paths = "/kafka-acl/Topic/wide", "/kafka-acl/Group/billing/eu", "/kafka-acl/Group/.."
         refused(site, "rollback", "jute.maxbuffer is 1048575", *paths)
-        site.migrate(1, "rollback", "--skip /brokers/topics/history").end(USAGE)
+        for path in "/brokers/topics/history", "/config/topics/history", "/config/brokers/1":
+            site.migrate(1, "rollback", f"--skip {path}").end(USAGE)
         site.everywhere("rollback", " ".join(f"--skip {path}" for path in paths))
         site.assert_kafka()
         assert site.znode("/kafka-acl/Group/fine") and not site.znode(paths[0])
@@ -228,6 +272,8 @@ def a_broker_with_new_disks_goes_back() -> None:
         site.stop("craft-broker@2")
         for directory in site.log_dirs(2):
             shutil.rmtree(directory)
+            os.mkdir(directory)
+        refused(site, "rollback", "Mount the volumes", "craft format", n=2)
         craft("format", "--config", f"{site.settings_dir}/broker-2.properties",
               f"--cluster-id={site.znode('/cluster/id')['id']}")
         site.start("craft-broker@2")

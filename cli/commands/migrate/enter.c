@@ -29,15 +29,38 @@ static void need_no_stale_absent(struct machine *machine)
     }
 }
 
+/* Apache Kafka may have been started with a longer retention than its file has. */
+static void compare_with_file(struct machine *machine)
+{
+    struct migration *m = machine->m;
+    uint64_t deleted_bytes = 0;
+    machine_say(machine, machine->step,
+                "Apache Kafka cannot be asked for its settings. If it is started with --override, "
+                "this command needs the same");
+    running_compare(m, machine->remote.file, &deleted_bytes);
+    if (deleted_bytes > 0) {
+        migrate_find_unsupported(
+            &m->findings, slice_str(machine->remote.file), "retention",
+            arena_printf(&m->cli->arena,
+                         "craft's first pass would delete %" PRIu64
+                         " bytes, and it is not known whether Apache Kafka would",
+                         deleted_bytes),
+            migration_ignored(m));
+    }
+}
+
 /* It is repeated after the barrier, at which a machine may have waited for days. */
 enum err enter_check_settings(struct machine *machine)
 {
     if (!machine->can_start) {
-        preflight_settings(machine);
+        TRY(preflight_settings(machine));
         machine->can_start = true;
     }
-    running_adopt(machine->m);
-    running_compare(machine->m, machine->remote.file, NULL);
+    if (running_adopt(machine->m, &machine->m->brokers[0], machine->remote.file)) {
+        running_compare(machine->m, machine->remote.file, NULL);
+    } else {
+        compare_with_file(machine);
+    }
     return migration_check_clear(machine->m);
 }
 

@@ -94,8 +94,8 @@ static enum err check_findings(struct write_back *w)
     }
     buf_put_str(why, "ZooKeeper cannot take the metadata");
     (void)migration_print(&w->findings, MIGRATE_STOP, "Differences", why);
-    buf_put_str(why, "Change that with craft, or leave a znode as it is with --skip ZNODE. An ACL "
-                     "that is left out no longer denies");
+    buf_put_str(why, "Change that with craft, or leave ACLs, users or quotas as they are with "
+                     "--skip ZNODE. An ACL that is left out no longer denies");
     return ERR_INVALID_REQUEST;
 }
 

@@ -127,8 +127,15 @@ enum err handover_mark(struct cli *cli, char *const *dirs, const struct passwd *
             user = &of_marker;
         }
     }
-    for (; *dirs != NULL; dirs++) {
-        TRY(mark(cli, *dirs, user));
+    for (char *const *dir = dirs; *dir != NULL; dir++) {
+        TRY(mark(cli, *dir, user));
+    }
+    if (!handover_is_marked(dirs)) {
+        buf_put_str(
+            &cli->why,
+            "no log directory has " STORE_META_FILE ". Mount the volumes. If the "
+            "disks are new, run `craft format` with craft's settings, and give --kafka-user here");
+        return ERR_NOT_FOUND;
     }
     return ERR_NONE;
 }

@@ -23,7 +23,8 @@ enum err handover_lock(struct cli *cli, char *const *dirs) MUST_USE;
 bool handover_is_marked(char *const *dirs);
 
 /* A new marker belongs to `user`. With NULL it gets the owner of another directory's marker, or
- * else that of meta.properties. A directory without meta.properties is skipped. */
+ * else that of meta.properties. A directory without meta.properties is skipped. Error: NOT_FOUND
+ * (all were). */
 enum err handover_mark(struct cli *cli, char *const *dirs, const struct passwd *user) MUST_USE;
 enum err handover_unmark(struct cli *cli, char *const *dirs) MUST_USE;
 

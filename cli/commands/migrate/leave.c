@@ -105,10 +105,12 @@ enum err leave_reopen_log(struct machine *machine)
     return e;
 }
 
-static bool may_elect_unclean(const struct migration *m, const struct metadata_image *image)
+/* What Apache Kafka gets by --override is only in craft's file. */
+static bool may_elect_unclean(const struct machine *machine, const struct metadata_image *image)
 {
     static const char name[] = "unclean.leader.election.enable";
-    bool is_enabled = settings_bool(m->brokers[0].settings, name);
+    bool is_enabled = settings_bool(machine->m->brokers[0].settings, name) ||
+                      settings_bool(machine->remote.settings, name);
     struct metadata_iter it = metadata_configs(image);
     for (const struct metadata_config_resource *r; (r = metadata_config_next(&it)) != NULL;) {
         struct slice value = metadata_config_get(image, r->key.type, r->key.name, slice_str(name));
@@ -124,7 +126,7 @@ enum err leave_write_back(struct machine *machine)
     enum err e = ERR_BUSY; /* a new leader may not know yet how much is committed */
     if (metadata_migration_stage(image) == METADATA_STAGE_ROLLING_BACK) {
         machine->view.registered = brokers_of(image, true, &machine->cli->arena);
-        machine->view.may_elect_unclean = may_elect_unclean(machine->m, image);
+        machine->view.may_elect_unclean = may_elect_unclean(machine, image);
         machine_read_tree(machine);
         e = give_back_metadata(machine->m, metadata_image_stable(image),
                                migrate_cutover_znode(&machine->cutover));

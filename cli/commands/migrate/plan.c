@@ -5,6 +5,7 @@
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/new_settings.h"
+#include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
@@ -178,7 +179,10 @@ static void check_stopped(struct plan *plan)
                                    &m->findings);
     }
     migration_check_support(m);
-    running_adopt(m);
+    const char *dir = cli_has(m->cli, "write") ? cli_text(m->cli, "write") : REMOTE_CONFIG_DIR;
+    for (size_t i = 0; i < m->broker_count; i++) {
+        (void)running_adopt(m, &m->brokers[i], remote_broker_file(m, dir, m->brokers[i].id));
+    }
     plan->written = new_settings_make(m);
     migrate_find(
         &m->findings, MIGRATE_NOTE, slice_str("tools that connect to ZooKeeper"),

@@ -81,7 +81,7 @@ static int check_as_user(struct machine *machine)
     return CLI_FAILED;
 }
 
-void preflight_settings(struct machine *machine)
+enum err preflight_settings(struct machine *machine)
 {
     struct cli *cli = machine->cli;
     int status = 0;
@@ -90,12 +90,11 @@ void preflight_settings(struct machine *machine)
         _exit(check_as_user(machine));
     }
     if (child < 0 || waitpid(child, &status, 0) != child || status != 0) {
-        cli_fail(cli, "nothing was changed");
+        buf_printf(&cli->why, "the check of %s has failed", machine->remote.file);
+        return ERR_CONFIG;
     }
-    if (machine->user != NULL &&
-        handover_check_links(cli, machine->dirs, machine->user) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+    return machine->user == NULL ? ERR_NONE
+                                 : handover_check_links(cli, machine->dirs, machine->user);
 }
 
 void preflight_cluster(struct machine *machine)

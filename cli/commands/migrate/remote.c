@@ -12,13 +12,17 @@ enum { CALL_MS = 3000, PART_BYTES = 1 << 20, STORE_MS = 30000, BROKER_SERVING = 
 
 /* ---- opening ---- */
 
+const char *remote_broker_file(struct migration *m, const char *dir, int32_t id)
+{
+    return arena_printf(&m->cli->arena, "%s/broker-%" PRId32 ".properties", dir, id);
+}
+
 const char *remote_config_file(struct migration *m)
 {
     const char *file = cli_text(m->cli, "config");
     return file != NULL || m->broker_count == 0
                ? file
-               : arena_printf(&m->cli->arena, "/etc/craft/broker-%" PRId32 ".properties",
-                              m->brokers[0].id);
+               : remote_broker_file(m, REMOTE_CONFIG_DIR, m->brokers[0].id);
 }
 
 static void discard_line(void *arg, enum log_level level, const char *line)

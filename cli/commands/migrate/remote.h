@@ -8,6 +8,7 @@
 #include "cli/commands/migrate/controllers.h"
 #include "daemon/migration.h"
 
+#define REMOTE_CONFIG_DIR "/etc/craft"
 #define REMOTE_CONFIG_OPTION \
     ARGS_TEXT("config", "FILE", \
               "this machine's settings of craft, for the controllers' addresses and\n" \
@@ -37,6 +38,9 @@ struct remote {
     int64_t token;           /* the same; of ROLL_BACK and RESUME */
     struct remote_security security;
 };
+
+/* Where `plan --write DIR` puts the settings of that broker. */
+const char *remote_broker_file(struct migration *m, const char *dir, int32_t id);
 
 /* The file of --config, or the default for the first --broker; NULL: neither is given. */
 const char *remote_config_file(struct migration *m);

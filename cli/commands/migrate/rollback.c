@@ -340,15 +340,18 @@ static void give_back(struct rollback *r)
          "craft's controllers\nare not needed any more.");
 }
 
-/* Apache Kafka would lose records by stale topics, partition states or producer ids. */
+/* Apache Kafka would lose records by stale topics, partition states or producer ids, and by a stale
+ * retention or cleanup policy among the settings of topics and brokers. */
 static const char **read_skipped(struct cli *cli)
 {
     const char **all = cli_texts(cli, "skip");
     for (const char **at = all; *at != NULL; at++) {
-        cli_require(cli,
-                    fnmatch("/kafka-acl*/*/*", *at, 0) == 0 ||
-                        fnmatch("/config/*/*", *at, 0) == 0 || fnmatch("quotas of *", *at, 0) == 0,
-                    "--skip %s: only ACLs, users, quotas and settings can be skipped", *at);
+        cli_require(
+            cli,
+            fnmatch("/kafka-acl*/*/*", *at, 0) == 0 || fnmatch("/config/users/*", *at, 0) == 0 ||
+                fnmatch("/config/clients/*", *at, 0) == 0 ||
+                fnmatch("/config/ips/*", *at, 0) == 0 || fnmatch("quotas of *", *at, 0) == 0,
+            "--skip %s: only ACLs, users and quotas can be skipped", *at);
     }
     return all;
 }

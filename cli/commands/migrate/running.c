@@ -13,7 +13,21 @@ enum { DESCRIBE_CONFIGS_VERSION = 2, CALL_MS = 10000 }; /* Apache Kafka 2.0 has 
 
 /* ---- asking ---- */
 
-static enum err describe(struct migration *m, struct migrate_broker *broker)
+static void adopt(struct migration *m, struct migrate_broker *broker, const char *file,
+                  const struct wire_describe_configs_response_results *described)
+{
+    struct migrate_broker of_craft;
+    struct migrate_findings of_file = {.items = NULL}; /* running_compare() reports them */
+    if (migrate_broker_read(store_fs_posix(), file, &of_craft, &of_file, &m->cli->why) !=
+        ERR_NONE) {
+        buf_reset(&m->cli->why);
+    }
+    migrate_adopt_running(broker, described, &of_craft.lines, migration_ignored(m), &m->findings);
+    migrate_broker_fini(&of_craft);
+    migrate_findings_fini(&of_file);
+}
+
+static enum err describe(struct migration *m, struct migrate_broker *broker, const char *file)
 {
     struct cli *cli = m->cli;
     struct wire_describe_configs_request request;
@@ -36,7 +50,7 @@ static enum err describe(struct migration *m, struct migrate_broker *broker)
     const struct wire_describe_configs_response *response = body;
     e = response->results_count == 1 ? (enum err)response->results[0].error_code : ERR_MALFORMED;
     if (e == ERR_NONE) {
-        migrate_adopt_running(broker, &response->results[0], migration_ignored(m), &m->findings);
+        adopt(m, broker, file, &response->results[0]);
     } else {
         buf_put_str(&cli->why, e == ERR_CLUSTER_AUTHORIZATION_FAILED
                                    ? "the brokers' principal lacks DescribeConfigs on the cluster"
@@ -46,7 +60,7 @@ static enum err describe(struct migration *m, struct migrate_broker *broker)
 }
 
 static enum err connect_and_describe(struct migration *m, struct migrate_broker *broker,
-                                     const struct settings *settings,
+                                     const char *file, const struct settings *settings,
                                      const struct migrate_znode *registration)
 {
     struct cli *cli = m->cli;
@@ -66,7 +80,7 @@ static enum err connect_and_describe(struct migration *m, struct migrate_broker 
                      .name = "broker",
                      .timeout_ms = CALL_MS,
                      .security = security.net});
-        e = describe(m, broker);
+        e = describe(m, broker, file);
         client_close(cli);
         cli->client = other;
     }
@@ -74,7 +88,7 @@ static enum err connect_and_describe(struct migration *m, struct migrate_broker 
     return e;
 }
 
-static enum err ask(struct migration *m, struct migrate_broker *broker,
+static enum err ask(struct migration *m, struct migrate_broker *broker, const char *file,
                     const struct migrate_znode *registration)
 {
     struct cli *cli = m->cli;
@@ -88,34 +102,39 @@ static enum err ask(struct migration *m, struct migrate_broker *broker,
         e = settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options), "KAFKA_OPTS",
                          &cli->why);
     }
-    e = e == ERR_NONE ? connect_and_describe(m, broker, settings, registration) : e;
+    e = e == ERR_NONE ? connect_and_describe(m, broker, file, settings, registration) : e;
     settings_free(settings);
     return e;
 }
 
-void running_adopt(struct migration *m)
+/* The registration is read again, since the broker may have restarted after m->tree was read. */
+bool running_adopt(struct migration *m, struct migrate_broker *broker, const char *file)
 {
     struct cli *cli = m->cli;
-    for (size_t i = 0; i < m->broker_count; i++) {
-        struct migrate_broker *broker = &m->brokers[i];
-        const struct migrate_znode *registration = migrate_tree_at(
-            &m->tree, arena_printf(&cli->arena, "/brokers/ids/%" PRId32, broker->id));
-        if (m->zookeeper == NULL || registration == NULL ||
-            handover_holder(broker->log_dirs) != HANDOVER_KAFKA) {
-            migrate_find(&m->findings, MIGRATE_NOTE, slice_str(broker->file),
-                         "no running broker was found for it, so only the file was read. If Apache "
-                         "Kafka is started with --override, give the same here");
-        } else if (ask(m, broker, registration) != ERR_NONE) {
-            migrate_find_unsupported(&m->findings, slice_str(broker->file), "running-settings",
-                                     arena_printf(&cli->arena,
-                                                  "the running broker cannot be asked whether it "
-                                                  "has the settings of this file: %.*s",
-                                                  SLICE_ARG(buf_slice(&cli->why))),
-                                     migration_ignored(m));
-            buf_reset(&cli->why);
-        }
-        migrate_adopt_passwords(broker, m->image, &m->findings);
+    struct migrate_tree now = {.znodes = {0}};
+    enum err e = m->zookeeper != NULL && handover_holder(broker->log_dirs) == HANDOVER_KAFKA
+                     ? migrate_zookeeper_glance(m->zookeeper, &now, &cli->why)
+                     : ERR_NONE;
+    const struct migrate_znode *registration =
+        migrate_tree_at(&now, arena_printf(&cli->arena, "/brokers/ids/%" PRId32, broker->id));
+    bool is_running = registration != NULL;
+    e = e == ERR_NONE && is_running ? ask(m, broker, file, registration) : e;
+    if (e != ERR_NONE) {
+        migrate_find_unsupported(&m->findings, slice_str(broker->file), "running-settings",
+                                 arena_printf(&cli->arena,
+                                              "the running broker cannot be asked whether it "
+                                              "has the settings of this file: %.*s",
+                                              SLICE_ARG(buf_slice(&cli->why))),
+                                 migration_ignored(m));
+        buf_reset(&cli->why);
+    } else if (!is_running) {
+        migrate_find(&m->findings, MIGRATE_NOTE, slice_str(broker->file),
+                     "no running broker was found for it, so only the file was read. If Apache "
+                     "Kafka is started with --override, give the same here");
     }
+    migrate_adopt_passwords(broker, m->image, &m->findings);
+    migrate_tree_fini(&now);
+    return is_running && e == ERR_NONE;
 }
 
 /* ---- comparing ---- */

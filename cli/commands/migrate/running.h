@@ -5,8 +5,9 @@
 
 #include "cli/commands/migrate/migration.h"
 
-/* After migration_read(). Changes m->brokers. It connects as another broker would. */
-void running_adopt(struct migration *m);
+/* After migration_read(). Changes `broker`. It connects as another broker would. Hidden values may
+ * come from craft's settings in `file`, which need not exist. False: the broker was not asked. */
+bool running_adopt(struct migration *m, struct migrate_broker *broker, const char *file);
 
 /* After that: compares the first broker with craft's settings in `file`, or with NULL those that
  * `plan --write` would write. Unless `deleted_bytes` is NULL, it gets what the first retention pass

@@ -50,16 +50,22 @@ static void check_written(struct rehearsal *r)
     if (m->findings.stops > 0) {
         return;
     }
-    if (!cli_has(m->cli, "config") && access(file, F_OK) != 0) {
+    if (!cli_has(m->cli, "config") && access(file, R_OK) != 0) {
         migrate_find(&r->findings, MIGRATE_NOTE, slice_str(file),
-                     "it does not exist, so craft's settings and the controllers were not checked. "
+                     "it cannot be read, so craft's settings and the controllers were not checked. "
                      "Name the file with --config");
         running_compare(m, NULL, &r->retention_bytes);
         return;
     }
     running_compare(m, file, &r->retention_bytes);
     remote_open(m, file, &remote);
-    if (remote.voters.len > 0 && remote_probe(&remote) != ERR_NONE) {
+    enum err e = remote.voters.len > 0 ? remote_probe(&remote) : ERR_NONE;
+    if (e != ERR_NONE && err_class(e) == ERR_CLASS_RETRY) {
+        migrate_find(&r->findings, MIGRATE_NOTE, slice_str("the controllers"),
+                     "the quorum was not checked, and `craft migrate run` requires it: %.*s",
+                     SLICE_ARG(buf_slice(&m->cli->why)));
+        buf_reset(&m->cli->why);
+    } else if (e != ERR_NONE) {
         migration_find_why(m, "the controllers");
     }
     remote_close(&remote);
@@ -74,7 +80,7 @@ static void check_plan(struct rehearsal *r)
         (void)migrate_broker_check(store_fs_posix(), &m->brokers[0], m->image, MIGRATE_BEFORE,
                                    &m->findings);
         migration_check_support(m);
-        running_adopt(m);
+        (void)running_adopt(m, &m->brokers[0], remote_config_file(m));
         new_settings_check(m);
         check_written(r);
     }
