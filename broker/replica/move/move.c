@@ -98,6 +98,8 @@ static void move_free(struct replica_move *move)
     if (move->log != NULL && !move->keep) {
         replica_job_delete(move->view.to, move->log);
     } else {
+        /* After a clean stop its records would count as synced. */
+        move->view.to->left_dirty |= move->log != NULL;
         store_log_abandon(move->log);
     }
     move->view.to->logs--;

@@ -388,9 +388,22 @@ static void end_queue(struct broker_replicas *replicas)
     replicas->move_queue = NULL;
 }
 
+/* A copy that was never resumed is as clean as the last process left it. */
+static void close_unopened(const struct broker *broker)
+{
+    const struct buf *futures = &broker->replicas->futures;
+    for (size_t at = 0; at < futures->len;) {
+        const char *path = (const char *)futures->data + at;
+        struct broker_dir *dir = dir_of(broker, path);
+        dir->left_dirty |= !dir->clean;
+        at += strlen(path) + 1;
+    }
+}
+
 void replica_moves_close(struct broker *broker)
 {
     struct broker_replicas *replicas = broker->replicas;
+    close_unopened(broker);
     end_queue(replicas);
     LIST_EACH(node, &replicas->moves)
     {

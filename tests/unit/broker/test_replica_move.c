@@ -368,9 +368,9 @@ START_TEST(the_controller_hears_that_the_log_had_not_left_it)
     start(NULL);
     copy_to(SECOND);
     metadata_name(dir(SECOND)->id);
-    ck_assert(!is_to_be_told());
+    ck_assert(!is_to_be_told() && !dir(SECOND)->left_dirty);
     first_disk_fails();
-    ck_assert(is_to_be_told() && wants(FIRST));
+    ck_assert(is_to_be_told() && wants(FIRST) && dir(SECOND)->left_dirty); /* by the kept copy */
     stop();
 }
 END_TEST
