@@ -310,10 +310,11 @@ static bool may_be_out_of_order(const struct batch *b)
 static bool may_follow_lost_batch(const struct batch *b)
 {
     const struct partition *p = b->partition;
-    return sim_check_may_lack_predecessor(
-        sim_machine_of_node(p->producer->worker.client->world, b->sent_to),
-        sim_ledger_partition(ledger_of(p), p->log),
-        &(struct sim_next_batch){p->producer->producer_id, p->epoch, b->sequence, b->leader_epoch});
+    struct sim_machine *leader = sim_machine_of_node(p->producer->worker.client->world, b->sent_to);
+    const struct check_partition *known = sim_ledger_partition(ledger_of(p), p->log);
+    struct sim_next_batch next = {p->producer->producer_id, p->epoch, b->sequence, b->leader_epoch};
+    return sim_check_may_lack_predecessor(leader, known, &next) ||
+           sim_check_knows_by_old_batch(leader, known, next.producer_id);
 }
 
 /* As clients do after an error in the sequence (KIP-360). */

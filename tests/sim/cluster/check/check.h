@@ -147,6 +147,11 @@ struct sim_next_batch {
 bool sim_check_may_lack_predecessor(struct sim_machine *m, const struct check_partition *p,
                                     const struct sim_next_batch *next);
 
+/* X-FORGOTTEN-PRODUCER: does that replica know an expired producer by an older batch, because
+ * clocks disagree? */
+bool sim_check_knows_by_old_batch(const struct sim_machine *m, const struct check_partition *p,
+                                  int64_t producer_id);
+
 /* The client whose code runs stamps a record for it. Returns its clock. */
 uint32_t sim_check_note_writer(const struct sim_world *world, struct check_partition *p);
 

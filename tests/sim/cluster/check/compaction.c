@@ -46,6 +46,38 @@ static bool may_seem_active(const struct sim_machine *m, const struct check_part
            own.earliest_ms - known->timestamp_ms <= world->producer_expiration_ms;
 }
 
+static bool is_outdated(const struct producer *known, const struct producer_batch *last)
+{
+    return known != NULL && known->batches_count > 0 &&
+           known->batches[known->batches_count - 1].last_offset < last->last_offset;
+}
+
+static bool may_be_outdated(const struct sim_machine *m, const struct check_partition *p,
+                            const struct producer *known, const struct producer_batch *last)
+{
+    return readings_since_sent(m->world, p, last->last_offset).age_ms >=
+               m->world->producer_expiration_ms &&
+           may_seem_active(m, p, known, known->batches[known->batches_count - 1].last_offset);
+}
+
+bool sim_check_knows_by_old_batch(const struct sim_machine *m, const struct check_partition *p,
+                                  int64_t producer_id)
+{
+    struct broker_server_partition view;
+    if (p->model == NULL || m->broker == NULL ||
+        !broker_server_partition_find(m->broker, p->topic_id, p->index, &view)) {
+        return false;
+    }
+    const struct producer *known = producers_find(view.producers, producer_id);
+    for (int i = 0; i < p->model->producer_count; i++) {
+        const struct producer_batch *last = &p->model->producers[i];
+        if (last->producer_id == producer_id) {
+            return is_outdated(known, last) && may_be_outdated(m, p, known, last);
+        }
+    }
+    return false;
+}
+
 /* It may have forgotten a producer (X-FORGOTTEN-PRODUCER), but not know it by an older batch. A
  * follower that has copied such a batch forgets the producer, by its age, before it leads. That
  * takes clocks that agree. */
@@ -62,13 +94,7 @@ void check_model_producers(struct sim_machine *m, const struct check_partition *
             (follows && expiry_base_ms(view, known) < expired_before_ms)) {
             continue;
         }
-        int64_t known_offset = known->batches[known->batches_count - 1].last_offset;
-        if (known_offset >= last->last_offset) {
-            continue;
-        }
-        if (readings_since_sent(world, p, last->last_offset).age_ms <
-                world->producer_expiration_ms ||
-            !may_seem_active(m, p, known, known_offset)) {
+        if (is_outdated(known, last) && !may_be_outdated(m, p, known, last)) {
             sim_fail(world, "ProducerIsCurrent: a replica knows a producer by an old batch",
                      "%s %s-%d producer %" PRId64 ", whose last batch ends at %" PRId64, m->name,
                      view->topic, view->index, last->producer_id, last->last_offset);

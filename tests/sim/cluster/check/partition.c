@@ -332,6 +332,13 @@ static void check_dir(const struct reading *r)
     enum err e = store_partition_meta_read(sim_disk_store(r->m->disk), store_log_dir(r->view->log),
                                            &found, &why);
     check_look_done(r->m);
+    /* X-DISK-FAILED: a failed writeback has lost the file of a log that was never flushed. Its
+     * first flush will fail. */
+    if (e == ERR_CORRUPT && store_log_recovery_point(r->view->log) == 0 &&
+        sim_fs_fault_count(r->checks->world->fs, SIM_FAULT_EVICTED_PAGE) > 0) {
+        *life = 0; /* it is checked again */
+        return;
+    }
     if (e != ERR_NONE || !uuid_eq(found, r->view->topic_id)) {
         bad(r, "DirectoryIsOfItsTopic", 0);
     }
