@@ -35,7 +35,7 @@ static void restrict_partitions(const struct viewer *viewer, struct health_facts
     bool is_visible = false;
     bool sees_settings = false;
     for (size_t i = 0; i < count; i++) {
-        if (i == 0 || !slice_eq(all[i].topic, all[i - 1].topic)) {
+        if (i == 0 || slice_cmp(all[i].topic, all[i - 1].topic) != 0) {
             is_visible = sees_topic(viewer, all[i].topic);
             sees_settings =
                 viewer_may_describe_configs(viewer, METADATA_RESOURCE_TOPIC, all[i].topic);

@@ -146,7 +146,7 @@ static void on_brokers(void *arg, enum err e, const void *body, struct net_respo
     struct broker *broker = query->owner->broker;
     const struct wire_describe_cluster_response *response = body;
     if (!end_call(query, e) || response->error_code != 0 ||
-        !slice_eq(response->cluster_id, broker->cluster_id)) {
+        slice_cmp(response->cluster_id, broker->cluster_id) != 0) {
         return;
     }
     if (lists(response, broker->id)) {

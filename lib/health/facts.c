@@ -31,7 +31,7 @@ const struct health_voter *health_find_voter(const struct health_facts *facts, i
 bool health_broker_responds(const struct health_facts *facts, const struct health_broker *broker)
 {
     return broker->error == ERR_NONE && !broker->is_other_broker &&
-           slice_eq(broker->cluster_id, facts->cluster_id);
+           slice_cmp(broker->cluster_id, facts->cluster_id) == 0;
 }
 
 bool health_broker_is_tiered(const struct health_broker *broker)

@@ -80,7 +80,7 @@ void health_check_replicas(const struct evaluation *e)
             sole = p->topic;
         } else if (p->min_isr == 0) {
             is_complete = false;
-        } else if ((size_t)p->min_isr >= p->replicas.count && !slice_eq(p->topic, warned)) {
+        } else if ((size_t)p->min_isr >= p->replicas.count && slice_cmp(p->topic, warned) != 0) {
             warn_of_min_isr(e, p);
             warned = p->topic;
         }

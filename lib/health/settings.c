@@ -37,7 +37,7 @@ static void compare(const struct evaluation *e, int32_t first_id, const struct m
         struct slice name = other->settings->configs[i].name;
         struct slice value = other->settings->configs[i].value;
         const struct slice *expected = map_get(first, name);
-        if (expected != NULL && !slice_eq(*expected, value) && !is_own(name)) {
+        if (expected != NULL && slice_cmp(*expected, value) != 0 && !is_own(name)) {
             health_warn(
                 health_add(e->report, HEALTH_SETTINGS, "all brokers",
                            "%.*s is \"%.*s\" on broker %" PRId32 " and \"%.*s\" on broker %" PRId32,

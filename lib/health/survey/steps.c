@@ -65,7 +65,7 @@ static bool take_cluster_id(struct visit *visit, struct slice id)
     if (slice_is_null(facts->cluster_id)) {
         facts->cluster_id = visit->seen.cluster_id;
     }
-    return slice_eq(facts->cluster_id, visit->seen.cluster_id);
+    return slice_cmp(facts->cluster_id, visit->seen.cluster_id) == 0;
 }
 
 /* Unlike Metadata it lists fenced brokers, and a broker that knows it is fenced responds to it. */
