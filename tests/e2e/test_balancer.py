@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """The controller's balancer, and drained brokers. test_full_disk.py has the disk that fills, and
-test_released.py the nodes of an older release."""
+test_released_nodes.py the nodes of an older release."""
 import json
 import os
 import subprocess

@@ -1,33 +1,13 @@
 #!/usr/bin/python3
 """Clusters that a released version has written (released/) are opened by the programs of today:
 every record, offset, group and setting is there, and everybody goes on where he was."""
-import glob
-import os
-from functools import partial
 from typing import Any
 
 import tiers
-from lib import (BIN, Cluster, Error, Skip, case, create_topic, enter_own_network, main,
-                 produce_all, read_all, wait_for)
-from load import Load
-from released import PORT_BASE, contents, expected, unpack
-from released.builds import bin_of
-
-NEW_GROUPS = "share.version=2", "streams.version=1"
-
-
-# What a cluster has that never heard of the feature; others have 0.
-UNSAID_LEVELS = {"feature craft.metadata.encoding": 1}
-
-
-def compare(found: dict[str, Any], wanted: dict[str, Any]) -> None:
-    """A feature that the release did not know is at the level that says nothing new."""
-    found = {what: value for what, value in found.items()
-             if what in wanted or not what.startswith("feature ") or
-             value != UNSAID_LEVELS.get(what, 0)}
-    differing = [f"{what}: {found.get(what)}, not {wanted.get(what)}"
-                 for what in sorted({*found, *wanted}) if found.get(what) != wanted.get(what)]
-    assert not differing, "\n    ".join([f"{len(differing)} of {len(wanted)} differ:", *differing])
+from lib import (Cluster, Error, case, create_topic, enter_own_network, main, produce_all, read_all,
+                 wait_for)
+from released import contents, expected
+from released.clusters import NEW_GROUPS, compare, stored
 
 
 def everybody_goes_on(cluster: Cluster, wanted: dict[str, Any]) -> None:
@@ -81,13 +61,6 @@ def new_groups_are_switched_on_and_off(cluster: Cluster) -> None:
     assert "__share_group_state" not in cluster.metadata().topics
 
 
-def features_wait_for_old_nodes(cluster: Cluster) -> None:
-    for feature in NEW_GROUPS:
-        status, _, err = cluster.craft("feature", "upgrade", feature, "--bootstrap-server",
-                                       cluster.bootstrap, timeout=30)
-        assert status == 1 and "does not support" in err, err
-
-
 def its_topic_is_tiered_only_with_a_store(cluster: Cluster) -> None:
     """cf807b4 accepted remote.storage.enable=true, and did nothing."""
     def restart(overrides: list[str]) -> None:
@@ -111,16 +84,6 @@ def its_topic_is_tiered_only_with_a_store(cluster: Cluster) -> None:
     restart(tiers.settings(tiers.new_store()))
     tiers.wait_until_local_start(cluster, "tiered", 0, len(written))
     assert values() == written
-
-
-def stored(commit: str, name: str) -> Cluster:
-    cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
-    unpack(commit, name, cluster.dir)
-    for journal in glob.glob(f"{cluster.dir}/*/.journal"):
-        # As after a power cut: only the journal has the last batch.
-        segment = f"{os.path.dirname(journal)}/{contents.JOURNALED}-0/{0:020}.log"
-        os.truncate(segment, os.path.getsize(segment) - 50)
-    return cluster
 
 
 def opened(commit: str, name: str) -> Cluster:
@@ -161,87 +124,6 @@ def a_cluster_of_aac41f76_that_was_killed_with_journals_and_a_bucket() -> None:
     cluster = opened("aac41f76", "killed")
     assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
     assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
-
-
-def programs_of(commit: str) -> str:
-    if not os.path.isdir(bin_of(commit)):
-        raise Skip(f"tests/e2e/released/builds.py has not built {commit}")
-    return bin_of(commit)
-
-
-def upgrade_node_by_node_and_back(commit: str) -> None:
-    old = programs_of(commit)
-    cluster = stored(commit, "clean")
-    programs = cluster.options.index("--bin") + 1
-
-    def restart(node: str, directory: str) -> None:
-        cluster.stop(node)
-        cluster.options[programs] = directory
-        cluster.start(node)
-        with open(f"{cluster.dir}/{node}.pid") as pid:
-            assert os.path.samefile(os.path.dirname(os.readlink(f"/proc/{int(pid.read())}/exe")),
-                                    directory)
-        cluster.wait_until_whole()
-    cluster.options[programs] = old
-    cluster.start()
-    cluster.wait_until_whole()
-    with Load(cluster) as load:
-        for directory, nodes in ((BIN, cluster.nodes), (old, cluster.nodes[::-1])):
-            for node in nodes:
-                load.fault(f"{node} from {directory}", partial(restart, node, directory))
-                if commit == "cf807b4" and (node != nodes[-1] or directory == old):
-                    features_wait_for_old_nodes(cluster)
-    found = contents.observe(cluster)
-    wanted = expected(commit)["clean"]
-    compare({what: found.get(what) for what in wanted}, wanted)
-
-
-@case
-def cf807b4_is_upgraded_node_by_node_and_back() -> None:
-    upgrade_node_by_node_and_back("cf807b4")
-
-
-@case
-def aac41f76_is_upgraded_node_by_node_and_back() -> None:
-    upgrade_node_by_node_and_back("aac41f76")
-
-
-@case
-def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> None:
-    old = programs_of("cf807b4")
-    cluster = Cluster("balancer", brokers=2, overrides=["broker.heartbeat.interval.ms=100"])
-    programs = cluster.options.index("--bin") + 1
-
-    def restart(node: str, directory: str) -> None:
-        cluster.stop(node)
-        cluster.options[programs] = directory
-        cluster.start(node)
-
-    def state() -> Any:
-        return cluster.craft_json("rebalance", "status", "-b", cluster.bootstrap)["state"]
-
-    def leaders() -> set[int]:
-        return {p.leader for p in cluster.metadata("t").partitions.values()}
-    cluster.options[programs] = old
-    cluster.start()
-    contents.craft(cluster, "topic", "create", "t", "--assignment", "1,1")
-    restart("broker-1", BIN)
-    restart("controller-1", BIN)
-    restart("controller-2", BIN)
-    cluster.stop("controller-3")  # so that a new one is active when it returns
-    cluster.active_controller()
-    contents.craft(cluster, "config", "set", "defaults", "craft.balancer.enable=true",
-                   "craft.balancer.interval.ms=200", "craft.balancer.disk.percent=100")
-    wait_for(lambda: state() == "no-sizes", 60, "the balancer waits for the old broker")
-    restart("broker-2", BIN)
-    # One broker alone is balanced too: while the other, which has no replicas, is fenced.
-    wait_for(lambda: leaders() == {1, 2} and state() == "balanced", 60, "the brokers are even")
-    restart("broker-2", old)
-    restart("controller-3", old)
-    cluster.wait_until_whole()
-    cluster.stop("controller-1")  # nothing is committed now without the old controller
-    contents.craft(cluster, "topic", "create", "later", "--assignment", "2")
-    wait_for(lambda: leaders() == {1, 2}, 60, "the old broker leads what was moved to it")
 
 
 enter_own_network()
