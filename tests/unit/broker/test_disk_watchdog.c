@@ -330,7 +330,7 @@ static void count_done(void *arg)
 
 START_TEST(one_call_hangs_while_others_of_its_queue_end)
 {
-    int done = 0;
+    static int done;
     start(FIXTURE_ME, NULL, false);
     hold_job(f.r->dir->log_queue, true);
     for (int tick = 1; tick <= 2 * HUNG_S; tick++) {
