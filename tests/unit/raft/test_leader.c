@@ -246,7 +246,7 @@ START_TEST(test_parked_fetch_ends)
     ck_assert_int_eq(core.update.answers[0].token, token);
 
     token = core.token; /* KAFKA-10677 */
-    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {6}});
+    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {.epoch = 6}});
     ck_assert_int_eq(core.update.answer_count, 1);
     ck_assert_int_eq(core.update.answers[0].token, token);
     ck_assert_int_eq(core.update.answers[0].response.error, ERR_NOT_LEADER_OR_FOLLOWER);
@@ -349,7 +349,7 @@ START_TEST(test_resigned_never_leads_its_epoch_again)
 {
     struct core core;
     boot_leader(&core, 3);
-    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {6}});
+    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {.epoch = 6}});
     ck_assert(!core.update.save); /* KAFKA-18389: leader and vote stay on disk */
     ck_assert_int_eq(core.update.hard_state.voted.id, SELF);
     core_wait_for(&core, RAFT_ROLE_UNATTACHED);
@@ -377,7 +377,7 @@ START_TEST(test_first_leader_writes_the_voters)
     ck_assert_int_eq(core.update.append.end_offset, 3);
     ck_assert_int_eq(__builtin_popcount(core.update.append.granted), 2);
     /* The next one does not. */
-    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {1}});
+    core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {.epoch = 1}});
     core_elect(&core);
     ck_assert(!core.update.append.with_voters);
     ck_assert_int_eq(core.update.append.base_offset, 3);
